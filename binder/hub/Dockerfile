@@ -1,10 +1,12 @@
 # One student's JupyterLab with the labs, for a JupyterHub or alone. Built from the repository's root:
 #   docker build -f binder/hub/Dockerfile -t kubedev-lab .
 FROM python:3.11-slim
+# It should be of the same major version as the hub that starts the image.
+ARG JUPYTERHUB_VERSION=6.1.1
 RUN useradd --create-home --uid 1000 student
 WORKDIR /home/student/kubedev
 COPY binder/requirements.txt binder/requirements.txt
-RUN pip install --no-cache-dir -r binder/requirements.txt jupyterhub
+RUN pip install --no-cache-dir -r binder/requirements.txt "jupyterhub==$JUPYTERHUB_VERSION"
 COPY . .
 RUN pip install --no-cache-dir --no-deps . \
  && mkdir -p /usr/local/share/jupyter/lab/settings /usr/local/etc/jupyter/jupyter_server_config.d \
@@ -14,5 +16,6 @@ RUN pip install --no-cache-dir --no-deps . \
  && kubedev lab --help >/dev/null \
  && chown -R student /home/student
 USER student
+RUN jupyter lab workspaces import kubedev/tools/workspace.json
 EXPOSE 8888
 CMD ["jupyterhub-singleuser"]

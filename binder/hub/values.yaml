@@ -7,7 +7,7 @@ singleuser:
   image:
     name: kubedev-lab # where you have put the image that binder/hub/Dockerfile builds
     tag: latest
-  defaultUrl: /lab/tree/kubedev/labs/00-one-pod-one-gpu.ipynb
+  defaultUrl: /lab/tree/labs/00-one-pod-one-gpu.ipynb
   memory:
     guarantee: 512M
     limit: 2G
@@ -15,8 +15,8 @@ singleuser:
     guarantee: 0.2
     limit: 2
   storage:
-    type: none # what is done in a lab goes with its pod; a volume at /home/student keeps it
+    type: none # what is done in a lab goes with its pod; an empty volume at /home/student would hide the labs
 cull:
   enabled: true
-  timeout: 600 # seconds that nobody has a page open
+  timeout: 3600 # seconds without an open page: longer than a break, since nothing outlives the pod
   every: 60

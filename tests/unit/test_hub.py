@@ -25,15 +25,20 @@ def test_the_image_has_the_exact_versions_of_binders() -> None:
     assert "pip install --no-cache-dir --no-deps ." in image
     for path in re.findall(r"\b(?:binder|kubedev)/[\w./]+\.(?:txt|json|py)", image):
         assert (ROOT / path).exists(), path
+    hub = re.search(r"^ARG JUPYTERHUB_VERSION=([\d.]+)$", image, re.MULTILINE)
+    assert hub
+    assert len(hub[1].split(".")) == 3
+    assert '"jupyterhub==$JUPYTERHUB_VERSION"' in image
 
 
 def test_a_student_may_have_more_than_was_measured() -> None:
-    measured = float(re.search(r"counted in parts \| (\d+) MB", NOTE)[1])  # type: ignore[index]
+    kernel = float(re.search(r"counted in parts \| (\d+) MB", NOTE)[1])  # type: ignore[index]
+    server = float(re.search(r"server is not in the table: it took (\d+) MB", NOTE)[1])  # type: ignore[index]
     memory = VALUES["singleuser"]["memory"]
-    assert measured < megabytes(memory["guarantee"]) < megabytes(memory["limit"])
+    assert kernel + server < megabytes(memory["guarantee"]) < megabytes(memory["limit"])
 
 
-def test_what_is_idle_for_ten_minutes_is_ended() -> None:
+def test_an_idle_kernel_is_ended_and_a_server_outlives_a_break() -> None:
     class Settings:
         def __getattr__(self, name: str) -> "Settings":
             self.__dict__[name] = Settings()
@@ -44,12 +49,21 @@ def test_what_is_idle_for_ten_minutes_is_ended() -> None:
     assert c.MappingKernelManager.cull_idle_timeout == 600
     assert c.MappingKernelManager.cull_interval < 600
     assert VALUES["cull"]["enabled"]
-    assert VALUES["cull"]["timeout"] == 600
+    assert VALUES["singleuser"]["storage"]["type"] == "none"
+    assert VALUES["cull"]["timeout"] >= 3600, (
+        "without storage, the end of a server is the end of what was done in it"
+    )
 
 
 def test_the_first_page_is_a_lab_that_is_there() -> None:
-    page = VALUES["singleuser"]["defaultUrl"].removeprefix("/lab/tree/kubedev/")
-    assert (ROOT / page).exists()
+    """A server's folder is the one it is started in: a hub's is the image's, which is the repository's root."""
+    image = (HUB / "Dockerfile").read_text("utf-8")
+    assert image.rindex("WORKDIR") < image.index("COPY . .")
+    page = VALUES["singleuser"]["defaultUrl"]
+    assert (ROOT / page.removeprefix("/lab/tree/")).is_file()
+    alone = re.search(r"--LabApp\.default_url=/lab/tree/(\S+) labs\n", NOTE)
+    assert alone
+    assert (ROOT / "labs" / alone[1]).is_file()
 
 
 def test_images_have_the_settings_of_kubedev_lab() -> None:
@@ -57,3 +71,4 @@ def test_images_have_the_settings_of_kubedev_lab() -> None:
         text = image.read_text("utf-8")
         assert "kubedev/tools/overrides.json" in text
         assert "kubedev/tools/exported.json" in text
+        assert "jupyter lab workspaces import kubedev/tools/workspace.json" in text
