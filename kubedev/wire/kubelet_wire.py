@@ -26,11 +26,21 @@ from kubedev.kubelet.events import (
 from kubedev.kubelet.events import Reply as ReplyEffect
 from kubedev.wire.inflow import Inflow
 from kubedev.wire.transport import Client, Listener, Reply, Transport
-from kubedev.wire.underway import Stream
 
-__all__ = ["KubeletWire"]
+__all__ = ["KubeletWire", "Stream"]
 
 Tell = Callable[[KubeletEvent], None]
+
+
+@dataclass(frozen=True, slots=True)
+class Stream:
+    """An open ListAndWatch; `known` is the list that the kubelet has heard on it, `over` that its plugin is gone."""
+
+    node: str
+    client: int
+    socket: str
+    known: tuple[Device, ...] | None
+    over: bool = False
 
 
 @dataclass(slots=True)

@@ -8,26 +8,16 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from kubedev.api.messages import Call, Device
+from kubedev.api.messages import Call
 from kubedev.cluster import events as e
 from kubedev.cluster.plugins import plugin_at
 from kubedev.cluster.state import ClusterState, ContainerState, PluginState
 from kubedev.kubelet import events as k
 from kubedev.kubelet.devices import registration
 from kubedev.kubelet.pods import to_stop
+from kubedev.wire.kubelet_wire import Stream
 
-__all__ = ["Stream", "UnderWay", "calls", "containers", "plugins", "register_ids", "stops", "streams"]
-
-
-@dataclass(frozen=True, slots=True)
-class Stream:
-    """An open ListAndWatch; `known` is the list that the kubelet has heard on it, `over` that its plugin is gone."""
-
-    node: str
-    client: int
-    socket: str
-    known: tuple[Device, ...] | None
-    over: bool = False
+__all__ = ["UnderWay", "calls", "containers", "plugins", "register_ids", "stops", "streams"]
 
 
 @dataclass(frozen=True, slots=True)

@@ -89,10 +89,11 @@ def is_module(name: str) -> bool:
 
 
 def loaded_by(*modules: str) -> set[str]:
-    """The top-level packages that a fresh Python has loaded after importing modules."""
-    script = f"import sys, {', '.join(modules)}; print(*{{name.partition('.')[0] for name in sys.modules}})"
+    """The top-level packages, and all modules of kubedev, that a fresh Python has loaded after importing modules."""
+    script = f"import sys, {', '.join(modules)}; print(*sys.modules)"
     run = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True)
-    return set(run.stdout.split())
+    loaded = run.stdout.split()
+    return {name.partition(".")[0] for name in loaded} | {name for name in loaded if room_of(name)}
 
 
 @pytest.mark.parametrize("path", MODULES, ids=name_of)
@@ -154,3 +155,9 @@ def test_u21_import_kubedev_loads_no_grpc_nor_pictures() -> None:
 )
 def test_the_command_line_and_a_plugin_start_light(module: str) -> None:
     assert loaded_by(module).isdisjoint(HEAVY)
+
+
+def test_a_kubelet_starts_without_a_cluster_and_its_scheduler() -> None:
+    loaded = loaded_by("kubedev.tools.kubelet")
+    assert "kubedev.kubelet.kubelet" in loaded
+    assert loaded.isdisjoint({"kubedev.cluster.state", "kubedev.scheduler.scheduler"})
