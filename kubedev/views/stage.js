@@ -490,6 +490,12 @@ class StageView {
     const close = element("button", "kd-close", this.form);
     Object.assign(close, { type: "button", textContent: "✕", ariaLabel: run.whole.words.close });
     close.onclick = () => (this.form.hidden = true);
+    this.form.onkeydown = (event) => {
+      if (event.key !== "Escape") return;
+      event.stopPropagation(); // JupyterLab would leave the cell
+      this.form.hidden = true;
+      this.root.focus();
+    };
     this.form.onsubmit = (event) => {
       event.preventDefault();
       const given = [...this.form.querySelectorAll("[name]")].map((f) => [f.name, f.type === "number" ? Number(f.value) : f.value]);
