@@ -1,6 +1,6 @@
 """Device plugins as seen from outside: what you do to them, and what their processes tell."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from kubedev.api.messages import Device
 from kubedev.api.values import replace
@@ -17,6 +17,7 @@ __all__ = [
     "list_received",
     "plugin_at",
     "registering",
+    "relisted",
     "serving",
     "with_plugin",
     "with_sockets",
@@ -91,6 +92,24 @@ def list_received(state: ClusterState, node: str, client: int, devices: Sequence
         return [(device.id, device.health) for device in devices]
 
     return with_plugin(state, replace(plugin, heard=told(devices) == told(plugin.devices)))
+
+
+def relisted(plugin: PluginState, devices: Iterable[Device]) -> list[e.Event] | None:
+    """What has to happen for a plugin that runs to list these devices; None where one of them is new or stands
+    elsewhere, so that it has to start anew.
+    """
+    known = {one.id: one for one in (*plugin.devices, *plugin.left_out)}
+    listed, now = {one.id for one in plugin.devices}, {one.id: one for one in devices}
+    if any(known.get(one.id) is None or known[one.id].numa_nodes != one.numa_nodes for one in now.values()):
+        return None
+    at, there = (plugin.node, plugin.name), [one for one in known.values() if one.id in now]
+    health = [
+        e.HealthSet(*at, one.id, now[one.id].health) for one in there if now[one.id].health != one.health
+    ]
+    return [
+        *health,
+        *(e.DeviceListed(*at, id_, id_ in now) for id_ in known if (id_ in now) != (id_ in listed)),
+    ]
 
 
 def killed(state: ClusterState, event: e.PluginKilled) -> ClusterState:

@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from kubedev.api.claims import DeviceResult
+from kubedev.api.device_names import attribute_name_problems, label_problems
 from kubedev.api.messages import HEALTHY
 from kubedev.api.messages import Device as ListedDevice
 from kubedev.api.objects import OwnerReference
@@ -36,7 +37,8 @@ def described(
 ) -> tuple[Device, ...]:
     """Devices with what is known of them; a list has one value for each device, in their order.
 
-    The NUMA node of a device that has one is its attribute `numa`. Raises PluginError, and QuantityError.
+    The NUMA node of a device that has one is its attribute `numa`. Raises PluginError, also for a name that Kubernetes
+    does not take, and QuantityError.
     """
     found = []
     for number, device in enumerate(devices):
@@ -47,6 +49,12 @@ def described(
             for name, given in capacity.items()
         }
         basic = BasicDevice({name: attribute(value) for name, value in values.items()}, amounts)
+        problems = label_problems(device.id, f"devices[{device.id}]")
+        for problem in (
+            *problems,
+            *(p for each in (*values, *amounts) for p in attribute_name_problems(each, each)),
+        ):
+            raise PluginError(str(problem))
         found.append(Device(device.id, basic))
     return tuple(found)
 

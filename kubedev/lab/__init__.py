@@ -5,8 +5,9 @@ does not wait for it: `pods` is how pods are written, `admin` what is done to a 
 that register by hand, `streams` what a plugin's stream makes of a node, `ends` how a stream ends on a real wire,
 `allocate` what lab 04 explores, `numa` labs 05 and 06, `scheduling` what the scheduler decides,
 `holdings` who holds which device and how it came by it, `restarts` what is left when a kubelet has started again,
-`cpus` who runs on which CPUs, `queueing` who waits in the scheduler's queue, and who has to go, `own` plugins of the
-reader's own, `pressure` a node that runs short.
+`cpus` who runs on which CPUs, `own` plugins of the reader's own, `pressure` a node
+that runs short. Pictures of what the scheduler decides: `cycle` one pod's way, `curve` a score that is bent,
+`placements` where pods went, `queueing` who waits in its queue, `victims` who has to go.
 """
 
 from importlib import import_module
@@ -41,7 +42,6 @@ if TYPE_CHECKING:
         own,
         pods,
         pressure,
-        queueing,
         registration,
         restarts,
         scheduling,
@@ -51,7 +51,12 @@ if TYPE_CHECKING:
     from kubedev.lab import stream_ends as ends
     from kubedev.lab.compare import both_ends, side_by_side
     from kubedev.lab.machine import Machine, on
+    from kubedev.lab.rows import listed
     from kubedev.lab.turning import turns
+    from kubedev.views import cycle, victims
+    from kubedev.views import placed as placements
+    from kubedev.views import queue as queueing
+    from kubedev.views import shape as curve
 
 __all__ = [
     "Device",
@@ -65,11 +70,14 @@ __all__ = [
     "both_ends",
     "check",
     "cpus",
+    "curve",
+    "cycle",
     "ends",
     "explore",
     "holdings",
     "holds",
     "invariant",
+    "listed",
     "manifests",
     "may_use",
     "no_device_twice",
@@ -79,6 +87,7 @@ __all__ = [
     "only_healthy_devices",
     "own",
     "part_of",
+    "placements",
     "pods",
     "predict",
     "pressure",
@@ -92,11 +101,13 @@ __all__ = [
     "streams",
     "tried",
     "turns",
+    "victims",
 ]
 
 _LATER = {
     "both_ends": "compare",
     "side_by_side": "compare",
+    "listed": "rows",
     "Machine": "machine",
     "on": "machine",
     "turns": "turning",
@@ -111,11 +122,17 @@ _ROOMS = {
     "own": "own",
     "pods": "pods",
     "pressure": "pressure",
-    "queueing": "queueing",
     "registration": "registration",
     "restarts": "restarts",
     "scheduling": "scheduling",
     "streams": "streams",
+}
+_PICTURES = {
+    "curve": "shape",
+    "cycle": "cycle",
+    "placements": "placed",
+    "queueing": "queue",
+    "victims": "victims",
 }
 
 
@@ -124,6 +141,8 @@ def __getattr__(name: str) -> Any:
         return getattr(import_module(f"kubedev.lab.{_LATER[name]}"), name)
     if name in _ROOMS:
         return import_module(f"kubedev.lab.{_ROOMS[name]}")
+    if name in _PICTURES:
+        return import_module(f"kubedev.views.{_PICTURES[name]}")
     raise AttributeError(f"module 'kubedev.lab' has no attribute {name!r}")
 
 

@@ -273,7 +273,6 @@ FRAMES: tuple[Mapping[str, object], ...] = (
     {"needed": 2},
     {"needed": 2, "in_use": 2, "unhealthy": 1},
     {"needed": 2, "in_use": 2, "unhealthy": 1, "mask": 0b10},
-    {"needed": 3, "in_use": 1, "mask": 0b01, "plugin": "not on offer"},
     {"needed": 4, "in_use": 1, "mask": 0b01},
     {"needed": 3, "reusable": 2, "follow": "d7"},
     {"needed": 2, "plugin": "error"},

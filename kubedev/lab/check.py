@@ -41,6 +41,9 @@ Invariant = Callable[[ClusterState], Iterator[str]]
 Row = Mapping[str, object]
 """What breaks an invariant, by the names of the places in its sentence; `key` where the sentence is another one."""
 
+_TOLD = 5
+"""A reader mends what the first sentences say, and asks again."""
+
 S = TypeVar("S")
 T = TypeVar("T")
 S_co = TypeVar("S_co", covariant=True)
@@ -84,11 +87,17 @@ class Checked:
     def __bool__(self) -> bool:
         return not self.broken
 
+    @property
+    def _told(self) -> list[str]:
+        """As many sentences as are read, and how many there are beyond them."""
+        more = len(self.broken) - _TOLD
+        return [*self.broken[:_TOLD], say("check.more", count=more)] if more > 1 else self.broken
+
     def __repr__(self) -> str:
-        return say("check.good") if self else "\n".join([say("check.bad"), *(f"- {b}" for b in self.broken)])
+        return say("check.good") if self else "\n".join([say("check.bad"), *(f"- {b}" for b in self._told)])
 
     def _repr_html_(self) -> str:
-        items = "".join(f"<li>{escape(sentence)}</li>" for sentence in self.broken)
+        items = "".join(f"<li>{escape(sentence)}</li>" for sentence in self._told)
         said = f"✗ {say('check.bad')}" if self.broken else f"✓ {say('check.good')}"
         return (  # the keys are the folds': JupyterLab would take Enter for its own
             f'<div class="kubedev-check{" kubedev-good" * bool(self)}" data-lm-suppress-shortcuts="true">'

@@ -1,9 +1,8 @@
 """Claims for devices in a lab: drivers that offer a plugin's devices, and why a claim gets none of them."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
-from kubedev.api.device_names import attribute_name_problems, label_problems
-from kubedev.api.resource_slices import Device, DeviceAttribute
+from kubedev.api.resource_slices import DeviceAttribute
 from kubedev.api.switches import CLAIMS_GATE
 from kubedev.cluster import events as e
 from kubedev.deviceplugin.driver import Value, described
@@ -42,8 +41,6 @@ class Claims(Nodes):
         if CLAIMS_GATE not in self.state.kubelets[where].config.all_switches:
             raise ValueError(say("claims.gate", gate=CLAIMS_GATE))
         devices = described(self.state.plugins[where, name].devices, attributes or {}, capacity or {})
-        for problem in _problems(devices):
-            raise ValueError(problem)
         self.do(e.DriverLaunched(where, name, devices))
 
     def claims_of(self, pod: str) -> Rows:
@@ -73,15 +70,6 @@ class Claims(Nodes):
             if allocation.left_out:
                 rows.append((node.name, "", "", "", say("claims.left-out", count=allocation.left_out)))
         return Rows(heads, rows)
-
-
-def _problems(devices: Sequence[Device]) -> Iterator[str]:
-    """What Kubernetes would say of the names of devices and attributes."""
-    for device in devices:
-        yield from map(str, label_problems(device.name, f"devices[{device.name}]"))
-        basic = device.basic
-        for name in (*basic.attributes, *basic.capacity) if basic is not None else ():
-            yield from map(str, attribute_name_problems(name, name))
 
 
 def _row(node: str, step: Step) -> tuple[str, ...]:

@@ -9,7 +9,8 @@ __all__ = ["FIT", "ROW", "control"]
 
 FIT = {"width": "auto"}
 """As wide as what is inside."""
-ROW = {"flex_flow": "row wrap", "align_items": "center"}
+ROW = {"flex_flow": "row wrap", "align_items": "center", "grid_gap": "0 12px"}
+"""Controls beside each other, each nearer to its own label than to its neighbour."""
 
 W = TypeVar("W", bound=widgets.DOMWidget)
 _looks: dict[tuple[type, frozenset[tuple[str, str]]], widgets.Widget] = {}

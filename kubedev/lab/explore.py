@@ -20,6 +20,9 @@ __all__ = ["Explorer", "explore"]
 RECORDS = False
 """Whether settings for slides are drawn at once: later cells may give other values to the names that `draw` uses."""
 
+_NAMELESS = 12
+"""Longer words need no name before them."""
+
 Draw = Callable[..., Picture]
 Values = dict[str, Any]
 
@@ -68,9 +71,21 @@ class Explorer(Pictured):
         return {name: knob.value for name, knob in self._knobs.items()}
 
     def turn(self, **values: Any) -> None:
-        """Set knobs in code, all at once. Raises KeyError, and says which there are, for one that is not."""
+        """Set knobs in code, all at once.
+
+        Raises KeyError for a knob that is not there, TraitError for a value that is no choice; both say which there
+        are, and nothing is set.
+        """
         for name in values.keys() - self._knobs.keys():
             raise KeyError(f"expected one of the knobs {', '.join(self._knobs)}; got {name}")
+        for name, value in values.items():
+            knob = self._knobs[name]
+            choices = (
+                [choice for _, choice in knob.options] if isinstance(knob, widgets.Dropdown) else [value]
+            )
+            if value not in choices:
+                offered = ", ".join(map(repr, choices))
+                raise TraitError(f"expected one of {offered} for {name}; got {value!r}")
         self._set({**self.values, **values})
         self._remember()
 
@@ -120,9 +135,8 @@ class Explorer(Pictured):
         self._at += 1
         self.history = [*self.history[: self._at], self.values]
         before = self.history[self._at - 1]
-        label = ", ".join(
-            name.replace("_", " ") for name, value in self.values.items() if value != before[name]
-        )
+        turned = [knob for name, knob in self._knobs.items() if knob.value != before[name]]
+        label = ", ".join(map(_set_to, turned))
         self._links.follow([{"do": "turn", **self.values}])
         self.picture.put(self._at, [Frame(self._draw(**self.values), "you", label)], at=self._at, report=None)
 
@@ -151,6 +165,12 @@ class Explorer(Pictured):
             self.picture.report(str(error.args[0]), control)
 
 
+def _set_to(knob: widgets.Widget) -> str:
+    """What a knob is set to, short enough for a mark on the slider: its name, too, if the words are not a sentence."""
+    said = knob.label if isinstance(knob, widgets.Dropdown) else str(knob.value)
+    return said if len(said) > _NAMELESS else f"{knob.description} {said}"
+
+
 def _knob(name: str, offer: Any) -> widgets.Widget:
     label = name.replace("_", " ")
     style = {"description_width": "initial"}
@@ -159,7 +179,7 @@ def _knob(name: str, offer: Any) -> widgets.Widget:
     if isinstance(offer, range):
         low, high, step = offer.start, offer[-1], offer.step
         return control(widgets.IntSlider, low, low, high, step, description=label, style=style)
-    choices = list(offer.items()) if isinstance(offer, Mapping) else list(offer)
+    choices = list(offer.items() if isinstance(offer, Mapping) else ((str(each), each) for each in offer))
     if not choices:
         raise ValueError(f"expected at least one choice for {name}")
     return control(widgets.Dropdown, options=choices, description=label, style=style, layout=FIT)

@@ -54,7 +54,7 @@ class RegistrationLab(Lab):
     def by_hand(
         self,
         resource: str,
-        devices: int | Iterable[str] = 1,
+        devices: int | Iterable[str | Device] = 1,
         socket: str = "",
         version: str = VERSION,
         without: Collection[str] = (),
@@ -64,7 +64,8 @@ class RegistrationLab(Lab):
 
         `without` are calls that it does not implement. Its socket is named after the resource if it has no name.
         """
-        made = make_devices(devices) if isinstance(devices, int) else tuple(map(Device, devices))
+        listed = make_devices(devices) if isinstance(devices, int) else devices
+        made = tuple(Device(each) if isinstance(each, str) else each for each in listed)
         name = socket or self._free_name(resource.rpartition("/")[2])
         plugin = Plugin(resource, made, options or DevicePluginOptions())
         hand = HandMade(self, plugin, name, version, without)
@@ -215,8 +216,13 @@ class HandMade:
             return
         seen = len(self._lab.history)
         self._server.changed()
-        self._lab.wait(lambda state: self._told(seen))
+        self._lab.wait(lambda state: self._told(seen) or not self._open(state))
         self._lab.wait()
+
+    def end_streams(self) -> None:
+        """End ListAndWatch for all who follow it, and go on serving."""
+        if self._server:
+            self._server.end_streams()
 
     def leave_socket(self) -> None:
         """Serve, and end as SIGKILL ends a process: the file stays, and nobody listens."""
@@ -266,7 +272,7 @@ class HandMade:
     def _followed(self, state: ClusterState) -> bool:
         """Whether the first list has come, or its stream has ended."""
         known = state.kubelets[self._lab.node().name].devices.all_devices.get(self.plugin.resource)
-        listed = known is not None and tuple(known.values()) == self.plugin.devices
+        listed = known == {device.id: device for device in self.plugin.devices}
         return listed or not self._open(state)
 
     def _told(self, seen: int) -> bool:

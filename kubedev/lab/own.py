@@ -3,23 +3,20 @@
 `kubedev.deviceplugin.own` says what the class looks like.
 """
 
-import ast
-import builtins
-import inspect
-import linecache
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
 from textwrap import indent
-from types import FunctionType
 
 from kubedev.cluster import events as e
 from kubedev.cluster.judging import judge as judge_plugin
 from kubedev.cluster.judging import tried
+from kubedev.cluster.plugins import relisted
 from kubedev.deviceplugin.duties import DUTIES, Verdict
 from kubedev.deviceplugin.own import METHODS as METHODS
 from kubedev.deviceplugin.own import OwnPlugin
+from kubedev.deviceplugin.own_source import source as source
 from kubedev.deviceplugin.plugin import own_plugin
 from kubedev.lab.lookup import node_name
 from kubedev.lab.session import Lab
@@ -70,17 +67,11 @@ class Served:
         devices = self._own.devices()
         if self._own.unlisted:
             raise ValueError(str(self._own.unlisted))
-        plugin = self._lab.state.plugins[self.node, self.name]
-        known = {one.id: one for one in (*plugin.devices, *plugin.left_out)}
-        listed, now = {one.id for one in plugin.devices}, {one.id: one for one in devices}
-        if any(known.get(one.id) is None or known[one.id].numa_nodes != one.numa_nodes for one in devices):
+        events = relisted(self._lab.state.plugins[self.node, self.name], devices)
+        if events is None:
             self.start()
-            return
-        for id_, one in known.items():
-            if id_ in now and now[id_].health != one.health:
-                self._lab.do(e.HealthSet(self.node, self.name, id_, now[id_].health))
-            if (id_ in now) != (id_ in listed):
-                self._lab.do(e.DeviceListed(self.node, self.name, id_, id_ in now))
+        for event in events or ():
+            self._lab.do(event)
 
 
 def judge(cls: Callable[[], object]) -> tuple[Owed, ...]:
@@ -137,56 +128,6 @@ def board(title: str, cases: Mapping[str, Mapping[str, tuple[bool, str, str]]]) 
         lambda opened: duties_picture(title, each_owed, opened, sentence=sentence),
         {"open": lambda _, duty: duty},
     )
-
-
-def source(cls: type) -> str:
-    """The class and those it is made from, as the text of a file that `kubedev plugin FILE` serves.
-
-    Plain values that they use from the notebook stand before them, and imports. Raises ValueError for a class whose
-    code is not known, and for one that uses something else of the notebook.
-    """
-    parts = [_source(each) for each in reversed(cls.__mro__[:-1])]
-    tree = ast.parse("\n".join(parts))
-    nodes = [node for node in ast.walk(tree) if isinstance(node, ast.Name)]
-    bound = {node.id for node in nodes if not isinstance(node.ctx, ast.Load)} | set(dir(builtins))
-    bound |= {node.arg for node in ast.walk(tree) if isinstance(node, ast.arg)}
-    bound |= {node.name for node in ast.walk(tree) if isinstance(node, ast.ClassDef | ast.FunctionDef)}
-    used = sorted({node.id for node in nodes} - bound)
-    there = {
-        name: value for each in cls.__mro__ for f in _functions(each) for name, value in f.__globals__.items()
-    }
-    before = [_before(cls, name, there.get(name)) for name in used]
-    return "\n\n".join(["\n".join(before)] * bool(before) + parts) + "\n"
-
-
-def _before(cls: type, name: str, value: object) -> str:
-    """What makes a name that the class uses."""
-    if inspect.ismodule(value):
-        return f"import {value.__name__} as {name}"
-    module = getattr(value, "__module__", "__main__")
-    if getattr(value, "__name__", "") == name and module != "__main__":
-        return f"from {module} import {name}"
-    try:
-        if value is not None and ast.literal_eval(repr(value)) == value:
-            return f"{name} = {value!r}"
-    except (ValueError, SyntaxError):
-        pass
-    raise ValueError(say("own.from-elsewhere", name=cls.__name__, used=name))
-
-
-def _functions(cls: type) -> list[FunctionType]:
-    return [inspect.unwrap(each) for each in vars(cls).values() if inspect.isfunction(each)]
-
-
-def _source(cls: type) -> str:
-    for file in dict.fromkeys(function.__code__.co_filename for function in _functions(cls)):
-        text = "".join(linecache.getlines(file))
-        found = [
-            n for n in ast.walk(ast.parse(text)) if isinstance(n, ast.ClassDef) and n.name == cls.__name__
-        ]
-        if found:
-            return ast.get_source_segment(text, found[-1]) or ""
-    raise ValueError(say("own.no-source", name=cls.__name__))
 
 
 def daemon_set(cls: type, image: str = "REGISTRY/kubedev-lab") -> str:

@@ -75,9 +75,10 @@ def pod(*containers: Container, init: Sequence[Container] = (), name: str = "pod
     return Pod(name, uid=name, containers=containers, init_containers=tuple(init))
 
 
-def from_spec(name: str, **spec: Any) -> Pod:
+def from_spec(name: str, labels: Mapping[str, str] | None = None, **spec: Any) -> Pod:
     """A pod by the fields of its spec as a manifest has them; with one container `c` unless they say otherwise."""
-    return Pod.parse({"metadata": {"name": name}, "spec": {"containers": [{"name": "c"}], **spec}})
+    metadata = {"name": name, "uid": name, "labels": dict(labels or {})}
+    return Pod.parse({"metadata": metadata, "spec": {"containers": [{"name": "c"}], **spec}})
 
 
 def claim(

@@ -1,9 +1,14 @@
-"""A few rows of text as a table in the page, and as aligned lines elsewhere."""
+"""A few rows of text: as a table in the page and as aligned lines elsewhere, or as a picture."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from html import escape
+from typing import Any
 
-__all__ = ["Rows"]
+from kubedev.views.grammar import Card, Facts, picture
+from kubedev.views.listing import Entry, Listing
+from kubedev.views.live import LivePicture
+
+__all__ = ["Rows", "listed"]
 
 
 class Rows:
@@ -28,3 +33,12 @@ class Rows:
             '<div class="kubedev-rows"><table style="margin-left:0;overflow-wrap:anywhere">'
             f"<thead><tr>{head}</tr></thead><tbody>{body}</tbody></table></div>"
         )
+
+
+def listed(title: str, sentence: str, heads: str, rows: Iterable[Sequence[Any]]) -> LivePicture:
+    """What is compared, row by row: `heads` are words of the columns, apart by `|`; a share from 0 to 1 is a bar."""
+    entries = [Entry(tuple(each if isinstance(each, float) else str(each) for each in row)) for row in rows]
+    names = [head.strip() for head in heads.split("|")]
+    facts = Facts(Listing(*entries, caption=title, heads=names).tables()[0])
+    shown = Listing(Entry(tuple(names), quiet=True), *entries)
+    return LivePicture(picture(title, sentence, Card("", shown, facts)))

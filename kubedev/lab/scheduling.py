@@ -8,6 +8,7 @@ from typing import Any
 
 from kubedev.api.manifests import load
 from kubedev.api.objects import ContainerImage, Node, Pod
+from kubedev.api.pod_groups import PodDisruptionBudget
 from kubedev.api.quantity import Quantity
 from kubedev.api.requests import compute_pod_resource_request
 from kubedev.api.storage import StorageObject
@@ -32,36 +33,28 @@ from kubedev.scheduler.snapshot import Snapshot
 from kubedev.scheduler.status import SUCCESS
 from kubedev.scheduler.storage import Storage
 from kubedev.views.catalogue import say
-from kubedev.views.charts import shape_figure as shape_figure
 from kubedev.views.controls import Button, act
-from kubedev.views.cycle import Cycle
 from kubedev.views.fits import Asked, asked_picture, fits_picture, fits_pictures
 from kubedev.views.live import LivePicture
 from kubedev.views.part import Knob
 from kubedev.views.picture import Picture
-from kubedev.views.placed import Case, placed_picture
-from kubedev.views.shape import shape_picture
+from kubedev.views.placed import draw as placed_picture
 from kubedev.views.stage import Frame, Stage
 from kubedev.views.style import WIDTH
 
 __all__ = [
     "EXTENSION_POINTS",
-    "cycle",
     "decide",
     "draw",
-    "draw_cycle",
-    "draw_shape",
     "enough",
     "kubelet",
     "node",
     "nodes_of",
     "only",
     "place",
-    "placements",
     "play",
     "profile",
     "read",
-    "shape_figure",
     "shaped",
     "show",
     "side_by_side",
@@ -91,7 +84,7 @@ def node(
     named = {"kubernetes.io/hostname": name, **(labels or {})}
     held = tuple(ContainerImage((n,), Quantity.parse(size).value()) for n, size in (images or {}).items())
     made = Node(name, named, {}, taints, unschedulable, amounts, amounts, held)
-    there = (replace(each, node_name=name) for each in holds)
+    there = (replace(each, node_name=name, start_time=each.start_time or 0.0) for each in holds)
     return NodeInfo.of(made, (*((first, *others) if requested or pods > 1 else ()), *there))
 
 
@@ -129,13 +122,15 @@ def decide(
     profile: Framework | None = None,
     storage: Iterable[StorageObject] = (),
     start: int = 0,
+    budgets: Sequence[PodDisruptionBudget] = (),
 ) -> Decision:
     """One cycle of the scheduler, by default Kubernetes' own: `message` is what the pod's condition would say.
 
-    `storage` are volumes, claims and the like; `start` is the number of the node to look at first.
+    `storage` are volumes, claims and the like; `start` is the number of the node to look at first; `budgets` are
+    those that a search for victims looks at.
     """
     stored = reduce(Storage.with_object, storage, Storage())
-    snapshot = Snapshot.of(Context(tuple(nodes), storage=stored))
+    snapshot = Snapshot.of(Context(tuple(nodes), storage=stored), budgets=budgets)
     return schedule_one(profile or default_framework(), pod, snapshot, start)
 
 
@@ -157,33 +152,6 @@ def place(
         if name:
             now[name] = now[name].add_pod(replace(one, node_name=name))
     return placed, tuple(now.values())
-
-
-def draw_cycle(
-    pod: Pod,
-    nodes: Sequence[NodeInfo],
-    profile: Framework | None = None,
-    storage: Iterable[StorageObject] = (),
-) -> Picture:
-    """One cycle as it ends, as a picture."""
-    framework = profile or default_framework()
-    return Cycle.of(decide(pod, nodes, framework, storage), framework)[-1].picture()
-
-
-def cycle(
-    pod: Pod,
-    nodes: Sequence[NodeInfo],
-    profile: Framework | None = None,
-    storage: Iterable[StorageObject] = (),
-    end: bool = False,
-) -> Stage:
-    """One cycle as a stage, from point to point, or at its `end` at once; a raw score opens to its arithmetic."""
-    framework = profile or default_framework()
-    decision = decide(pod, nodes, framework, storage)
-    frames = [Frame(moment.picture()) for moment in Cycle.of(decision, framework)]
-    since = len(frames) - 1 if end else 0
-    stage = Stage(frames, since=since, play=not end, on_action=lambda _, at, control: stage.tell(control, at))
-    return stage
 
 
 def verdicts(
@@ -236,18 +204,6 @@ def shaped(shape: Sequence[tuple[int, int]], resource: str) -> Framework:
     points = tuple(UtilizationPoint(*point) for point in shape)
     fit = NodeResourcesFit(Strategy.REQUESTED_TO_CAPACITY_RATIO, (ResourceSpec(resource),), points)
     return Framework((fit,))
-
-
-def draw_shape(
-    shape: Sequence[tuple[int, int]], pod: Pod, nodes: Sequence[NodeInfo], resource: str
-) -> Picture:
-    """The shape as a curve whose points can be dragged, and what the nodes score by it."""
-    return shape_picture(shape, decide(pod, nodes, shaped(shape, resource)))
-
-
-def placements(title: str, cases: Mapping[str, Case], resource: str) -> LivePicture:
-    """What came of `place` in several cases, side by side."""
-    return LivePicture(placed_picture(title, cases, resource))
 
 
 def play(queue: Sequence[Pod], nodes: Sequence[NodeInfo], resource: str) -> Turns[tuple[str, ...]]:

@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 
 from kubedev.api.messages import Device
 from kubedev.kubelet.devices.allocation import DevicesToAllocate
+from kubedev.views.allocation_sets import state_before
 from kubedev.views.board import Board, BoardRow, Head
 from kubedev.views.catalogue import say
 from kubedev.views.grammar import Card, Column, Facts, Grid, Words, picture
@@ -67,8 +68,9 @@ def _cells(
 
 
 def _cell(decision: DevicesToAllocate, name: str, id_: str) -> Shown:
-    held = name == "taken" or (name == "preferred" and id_ in decision.sets.in_use)
-    state = DeviceState.ALLOCATED if held else DeviceState.FREE
+    sets = decision.sets
+    before = state_before(healthy=id_ in sets.healthy, in_use=id_ in sets.in_use)
+    state = DeviceState.ALLOCATED if name == "taken" else before
     return Shown("", state, starred=name == "preferred")
 
 

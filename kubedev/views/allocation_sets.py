@@ -19,7 +19,7 @@ from kubedev.views.path_devices import numa_text, short_names
 from kubedev.views.picture import Picture, Table, table
 from kubedev.views.style import WIDTH, DeviceState, text_width
 
-__all__ = ["COLUMNS", "allocation_picture"]
+__all__ = ["COLUMNS", "allocation_picture", "state_before"]
 
 COLUMNS = (
     "all",
@@ -135,11 +135,14 @@ def _state(row: _Row, column: str) -> DeviceState:
         return DeviceState.ALLOCATED
     if column == "reusable":
         return DeviceState.REUSABLE
-    if column in ("all", "in_use") and not member["healthy"]:
-        return DeviceState.UNHEALTHY_IN_USE if member["in_use"] else DeviceState.UNHEALTHY
-    if column in ("all", "healthy", "in_use") and member["in_use"]:
-        return DeviceState.ALLOCATED
-    return DeviceState.FREE
+    return state_before(healthy=member["healthy"], in_use=member["in_use"])
+
+
+def state_before(*, healthy: bool, in_use: bool) -> DeviceState:
+    """Return how a device is drawn in every set but what is taken: as it is before the decision."""
+    if not healthy:
+        return DeviceState.UNHEALTHY_IN_USE if in_use else DeviceState.UNHEALTHY
+    return DeviceState.ALLOCATED if in_use else DeviceState.FREE
 
 
 def _path(rows: list[_Row], device: str) -> str:
@@ -167,16 +170,15 @@ def _sentence(decision: DevicesToAllocate, affinity: int | None) -> str:
 
 
 def _steps(decision: DevicesToAllocate) -> list[Decision]:
-    failed = decision.error is not None
-    return [
-        Decision(
-            step.rule,
-            say("sets.step.taken", devices=natural_list(step.taken)) if step.taken else say("sets.step.none"),
-            step.why,
-            failed=failed and number == len(decision.steps),
-        )
-        for number, step in enumerate(decision.steps, 1)
-    ]
+    steps = []
+    for number, step in enumerate(decision.steps, 1):
+        refused = decision.error is not None and number == len(decision.steps)
+        if step.taken:
+            does = say("sets.step.taken", devices=natural_list(step.taken))
+        else:
+            does = say("sets.step.refused" if refused else "sets.step.none")
+        steps.append(Decision(step.rule, does, step.why, failed=refused))
+    return steps
 
 
 def _sets(decision: DevicesToAllocate) -> Table:

@@ -10,7 +10,7 @@ from kubedev.views.part import Block, Part, line_height, word
 from kubedev.views.picture import Band, Dot, Dots, Line, Mark, Point, Text
 from kubedev.views.style import flow, text_width
 
-__all__ = ["Course", "Dotted", "Shade", "Track"]
+__all__ = ["Course", "Dotted", "Shade", "Track", "ticks"]
 
 Scale = Callable[[float], float]
 
@@ -42,6 +42,13 @@ class Dotted:
     name: str
     times: tuple[float, ...]
     last: str = ""
+
+
+def ticks(until: float, room: float) -> Iterator[tuple[float, str]]:
+    """The times that are named along an axis from 0 to `until`, as many as have room."""
+    words = {n: say("timeline.seconds", seconds=f"{until * n / 6:g}") for n in range(7)}
+    every = 1 if 7 * (max(map(text_width, words.values())) + 12) <= room else 3
+    yield from ((until * n / 6, text) for n, text in words.items() if n % every == 0)
 
 
 class Course(Part):
@@ -118,7 +125,7 @@ class Course(Part):
                 yield word(
                     f"{key}/value/{value}/words", x + left - 10, up(value) + 5, str(value), anchor="end"
                 )
-            for time, words in self._times(right - left):
+            for time, words in ticks(self.until, right - left):
                 yield word(f"{key}/time/{time:g}", at(time), base + 20, words)
             yield Line(f"{key}/now", ((at(self.now), y), (at(self.now), base)), "quiet", dashed=True)
             for track in self.tracks:
@@ -128,11 +135,6 @@ class Course(Part):
                 yield from self._dots(f"{key}/dots", self.dotted, said, (x, x + width), base + 42, at)
 
         return Block(head + self.high + 30 + row, draw)
-
-    def _times(self, room: float) -> Iterator[tuple[float, str]]:
-        words = {n: say("timeline.seconds", seconds=f"{self.until * n / 6:g}") for n in range(7)}
-        every = 1 if 7 * (max(map(text_width, words.values())) + 12) <= room else 3
-        yield from ((self.until * n / 6, text) for n, text in words.items() if n % every == 0)
 
     def _track(self, key: str, track: Track, at: Scale, up: Scale) -> Iterator[Mark]:
         raised = 3.0 if track.look == "quiet" else 0.0  # two tracks with one value are both seen

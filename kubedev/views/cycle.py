@@ -1,4 +1,4 @@
-"""Lab 10: one pod through the scheduling cycle: the extension points, the filters node by node, and the scores."""
+"""One pod through the scheduling cycle: the extension points, the filters node by node, and the scores."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
@@ -6,6 +6,7 @@ from itertools import groupby
 
 from kubedev.scheduler.cycle import Decision
 from kubedev.scheduler.framework import Framework
+from kubedev.scheduler.plugins.default_plugins import default_framework
 from kubedev.views.catalogue import say
 from kubedev.views.controls import act
 from kubedev.views.grammar import Card, Column, Facts, Part, Row, Words, picture
@@ -13,15 +14,29 @@ from kubedev.views.picture import Picture, table
 from kubedev.views.pipeline import Pipeline, Stop
 from kubedev.views.scored import explained, short
 from kubedev.views.sheet import Entry, Opener, Sheet, Way
+from kubedev.views.stage import Frame, Stage
 from kubedev.views.style import WIDTH
 
-__all__ = ["Cycle"]
+__all__ = ["Cycle", "draw", "show"]
 
 _QUEUE, _CYCLE = ("PreEnqueue", "QueueSort"), ("PreFilter", "Filter", "PostFilter", "PreScore", "Score")
 _POINTS = (*_QUEUE, *_CYCLE, "Reserve", "Permit", "PreBind", "Bind", "PostBind")
 _FILTER, _POST_FILTER, _PRE_SCORE, _SCORE, _RESERVE, _PRE_BIND = 3, 4, 5, 6, 7, 9
 _BRIEF = (0, 2, _FILTER, _SCORE, _RESERVE, _POINTS.index("Bind"))
 _NAMED = 12  # so many nodes have a row each; of more, those that were stopped alike share one
+
+
+def show(decision: Decision, profile: Framework | None = None, end: bool = False) -> Stage:
+    """A decision by a profile (by default Kubernetes' own) as a stage, from point to point, or at its `end` at once."""
+    frames = [Frame(moment.picture()) for moment in Cycle.of(decision, profile or default_framework())]
+    since = len(frames) - 1 if end else 0
+    stage = Stage(frames, since=since, play=not end, on_action=lambda _, at, control: stage.tell(control, at))
+    return stage
+
+
+def draw(decision: Decision, profile: Framework | None = None) -> Picture:
+    """The same as it ends, as a picture."""
+    return Cycle.of(decision, profile or default_framework())[-1].picture()
 
 
 @dataclass(frozen=True, slots=True)

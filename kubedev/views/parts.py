@@ -90,7 +90,7 @@ class Cells(Kept):
 
     def _owners(self) -> str:
         owners = Counter(device.owner for device in self.devices if device.owner)
-        listed = ", ".join(f"{owner} {count}" for owner, count in sorted(owners.items()))
+        listed = ", ".join(f"{owner} ({count})" for owner, count in sorted(owners.items()))
         return say("path.in-use", owners=listed) if listed else ""
 
     def least(self) -> float:

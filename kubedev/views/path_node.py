@@ -152,7 +152,7 @@ def _plugin(
     decision: MessageView | None,
 ) -> Card:
     """One plugin; where it is alone its resource is told by the devices, and its box says what it is."""
-    running = say("path.plugin.memory") if plugin.pid is None else say("path.plugin.pid", pid=plugin.pid)
+    running = _running(plugin)
     kill = act("kill_plugin", resource=plugin.resource, node=node)
     look: Look = "lit" if lit else "plain" if plugin.alive else "dead"
     return Card(
@@ -165,6 +165,13 @@ def _plugin(
         corner=_knob(controls, "kill", f"kill/{plugin.resource}", kill) if plugin.alive else [],
         tooltip=f"{plugin.resource} · {plugin.socket} · {running}",
     )
+
+
+def _running(plugin: PluginView) -> str:
+    """How it runs; before it serves nobody knows whether it is a process."""
+    if plugin.pid is not None:
+        return say("path.plugin.pid", pid=plugin.pid)
+    return say("path.plugin.memory") if plugin.socket else say("path.plugin.starts")
 
 
 def _plugin_key(plugin: PluginView) -> str:

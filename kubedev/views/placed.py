@@ -6,17 +6,23 @@ from kubedev.scheduler.node_info import NodeInfo
 from kubedev.views.catalogue import say
 from kubedev.views.fills import Fill, Fills
 from kubedev.views.grammar import Card, Column, Field, Grid, Words, picture
+from kubedev.views.live import LivePicture
 from kubedev.views.parts import Legend
 from kubedev.views.picture import Picture
 from kubedev.views.style import WIDTH
 
-__all__ = ["placed_picture"]
+__all__ = ["draw", "show"]
 
 Case = tuple[Mapping[str, str], Sequence[NodeInfo]]
 """The node of each pod by their names, an empty text for one that waits; and the nodes with the pods on them."""
 
 
-def placed_picture(title: str, cases: Mapping[str, Case], resource: str, width: float = WIDTH) -> Picture:
+def show(title: str, cases: Mapping[str, Case], resource: str) -> LivePicture:
+    """What came of placing pods in several cases, side by side."""
+    return LivePicture(draw(title, cases, resource))
+
+
+def draw(title: str, cases: Mapping[str, Case], resource: str, width: float = WIDTH) -> Picture:
     """Draw each case as a card: what is requested of the resource on each node, and what that leaves."""
     cards = [_card(name, placed, nodes, resource) for name, (placed, nodes) in cases.items()]
     legend = Legend(tones=[(say("fits.taken"), "edge", False)])

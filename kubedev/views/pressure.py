@@ -3,11 +3,19 @@
 Gauge and course have one scale, so reserved parts and thresholds are seen at one height.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import accumulate, pairwise
+from typing import Self
 
-from kubedev.kubelet.pressure.ranking import Ranking
+from kubedev.api.names import MEMORY
+from kubedev.api.quantity import Quantity
+from kubedev.kubelet.config import KubeletConfig
+from kubedev.kubelet.pressure.eviction import EvictionRound
+from kubedev.kubelet.pressure.node_allocatable import Reservation, node_allocatable_reservation
+from kubedev.kubelet.pressure.ranking import Ranked, Ranking
 from kubedev.views.catalogue import say
+from kubedev.views.course import ticks
 from kubedev.views.grammar import Block, Card, Facts, Part, Row, picture
 from kubedev.views.part import line_height, word
 from kubedev.views.picture import Band, Dot, Line, Mark, Picture, Table, table
@@ -16,7 +24,8 @@ from kubedev.views.style import WIDTH, flow, text_width
 __all__ = ["Gauge", "Look", "Memory", "Order", "gi", "pressure_picture"]
 
 _ROW, _BAR, _TOP = 26.0, 62.0, 4.0
-_NARROW, _WIDE, _ONE_LINE = (66.0, 88.0), (94.0, 94.0), (148.0, 178.0)  # the room of the last two keys
+_KEY = 66.0  # the room of a key
+Scale = Callable[[float], float]
 
 
 def gi(amount: float) -> str:
@@ -25,15 +34,38 @@ def gi(amount: float) -> str:
     return f"{amount / 2**30:.3g} Gi" if many else f"{amount / 2**20:.0f} Mi" if amount else "0"
 
 
+def _apart(wanted: Sequence[float]) -> list[float]:
+    """Places of words from above, none over another."""
+    return [*accumulate(wanted, lambda above, place: max(place, above + line_height()))]
+
+
 @dataclass(frozen=True, slots=True)
 class Gauge:
     """A node's memory in bytes: what is kept from pods, from above, and below how much available one acts."""
 
     capacity: int
     kept: tuple[tuple[str, int], ...]
-    allocatable: int
     hard: int = 0
     soft: int = 0
+
+    @classmethod
+    def of(cls, config: KubeletConfig, capacity: Quantity) -> Self:
+        """As a kubelet with these settings cuts a machine's memory."""
+        amounts = node_allocatable_reservation({MEMORY: capacity}, config.node_allocatable())
+        reserved = amounts.get(MEMORY, Reservation(MEMORY))
+        kept = {"eviction": reserved.eviction, "kube": reserved.kube, "system": reserved.system}
+        acts = {
+            t.hard: t.value.of(capacity).value()
+            for t in config.eviction().thresholds
+            if t.signal == "memory.available"
+        }
+        named = tuple((say(f"pressure.kept.{name}"), each.value()) for name, each in kept.items())
+        return cls(capacity.value(), named, acts.get(True, 0), acts.get(False, 0))
+
+    @property
+    def allocatable(self) -> int:
+        """What is left for pods."""
+        return self.capacity - sum(amount for _, amount in self.kept)
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +78,13 @@ class Look:
     conditions: tuple[str, ...] = ()
     taints: tuple[str, ...] = ()
     evicted: tuple[str, ...] = ()
+
+    @classmethod
+    def of(cls, found: EvictionRound, *so: tuple[str, ...]) -> Self:
+        """What an eviction manager found, with the node's conditions and taints, and the names of those it evicts."""
+        seen = found.observations["memory.available"]
+        used, waits = seen.capacity - seen.available, set(found.crossed) - set(found.state.met)
+        return cls(found.at, used.value(), bool(waits), *so)
 
 
 class Memory(Part):
@@ -62,120 +101,99 @@ class Memory(Part):
         return say("pressure.about", until=f"{self.until:g}")
 
     def lay(self, width: float, key: str) -> Block:
-        left = max(text_width(name, bold=True) for name in self.names) + 12
-        start, right = left + _BAR + 18, text_width(say("pressure.line.hard", amount=gi(999 << 20))) + 8
-
-        strips = ("conditions", "taints") if self.looks else ()
+        bar = max(text_width(name, bold=True) for name in self.names) + 12
+        left = bar + _BAR + 18
+        room = width - left - text_width(say("pressure.line.hard", amount=gi(999 << 20))) - 8
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:
             base = y + _TOP + self.high
-            yield from self._gauge(f"{key}/gauge", x, left, base)
-            yield from self._course(f"{key}/course", x + start, x + width - right, base)
-            for n, kind in enumerate(strips):
-                top = base + 30 + _ROW * n
-                held = [look for look in self.looks if getattr(look, kind)]
-                words = say(
-                    f"pressure.{kind}", names=", ".join(getattr(held[-1], kind)) if held else ""
-                ).strip()
-                yield word(
-                    f"{key}/{kind}",
-                    x,
-                    top + 15,
-                    words,
-                    "unhealthy" if held else "muted",
-                    "start",
-                    bold=bool(held),
-                )
-                yield from self._strip(f"{key}/{kind}", held, x + start, x + width - right, top)
 
-        return Block(_TOP + self.high + (30 + len(strips) * _ROW if strips else 8), draw)
+            def at(time: float) -> float:
+                return x + left + room * min(time / self.until, 1.0)
 
-    def _up(self, amount: float, base: float) -> float:
-        return base - self.high * min(amount / self.gauge.capacity, 1.0)
+            def up(amount: float) -> float:
+                return base - self.high * min(amount / self.gauge.capacity, 1.0)
 
-    def _gauge(self, key: str, x: float, left: float, base: float) -> Iterator[Mark]:
-        bar, top, down = x + left, self.gauge.capacity, base - self.high
-        told = down - 6
-        for n, (name, amount) in enumerate(self.gauge.kept):
-            at, down = self._up(top, base), self._up(top - amount, base)
-            tone, told = "line" if n else "unhealthy", max((at + down) / 2 + 5, told + line_height())
+            yield from self._gauge(f"{key}/gauge", x + bar, up)
+            yield Line(f"{key}/axis", ((at(0), base), (at(self.until), base)), "quiet")
+            yield from self._lines(key, at, up)
+            if self.looks:
+                yield from self._course(key, at, up, room)
+                for n, kind in enumerate(("conditions", "taints")):
+                    yield from self._strip(f"{key}/{kind}", kind, x, base + 30 + _ROW * n, at)
+
+        return Block(_TOP + self.high + (30 + 2 * _ROW if self.looks else 8), draw)
+
+    def _gauge(self, key: str, x: float, up: Scale) -> Iterator[Mark]:
+        tops = [
+            *accumulate((amount for _, amount in self.gauge.kept), int.__sub__, initial=self.gauge.capacity)
+        ]
+        ends = [up(top) for top in tops]
+        told = _apart([(high + low) / 2 + 5 for high, low in pairwise(ends)])
+        for n, ((name, amount), place) in enumerate(zip(self.gauge.kept, told, strict=True)):
             if amount:
-                yield Band(f"{key}/{n}", bar, at, _BAR, max(down - at - 1, 2), tone, 2, outlined=not n)
-                yield word(f"{key}/{n}/name", bar - 10, told, name, anchor="end")
-            top -= amount
-        yield Band(f"{key}/pods", bar, down, _BAR, base - down, "edge", 2, outlined=True)
-        middle = (down + base) / 2
-        yield word(f"{key}/pods/name", bar - 10, middle, self.names[-2], "ink", "end", bold=True)
-        yield word(f"{key}/pods/amount", bar - 10, middle + line_height(), self.names[-1], "ink", "end")
-        if self.looks:
-            at = self._up(self.looks[-1].used, base)
-            yield Band(f"{key}/used", bar + 8, at, _BAR - 16, base - at, "accent", 3)
-            words = say("pressure.used"), f"{self.looks[-1].used / 2**30:.3g}"
-            for n, said in enumerate(words):
-                yield word(
-                    f"{key}/used/{n}", bar + _BAR / 2, base - 44 + 18 * n, said, "on-accent", bold=True
-                )
+                high = max(ends[n + 1] - ends[n] - 1, 2)
+                yield Band(f"{key}/{n}", x, ends[n], _BAR, high, "line" if n else "unhealthy", 2, not n)
+                yield word(f"{key}/{n}/name", x - 10, place, name, anchor="end")
+        yield Band(f"{key}/pods", x, ends[-1], _BAR, up(0) - ends[-1], "edge", 2, outlined=True)
+        for n, words in enumerate(self.names[-2:]):
+            place = (ends[-1] + up(0)) / 2 + line_height() * n
+            yield word(f"{key}/pods/{n}", x - 10, place, words, "ink", "end", bold=not n)
+        for look in self.looks[-1:]:
+            yield Band(f"{key}/used", x + 8, up(look.used), _BAR - 16, up(0) - up(look.used), "accent", 3)
+            for n, words in enumerate((say("pressure.used"), f"{look.used / 2**30:.3g}")):
+                place = up(0) - 44 + 18 * n
+                yield word(f"{key}/used/{n}", x + _BAR / 2, place, words, "on-accent", bold=True)
 
-    def _course(self, key: str, left: float, right: float, base: float) -> Iterator[Mark]:
-        def at(time: float) -> float:
-            return left + (right - left) * min(time / self.until, 1.0)
+    def _lines(self, key: str, at: Scale, up: Scale) -> Iterator[Mark]:
+        """What is available when the kubelet acts, from above."""
+        lines = sorted((amount, name) for name in ("hard", "soft") if (amount := getattr(self.gauge, name)))
+        levels = [up(self.gauge.capacity - amount) for amount, _ in lines]
+        for (amount, name), level, told in zip(lines, levels, _apart([y + 5 for y in levels]), strict=True):
+            yield Line(f"{key}/{name}", ((at(0), level), (at(self.until), level)), dashed=name == "soft")
+            words, tone = (
+                say(f"pressure.line.{name}", amount=gi(amount)),
+                "muted" if name == "soft" else "unhealthy",
+            )
+            yield word(f"{key}/{name}/words", at(self.until) + 8, told, words, tone, "start")
 
+    def _course(self, key: str, at: Scale, up: Scale, room: float) -> Iterator[Mark]:
         waits = [n for n, look in enumerate(self.looks) if look.waits]
         if waits:
-            first, last = self.looks[waits[0]].at, self.looks[min(waits[-1] + 1, len(self.looks) - 1)].at
-            wide = max(at(last) - at(first), 3.0)
-            yield Band(f"{key}/grace", at(first), base - self.high, wide, self.high, radius=3)
-            yield word(f"{key}/grace/words", at(first) + 5, base - 12, say("pressure.grace"), "ink", "start")
-        yield Line(f"{key}/axis", ((left, base), (right, base)), "quiet")
-        most = max(1.0, (right - left) / 64)
-        every = next((n for n in (30, 60, 120, 300, 600) if self.until / n <= most), 3600)
-        for time in range(0, int(self.until) + 1, every) if self.looks else ():
-            yield word(
-                f"{key}/time/{time}", at(time), base + 20, say("pressure.minutes", minutes=f"{time / 60:g}")
+            start, end = (at(self.looks[n].at) for n in (waits[0], min(waits[-1] + 1, len(self.looks) - 1)))
+            yield Band(
+                f"{key}/grace", start, up(self.gauge.capacity), max(end - start, 3.0), self.high, radius=3
             )
-        told = 0.0
-        lines = ((self.gauge.hard, "hard", "unhealthy"), (self.gauge.soft, "soft", "muted"))
-        for amount, name, tone in sorted(lines):  # from above, so that words stand at their lines
-            if amount:
-                level = self._up(self.gauge.capacity - amount, base)
-                words, told = (
-                    say(f"pressure.line.{name}", amount=gi(amount)),
-                    max(level + 5, told + line_height()),
-                )
-                yield Line(f"{key}/{name}", ((left, level), (right, level)), "quiet", dashed=name == "soft")
-                yield word(f"{key}/{name}/words", right + 8, told, words, tone, "start")
-        points = tuple((at(look.at), self._up(look.used, base)) for look in self.looks)
-        if points:
-            yield Line(f"{key}/used", (points[0], *points), "strong")
-            yield Dot(f"{key}/now", *points[-1], 5)
-        yield from self._evicted(key, points, left, right, base - 36)
-
-    def _evicted(
-        self, key: str, points: Sequence[tuple[float, float]], left: float, right: float, base: float
-    ) -> Iterator[Mark]:
-        """Who had to go when; words that would run into those before them stand one line higher."""
-        free, foot = left, base
+            yield word(f"{key}/grace/words", start + 5, up(0) - 12, say("pressure.grace"), "ink", "start")
+        for time, words in ticks(self.until, room):
+            yield word(f"{key}/time/{time:g}", at(time), up(0) + 20, words)
+        points = tuple((at(look.at), up(look.used)) for look in self.looks)
+        yield Line(f"{key}/used", (points[0], *points), "strong")
+        yield Dot(f"{key}/now", *points[-1], 5)
+        free = line = 0.0
         for look, (across, level) in zip(self.looks, points, strict=True):
-            if look.evicted:
-                yield Dot(f"{key}/evicted/{look.at:g}", across, level, 6, "unhealthy")
-                room = text_width(words := say("pressure.evicted", pods=", ".join(look.evicted)), bold=True)
-                place = min(max(across, left + room / 2), right - room / 2)
-                foot = foot - line_height() if place - room / 2 < free else base
-                free = max(free, place + room / 2 + 8)
-                yield Line(
-                    f"{key}/evicted/{look.at:g}/to",
-                    ((across, level), (across, foot - 14)),
-                    "faint",
-                    dashed=True,
+            if look.evicted:  # words that would run into those before them stand one line higher
+                half = (
+                    text_width(words := say("pressure.evicted", pods=", ".join(look.evicted)), bold=True) / 2
                 )
-                yield word(f"{key}/evicted/{look.at:g}/words", place, foot, words, "unhealthy", bold=True)
+                middle = min(max(across, at(0) + half), at(self.until) - half)
+                line = line + line_height() if middle - half < free else 0.0
+                free, foot, name = (
+                    max(free, middle + half + 8),
+                    up(0) - 36 - line,
+                    f"{key}/evicted/{look.at:g}",
+                )
+                yield Dot(name, across, level, 6, "unhealthy")
+                yield Line(f"{name}/to", ((across, level), (across, foot - 14)), "faint", dashed=True)
+                yield word(f"{name}/words", middle, foot, words, "unhealthy", bold=True)
 
-    def _strip(self, key: str, held: Sequence[Look], left: float, right: float, top: float) -> Iterator[Mark]:
-        yield Line(f"{key}/rule", ((left, top + 10), (right, top + 10)), "rule")
+    def _strip(self, key: str, kind: str, x: float, top: float, at: Scale) -> Iterator[Mark]:
+        held = [look for look in self.looks if getattr(look, kind)]
+        words = say(f"pressure.{kind}", names=", ".join(getattr(held[-1], kind)) if held else "").strip()
+        yield word(key, x, top + 15, words, "unhealthy" if held else "muted", "start", bold=bool(held))
+        yield Line(f"{key}/rule", ((at(0), top + 10), (at(self.until), top + 10)), "rule")
         if held:
-            start, end = (
-                left + (right - left) * min(look.at / self.until, 1.0) for look in (held[0], held[-1])
-            )
+            start, end = at(held[0].at), at(held[-1].at)
             yield Band(f"{key}/band", start, top, max(end - start, 4.0), 20, "unhealthy", 4, outlined=True)
 
 
@@ -186,34 +204,40 @@ class Order(Part):
     """
 
     def __init__(self, ranking: Ranking) -> None:
-        self.rows, self.ranking = order_rows(ranking), ranking
+        self.ranking, self.counted = ranking, ranking.by.resource == "pids"
+        groups = enumerate(ranking.groups(), 1)
+        self.rows = [self._row(str(place), each) for place, group in groups for each in group]
+        self.last = max(88.0, *(text_width(row[-1]) + 14 for row in self.rows))  # the room of the last key
+
+    def _row(self, place: str, each: Ranked) -> tuple[str, ...]:
+        """Place, name, use and request, then the value of each key."""
+        if self.counted:
+            about = say("pressure.processes", count=each.usage)
+            return place, each.pod.name, about, str(each.priority), str(each.usage)
+        about = say("pressure.of", used=gi(each.usage or 0), request=gi(each.request.value()))
+        over = say("pressure.yes" if each.over_request else "pressure.no")
+        amount = f"{'+' * (each.over > 0)}{gi(each.over // 10**9)}"
+        return place, each.pod.name, about, over, str(each.priority), amount
 
     def least(self) -> float:
-        return self._names() + _NARROW[0] + _NARROW[1] + 12
-
-    def _names(self) -> float:
-        """The room for names and for the first key."""
         words = [max(text_width(name, bold=True), text_width(about)) for _, name, about, *_ in self.rows]
-        return max(words) + 18 + 32
+        return max(words) + 62 + _KEY + self.last
 
     def about(self) -> str:
         return say("pressure.order.about", pods=", ".join(name for _, name, *_ in self.rows))
 
     def tables(self) -> tuple[Table, ...]:
-        over = "" if self.ranking.by.resource == "pids" else "over "
-        return (table("order", f"place pod asks {over}priority amount", self.rows),)
+        return (table("order", f"place pod asks {'over ' * (not self.counted)}priority amount", self.rows),)
 
     def lay(self, width: float, key: str) -> Block:
-        width = min(width, 640.0)  # what is compared stands near to whom it is of
-        counted = self.ranking.by.resource == "pids"
-        keys = [key for key, _ in self.ranking.ranked[0].keys(self.ranking.by.resource) if key != "no stats"]
-        room_left = width - self._names() - 12
-        first, last = next((w for w in (_ONE_LINE, _WIDE) if sum(w) <= room_left - 60), _NARROW)
-        ends = [width - 12 - last * (n > 0) - first * (n > 1) for n in reversed(range(len(keys)))]
-        names = [say(f"pressure.key.{'processes' if counted and key == keys[-1] else key}") for key in keys]
-        one = first == _ONE_LINE[0]
-        room = [first if one else 66.0, (first if one else _NARROW[0]) - 8, last - 8][-len(names) :]
-        heads = [flow(name, wide) for name, wide in zip(names, room, strict=True)]
+        width = min(width, max(480.0, self.least()))  # what is compared stands near to whom it is of
+        keys = [
+            name for name, _ in self.ranking.ranked[0].keys(self.ranking.by.resource) if name != "no stats"
+        ]
+        ends = [width - 12 - self.last * (n > 0) - _KEY * (n > 1) for n in reversed(range(len(keys)))]
+        names = [*keys[:-1], "processes" if self.counted else keys[-1]]
+        room = [*(_KEY for _ in keys[1:]), self.last - 8]
+        heads = [flow(say(f"pressure.key.{name}"), wide) for name, wide in zip(names, room, strict=True)]
         top = line_height() * max(map(len, heads)) + 6
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:
@@ -236,42 +260,14 @@ class Order(Part):
         return Block(top + 42 * len(self.rows), draw)
 
 
-def order_rows(ranking: Ranking) -> list[tuple[str, ...]]:
-    """The pods in their order: place, name, use and request, then the value of each key."""
-    rows: list[tuple[str, ...]] = []
-    for place, group in enumerate(ranking.groups(), 1):
-        for each in group:
-            counted = ranking.by.resource == "pids"
-            used = str(each.usage) if counted else gi(each.usage or 0)
-            request = gi(each.request.value())
-            about = (
-                say("pressure.processes", count=used)
-                if counted
-                else say("pressure.of", used=used, request=request)
-            )
-            over = [] if counted else [say("pressure.yes" if each.over_request else "pressure.no")]
-            amount = used if counted else f"{'+' * (each.over > 0)}{gi(each.over // 10**9)}"
-            rows.append((str(place), each.pod.name, about, *over, str(each.priority), amount))
-    return rows
-
-
 def pressure_picture(
     title: str, sentence: str, memory: Memory, ranking: Ranking | None = None, width: float = WIDTH
 ) -> Picture:
     """Draw a node's memory and, if it is asked for, who would go first."""
-    cards: list[Part] = [Card("", memory)]
-    if ranking is not None and ranking.ranked:
-        cards.append(Card(say("pressure.order"), Order(ranking)))
+    who = [Card(say("pressure.order"), Order(ranking))] if ranking and ranking.ranked else []
     rows = [
-        (
-            f"{look.at:g}",
-            gi(look.used),
-            ", ".join(look.conditions),
-            ", ".join(look.taints),
-            ", ".join(look.evicted),
-        )
-        for look in memory.looks
+        (f"{e.at:g}", gi(e.used), *map(", ".join, (e.conditions, e.taints, e.evicted))) for e in memory.looks
     ]
     facts = Facts(table("looks", "time used conditions taints evicted", rows))
-    shares = (1.45, 1.0) if len(cards) > 1 else (1.0,)
-    return picture(title, sentence, Row(Row(*cards, shares=shares), facts, shares=(1, 0), gap=0), width)
+    shown = Row(Card("", memory), *who, shares=(1.45, 1.0)[: 1 + len(who)])
+    return picture(title, sentence, Row(shown, facts, shares=(1, 0), gap=0), width)

@@ -1,21 +1,22 @@
-"""Lab 10: a score as a curve over how full a node would be, which the reader bends."""
+"""A score as a curve over how full a node would be, which the reader bends."""
 
 from collections.abc import Sequence
 
 from kubedev.scheduler.cycle import Decision
 from kubedev.scheduler.plugins.resource_scores import ResourceScore
 from kubedev.views.catalogue import say
+from kubedev.views.charts import shape_figure as figure
 from kubedev.views.curve import Curve
 from kubedev.views.grammar import Column, Facts, picture
 from kubedev.views.picture import Picture, table
 from kubedev.views.style import WIDTH
 
-__all__ = ["shape_picture"]
+__all__ = ["draw", "figure"]
 
 Shape = Sequence[tuple[int, int]]
 
 
-def shape_picture(shape: Shape, decision: Decision, width: float = WIDTH) -> Picture:
+def draw(shape: Shape, decision: Decision, width: float = WIDTH) -> Picture:
     """Draw the curve with the nodes on it, each where it would be with the pod; one resource is scored."""
     full = _full(decision)
     totals = decision.scores.totals if decision.scores else {}

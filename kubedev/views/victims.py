@@ -1,4 +1,4 @@
-"""Lab 11: who would have to go for a pod that fits nowhere: nodes as stacks of pods, and the criteria below them."""
+"""Who would have to go for a pod that fits nowhere: nodes as stacks of pods, and the criteria below them."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -14,9 +14,10 @@ from kubedev.scheduler.snapshot import priority_of
 from kubedev.views.catalogue import say
 from kubedev.views.grammar import Card, Column, Facts, Part, Row, Space, Words, picture
 from kubedev.views.picture import Look, Picture, table
+from kubedev.views.stage import Frame, Stage
 from kubedev.views.style import WIDTH
 
-__all__ = ["Search", "victims_pictures"]
+__all__ = ["draw", "show", "victims_pictures"]
 
 _NODES = 5  # so many have a column
 _WIDE = 900  # what they need with what each pod takes
@@ -25,6 +26,17 @@ _LOOKS: dict[str, tuple[Look, str]] = {
     "there": ("plain", "muted"), "stays": ("plain", "muted"), "gone": ("impossible", "muted"),
     "back": ("lit", "free"), "victim": ("impossible", "unhealthy"),
 }  # fmt: skip
+
+
+def show(decision: Decision, nodes: Sequence[NodeInfo], end: bool = False) -> Stage:
+    """The search for victims as a stage, from moment to moment, or at its `end` at once."""
+    pictures = victims_pictures(decision, nodes)
+    return Stage(list(map(Frame, pictures)), since=len(pictures) - 1 if end else 0, play=not end)
+
+
+def draw(decision: Decision, nodes: Sequence[NodeInfo]) -> Picture:
+    """The same at its end, as a picture."""
+    return victims_pictures(decision, nodes)[-1]
 
 
 def victims_pictures(decision: Decision, nodes: Sequence[NodeInfo], width: float = WIDTH) -> list[Picture]:

@@ -208,7 +208,7 @@ class Lab:
 
     def test_every_button_of_a_live_picture_can_be_pressed(self, reader: Reader) -> None:
         panels = reader.panels(live=True)
-        stages = re.compile(r"\b(show|turns|play|scheduling\.cycle|queueing\.(?:watch|victims))\(")
+        stages = re.compile(r"\b(show|turns|play|queueing\.watch)\(")
         assert bool(panels) == any(stages.search(source) for source in reader.sources.values())
         pressed = set()
         for panel in panels:

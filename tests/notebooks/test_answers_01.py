@@ -48,7 +48,7 @@ def test_the_answer_is_right(exercise: int) -> None:
             3,
             "pods.apply(lab, pods.manifest(pods.container('serve', cpu=1), "
             "init=[pods.container('load', limits={'cpu': 8})], name='first'))",
-            "container load of pod first may use 8 of cpu, and needs 12 to be as fast",
+            "container load of pod first may use 8 of cpu, but needs 12 to be as fast",
         ),
         (
             3,

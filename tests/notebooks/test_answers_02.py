@@ -27,7 +27,7 @@ def test_the_answer_is_right(exercise: int) -> None:
         ),
         (1, "quiet.send('g0'); quiet.start()", "device g1 of example.com/gpu is not on gpu-node-1"),
         (1, "quiet.start(); quiet.stop()", "the plugin of example.com/gpu on gpu.sock is stopped"),
-        (2, "", "gpu.sock: the kubelet of gpu-node-1 dials it since Register was called"),
+        (2, "", "gpu.sock: the kubelet of gpu-node-1 has been dialling it since Register was called"),
         (2, f"{ANEW}; gpu.run('serve')", "no plugin of example.com/gpu is registered"),
         (3, "", "card-a.sock was superseded by card-b.sock, and their lists are not added up"),
         (3, "a.stop()", "pod pair is Pending, not Running"),
@@ -44,7 +44,7 @@ def test_the_answer_is_right(exercise: int) -> None:
             "def way_back(graph, state):\n"
             "    path = networkx.shortest_path(graph, state, 'connected')\n"
             "    return [next(iter(graph[a][b])) for a, b in zip(path, path[1:])] + ['list comes']",
-            "from connected: your events are list comes, and 0 are enough",
+            "from connected: your events are list comes, but 0 are enough",
         ),
         (4, "way_back = lambda graph, state: graph.nowhere", "absent: your answer raised AttributeError"),
     ],

@@ -28,16 +28,16 @@ def test_the_answer_is_right(exercise: int) -> None:
         (
             3,
             "",
-            "two plugins want env NVIDIA_VISIBLE_DEVICES. d1 is kept, d0 of nvidia.com/gpu.shared is dropped",
+            "two plugins want env NVIDIA_VISIBLE_DEVICES. d1 is kept, and d0 of nvidia.com/gpu.shared is dropped",
         ),
         (
             3,
             "lab.set_health('d0', healthy=True, resource=whole); lab.delete('stream')\n"
             "lab.apply(allocate.pod_yaml('stream', {whole: 1, shared: 1}))",
-            "env NVIDIA_VISIBLE_DEVICES=d0 is wanted by nvidia.com/gpu, nvidia.com/gpu.shared",
+            "nvidia.com/gpu, nvidia.com/gpu.shared all want env NVIDIA_VISIBLE_DEVICES=d0",
         ),
         (3, "lab.delete('stream')", "there is no pod stream"),
-        (4, "", "d1 (3 needed, 2 in use, 1 unhealthy): your answer gives 'all', and it has to be 'healthy'"),
+        (4, "", "d1 (3 needed, 2 in use, 1 unhealthy): your answer gives 'all', but it has to be 'healthy'"),
         (
             4,
             "last = lambda graph, device: 'taken' if device in graph.nodes['taken']['devices'] else 'available'",

@@ -36,7 +36,7 @@ def test_exercise_one(lab: Notebook, device: str) -> None:
     lab.run("one-scene")
     assert lab.run("one-check").broken == [
         "mask {0} is preferred as well: a0, a1, a2 are free there",
-        "mask {1} is no hint for pod new: 2 free of 3, 3 asked",
+        "mask {1} is not a hint for pod new: 2 of 3 are free, and 3 are asked for",
     ]
     lab.say(f'wiring.turn({device}="NUMA 1")')
     assert lab.run("one-check")
@@ -46,9 +46,9 @@ def test_exercise_one(lab: Notebook, device: str) -> None:
     ("wrong", "sentence"),
     [
         ('c0="NUMA 1"', "mask {0} is preferred as well: a0, a1, a2 are free there"),
-        ('a3="NUMA 1"', "mask {1} is no hint for pod new: 2 free of 4, 3 asked"),
+        ('a3="NUMA 1"', "mask {1} is not a hint for pod new: 2 of 4 are free, and 3 are asked for"),
         ('a0="NUMA 1", a1="NUMA 2"', "2 devices were changed (a0, a1); one is allowed"),
-        ('b0="NUMA 2"', "mask {1} is no hint for pod new: 1 free of 2, 3 asked"),
+        ('b0="NUMA 2"', "mask {1} is not a hint for pod new: 1 of 2 are free, and 3 are asked for"),
     ],
 )
 def test_exercise_one_answered_wrongly(lab: Notebook, wrong: str, sentence: str) -> None:
@@ -63,7 +63,7 @@ def test_b36_exercise_two(lab: Notebook, pods: str) -> None:
     assert lab.run("two-check").broken == [
         "policy restricted refuses pod new with TopologyAffinityError: the hints merge to {0,1}, not preferred",
         "mask {0,1} is a hint for pod new, but not preferred: {0} has 2 in all (a0, a1), free or not, "
-        "and 2 are asked",
+        "and 2 are asked for",
     ]
     lab.say(f"holders.turn({pods})")
     assert lab.run("two-check")
@@ -88,8 +88,8 @@ def test_b39_exercise_three(lab: Notebook, change: str) -> None:
 @pytest.mark.parametrize(
     ("wrong", "sentence"),
     [
-        ('x1="no topology"', "free, and with a NUMA node, there is only this: x2"),
-        ('x2="NUMA 1"', "free, and with a NUMA node, there is only this: x2"),
+        ('x1="no topology"', "the only free devices with a NUMA node are x2"),
+        ('x2="NUMA 1"', "the only free devices with a NUMA node are x2"),
         ('x0="NUMA 1"', "policy single-numa-node refuses pod new with TopologyAffinityError"),
         ('x0="NUMA 0", x1="NUMA 0"', "2 devices were changed (x0, x1); one is allowed"),
     ],
@@ -113,7 +113,7 @@ def test_exercise_four(lab: Notebook) -> None:
         (
             "[facts['number'] for node, facts in graph.nodes(data=True)"
             " if facts['kind'] == 'numa node' and graph.out_degree(node) >= count]",
-            "4 NUMA nodes, 1 asked for: your answer gives {0, 1, 2, 3}, and it has to be {1, 3}",
+            "4 NUMA nodes, 1 asked for: your answer gives {0, 1, 2, 3}, but it has to be {1, 3}",
         ),
         ("graph.enough", "your answer raised AttributeError"),
     ],
@@ -159,8 +159,8 @@ def test_s19_null_is_admitted_by_all_and_no_place_by_two(
         capsys.readouterr()
         lab.run("knob-policies")
         assert capsys.readouterr().out.splitlines() == [
-            "null is admitted by: none best-effort restricted single-numa-node",
-            "[] is admitted by: none best-effort",
+            "null: it does not care | admitted by: none best-effort restricted single-numa-node",
+            "[]: no place will do | admitted by: none best-effort",
         ]
     finally:
         lab.say("lab.close()")

@@ -51,7 +51,7 @@ def test_q10_three_lists(lab: Notebook) -> None:
 def test_c1_two_answers_then_and_one_now(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
     lab.run("then-scene", "then-orders", "then-try")
     lines = capsys.readouterr().out.splitlines()
-    assert lines == ["v1.21 aligned: a", "v1.21 aligned:", "v1.32 {'a': 'aligned', 'b': 'unaligned'}"]
+    assert lines == ["v1.21 aligned: a", "v1.21 aligned: none", "v1.32 {'a': 'aligned', 'b': 'unaligned'}"]
     lab.run("then-predict", "then-run")
     assert facts(lab.run("then-gap")) == {"v1.21": ("1 to 9",), "v1.32": ("never",)}
 
@@ -105,7 +105,7 @@ def test_b38_exercise_one(lab: Notebook, answer: str) -> None:
     assert lab.run("one-check").broken == [
         "policy restricted refuses pod asks-2 with TopologyAffinityError: the hints merge to {0,1}, not preferred",
         "mask {0,1} is a hint for pod asks-2, but not preferred: {0} has 2 in all (a0, a1), free or not, "
-        "and 2 are asked",
+        "and 2 are asked for",
     ]
     lab.say(f"turns.turn({answer})")
     assert lab.run("one-check")
@@ -148,7 +148,7 @@ def test_b41_exercise_two_answered_wrongly(lab: Notebook, body: str, sentence: s
 def test_b43_exercise_three(lab: Notebook) -> None:
     lab.run("three-scene", "three-yours")
     assert lab.run("three-check").broken[0] == (
-        "machine tray: 34 NUMA nodes are tried, which makes 17,179,869,183 masks for each resource; 2 would do"
+        "machine tray: 34 NUMA nodes are tried, which makes 17,179,869,183 masks for each resource; 2 would be enough"
     )
     lab.say(
         "def nodes_to_try(devices, numa_nodes):\n"
@@ -169,7 +169,7 @@ def test_b43_exercise_three(lab: Notebook) -> None:
             "{node for device in devices for node in device.numa_nodes}",
             "machine wide: your answer raised TypeError",
         ),
-        ("[34]", "machine tray: NUMA 34 is tried, and the machine has no such node"),
+        ("[34]", "machine tray: NUMA 34 is tried, but the machine has no such node"),
     ],
 )
 def test_b43_exercise_three_answered_wrongly(lab: Notebook, body: str, sentence: str) -> None:

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from kubedev.lab import queueing, scheduling
-from kubedev.scheduler.preemption.preemption import CRITERIA, DefaultPreemption, select_candidate
+from kubedev.scheduler.preemption.preemption import CRITERIA, DefaultPreemption, Preemption, select_candidate
 from kubedev.scheduler.preemption.victims import NodeTrial
 from kubedev.scheduler.queue.cluster_events import NODE_ADD, ActionType, ClusterEvent
 from kubedev.scheduler.queue.queue_state import Durations
@@ -18,14 +18,14 @@ RIGHT = answers(NAME)
 
 
 def woken(lab: Notebook, at: int) -> dict[str, tuple[bool, str]]:
-    told = queueing.answers(lab.names["lab"], at)
+    told = queueing.answers(lab.names["lab"].history, at)
     return {name: (bool(each.strategy), each.plugin) for name, each in told.items()}
 
 
 def test_a_node_joins_and_the_plugin_that_refused_a_pod_decides(lab: Notebook) -> None:
     lab.run("see-scene")
     before = lab.names["before"]
-    waits = queueing.queue(lab.names["lab"], before).unschedulable
+    waits = lab.names["lab"].history[before].state.scheduler.queue.unschedulable
     assert {q.pod.name: (set(q.unschedulable_plugins), q.gated) for q in waits.values()} == {
         "eight": ({"NodeResourcesFit"}, False),
         "web": ({"NodePorts"}, False),
@@ -42,7 +42,8 @@ def test_a_node_joins_and_the_plugin_that_refused_a_pod_decides(lab: Notebook) -
         "near": (True, "InterPodAffinity"),
         "cache": (True, "NodeAffinity"),
     }
-    moment = queueing.queue(lab.names["lab"], queueing.asked(lab.names["lab"], before))
+    history = lab.names["lab"].history
+    moment = history[queueing.asked(history, before)].state.scheduler.queue
     assert moment.place_of("default/cache") is Place.BACKOFF  # it was refused just now
     assert moment.place_of("default/web") is Place.ACTIVE
     said = [frame.picture.sentence for frame in stage.frames]
@@ -96,7 +97,7 @@ def test_c6_every_event_woke_all_and_now_a_hint_decides(lab: Notebook) -> None:
     shown = lab.run("then-multiples")
     assert "21 tries for 8 events" in shown.picture.sentence
     lab.say("lab.seek(at); lab.cordon()")
-    assert {each.event for each in queueing.answers(lab.names["lab"], lab.names["at"]).values()} == {
+    assert {each.event for each in queueing.answers(lab.names["lab"].history, lab.names["at"]).values()} == {
         "NodeUpdateNodeTaint"  # the controller's: the cordon itself is no event
     }
 
@@ -120,8 +121,8 @@ def test_pauses_double_up_to_ten_seconds_and_the_net_is_five_minutes_wide(
 def test_a_gated_pod_is_not_tried_by_the_net_either(lab: Notebook) -> None:
     lab.run("see-scene")
     lab.say("lab.advance(700)")
-    assert queueing.tries(lab.names["lab"], "job") == []
-    assert len(queueing.tries(lab.names["lab"], "eight")) == 3
+    assert queueing.tries(lab.names["lab"].history, "job") == []
+    assert len(queueing.tries(lab.names["lab"].history, "eight")) == 3
 
 
 def test_an_event_that_comes_while_a_pod_is_tried_is_kept(
@@ -149,8 +150,8 @@ def test_five_criteria_choose_the_node(lab: Notebook) -> None:
     ]
 
 
-def test_fewer_victims_win_even_where_priorities_are_negative() -> None:
-    one, *two = (queueing.pod(f"p{n}", -5, 1) for n in range(3))
+def test_fewer_victims_win_even_where_priorities_are_negative(lab: Notebook) -> None:
+    one, *two = (lab.names["pod"](f"p{n}", -5, 1) for n in range(3))
     trials = [NodeTrial("two", SUCCESS, victims=tuple(two)), NodeTrial("one", SUCCESS, victims=(one,))]
     assert select_candidate(trials)[1] == ("one",)
     later = [replace(one, start_time=9.0), replace(one, start_time=5.0)]
@@ -224,11 +225,13 @@ def test_b53_exercise_one_is_what_the_search_says(lab: Notebook) -> None:
         (2, 1000, 4, (50, 4)), (8, 1000, 4, (50, 4)), (2, 1000, 4, (1000, 4)), (3, 1000, 4, (2000, 2), (50, 2)),
         (2, 1000, 4, (2000, 2), (50, 2)), (8, 1000, 4),
     ):  # fmt: skip
-        held = queueing.pod
+        held = lab.names["pod"]
         node = scheduling.node(
             "n", {GPU: there}, holds=[held(f"p{n}", *each) for n, each in enumerate(holds)]
         )
-        found = queueing.preempt(held("p", priority, asks), [node])
+        result = scheduling.decide(held("p", priority, asks), [node]).post_filter
+        found = result and result.why
+        assert isinstance(found, Preemption)
         said = words[lab.names["verdict"](asks, priority, there, holds)]
         assert bool(found.victims) == (not said)
         assert said in found.trials[0].status.message
@@ -238,7 +241,7 @@ def test_b63_exercise_two_is_what_kubernetes_hint_says(lab: Notebook) -> None:
     lab.run("two-scene")
     lab.say("lab = Lab('11-test', nodes=1, transport='memory'); lab.apply(manifest('p', 0, 2))")
     lab.say(RIGHT[1])
-    queue = queueing.queue(lab.names["lab"])
+    queue = lab.names["lab"].state.scheduler.queue
     made = lab.names["node"]
     changes = [(None, made(4)), (None, made(1)), (made(4), made(5)), (made(5), made(4)), (made(0), made(1)),
                (made(4), made(4) | {"memory": 64}), (made(4), made(4, pods=250))]  # fmt: skip

@@ -110,7 +110,10 @@ def test_q13_the_scheduler_keeps_all_away_and_the_kubelet_best_effort_pods_alone
 def test_two_pressures_at_once_keep_out_even_who_tolerates(lab: Notebook) -> None:
     lab.run("in-predict", "in-scene")
     bound = lab.names["comers"]("node")
-    both = {name: pressure.admits(pod, "MemoryPressure", "PIDPressure") for name, pod in bound.items()}
+    both = {
+        name: pressure.admit_under_pressure(["MemoryPressure", "PIDPressure"], pod)
+        for name, pod in bound.items()
+    }
     assert [name for name, said in both.items() if not said] == ["critical"]
 
 

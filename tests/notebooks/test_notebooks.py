@@ -60,6 +60,14 @@ def test_a_cell_has_at_most_eight_lines_and_a_title(lab: Path) -> None:
         assert cell.source.startswith("# "), cell.id  # the line that is shown of a hidden cell
 
 
+@each_lab
+def test_a_prediction_asks(lab: Path) -> None:
+    """The card stands alone on a slide: the code around it does not say what is to be predicted."""
+    for cell in code(nbformat.read(lab, as_version=4).cells):
+        for asked in re.findall(r'predict\("[\w-]+",\s*"([^"]*)"', cell.source):
+            assert asked.endswith(("?", ":", "...")), cell.id
+
+
 @pytest.fixture(scope="class")
 def kernel(lab: Path) -> Iterator[Kernel]:
     """A lab's kernel: from the top, and then all again."""

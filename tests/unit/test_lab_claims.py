@@ -105,7 +105,7 @@ def test_why_a_claim_does_not_fit_in_words(lab: Lab) -> None:
     assert lines[0] == (
         f'gpu-node-1 gpu-node-1/d0 selector #0 of the request is not true: {GPU}.model == "A100"'
     )
-    shared = f"its {DRIVER}/switch is 1, that of the others 0: all are to share one"
+    shared = f"its {DRIVER}/switch is 1, and the others have 0: all have to share one"
     assert f"gpu-node-2 gpu-node-2/d1 {shared}" in lines
     assert {line.split()[0] for line in lines} == set(MODELS)
 
@@ -142,7 +142,7 @@ def test_a_device_without_the_attribute_never_shares_it(lab: Lab) -> None:
     spec = claimed(2)
     spec["devices"]["constraints"] = [{"matchAttribute": f"{DRIVER}/rack"}]
     wants(lab, spec)
-    without = f"has no attribute {DRIVER}/rack, which all devices of the claim are to share"
+    without = f"has no attribute {DRIVER}/rack, which all devices of the claim have to share"
     assert said(lab)[0] == f"gpu-node-1 gpu-node-1/d0 {without}"
 
 

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterator
 from itertools import product
+from typing import Any
 
 import pytest
 from traitlets import TraitError
@@ -208,7 +209,7 @@ def test_a_click_follows_a_device() -> None:
     action = next(m.action for m in explorer.picture.picture.marks if isinstance(m, Cell) and m.label == "5")
     explorer.act({"do": action})
     assert explorer.values["follow"] == "d5"
-    with pytest.raises(TraitError):
+    with pytest.raises(TraitError, match=r"expected one of .*'d7' for follow; got 'nobody-knows'"):
         explorer.act({"do": "follow:nobody-knows"})
     with pytest.raises(KeyError, match="expected one of the knobs"):
         explorer.act({"do": "what:ever"})
@@ -286,6 +287,25 @@ def test_s18_held_devices_are_drawn_as_held(moment: str) -> None:
     assert drawn <= {DeviceState.ALLOCATED, DeviceState.UNHEALTHY_IN_USE}
     assert drawn
     assert natural_list(held) in [row[2] for row in picture.tables[0].rows if row[0] == "in use"]
+
+
+@pytest.mark.parametrize("turned", [{"plugin": "not on offer"}, {"reusable": 2, "mask": 0}])
+def test_a_wish_keeps_the_look_of_the_device(turned: dict[str, Any]) -> None:
+    knobs: dict[str, Any] = {"needed": 3, "mask": 0b01, "in_use": 3, "unhealthy": 1, **turned}
+    cells = [m for m in draw_allocation(**knobs).marks if isinstance(m, Cell) and m.label]
+    first = {cell.label: cell.state for cell in reversed(cells)}
+    wished = {cell.label: cell.state for cell in cells if cell.starred}
+    assert wished
+    assert DeviceState.ALLOCATED in wished.values()
+    assert wished == {label: first[label] for label in wished}
+
+
+def test_a_mark_says_what_a_knob_was_set_to() -> None:
+    explorer = explore(draw_allocation, **KNOBS, frames=FRAMES)
+    explorer.turn(needed=4)
+    explorer.turn(mask=0b01, moment="runs")
+    labels = [frame.label for frame in explorer.picture.frames]
+    assert labels == ["", "needed 4", "mask {0}, it runs, the kubelet restarted"]
 
 
 def test_b28_a_plugin_that_is_frozen_keeps_its_node_waiting_until_it_goes_on(lab: Lab) -> None:

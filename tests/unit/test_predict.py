@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from kubedev.lab import predict
+from kubedev.lab.check import tried
 from kubedev.lab.predict import Prediction
 
 
@@ -104,3 +105,11 @@ def test_facts_in_another_order_stand_at_their_own_fields() -> None:
     gap = prediction.compare(allocatable=7, capacity=8)
     assert [name for name, *_ in gap.rows] == ["capacity", "allocatable"]
     assert [row["is"] for row in card(prediction)["seen"]] == [[2], [1]]
+
+
+def test_a_check_tells_as_much_as_is_read() -> None:
+    checked = tried(lambda _: None, {f"case {n}": (n, n) for n in range(24)})
+    assert len(checked.broken) == 24
+    assert repr(checked).count("your answer gives None") == checked._repr_html_().count("<li>case") == 5
+    assert repr(checked).endswith("and 19 more like these")
+    assert "more like these" not in repr(tried(lambda _: None, {f"case {n}": (n, n) for n in range(5)}))

@@ -192,8 +192,8 @@ def test_a_method_without_self_is_told_what_it_looks_like() -> None:
     ("more", "key", "advice"),
     [
         ({"list_and_watch": None}, "list-at-once", "Write the method list_and_watch(self). Send the list"),
-        ({"cards": "g0"}, "list-at-once", "Mend Mine.list_and_watch: "),
-        ({"needs": None}, "allocate-one", "Mend Mine.allocate: "),
+        ({"cards": "g0"}, "list-at-once", "Correct Mine.list_and_watch: "),
+        ({"needs": None}, "allocate-one", "Correct Mine.allocate: "),
         ({"cards": ["g0", "g0"]}, "device-ids", "Make ids unique"),
     ],
 )
@@ -206,8 +206,8 @@ def test_what_is_to_do_is_about_the_method_where_that_is_missing_or_fails(
 def test_what_is_broken_and_what_waits_for_it_are_told_apart() -> None:
     said = own.draw(like(allocate=None)).sentence, own.draw(like(list_and_watch=None)).sentence
     outcomes = [one.outcome for one in judge(like(list_and_watch=None))]
-    assert "broken: 4. ○ not come to yet: 0" in said[0]
-    assert f"broken: 1. ○ not come to yet: {outcomes.count('not yet')}" in said[1]
+    assert "broken: 4. ○ not tried yet: 0" in said[0]
+    assert f"broken: 1. ○ not tried yet: {outcomes.count('not yet')}" in said[1]
     assert outcomes.count("not yet") > 10
 
 

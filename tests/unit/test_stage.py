@@ -283,7 +283,7 @@ def test_what_cannot_be_linked_is_refused(lab: Lab) -> None:
     stage = lab.show()
     with pytest.raises(ValueError, match="expected a widget with a value, got HBox"):
         stage.link(widgets.HBox(), {"do": "advance"})
-    with pytest.raises(ValueError, match="lacks device, healthy"):
+    with pytest.raises(ValueError, match="still needs device, healthy"):
         stage.link(widgets.Checkbox(), {"do": "set_health"})
 
 

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from kubedev.lab import explore, pods, scheduling, turns
+from kubedev.lab import curve, cycle, explore, placements, pods, scheduling, turns
 from kubedev.scheduler.node_info import NodeInfo
 from kubedev.scheduler.plugins.default_plugins import default_framework
 from kubedev.views.cycle import Cycle
@@ -92,7 +92,7 @@ def test_a_tie_is_told_as_one() -> None:
 
 
 def test_a_raw_score_opens_to_its_arithmetic() -> None:
-    stage = scheduling.cycle(TRAINER, fleet(8))
+    stage = cycle.show(scheduling.decide(TRAINER, fleet(8)))
     boxes = [m for m in stage.frames[-1].picture.marks if isinstance(m, Box) and m.action]
     assert boxes
     asked = dict(boxes[0].action) if not isinstance(boxes[0].action, str) else {}
@@ -115,7 +115,7 @@ def press(stage: Stage, do: str) -> Box:
 
 def test_a_raw_score_opens_in_a_picture_with_knobs_until_one_is_turned() -> None:
     nodes = fleet(8)
-    shown = explore(lambda pods: scheduling.draw_cycle(TRAINER, nodes[:pods]), pods=range(4, 9))
+    shown = explore(lambda pods: cycle.draw(scheduling.decide(TRAINER, nodes[:pods])), pods=range(4, 9))
     for _ in "once", "and again":
         score = press(shown.picture, "open")
         said = {"text": score.tooltip, "control": score.key, "error": False}
@@ -179,10 +179,8 @@ def test_the_stops_of_a_pipeline_wrap_and_do_not_overlap(width: float) -> None:
 def shape(count: int, width: float) -> Picture:
     pod = pods.pod(pods.container("main", {GPU: 1}))
     nodes = [scheduling.node(f"n{n:03}", {"cpu": 16, GPU: 16}, {GPU: n % 15}) for n in range(count)]
-    from kubedev.views.shape import shape_picture
-
     decision = scheduling.decide(pod, nodes, scheduling.shaped(((0, 10), (50, 5), (100, 0)), GPU))
-    return shape_picture(((0, 10), (50, 5), (100, 0)), decision, width)
+    return curve.draw(((0, 10), (50, 5), (100, 0)), decision, width)
 
 
 @pytest.mark.parametrize("width", WIDTHS)
@@ -207,11 +205,9 @@ def test_a_point_of_a_curve_can_go_as_far_as_its_neighbours() -> None:
 @pytest.mark.parametrize("width", WIDTHS)
 @pytest.mark.parametrize("count", [3, 24, 200])
 def test_placements_side_by_side(count: int, width: float) -> None:
-    from kubedev.views.placed import placed_picture
-
     nodes, queue = fleet(count), [TRAINER, pods.pod(pods.container("main", {GPU: 9}), name="huge")]
     placed = scheduling.place(queue, nodes)
-    shown = placed_picture("Two pods", {"one way": placed, "the same again": placed}, GPU, width)
+    shown = placements.draw("Two pods", {"one way": placed, "the same again": placed}, GPU, width)
     assert problems(shown) == []
     assert [row[-1] for row in shown.tables[0].rows] == ["huge", "huge"]
 

@@ -88,7 +88,7 @@ def test_a_reason_keeps_its_place_while_the_others_come() -> None:
 def test_where_a_node_has_room_the_picture_says_that_nobody_writes_the_sentence() -> None:
     nodes = [scheduling.node("a", {"cpu": 16, "memory": "64Gi", GPU: 8})]
     shown = fits_picture(scheduling.decide(TRAINER, nodes), nodes)
-    assert "written only where none has" in shown.sentence
+    assert "written only where no node has room" in shown.sentence
     assert "✓" in texts(shown)
 
 

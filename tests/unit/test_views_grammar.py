@@ -116,7 +116,7 @@ def test_devices_are_all_there_and_eight_are_large(count: int) -> None:
 def test_owners_without_room_are_told_in_words() -> None:
     devices = [Device(str(n), DeviceState.ALLOCATED, owner=LONG) for n in range(8)]
     said = "".join(m.text for m in texts(draw(Cells(*devices), 500)))
-    assert f"{LONG} 8".replace(" ", "") in said.replace(" ", "")
+    assert f"{LONG} (8)".replace(" ", "") in said.replace(" ", "")
 
 
 def board(rows: int, heads: int = 10) -> Board:

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from kubedev.lab import Lab, pressure
+from kubedev.lab import Lab, listed, pressure
 from kubedev.lab.session import new_node
 from kubedev.views.document import document
 from kubedev.views.firsts_pressure import pressure as sample
@@ -15,7 +15,7 @@ from kubedev.views.pressure import Gauge, Look, Memory, gi, pressure_picture
 from tests.unit.picture_checks import problems
 
 GI, MI = 2**30, 2**20
-GAUGE = Gauge(8 * GI, (("hard", GI // 2), ("kube", GI // 2), ("system", GI // 2)), 13 * GI // 2, GI // 2, GI)
+GAUGE = Gauge(8 * GI, (("hard", GI // 2), ("kube", GI // 2), ("system", GI // 2)), GI // 2, GI)
 NAMES = ("batch", "cache-with-a-longer-name", "web", "etl", "db")
 
 
@@ -64,7 +64,7 @@ def test_who_had_to_go_is_told_apart_where_one_goes_after_the_other(width: float
 
 @pytest.mark.parametrize(("hard", "soft"), [(GI // 2, GI), (2 * GI, GI // 2), (2 * GI, GI)])
 def test_each_line_has_its_words_beside_it(hard: int, soft: int) -> None:
-    drawn = picture("t", "s", Memory(Gauge(8 * GI, (("hard", hard),), 6 * GI, hard, soft), [], 60))
+    drawn = picture("t", "s", Memory(Gauge(8 * GI, (("hard", hard),), hard, soft), [], 60))
     level = {m.key.rsplit("/", 1)[1]: m.points[0][1] for m in drawn.marks if isinstance(m, Line)}
     words = {m.text.split()[0]: m.y for m in drawn.marks if isinstance(m, Text) and "/words" in m.key}
     assert all(abs(words[name] - level[name]) < 12 for name in ("hard", "soft"))
@@ -76,7 +76,7 @@ def test_a_node_without_a_past_has_no_time_axis() -> None:
 
 
 def test_small_thresholds_keep_their_words_apart() -> None:
-    near = Gauge(8 * GI, (("hard", 100 * MI), ("kube", 0), ("system", 50 * MI)), 7 * GI, 100 * MI, 150 * MI)
+    near = Gauge(8 * GI, (("hard", 100 * MI), ("kube", 0), ("system", 50 * MI)), 100 * MI, 150 * MI)
     check(pressure_picture("memory", "told", Memory(near, course([6000, 8150]), 60)))
 
 
@@ -132,10 +132,10 @@ def test_the_first_screen_and_the_sample_can_be_drawn_and_do_not_tell_who_goes()
 
 
 def test_what_is_listed_stands_in_a_table_too() -> None:
-    with pressure.begin("listed", pressure.settings(), pressure.pod("a")) as lab:
-        shown = pressure.phases("pods", lab).picture
-    assert shown.tables[0].rows == (("a", "Running", "", ""),)
-    assert shown.sentence == "1 of 1 pods run."
+    shown = listed("pods", "told", "pod | share", [("a", 0.5)]).picture
+    check(shown)
+    assert shown.tables[0].columns == ("pod", "share")
+    assert shown.tables[0].rows[0][0] == "a"
 
 
 def test_a_node_of_which_nothing_is_kept_can_be_drawn() -> None:

@@ -132,5 +132,5 @@ def test_what_went_where_is_a_picture_and_what_is_not_drawn_is_said(job: str, tm
     assert drawn.sentence == "6 pods have a node, on 2 nodes; left over: 1."
     assert {"a", "b", "+4", "+2"} <= set(texts(drawn))
     many = [(before, after, 1) for before, after, _ in placement.nodes] * 30
-    assert "and 24 nodes more, in the table" in texts(placing_picture(many, placement.resources, 60, {}))
+    assert "and 24 more nodes, in the table" in texts(placing_picture(many, placement.resources, 60, {}))
     assert len(placing_picture(many, placement.resources, 60, {}).tables[0].rows) == 60

@@ -98,8 +98,16 @@ class QueueState:
         flying = any(queued.key == key for queued in self.pods_in_flight())
         return Place.IN_FLIGHT if flying else Place.OUTSIDE
 
+    def pods(self) -> dict[str, QueuedPod]:
+        """All pods that wait or are in flight, by `namespace/name`."""
+        in_flight = {queued.key: queued for queued in self.pods_in_flight()}
+        return {**in_flight, **self.unschedulable, **self.backoff, **self.active}
+
+    def backoff_of(self, queued: QueuedPod) -> float:
+        """How long the pod pauses after its last try, in seconds. Go: `calculateBackoffDuration`."""
+        durations = self.durations
+        return backoff_duration(queued.attempts, durations.initial_backoff, durations.max_backoff)
+
     def backoff_until(self, queued: QueuedPod) -> float:
         """When the pod's back-off is over."""
-        durations = self.durations
-        wait = backoff_duration(queued.attempts, durations.initial_backoff, durations.max_backoff)
-        return queued.timestamp + wait
+        return queued.timestamp + self.backoff_of(queued)
