@@ -39,6 +39,7 @@ def _replacer_of(cls: type) -> Callable[[type, Any, dict[str, Any]], Any]:
     names = [field.name for field in fields(cls) if field.init]
     parts = {name: f"changes.pop({name!r}) if {name!r} in changes else value.{name}" for name in names}
     slots: dict[str, Any] = {f"set_{field.name}": getattr(cls, field.name, None) for field in fields(cls)}
+    scope: dict[str, Any]
     if (
         hasattr(cls, "__post_init__")
         or len(names) < len(slots)

@@ -278,10 +278,11 @@ def _from_kubelet(before: "ClusterState", node: str, effect: k.Effect) -> Iterat
                     values = {"resource": name, "capacity": counts[0], "allocatable": counts[1]}
                     yield "api", kubelet, STORE, "node-status", values
         case k.NodeConditions(conditions):
-            known = {c.type: c.status for c in before.store.nodes[node].conditions}
-            for c in conditions:
-                if c.status != known.get(c.type, "False"):
-                    yield "api", kubelet, STORE, "node-condition", {"condition": c.type, "status": c.status}
+            known = {old.type: old.status for old in before.store.nodes[node].conditions}
+            for new in conditions:
+                if new.status != known.get(new.type, "False"):
+                    about = {"condition": new.type, "status": new.status}
+                    yield "api", kubelet, STORE, "node-condition", about
         case k.Reclaimed(collectors):
             yield "local", kubelet, kubelet, "reclaimed", {"what": ", ".join(collectors)}
         case k.PodStatus(uid, phase, reason, message):

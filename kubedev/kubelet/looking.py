@@ -62,5 +62,6 @@ def pressure_conditions(node: Node, pressure: Collection[str], now: float) -> tu
     for name in CONDITIONS:
         status = "True" if name in pressure else "False"
         if name not in known or known[name].status != status:
-            known[name] = Condition(name, status, *WORDS[name, name in pressure], now)
+            reason, message = WORDS[name, name in pressure]
+            known[name] = Condition(name, status, reason, message, now)
     return tuple(known.values())

@@ -168,7 +168,9 @@ def _serve(notebook: Path, cell: str, port: int, *, browser: bool) -> None:
         if os.path.isdir(own):  # it is not made where there is none
             settings["LabApp.user_settings_dir"] = own
 
-        class Server(LabApp.serverapp_class):  # type: ignore[misc]
+        app: Any = LabApp  # some versions have types, others have none
+
+        class Server(app.serverapp_class):  # type: ignore[misc]
             def init_signal(self) -> None:
                 """Signals are this command's: Jupyter's own handlers would log the one that comes before ours."""
 
@@ -178,8 +180,8 @@ def _serve(notebook: Path, cell: str, port: int, *, browser: bool) -> None:
                     self._find_http_port()  # ends the server where none is left
                 return True
 
-        LabApp.serverapp_class = Server
-        server = LabApp.initialize_server([f"--{name}={value}" for name, value in settings.items()])
+        app.serverapp_class = Server
+        server = app.initialize_server([f"--{name}={value}" for name, value in settings.items()])
         server.web_app.settings["page_config_hook"] = _without_page_kernels
 
         def stop(*_: object) -> None:
