@@ -41,7 +41,7 @@ from kubedev.lab.watched import Watched
 from kubedev.scheduler.configuration.loading import Configuration
 from kubedev.views.catalogue import say
 from kubedev.wire.backends import world
-from kubedev.wire.sockets import have_grpc
+from kubedev.wire.sockets import have_grpc, remove_private_directories
 
 if TYPE_CHECKING:
     from kubedev.lab.panel import Draw, Panel
@@ -105,6 +105,9 @@ class Lab(Watched):
         _open[name] = self
         atexit.register(self.close)
         if real:
+            # Last in, first out: Jupyter gives a kernel 2.5 s to end. Processes end with it, folders would stay.
+            atexit.unregister(remove_private_directories)
+            atexit.register(remove_private_directories)
             idle.follow(lambda: list(_open.values()))
 
     def post(self, *events: e.Event) -> None:
@@ -253,9 +256,11 @@ class Lab(Watched):
         self._closed = True
         if _open.get(self.name) is self:
             del _open[self.name]
-        if self._panel is not None:
-            self._panel.sleep()
-        self.end()
+        try:
+            if self._panel is not None:
+                self._panel.sleep()
+        finally:
+            self.end()
 
     def __enter__(self) -> Self:
         return self

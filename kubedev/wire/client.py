@@ -8,6 +8,7 @@ from typing import Any
 import grpc
 
 from kubedev.api.messages import Answer, Call, Empty, RpcError
+from kubedev.cluster.loop import beside
 from kubedev.wire.codec import METHODS, DecodeError, Method
 from kubedev.wire.go_errors import CLOSING, DEADLINE, in_gos_words
 from kubedev.wire.server import GO_LIMITS, target
@@ -143,7 +144,7 @@ class PluginClient:
             self._closed = True
         for dial in list(self._dials):
             self._cancel(dial)
-        self._start_thread(self._channel.close)
+        beside(self._channel.close, f"client of {self.socket}")  # Python 3.12 starts no thread at its end
 
     def _answer(self, method: Method, done: Any) -> Answer:
         try:

@@ -166,6 +166,7 @@ class PluginProcess:
         if self._process is None:
             return
         self._process.send_signal(signal_number)
+        self.thaw()  # one that is frozen would not hear it
         try:
             self._process.wait(5)
         except subprocess.TimeoutExpired:

@@ -12,7 +12,7 @@ import tempfile
 from importlib.util import find_spec
 from pathlib import Path
 
-from kubedev.wire.owned import owned_folder
+from kubedev.wire.owned import owned_folder, sweep
 
 __all__ = [
     "CHECKPOINT",
@@ -28,6 +28,7 @@ __all__ = [
     "prepare",
     "private_directory",
     "read_checkpoint",
+    "remove_private_directories",
     "remove_sockets",
     "require_unix_sockets",
 ]
@@ -74,10 +75,17 @@ def private_directory() -> str:
 
     Its name says which process it belongs to; those of processes that are gone are removed on the way.
     """
+    return owned_folder(_base())
+
+
+def remove_private_directories() -> None:
+    """Remove all of this process, which is about to end, whoever still serves in them."""
+    sweep(_base(), own=True)
+
+
+def _base() -> str:
     base = tempfile.gettempdir()
-    if len(os.fsencode(base)) > MAX_SOCKET_PATH // 2 and os.path.isdir("/tmp"):
-        base = "/tmp"
-    return owned_folder(base)
+    return "/tmp" if len(os.fsencode(base)) > MAX_SOCKET_PATH // 2 and os.path.isdir("/tmp") else base
 
 
 def prepare(directory: str) -> None:
