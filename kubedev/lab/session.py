@@ -89,7 +89,7 @@ class Lab(Watched):
         self._config = configuration.config
         self._scheduler = SchedulerConfig(scheduler_plugins, self._config.all_switches)
         beginning = self._scheduler.beginning(scheduler)
-        for older in [name] if name in _open else list(_open)[: len(_open) + 1 - MAX_OPEN]:
+        for older in [name] if name in _open else list(_open)[: -(MAX_OPEN - 1)]:
             _open.pop(older).close()
         self.notes = (*configuration.notes, *filter(None, [self._config.topology().remark]))
         self._panel: Panel | None = None

@@ -230,3 +230,10 @@ def test_u17_without_grpc_the_memory_steps_in_and_the_picture_says_so(
         assert not lab.real
         assert lab.devices_of("web") == ("d0", "d1")
         assert lab.show().mode == "memory"
+
+
+def test_the_four_newest_labs_stay_open() -> None:
+    labs = [Lab(name, transport="memory") for name in "abcdef"]
+    assert [lab.name for lab in labs if not lab.closed] == ["c", "d", "e", "f"]
+    for lab in labs:
+        lab.close()
