@@ -20,6 +20,9 @@ FILE = Path(".kubedev-answers.json")
 
 PROGRESS = "progress"
 
+SHIPPED = Path(__file__).parents[1] / "labs"
+"""The labs as they came, where kubedev is installed from a wheel."""
+
 
 def answers(question: str) -> dict[str, Any]:
     """Return what was chosen for a question, by field."""
@@ -58,8 +61,12 @@ def cell() -> str:
 
 
 def _notebook(id_: str, code: str) -> str:
-    """The notebook in the folder that has this cell: where no server names a kernel's notebook, as in a page."""
-    for path in sorted(Path().glob("[0-9][0-9]-*.ipynb")) if id_ else ():
+    """The lab that has this cell: where no server names a kernel's notebook, as in a page.
+
+    There the reader's own notebooks must not be opened: a file that is read is written back, and then cannot be saved.
+    """
+    folder = SHIPPED if SHIPPED.is_dir() else Path()
+    for path in sorted(folder.glob("[0-9][0-9]-*.ipynb")) if id_ else ():
         with suppress(OSError, ValueError):
             cells = json.loads(read_file(path))["cells"]
             if any(each.get("id") == id_ and "".join(each["source"]) == code for each in cells):

@@ -37,6 +37,13 @@ def test_the_page_opens_lab_00_in_the_clean_layout(site: SitePage) -> None:
     expect(site.page.locator("#jp-right-stack")).to_be_hidden()
 
 
+def test_a_link_leads_to_all_labs(site: SitePage) -> None:
+    site.page.get_by_role("link", name="All labs").click()
+    expect(site.page.locator(".jp-MarkdownViewer td a")).to_have_count(len(LABS), timeout=SECONDS)
+    site.page.get_by_role("tab", name=LABS[0].name).click()
+    site.page.wait_for_function("window.jupyterapp.shell.currentWidget?.sessionContext")
+
+
 def said(outputs: list[dict[str, object]]) -> str:
     return "".join(str(output["text"]) for output in outputs if output["output_type"] == "stream")
 
@@ -118,6 +125,23 @@ def test_a_lab_is_stepped_forked_and_solved(
         cells.write(f"{exercise}-yours", answer)
         cells.run(f"{exercise}-yours")
         expect(cells.run(f"{exercise}-check"), exercise).to_contain_text(GOOD, timeout=SECONDS)
+
+
+def test_a_check_leaves_the_notebook_as_it_was_saved_and_a_reload_says_what_to_do(site: SitePage) -> None:
+    site.open(LABS[0].name)
+    cells = CellPage(site.page, LABS[0])
+    for cell_id in ("imports-see", "exercise-scene"):
+        cells.run(cell_id)
+    site.page.evaluate("window.jupyterapp.shell.currentWidget.context.save()")
+    saved = site.page.evaluate(WRITTEN, LABS[0].name)
+    expect(cells.run("exercise-check")).to_contain_text(say("help.answer"))
+    assert site.page.evaluate(WRITTEN, LABS[0].name) == saved, "the next save would be a conflict"
+    site.start()
+    waiting = cells.output("imports-see").get_by_text("Loading widget")
+    assert say("site.waits") in waiting.evaluate("(widget) => getComputedStyle(widget, '::after').content")
+
+
+WRITTEN = "async (path) => (await window.jupyterapp.serviceManager.contents.get(path)).last_modified"
 
 
 def test_what_a_reader_changes_is_kept_in_the_browser_until_it_is_reset(site: SitePage) -> None:

@@ -14,8 +14,9 @@ from pathlib import Path
 from typing import Any
 
 from kubedev.console import Parser, reason
+from kubedev.tools.course import course
 from kubedev.tools.kernels import end_at_signals
-from kubedev.tools.notebooks import all_labs, shipped
+from kubedev.tools.notebooks import all_labs, read_notebook, shipped
 from kubedev.tools.site.pyodide import (
     NotPyodideError,
     copy_core,
@@ -88,9 +89,17 @@ def build(out: Path, pyodide: Path | None) -> None:
     for path in out.rglob("*.map"):
         path.unlink()
     (out / "index.html").write_text(_INDEX, "utf-8")
+    _say_what_waits(out / "lab" / "index.html")
     words = {name: say(f"site.reset.{name}") for name in ("title", "what", "press", "done", "labs")}
     page = (_HERE / "reset.html").read_text("utf-8")
     (out / "reset.html").write_text(page.format_map({n: escape(w) for n, w in words.items()}), "utf-8")
+
+
+def _say_what_waits(page: Path) -> None:
+    """A widget of an earlier visit is loading for ever, since JupyterLite answers no comm_info_request: say so."""
+    waits = "[data-mime-type*=widget-view]:not(.jupyter-widgets,:empty,:has(>*))::after"
+    style = f"<style>{waits}{{content:{json.dumps(say('site.waits'), ensure_ascii=False)}}}</style>"
+    page.write_text(page.read_text("utf-8").replace("</head>", f"{style}</head>"), "utf-8")
 
 
 def _known_lock() -> str:
@@ -125,9 +134,7 @@ def _extension(name: str) -> Path:
 def _lite(lite: Path, out: Path, kernel: dict[str, object]) -> None:
     """Have JupyterLite build the page."""
     contents = lite / "contents"
-    shutil.copytree(
-        shipped(), contents, ignore=shutil.ignore_patterns(".*", "hub.md", "teaching.md", "answers")
-    )
+    _contents(contents)
     workspace = lite / "default.jupyterlab-workspace"
     workspace.write_text(json.dumps(_workspace(all_labs(shipped())[0].name)))
     config = {
@@ -139,17 +146,19 @@ def _lite(lite: Path, out: Path, kernel: dict[str, object]) -> None:
             "no_sourcemaps": True,
             "ignore_sys_prefix": ["federated_extensions"],
             "federated_extensions": [str(_extension(name)) for name in EXTENSIONS],
-            "settings_overrides": [str(_TOOLS / "overrides.json")],
             "workspaces": [str(workspace)],
         }
     }
     (lite / "jupyter_lite_config.json").write_text(json.dumps(config))
+    overrides = json.loads((_TOOLS / "overrides.json").read_text("utf-8"))
+    del overrides["@jupyter-widgets/jupyterlab-manager:plugin"]  # a saved state would never be shown
     page = {
         "jupyter-lite-schema-version": 0,
         "jupyter-config-data": {
             "appName": "kubedev",
             "litePluginSettings": {KERNEL: kernel},
             "disabledExtensions": [],
+            "settingsOverrides": overrides,
         },
     }
     (lite / "jupyter-lite.json").write_text(json.dumps(page))
@@ -159,6 +168,17 @@ def _lite(lite: Path, out: Path, kernel: dict[str, object]) -> None:
         raise SiteError(
             f"JupyterLite could not build the page: {(done.stdout + done.stderr).strip()[-2000:]}"
         )
+
+
+def _contents(folder: Path) -> None:
+    """The labs for a reader on their own: each says where it runs, and a page lists them all."""
+    shutil.copytree(shipped(), folder, ignore=shutil.ignore_patterns(".*", "hub.md", "teaching.md"))
+    rows = [f"| [{lab.title}]({lab.name}.ipynb) | {lab.alone} | {lab.needs} |" for lab in course(folder)]
+    (folder / "README.md").write_text(say("site.overview", rows="\n".join(rows)), "utf-8")
+    for path in all_labs(folder):
+        notebook = read_notebook(path)
+        notebook.cells[0].source += f"\n\n{say('site.here')}"
+        path.write_text(json.dumps(notebook), "utf-8")
 
 
 def _workspace(first: str) -> dict[str, Any]:
