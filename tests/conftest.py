@@ -1,5 +1,6 @@
 """What all tests share."""
 
+import gc
 import os
 import signal
 from collections.abc import Iterator
@@ -21,7 +22,7 @@ hypothesis.settings.register_profile("kubedev", deadline=None, derandomize=bool(
 hypothesis.settings.load_profile("kubedev")
 
 
-# Two workers share a browser's tests first, since those take longest; what is short fills the gap at the end.
+# Workers share a browser's tests first, since those take longest; what is short fills the gap at the end.
 LONGEST_FIRST = ("tests/browser/test_labs.py", "tests/browser", "tests/notebooks", "tests/contract", "tests")
 
 
@@ -40,6 +41,10 @@ def scope_of(nodeid: str) -> str:
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     if os.environ.get("PYTEST_XDIST_WORKER"):
         items.sort(key=lambda item: place_in_order(item.nodeid))
+
+
+def pytest_collection_finish() -> None:
+    gc.freeze()  # thousands of vectors stay to the end: the collector need not go through them again and again
 
 
 @pytest.hookimpl(optionalhook=True)

@@ -9,7 +9,7 @@ import nbformat
 import pytest
 from playwright.sync_api import Browser, sync_playwright
 
-from tests.browser.jupyterlab import LabPage, OpenLab, Theme
+from tests.browser.jupyterlab import CELL, LabPage, OpenLab, Theme
 from tests.conftest import ROOT
 from tests.lab_server import LabServer, left_over
 
@@ -40,6 +40,7 @@ def chromium() -> Iterator[Browser]:
             pytest.fail(NO_CHROMIUM)  # no browser test is skipped there
         pytest.skip(NO_CHROMIUM)
     with sync_playwright() as playwright:
+        playwright.selectors.register("cell", CELL)
         browser = playwright.chromium.launch(executable_path=path, args=FLAGS)
         yield browser
         browser.close()

@@ -1,11 +1,10 @@
 """A lab in JupyterLab, as a test drives it."""
 
-import contextlib
 import json
 from collections.abc import Callable
 from typing import Literal
 
-from playwright.sync_api import ConsoleMessage, Locator, Page, TimeoutError
+from playwright.sync_api import ConsoleMessage, Locator, Page
 
 from tests.conftest import ROOT
 from tests.lab_server import LabServer
@@ -15,6 +14,9 @@ THEMES: dict[Theme, str] = {"light": "JupyterLab Light", "dark": "JupyterLab Dar
 
 # The notebook in front.
 SHOWN = ".jp-NotebookPanel:not(.lm-mod-hidden)"
+
+# The selector `cell=3`: a code cell of it. Playwright's own selectors walk through the whole page, at each look.
+CELL = f"""{{ queryAll: (root, n) => [...root.querySelectorAll("{SHOWN} .jp-CodeCell")].slice(n, Number(n) + 1) }}"""
 
 # What `kubedev lab` begins with: no notebook of an earlier test is opened again.
 WORKSPACE = json.loads((ROOT / "kubedev/tools/workspace.json").read_text("utf-8"))
@@ -44,8 +46,7 @@ class LabPage:
         self.set_theme(theme)
         self.server.api("/lab/api/workspaces/default", WORKSPACE, "PUT")
         self.page.goto(f"{self.server.base}/lab/tree/{notebook}?token={self.server.token}")
-        self.page.locator(f"{SHOWN} .jp-Cell").first.wait_for(timeout=60_000)
-        self.page.locator("#jp-main-statusbar").get_by_text("| Idle").wait_for(timeout=60_000)
+        self.page.wait_for_function(_READY, timeout=60_000, polling=200)
 
     def set_theme(self, theme: Theme) -> None:
         """Choose a theme, from the next page on."""
@@ -53,24 +54,15 @@ class LabPage:
         self.server.api(path, {"raw": f'{{"theme": "{THEMES[theme]}"}}'}, "PUT")
 
     def turn(self, theme: Theme) -> None:
-        """Choose a theme from the menu, for the page as it is."""
-        self.page.get_by_role("menuitem", name="Settings", exact=True).click()
-        self.page.locator(".lm-Menu-itemLabel").get_by_text("Theme", exact=True).click()
-        self.page.locator(".lm-Menu-itemLabel").get_by_text(THEMES[theme], exact=True).click()
+        """Choose a theme for the page as it is."""
+        self.page.evaluate(_COMMAND, ["apputils:change-theme", {"theme": THEMES[theme]}])
         self.page.locator(f"body[data-jp-theme-name='{THEMES[theme]}']").wait_for(state="attached")
+        self.page.wait_for_function("!document.getElementById('jupyterlab-splash')", polling=100)
 
     def run_all(self, timeout: float = 120) -> None:
-        """Run all cells from the menu, and wait until each has its number.
-
-        JupyterLab drops the command now and then while it still opens the notebook; then it is given again.
-        """
-        for _ in range(3):
-            self.page.get_by_role("menuitem", name="Run", exact=True).click()
-            self.page.get_by_role("menuitem", name="Run All Cells", exact=True).click()
-            with contextlib.suppress(TimeoutError):
-                self.page.wait_for_function(_BEGAN, arg=SHOWN, timeout=15_000)
-                break
-        self.page.wait_for_function(_ALL_RAN, arg=SHOWN, timeout=timeout * 1000)
+        """Run all cells, and wait until each has its number."""
+        self.page.evaluate(_COMMAND, ["notebook:run-all-cells", {}])
+        self.page.wait_for_function(_ALL_RAN, arg=SHOWN, timeout=timeout * 1000, polling=200)
 
     def settle(self) -> None:
         """Wait until the kernel has dealt with all that was sent to it, and the page with what came of that."""
@@ -78,11 +70,21 @@ class LabPage:
 
     def output(self, cell: int) -> Locator:
         """What the n-th code cell shows, from 0."""
-        return self.page.locator(f"{SHOWN} .jp-CodeCell").nth(cell).locator(".jp-Cell-outputWrapper")
+        return self.page.locator(f"cell={cell}").locator(".jp-Cell-outputWrapper")
 
 
-_BEGAN = r"""(notebook) => [...document.querySelectorAll(`${notebook} .jp-CodeCell .jp-InputPrompt`)]
-  .some(prompt => /\[[*\d]/.test(prompt.textContent))"""
+# Commands go to the notebook that has the focus, and it does not always get it by being opened.
+_READY = """() => {
+  const shell = window.jupyterapp?.shell;
+  const notebook = shell && [...shell.widgets("main")].find((each) => each.sessionContext);
+  if (!notebook?.isRevealed || document.getElementById("jupyterlab-splash")) return false;
+  if (shell.currentWidget !== notebook) return shell.activateById(notebook.id);
+  return notebook.sessionContext.kernelDisplayStatus === "idle" && !notebook.content.widgets.at(-1).isPlaceholder();
+}"""
+_COMMAND = """([command, given]) => {
+  window.commanded = performance.now();
+  window.jupyterapp.commands.execute(command, given);
+}"""
 _ALL_RAN = r"""(notebook) => {
   const cells = [...document.querySelectorAll(`${notebook} .jp-CodeCell`)];
   return cells.length && cells.every(cell => /\[\d+\]/.test(cell.querySelector(".jp-InputPrompt").textContent));

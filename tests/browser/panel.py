@@ -5,8 +5,6 @@ from pathlib import Path
 
 from playwright.sync_api import Locator, Page, expect
 
-from tests.browser.jupyterlab import SHOWN
-
 __all__ = ["CellPage", "PanelPage"]
 
 SECONDS = 60_000  # milliseconds: real plugins and containers are started
@@ -113,6 +111,7 @@ _FOUND = """const { content } = window.jupyterapp.shell.currentWidget;
   const place = content.widgets.findIndex((cell) => cell.model.id === id);"""
 _RUN = f"""async (id) => {{
   {_FOUND}
+  content.widgets[place].node.scrollIntoViewIfNeeded();
   content.activeCellIndex = place;
   content.deselectAll();
   await window.jupyterapp.commands.execute("notebook:run-cell");
@@ -136,7 +135,7 @@ class CellPage:
 
     def cell(self, cell_id: str) -> Locator:
         """A cell."""
-        return self.page.locator(f"{SHOWN} .jp-CodeCell").nth(list(self.sources).index(cell_id))
+        return self.page.locator(f"cell={list(self.sources).index(cell_id)}")
 
     def output(self, cell_id: str) -> Locator:
         """What a cell shows."""
@@ -144,7 +143,6 @@ class CellPage:
 
     def run(self, cell_id: str) -> Locator:
         """Run a cell and wait for its end, and until its widgets are drawn; its output."""
-        self.cell(cell_id).scroll_into_view_if_needed()
         self.page.evaluate(_RUN, cell_id)
         output = self.output(cell_id)
         expect(output.locator(_NOT_DRAWN_YET)).to_have_count(0, timeout=SECONDS)

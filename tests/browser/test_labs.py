@@ -1,15 +1,14 @@
-"""Labs 01 to 10 in JupyterLab: every prediction, knob, button and exercise, right and wrong.
+"""Labs 01 to 14 in JupyterLab: every prediction, knob, button and exercise, right and wrong.
 
 A lab is done in one theme, those with odd numbers in the light one, and then looked at in the other, too.
 """
 
-import contextlib
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import pytest
-from playwright.sync_api import Browser, Locator, TimeoutError, expect
+from playwright.sync_api import Browser, Locator, expect
 
 from tests.browser.jupyterlab import LabPage, Theme
 from tests.browser.looks import CUT, PALE
@@ -20,6 +19,16 @@ from tests.notebooks.exercises import answers
 
 STAGE = 560  # pixels that a stage or a question may be high
 OURS = "svg, .kd-question, .kubedev-check"
+_PALE_OUTPUT = f"""async (cell) => {{
+  const output = cell.querySelector(".jp-OutputArea");
+  if (!output.querySelector(".jp-OutputArea-output :is({OURS})")) return [];
+  for (let top; top !== output.getBoundingClientRect().top; ) {{ // cells get their heights as they come into view
+    output.scrollIntoView({{ block: "center" }});
+    top = output.getBoundingClientRect().top;
+    await new Promise((drawn) => requestAnimationFrame(() => requestAnimationFrame(drawn)));
+  }}
+  return [...output.querySelectorAll(".jp-OutputArea-output")].flatMap({PALE});
+}}"""
 
 
 class Reader(CellPage):
@@ -36,12 +45,7 @@ class Reader(CellPage):
 
     def pale(self, cell_id: str) -> list[str]:
         """The texts of what a cell shows that do not stand out."""
-        output = self.output(cell_id)
-        if not output.locator(OURS).count():
-            return []
-        output.scroll_into_view_if_needed()
-        parts = output.locator(".jp-OutputArea-output").all()
-        return [text for part in parts for text in part.evaluate(PALE)]
+        return list(self.cell(cell_id).evaluate(_PALE_OUTPUT))
 
     def panels(self, live: bool) -> list[Locator]:
         """The stages: those of a lab that is `live`, or those with knobs around them."""
@@ -63,31 +67,40 @@ def reader(request: pytest.FixtureRequest, chromium: Browser, lab_server: LabSer
     assert lab.errors == []
 
 
-def _press_all(row: Locator) -> str:
-    """Choose every option of a row, the last one with the mouse; the last one."""
-    for option in row.get_by_role("radio").all():
-        option.evaluate("(option) => option.click()")
-    last = row.get_by_role("radio").last
-    for _ in range(3):  # what was chosen before may be drawn anew between press and release
-        last.click()
-        with contextlib.suppress(AssertionError):
-            expect(last).to_have_attribute("aria-checked", "true", timeout=2000)
-            break
-    return last.locator(".kd-text").inner_text()
+def _press(control: Locator) -> None:
+    """Press it without the mouse, which costs a page many frames; a lab's first question is answered with one."""
+    control.evaluate("(control) => control.click()")
+
+
+# Chooses every option, each looked up anew, since the card is drawn anew; those that were not chosen then.
+_CHOOSE_ALL = """(card) => [...card.querySelectorAll("[role=radio]")].flatMap((_, at) => {
+  const option = () => card.querySelectorAll("[role=radio]")[at];
+  option().click();
+  return option().ariaChecked === "true" ? [] : [option().textContent];
+})"""
+_ROWS = """(card) => [...card.querySelectorAll(".kd-choices")].map((row) => {
+  const texts = (which) => [...row.querySelectorAll(`${which} .kd-text`)].map((text) => text.textContent);
+  const verdict = row.parentNode.querySelector(".kd-name b")?.textContent;
+  return { all: texts(""), chosen: texts("[aria-checked=true]"), is: texts(".is"), verdict };
+})"""
+
+
+def _answer(reader: Reader, form: Locator, said: list[str], press: Callable[[Locator], None]) -> None:
+    """Choose an option in each row, and lock them."""
+    for answer, row in zip(said, form.locator(".kd-choices").all(), strict=True):
+        press(row.get_by_role("radio", name=answer, exact=True))
+        reader.lab.settle()  # what the kernel says to it may draw the card anew
+    press(form.get_by_role("button", name="Lock my prediction", disabled=False))
 
 
 def _compared(card: Locator, said: list[str]) -> list[str]:
     """Check what was said beside what is; the right answers."""
-    rows = card.locator(".kd-choices")
     expect(card).to_have_attribute("data-state", "seen", timeout=SECONDS)
-    right = []
-    for chosen, row, name in zip(said, rows.all(), card.locator(".kd-name").all(), strict=True):
-        before = row.locator("[aria-checked=true] .kd-text").inner_text()
-        seen = row.locator(".kd-choice.is .kd-text").all_inner_texts()
-        assert before == chosen
-        expect(name.locator("b")).to_have_text("as you said" if chosen in seen else "not as you said")
-        right.append(seen[0])
-    return right
+    rows = card.evaluate(_ROWS)
+    for chosen, row in zip(said, rows, strict=True):
+        assert row["chosen"] == [chosen]
+        assert row["verdict"] == ("as you said" if chosen in row["is"] else "not as you said")
+    return [row["is"][0] for row in rows]
 
 
 NAMELESS = ":is(select, input, [role=slider]):not([aria-label], label *)"
@@ -106,12 +119,12 @@ def _still(reader: Reader, panel: Locator) -> str:
     return now
 
 
-def _becomes(reader: Reader, panel: Locator, same: str, picture: str, milliseconds: int = SECONDS) -> None:
+def _becomes(reader: Reader, panel: Locator, same: str, picture: str) -> None:
     """Wait until the picture is (`===`) or is no more (`!==`) the one given."""
     reader.page.wait_for_function(
         f"([panel, picture]) => ({_PICTURE})(panel) {same} picture",
         arg=[panel.element_handle(), picture],
-        timeout=milliseconds,
+        timeout=SECONDS,
         polling=50,
     )
 
@@ -138,16 +151,14 @@ def _positions(knob: Locator) -> Iterator[None]:
         yield knob.get_by_role("checkbox").click()
 
 
-def _changes(reader: Reader, panel: Locator, knob: Locator) -> bool:
-    """Turn a knob through its positions; whether one of them gives another picture."""
+def _turn(reader: Reader, panel: Locator, knob: Locator) -> None:
+    """Turn a knob through its positions: one of them gives another picture."""
     before, changed = _still(reader, panel), False
     for _ in _positions(knob):
-        if not changed:
-            with contextlib.suppress(TimeoutError):
-                _becomes(reader, panel, "!==", before, 5000)
-                changed = True
         _whole(reader, panel)
-    return changed
+        changed = changed or _still(reader, panel) != before
+    if not changed:  # on a busy machine it may be on its way
+        _becomes(reader, panel, "!==", before)
 
 
 class Lab:
@@ -163,22 +174,22 @@ class Lab:
         for cell_id, source in reader.sources.items():
             output = reader.run(cell_id)
             if asked := re.search(r"^(\w+) = predict\(", source, re.M):
-                forms[asked[1]] = output.locator(".kd-question")
-                expect(forms[asked[1]].locator(".kd-lock")).to_be_visible(timeout=SECONDS)
-                assert forms[asked[1]].evaluate("(form) => form.offsetHeight") <= STAGE
-                said[asked[1]] = [_press_all(row) for row in forms[asked[1]].locator(".kd-choices").all()]
-                forms[asked[1]].get_by_role("button", name="Lock my prediction").click()
-                expect(forms[asked[1]]).to_have_attribute("data-state", "locked")
+                form = forms[asked[1]] = output.locator(".kd-question")
+                expect(form.locator(".kd-lock")).to_be_visible(timeout=SECONDS)
+                assert form.evaluate("(form) => form.offsetHeight") <= STAGE
+                assert form.evaluate(_CHOOSE_ALL) == []
+                reader.idle()
+                said[asked[1]] = [row["all"][0] for row in form.evaluate(_ROWS)]
+                _answer(reader, form, said[asked[1]], _press if len(forms) > 1 else Locator.click)
+                expect(form).to_have_attribute("data-state", "locked", timeout=SECONDS)
             if (gap := re.search(r"^(\w+)\.compare\(", source, re.M)) is not None:
                 form = forms[gap[1]]
                 card = output.locator(".kd-question")
                 right = _compared(card, said[gap[1]])
                 expect(card.get_by_role("button", name="Why?")).to_be_visible()
-                form.get_by_role("button", name="answer again").click()
+                _press(form.get_by_role("button", name="answer again"))
                 expect(form).to_have_attribute("data-state", "choose", timeout=SECONDS)
-                for answer, row in zip(right, form.locator(".kd-choices").all(), strict=True):
-                    row.get_by_role("radio", name=answer, exact=True).click()
-                form.get_by_role("button", name="Lock my prediction").click()
+                _answer(reader, form, right, _press)
                 _compared(form, right)
                 expect(form.locator(".kd-gap")).to_have_text("It is as you said.")
                 compared.add(gap[1])
@@ -193,16 +204,13 @@ class Lab:
         assert panels, "no cell has shown a picture with knobs"
         for panel in panels:
             start = panel.get_by_role("button", name="To the start", include_hidden=True)
-            start.evaluate(
-                "(button) => button.click()"
-            )  # later cells may have turned it; else it is not shown yet
+            _press(start)  # later cells may have turned it; otherwise it is not shown yet
             reader.idle()
             first = _still(reader, panel)
             for knob in panel.locator("> .widget-hbox").first.locator("> .jupyter-widgets").all():
-                assert _changes(reader, panel, knob), knob.inner_text()
-                panel.get_by_role("button", name="Step back").click()
-                panel.get_by_role("button", name="Step forward").click()
-                start.click()
+                _turn(reader, panel, knob)
+                for name in ("Step back", "Step forward", "To the start"):
+                    _press(panel.get_by_role("button", name=name, disabled=False))
                 _becomes(reader, panel, "===", first)
             assert panel.locator(NAMELESS).count() == 0
 
@@ -239,8 +247,9 @@ class Lab:
             for cell_id in before:
                 reader.run(cell_id)
             expect(reader.run(check).locator(".kubedev-check:not(.kubedev-good) li").first).to_be_visible()
-            for fold in ("Help 1", "Help 2", "Help 3", "The answer"):  # by the keyboard alone
-                reader.output(check).locator("summary", has_text=fold).press("Enter")
+            for fold in ("Help 1", "Help 2", "Help 3", "The answer"):
+                summary = reader.output(check).locator("summary", has_text=fold)
+                summary.press("Enter") if check == checks[0] else _press(summary)
             expect(reader.output(check).locator("details[open] pre").first).to_be_visible()
             for cell_id in before:
                 if cell_id.endswith("-yours"):
@@ -254,6 +263,9 @@ class Lab:
         looked = [cell_id for cell_id in reader.sources if reader.output(cell_id).locator(OURS).count()]
         assert len(looked) > 5
         assert {cell_id: pale for cell_id in looked if (pale := reader.pale(cell_id))} == {}
+        sentence = reader.output(looked[0]).locator(".kd-sentence").first
+        sentence.evaluate("(sentence) => { sentence.style.color = 'var(--kd-line)' }")
+        assert reader.pale(looked[0]), "a pale text is found, also far from where the page was"
 
 
 class Test01(Lab):

@@ -205,16 +205,15 @@ def run_all(browser: Browser, server: LabServer, notebook: str, selector: str) -
     before = sum(received.sizes)
     page.evaluate(FIRST, selector)
     lab.run_all(timeout=180)
-    first: float = page.evaluate("window.first - window.clicked")
+    first: float = page.evaluate("window.first - window.commanded")
     page.wait_for_timeout(500)
     page.context.close()
     server.end_kernels()
     return Opened(first, sum(received.sizes) - before)
 
 
-# The last click, and the moment at which the first element of a selector is there.
+# The moment at which the first element of a selector is there.
 FIRST = """(selector) => {
-  document.addEventListener('click', () => { window.clicked = performance.now(); }, true);
   const look = () => {
     if (document.querySelector(`.jp-OutputArea ${selector}`)) window.first = performance.now();
     else requestAnimationFrame(look);

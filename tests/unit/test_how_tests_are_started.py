@@ -89,6 +89,6 @@ def test_two_workers_begin_with_the_browser_and_end_with_what_is_short(tmp_path:
 
 
 def test_readme_contributing_and_ci_start_them_alike() -> None:
-    line = "pytest -n 2 --dist loadscope"
+    line = "pytest -n 3 --dist loadscope"
     assert all(line in (ROOT / name).read_text("utf-8") for name in ("README.md", "CONTRIBUTING.md"))
     assert "README.md" in (ROOT / ".ci" / "run").read_text("utf-8")
