@@ -35,6 +35,7 @@ __all__ = [
     "Part",
     "Row",
     "Space",
+    "Squeezed",
     "Words",
     "aligned",
     "line_height",
@@ -230,6 +231,16 @@ class AtLeast(Around):
     def lay(self, width: float, key: str) -> Block:
         block = self.part.lay(width, key)
         return Block(max(self.high, block.height), block.draw)
+
+
+class Squeezed(Around):
+    """A part that makes do with the width that it gets: a long name in it wraps, and its row stays a row."""
+
+    def lay(self, width: float, key: str) -> Block:
+        return self.part.lay(width, key)
+
+    def least(self) -> float:
+        return 0.0
 
 
 def _fields(part: Part) -> Iterator["Field"]:

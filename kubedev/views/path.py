@@ -9,7 +9,7 @@ from functools import lru_cache
 
 from kubedev.views.catalogue import say
 from kubedev.views.controls import Button, Choice, What, act
-from kubedev.views.grammar import Card, Column, Facts, Grid, Knob, Part, Row, Space, Words, picture
+from kubedev.views.grammar import Card, Column, Facts, Grid, Knob, Part, Row, Space, Squeezed, Words, picture
 from kubedev.views.path_node import node_card, node_ways, under_way
 from kubedev.views.path_side import log_card, pods_card
 from kubedev.views.path_state import MessageView, PathControls, PathState
@@ -42,7 +42,7 @@ def path_picture(state: PathState, width: float = WIDTH) -> Picture:
     way = Wired(stations, *_ways(message), *(node_ways(node, message) if node else ()))
     side = Grid(pods_card(state), log_card(state), across=2)
     foot = [] if state.controls else [_moment(state)]
-    beside = Row(way, side, shares=(2.32, 1)) if wide else Column(way, side)
+    beside = Row(Squeezed(way), Squeezed(side), shares=(2.32, 1)) if wide else Column(way, side)
     body = Column(beside, *foot, *map(Facts, path_tables(state)))
     return picture(state.title, _sentence(state, message), body, width)
 

@@ -6,7 +6,7 @@ from functools import lru_cache
 
 from kubedev.views.catalogue import say
 from kubedev.views.controls import Action, Button, act
-from kubedev.views.grammar import Card, Column, Grid, Knob, Part, Row, Space, Words
+from kubedev.views.grammar import Card, Column, Grid, Knob, Part, Row, Space, Squeezed, Words
 from kubedev.views.parts import Cells, Device, Legend
 from kubedev.views.path_devices import device_state, device_words, numa_text, short_names
 from kubedev.views.path_state import (
@@ -27,7 +27,7 @@ __all__ = ["node_card", "node_ways", "under_way"]
 
 _MOST = 3  # plugins or containers that have a box of their own
 _HIGH, _LOW, _FLAT = 75.0, 47.0, 30.0
-_PILL_ROOM = 84.0
+_NAMES = 92.0  # the room for a container's name and its pod's in one line
 _CELLS = 60.0
 _GAPS = {True: (162.0, 68.0), False: (140.0, 66.0)}
 
@@ -41,7 +41,7 @@ def node_card(state: PathState, node: NodeView | None, message: MessageView | No
         return Card("", title, key="node", high=235)
     calls, starts = _GAPS[wide]
     parties = Row(
-        Column(*_plugins(state, node, message), gap=6),
+        Squeezed(Column(*_plugins(state, node, message), gap=6)),
         Space(wide=calls),
         _kubelet(
             node.name,
@@ -51,7 +51,7 @@ def node_card(state: PathState, node: NodeView | None, message: MessageView | No
             *_part_in(message, message is not None and "kubelet" in (message.source, message.target)),
         ),
         Space(wide=starts),
-        Column(*_containers(node, message), gap=4),
+        Squeezed(Column(*_containers(node, message), gap=4)),
         shares=(1.14, 0, 1.02, 0, 0.76),
         gap=0,
     )
@@ -114,9 +114,8 @@ def _shown_plugins(node: NodeView, message: MessageView | None) -> list[PluginVi
 
 def _shown_containers(node: NodeView, message: MessageView | None) -> list[ContainerView]:
     """The containers that have a box: the newest, and in any case the one that the message is about."""
-    about = _about(message, "container")
-    newest = list(reversed(node.containers))
-    ranked = sorted(newest, key=lambda container: not about or container.pod != about)[:_MOST]
+    most = _MOST - (len(node.containers) > _MOST)  # the others are counted in the place of one
+    ranked = sorted(node.containers[::-1], key=lambda each: not _takes_part(each, message))[:most]
     return [container for container in node.containers if container in ranked]
 
 
@@ -154,11 +153,12 @@ def _plugin(
     """One plugin; where it is alone its resource is told by the devices, and its box says what it is."""
     running = _running(plugin)
     kill = act("kill_plugin", resource=plugin.resource, node=node)
+    state = _line(running if plugin.alive else say("path.plugin.dead"), decision)
     look: Look = "lit" if lit else "plain" if plugin.alive else "dead"
     return Card(
         say("path.plugin") if alone else plugin.resource,
         *([Words(plugin.socket, "muted", mono=True)] if alone else []),
-        _line(running if plugin.alive else say("path.plugin.dead"), decision),
+        *([state] if alone or not plugin.alive else []),
         look=look,
         key=_plugin_key(plugin),
         high=_HIGH if alone else _LOW,
@@ -209,12 +209,22 @@ def _containers(node: NodeView, message: MessageView | None) -> list[Part]:
     if not node.containers:
         return [Card(say("path.container.none"), look="dead", high=_HIGH)]
     shown = _shown_containers(node, message)
-    alone = len(node.containers) == 1
-    cards: list[Part] = [
-        _container(each, alone, *_part_in(message, _takes_part(each, message))) for each in shown
-    ]
-    hidden = (f"{each.pod}/{each.name}" for each in node.containers if each not in shown)
-    return [*cards, *_more(hidden)]
+    if len(node.containers) == 1:
+        return [_container(shown[0], (), *_part_in(message, _takes_part(shown[0], message)))]
+    cards = [_container(each, _told_apart(each, node), _takes_part(each, message), None) for each in shown]
+    hidden = [f"{each.pod}/{each.name}" for each in node.containers if each not in shown]
+    more = Words(say("path.more.count", count=len(hidden)), "muted", tooltip=", ".join(hidden))
+    return [*cards, *[more] * bool(hidden)]
+
+
+def _told_apart(container: ContainerView, node: NodeView) -> tuple[str, ...]:
+    """A container's name and its pod's where all have room for both, otherwise what tells it from the others."""
+    if all(text_width(each.name, bold=True) + text_width(each.pod) <= _NAMES for each in node.containers):
+        return container.name, container.pod
+    siblings = sum(each.pod == container.pod for each in node.containers)
+    if siblings == len(node.containers):
+        return (container.name,)
+    return (container.pod if siblings == 1 else f"{container.pod}/{container.name}",)
 
 
 def _takes_part(container: ContainerView, message: MessageView | None) -> bool:
@@ -223,29 +233,24 @@ def _takes_part(container: ContainerView, message: MessageView | None) -> bool:
 
 
 @lru_cache(64)
-def _container(container: ContainerView, alone: bool, lit: bool, decision: MessageView | None) -> Card:
-    """One container: its own name, and its pod's, on the same line where it is not alone."""
+def _container(
+    container: ContainerView, short: tuple[str, ...], lit: bool, decision: MessageView | None
+) -> Card:
+    """One container with its pod and its state; among others it has its `short` names, and nothing else."""
     pid = container.pid
     running = say("path.plugin.memory") if pid is None else say("path.plugin.pid", pid=pid)
     state = running if container.running else say("path.container.ended")
-    pod = [Words(say("path.container.of", pod=container.pod), "muted")] * alone
-    by_itself = not alone and decision is not None and _says_whose(decision.text, container.name)
+    pod = Words(say("path.container.of", pod=container.pod), "muted")
     return Card(
-        "" if by_itself else container.name,
-        *pod,
-        *([_line(state, decision)] if alone or decision else []),
+        short[0] if short else container.name,
+        *([] if short else [pod, _line(state, decision)]),
         look="lit" if lit else "plain" if container.running else "dead",
         key=_container_key(container),
-        high=_HIGH if alone else _FLAT,
-        corner=[] if alone or by_itself else [Words(container.pod, "muted")],
+        high=_FLAT if short else _HIGH,
+        corner=[Words(name, "muted") for name in short[1:]],
         name=container.name,
         tooltip=f"{container.pod}/{container.name} · {state}",
     )
-
-
-def _says_whose(text: str, container: str) -> bool:
-    """Whether a container's decision names it, and has room in its box: then nothing else need to stand there."""
-    return text.startswith(container) and text_width(text, bold=True) < _PILL_ROOM
 
 
 def _resources(state: PathState, node: NodeView, *, told: bool) -> Part:
@@ -255,9 +260,7 @@ def _resources(state: PathState, node: NodeView, *, told: bool) -> Part:
     acts = state.controls is not None and state.controls.changing
     how = {"told": told, "alone": alone, "acts": acts, "status": state.status}
     each = [_resource(node.name, resource, **how) for resource in node.resources]
-    if alone:
-        return Row(each[0], Legend(*ON_A_NODE, upright=True), shares=(1, 0), gap=20)
-    return Column(Grid(*each, gap=24), Legend(*ON_A_NODE))
+    return Row(Grid(*each, gap=16), Legend(*ON_A_NODE, upright=True), shares=(1, 0), gap=20)
 
 
 def _resource(
@@ -280,7 +283,8 @@ def _resource(
     name = Words(resource.name, bold=True)
     said = Words(words, "accent" if told else "ink", bold=told, key=f"status/{resource.name}")
     counted = Words(counts, "muted", anchor="end" if alone else "start", key=f"counts/{resource.name}")
-    head = Row(name, said, counted, shares=(0, 0, 1), gap=16) if alone else Column(name, said, counted, gap=0)
+    beside_others = Column(name, said, *[counted] * bool(same), gap=0)
+    head = Row(name, said, counted, shares=(0, 0, 1), gap=16) if alone else beside_others
     gone = any(device.gone for device in resource.devices)
     lines = [Words(say("path.gone"), "muted")] if gone else []
     shown = [_cells(node, resource.name, resource.devices, acts=acts)] if resource.devices else []

@@ -15,9 +15,9 @@ from kubedev.views.style import flow, text_width
 __all__ = ["log_card", "pods_card"]
 
 _MOST = 4  # pods with a line of their own
-_LINES, _FEW_LINES = 6, 3  # of what the containers of the pod in detail said: the last ones
+_LINES = 6  # of what the containers of the pod in detail said: the last ones
 _NUMBER = 30.0
-_ROWS = 4  # messages that are seen at least
+_ROWS = 1  # messages that are seen at least
 _TONES = {"Running": "free", "Pending": "reusable", "Failed": "unhealthy", "Succeeded": "muted"}
 
 
@@ -42,7 +42,7 @@ def _pods(
     lines: list[Part] = []
     for pod in shown:
         lines.append(_pod(pod, placed, controls))
-        lines += _details(pod, containers) if pod is focus else []
+        lines += _details(pod, containers, _LINES - 2 * (len(shown) - 1)) if pod is focus else []
     if hidden:
         names = ", ".join(pod.name for pod in hidden)
         lines.append(Words(say("path.pods.others", count=len(hidden), names=names), "muted"))
@@ -50,9 +50,9 @@ def _pods(
 
 
 def _choose(pods: tuple[PodView, ...], focus: PodView) -> tuple[list[PodView], list[PodView]]:
-    """The pod in focus, then those that do not run, then the newest; in the order of the store."""
-    ranked = sorted(pods, key=lambda pod: (pod is not focus, pod.phase == "Running", -pods.index(pod)))
-    kept = ranked[:_MOST]
+    """The pod in focus, then those that do not run, then the oldest; in the order of the store."""
+    ranked = sorted(pods, key=lambda pod: (pod is not focus, pod.phase == "Running"))
+    kept = ranked[: _MOST - bool(focus.message)]
     return [pod for pod in pods if pod in kept], [pod for pod in pods if pod not in kept]
 
 
@@ -78,18 +78,18 @@ def _pod(pod: PodView, placed: bool, controls: PathControls | None) -> Part:
     return Row(name, Knob(delete, f"control/delete/{pod.name}"), shares=(1, 0), gap=8)
 
 
-def _details(pod: PodView, containers: tuple[ContainerView, ...]) -> list[Part]:
-    """What is to be said of the pod in focus: its reason, or its containers."""
+def _details(pod: PodView, containers: tuple[ContainerView, ...], most: int) -> list[Part]:
+    """What is to be said of the pod in focus: its reason, or at `most` so many lines of its containers."""
     reason = ": ".join(part for part in (pod.reason, pod.message) if part)
+    if reason:
+        return [_Indented(Words(reason, "muted", key="pods/detail"))]
     said: list[Part] = []
     for container in containers:
         if container.pid is not None:
             said.append(Words(say("path.pod.pid", container=container.name, pid=container.pid), "muted"))
         said += [Words(line, "muted", mono=True) for line in container.lines]
-    most = _FEW_LINES if reason else _LINES
     more = [Words(say("path.pod.more", count=len(said) - most), "muted")] * (len(said) > most)
-    told = [Words(reason, "muted", key="pods/detail")] * bool(reason)
-    return [_Indented(part) for part in (*told, *more, *said[-most:])]
+    return [_Indented(part) for part in (*more, *said[-most:])] if most else []
 
 
 class _Indented(Around):

@@ -378,6 +378,7 @@ class StageView {
     this.codeFold.hidden = !whole.code;
     this.clockWord.textContent = whole.ticks[at]?.[2] ?? "";
     for (const button of this.acts) button.disabled = run.recorded || whole.mode === "closed";
+    this.root.classList.toggle("over", whole.mode === "closed");
     this.showReport();
     this.askGraph();
     if (this.graph && run.graph && run.graph !== this.graphShown) this.graph.show((this.graphShown = run.graph), words.table);

@@ -3,9 +3,12 @@
 from dataclasses import replace
 from typing import get_args
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kubedev.lab import Lab
+from kubedev.lab.panel import draw_path
 from kubedev.views.document import document
 from kubedev.views.path import path_picture
 from kubedev.views.path_state import (
@@ -133,9 +136,23 @@ def test_the_stage_has_room_for_three_containers_and_for_all_that_they_said() ->
     picture = path_picture(state)
     assert problems(picture) == []
     assert picture.height <= 415
-    assert "and 3 lines before" in texts(picture)
+    assert "its output, after 3 earlier lines:" in texts(picture)
     failed = PodView("web", "Failed", first.name, reason="UnexpectedAdmissionError", message=PENDING)
-    assert "and 6 lines before" in texts(path_picture(replace(state, pods=(failed,))))
+    assert not any("running until" in text for text in texts(path_picture(replace(state, pods=(failed,)))))
+
+
+@pytest.mark.parametrize(
+    "manifests", [["one-gpu"] * 6, ["two-gpus", "one-gpu", "two-gpus"], ["node-and-pods"]]
+)
+def test_s13_the_picture_keeps_its_height_as_pods_are_added(manifests: list[str]) -> None:
+    with Lab("more", transport="memory") as lab:
+        lab.plugin("nvidia.com/gpu", devices=4)
+        for manifest in manifests:
+            lab.apply(manifest, rename=True)
+        for step in lab.message_steps():
+            picture = draw_path(lab, step)
+            assert problems(picture) == []
+            assert picture.height <= 480, "what a window of 1366x768 has above the transport"
 
 
 def test_a_readers_own_message_takes_no_control_away() -> None:
