@@ -196,6 +196,9 @@ class Pod:
     conditions: tuple[Condition, ...] = ()
     manifest: Manifest = field(default_factory=dict, compare=False, repr=False)
 
+    def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
+        printer.text(f"<Pod {self.name}: ask .phase, .node_name, .containers; print() shows all>")
+
     @classmethod
     def parse(cls, manifest: Manifest) -> Self:
         """Read a manifest, or raise FieldError where a field has the wrong type."""
@@ -278,6 +281,9 @@ class Node:
     images: tuple[ContainerImage, ...] = ()
     conditions: tuple[Condition, ...] = ()
     manifest: Manifest = field(default_factory=dict, compare=False, repr=False)
+
+    def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
+        printer.text(f"<Node {self.name}: ask .capacity, .allocatable, .taints; print() shows all>")
 
     @classmethod
     def parse(cls, manifest: Manifest) -> Self:

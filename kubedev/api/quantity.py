@@ -263,7 +263,11 @@ class Quantity:
         return self.mantissa * power_of_ten(self.exponent - exponent)
 
     def cmp(self, other: "Quantity") -> int:
-        """-1, 0 or 1: smaller, equal or larger (Go: `Cmp`)."""
+        """-1, 0 or 1: smaller, equal or larger (Go: `Cmp`). TypeError for what is not a Quantity."""
+        if not isinstance(other, Quantity):
+            raise TypeError(
+                f"expected a Quantity to compare {self} with, got {other!r}: .value() gives a number"
+            )
         exponent = min(self.exponent, other.exponent)
         left = self.mantissa * power_of_ten(self.exponent - exponent)
         right = other.mantissa * power_of_ten(other.exponent - exponent)

@@ -167,6 +167,9 @@ class ClusterState:
     messages: Journal[Message] = field(default_factory=Journal)
     pending: tuple[Event, ...] = ()
 
+    def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
+        printer.text(f"<ClusterState at {self.now:g} s: ask .store, .kubelets, .plugins, .messages>")
+
     @property
     def idle(self) -> bool:
         """Whether nothing is under way: no message, no answer of a plugin, no start or stop of a process."""

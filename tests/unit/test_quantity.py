@@ -107,3 +107,9 @@ def test_n09_zeros_before_a_number_and_after_its_fraction_are_not_counted() -> N
     for text in (f"5{zeros}", "1e10001", f"0.{'1' * 10_001}", f"{zeros}1{zeros}"):
         with pytest.raises(QuantityError, match="expected at most 10000 digits"):
             Quantity.parse(text)
+
+
+@pytest.mark.parametrize("other", [1, 0.5, "1", None])
+def test_a_quantity_says_how_it_is_compared_with_a_number(other: object) -> None:
+    with pytest.raises(TypeError, match=r"\.value\(\) gives a number"):
+        assert other >= Quantity.parse("1")

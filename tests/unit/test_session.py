@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from IPython.lib.pretty import pretty
 
 from kubedev.api.manifests import ManifestError
 from kubedev.cluster import events as e
@@ -237,3 +238,9 @@ def test_the_four_newest_labs_stay_open() -> None:
     assert [lab.name for lab in labs if not lab.closed] == ["c", "d", "e", "f"]
     for lab in labs:
         lab.close()
+
+
+def test_s23_what_a_lab_hands_out_says_itself_in_a_line_or_two(lab: Lab) -> None:
+    lab.plugin(GPU)
+    handed = [lab.apply("one-gpu"), lab, lab.run(), lab.history, lab.state, lab.pod("trainer"), lab.node()]
+    assert {type(each).__name__: len(pretty(each)) for each in handed if len(pretty(each)) > 240} == {}
