@@ -91,7 +91,7 @@ def _advised(cls: Callable[[], object], one: Owed) -> Owed:
     if one.outcome != "broken" or not (missing or wrong):
         return one
     if missing:
-        return replace(one, advice=say("duties.write", method=METHODS[missing[1]], advice=one.advice))
+        return replace(one, advice=say("duties.write", method=METHODS[missing[1]]))
     return replace(one, advice=say("duties.mend", method=wrong and wrong[0]))
 
 

@@ -13,7 +13,7 @@ from kubedev.views.style import WIDTH
 
 __all__ = ["Owed", "duties_picture", "owed", "signs"]
 
-ACROSS = 4
+ACROSS = 5
 
 _SIGNS: Mapping[str, tuple[str, str, Look]] = {
     "ok": ("✓", "free", "plain"),

@@ -191,7 +191,7 @@ def test_a_method_without_self_is_told_what_it_looks_like() -> None:
 @pytest.mark.parametrize(
     ("more", "key", "advice"),
     [
-        ({"list_and_watch": None}, "list-at-once", "Write the method list_and_watch(self). Send the list"),
+        ({"list_and_watch": None}, "list-at-once", "Write the method list_and_watch(self)."),
         ({"cards": "g0"}, "list-at-once", "Correct Mine.list_and_watch: "),
         ({"needs": None}, "allocate-one", "Correct Mine.allocate: "),
         ({"cards": ["g0", "g0"]}, "device-ids", "Make ids unique"),
@@ -351,3 +351,8 @@ def test_a_file_is_served_if_one_class_in_it_is_a_plugin(tmp_path: Any) -> None:
     file.write_text("1 / 0")
     with pytest.raises(ValueError, match="ZeroDivisionError"):
         _from_file(str(file))
+
+
+def test_no_duty_of_allocate_is_kept_without_the_method() -> None:
+    outcomes = {one.outcome for one in judge(like(allocate=None)) if one.group == "Allocate"}
+    assert outcomes == {"broken", "not asked"}

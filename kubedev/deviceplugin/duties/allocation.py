@@ -81,6 +81,8 @@ def _odd(seen: Seen, why: str) -> tuple[list[Asked], Finding | None]:
         return asked, warning(
             f"it was not answered within {hung[0].seconds:.0f} s. No kubelet of this version sends that"
         )
+    if any((error := failed(each)) and error.code == "Unimplemented" for each in asked):
+        return asked, not_tried("the plugin has no Allocate")
     return asked, None
 
 
@@ -103,11 +105,12 @@ def _unknown(seen: Seen) -> Finding:
 
 
 def _one_answer(seen: Seen) -> Finding:
-    answered = [(each, each.answer) for each in seen.asked if isinstance(each.answer, AllocateResponse)]
+    usual = [each for each in seen.asked if each.why not in ("unknown", "empty")]
+    answered = [(each, each.answer) for each in usual if isinstance(each.answer, AllocateResponse)]
     finding: Finding | None = None
     for asked, answer in answered:
         request = asked.call.request
-        if asked.why in ("unknown", "empty") or not isinstance(request, AllocateRequest):
+        if not isinstance(request, AllocateRequest):
             continue
         want, got = len(request.container_requests), len(answer.container_responses)
         if want == got:
@@ -121,7 +124,7 @@ def _one_answer(seen: Seen) -> Finding:
             return broken(f"{text}: the kubelet takes the first, and what the others hold is lost")
         else:
             finding = finding or warning(text)
-    return finding or (fine("one for each") if answered else not_tried(NO_DEVICE))
+    return finding or (fine("one for each") if answered else not_tried("no Allocate was answered"))
 
 
 def _lost(first: ContainerAllocateResponse, more: ContainerAllocateResponse) -> bool:
