@@ -16,7 +16,9 @@ __all__ = ["main", "plans", "written"]
 HALF_DAY = ("00", "03", "04", "09")
 """One from each station of the way: the whole, the plugin's list, the choice of devices, the scheduler."""
 BREAK = QUESTIONS = 20
-DAY_MINUTES = 300
+DAY = ("00", "01", "02", "03", "04", "05", "06", "09")
+"""The same way with what lies between its stations."""
+EXERCISE = 10
 WEEKS = 5
 BEGIN, END = "<!-- kubedev course --write -->", "<!-- end -->"
 
@@ -48,12 +50,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def plans(labs: Sequence[Outline]) -> dict[str, list[list[Outline]]]:
     """Return by name the parts of each plan: half a day is one part, a day two, five weeks five of about one length."""
-    half = [lab for lab in labs if lab.number in HALF_DAY]
-    day: list[Outline] = []
-    for lab in labs:
-        if sum(each.minutes for each in [*day, lab]) > DAY_MINUTES:
-            break
-        day.append(lab)
+    half, day = ([lab for lab in labs if lab.number in numbers] for numbers in (HALF_DAY, DAY))
     return {"half": [half], "day": _shared(day, 2), "weeks": _shared(labs, WEEKS)}
 
 
@@ -77,15 +74,16 @@ def _course(labs: Sequence[Outline]) -> Iterator[Table | str]:
     yield table
     for name, parts in plans(labs).items():
         yield f"\n{say(f'course.plan.{name}')}"
-        yield from (f"  {line}" for line in _lines(parts))
+        yield from (f"  {line}" for line in _lines(name, parts))
     yield f"\n{say('course.more')}"
 
 
-def _lines(parts: Sequence[Sequence[Outline]]) -> Iterator[str]:
+def _lines(plan: str, parts: Sequence[Sequence[Outline]]) -> Iterator[str]:
+    more = EXERCISE if plan == "day" else 0
     for number, part in enumerate(parts, 1):
         names = "; ".join(lab.title for lab in part)
         first = f"{number}. " if len(parts) > 1 else ""
-        yield first + say("course.part", names=names, minutes=sum(lab.minutes for lab in part))
+        yield first + say("course.part", names=names, minutes=sum(lab.minutes + more for lab in part))
 
 
 def _sections(lab: Outline) -> Iterator[Table]:
@@ -118,8 +116,7 @@ def markdown(labs: Sequence[Outline], address: str) -> str:
     lines = ["\n".join(f"| {' | '.join(row)} |" for row in rows)]
     for name, parts in plans(labs).items():
         lines.append(f"**{say(f'course.plan.{name}')}**")
-        marks = [f"{'' if line[0].isdigit() and '. ' in line[:3] else '- '}{line}" for line in _lines(parts)]
-        lines.append("\n".join(marks) if name != "half" else "\n".join(_clock(parts[0])))
+        lines.append("\n".join(_clock(parts[0]) if name == "half" else _lines(name, parts)))
     return "\n\n".join(lines)
 
 
