@@ -160,11 +160,14 @@ def evictions(lab: Lab) -> list[tuple[float, str, str, int]]:
 
 
 def draw(lab: Lab, until: float = 300, who: bool = False, upto: int | None = None) -> Picture:
-    """A lab's node over time, up to one of its looks; with `who` also who would go first."""
+    """A lab's node over time, up to one of its looks; with `who` also who would go first, or who did."""
     seen = looks(lab)[:upto]
     gauge = Gauge.of(lab.state.kubelets[NODE].config, lab.node().capacity[MEMORY])
     memory = Memory(gauge, [look for look, _ in seen], max([until, *(look.at for look, _ in seen)]))
-    ranking = _ranking(seen[-1][1]) if who and seen else None
+    ranking = None
+    if who and seen:
+        decided = [found.ranking for found, _ in rounds(lab)[:upto] if found.kills]
+        ranking = decided[-1] if decided else _ranking(seen[-1][1])
     return pressure_picture(say("pressure.title"), _told(memory), memory, ranking)
 
 
@@ -192,5 +195,6 @@ def _told(memory: Memory) -> str:
     ]
     said += [say("pressure.told.waits")] * now.waits
     said += [say("pressure.told.is", conditions=", ".join(now.conditions))] * bool(now.conditions)
-    said += [say("pressure.told.evicted", pods=", ".join(now.evicted))] * bool(now.evicted)
+    gone = [name for look in memory.looks for name in look.evicted]
+    said += [say("pressure.told.evicted", pods=", ".join(gone))] * bool(gone)
     return " ".join(said)

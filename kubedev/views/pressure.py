@@ -84,7 +84,7 @@ class Look:
         """What an eviction manager found, with the node's conditions and taints, and the names of those it evicts."""
         seen = found.observations["memory.available"]
         used, waits = seen.capacity - seen.available, set(found.crossed) - set(found.state.met)
-        return cls(found.at, used.value(), bool(waits), *so)
+        return cls(found.at, used.value(), bool(waits) and not found.kills, *so)
 
 
 class Memory(Part):
@@ -263,8 +263,10 @@ class Order(Part):
 def pressure_picture(
     title: str, sentence: str, memory: Memory, ranking: Ranking | None = None, width: float = WIDTH
 ) -> Picture:
-    """Draw a node's memory and, if it is asked for, who would go first."""
-    who = [Card(say("pressure.order"), Order(ranking))] if ranking and ranking.ranked else []
+    """Draw a node's memory and, if it is asked for, who would go first, or the order of the last eviction."""
+    when = [look.at for look in memory.looks if look.evicted]
+    head = say("pressure.order.then", at=f"{when[-1]:g}") if when else say("pressure.order")
+    who = [Card(head, Order(ranking))] if ranking and ranking.ranked else []
     rows = [
         (f"{e.at:g}", gi(e.used), *map(", ".join, (e.conditions, e.taints, e.evicted))) for e in memory.looks
     ]

@@ -24,7 +24,7 @@ _WIDE = 900  # what they need with what each pod takes
 _START = len(CRITERIA) - 1
 _LOOKS: dict[str, tuple[Look, str]] = {
     "there": ("plain", "muted"), "stays": ("plain", "muted"), "gone": ("impossible", "muted"),
-    "back": ("lit", "free"), "victim": ("impossible", "unhealthy"),
+    "back": ("lit", "free"), "victim": ("impossible", "unhealthy"), "spared": ("plain", "muted"),
 }  # fmt: skip
 
 
@@ -123,14 +123,21 @@ class Search:
             return "stays"
         for n, each in enumerate(trial.reprieves):
             if each.pod == pod and n < self.back:
-                return "back" if each.spared else "victim"
+                return "back" if each.spared else "spared" if self._out(trial.node_name) else "victim"
         return "gone"
+
+    def _out(self, node: str) -> bool:
+        """Whether the criteria so far have ruled a node out."""
+        if not self.rounds:
+            return False
+        last = self.rounds == len(self.why.rounds)
+        return node != self.why.node_name if last else node not in self.why.rounds[self.rounds - 1].left
 
     def _told(self, pod: Pod, trial: NodeTrial | None) -> str:
         breaks = any(each.pod == pod and each.violates_budget for each in (trial.reprieves if trial else ()))
         verdict = self._verdict(pod, trial)
-        budget = {"back": "victims.budget-back", "victim": "victims.budget"}.get(verdict) if breaks else None
-        return say(f"victims.{verdict}") + (say(budget) if budget else "")
+        budget = {"back": "victims.budget-back", "victim": "victims.budget", "spared": "victims.budget"}
+        return say(f"victims.{verdict}") + (say(budget[verdict]) if breaks and verdict in budget else "")
 
     def _criteria(self, names: Sequence[str]) -> Iterator[list[Part]]:
         for n in range(len(CRITERIA)):

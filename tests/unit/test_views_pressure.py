@@ -66,7 +66,7 @@ def test_who_had_to_go_is_told_apart_where_one_goes_after_the_other(width: float
 def test_each_line_has_its_words_beside_it(hard: int, soft: int) -> None:
     drawn = picture("t", "s", Memory(Gauge(8 * GI, (("hard", hard),), hard, soft), [], 60))
     level = {m.key.rsplit("/", 1)[1]: m.points[0][1] for m in drawn.marks if isinstance(m, Line)}
-    words = {m.text.split()[0]: m.y for m in drawn.marks if isinstance(m, Text) and "/words" in m.key}
+    words = {m.text.split(":")[0]: m.y for m in drawn.marks if isinstance(m, Text) and "/words" in m.key}
     assert all(abs(words[name] - level[name]) < 12 for name in ("hard", "soft"))
 
 

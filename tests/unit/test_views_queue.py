@@ -154,8 +154,8 @@ def test_the_table_ends_with_the_criterion_that_decides() -> None:
     assert last.sentence.startswith("n2 is nominated for trainer, and job must go.")
     who = {row[1]: row[3] for row in last.tables[0].rows}
     assert who == {
-        "api": "stays", "batch": "✕ victim", "web": "↩ back", "job": "✕ victim", "log": "↩ back", "sync": "✕ victim",
-        "idle": "↩ back", "db": "stays", "guard": "✕ victim, against its budget",
+        "api": "stays", "batch": "would go", "web": "↩ back", "job": "✕ victim", "log": "↩ back", "sync": "would go",
+        "idle": "↩ back", "db": "stays", "guard": "would go, against its budget",
     }  # fmt: skip
     assert [row[2] for row in last.tables[1].rows[:2]] == ["n1, n2, n3", "n2, n3"]
 
