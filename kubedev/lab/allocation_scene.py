@@ -263,11 +263,11 @@ KNOBS = {
     "in_use": range(7),
     "unhealthy": range(4),
     "reusable": range(3),
-    "plugin": PLUGINS,
+    "plugin": {words: kind for words, kind in PLUGINS.items() if kind not in ("not on offer", "unknown")},
     "moment": MOMENTS,
     "follow": {say("knob.nobody"): "", **{id_: id_ for id_ in _IDS}},
 }
-"""The knobs of `draw_allocation`, for `explore`."""
+"""The knobs of `draw_allocation`, for `explore`; what comes of wrong ids is left to be predicted."""
 
 FRAMES: tuple[Mapping[str, object], ...] = (
     {"needed": 2},

@@ -70,7 +70,7 @@ def handover(lab: Lab, pod: str) -> Rows:
                     say(f"handover.{kind}"),
                     " / ".join(said) or say("handover.pod"),
                     asked,
-                    process or _on_host(kind, asked),
+                    process or _found(kind, key),
                 )
             )
     heads = [say(f"handover.{head}") for head in ("setting", "answer", "cri", "process")]
@@ -101,17 +101,22 @@ def _settings(request: StartContainer) -> Iterator[tuple[str, str, str]]:
 
 def _said(answer: ContainerAllocateResponse) -> Iterator[tuple[str, str, str]]:
     yield from (("env", name, f"{name}={value}") for name, value in answer.envs)
-    yield from (("mount", m.container_path, f"{m.host_path} at {m.container_path}") for m in answer.mounts)
-    yield from (("device", d.container_path, f"{d.host_path} as {d.container_path}") for d in answer.devices)
+    yield from (
+        ("mount", m.container_path, f"{m.host_path} at {m.container_path}{', read only' * m.read_only}")
+        for m in answer.mounts
+    )
+    yield from (
+        ("device", d.container_path, f"{d.host_path} as {d.container_path}, {d.permissions}")
+        for d in answer.devices
+    )
     yield from (("annotation", name, f"{name}={value}") for name, value in answer.annotations)
     yield from (("cdi", name, name) for name in answer.cdi_devices)
 
 
-def _on_host(kind: str, asked: str) -> str:
-    """Whether a mount's or device's host path is there: nobody has made it, as no runtime is here."""
+def _found(kind: str, path: str) -> str:
+    """Whether a mount or a device is where the container looks for it: no runtime is here to put it there."""
     if kind not in ("mount", "device"):
         return say("handover.not-inside")
-    path = asked.split(" ")[0]
     return f"{path}: {say('handover.there' if os.path.exists(path) else 'handover.not-there')}"
 
 

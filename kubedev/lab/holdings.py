@@ -40,6 +40,7 @@ __all__ = [
     "container_holds",
     "draw",
     "finds_idle",
+    "hold_together",
     "listed",
     "show",
     "side_by_side",
@@ -132,8 +133,8 @@ def _told(devices: Iterable[ContainerDevices]) -> str:
     return ", ".join(f"{id_}{on}" for device, on in told for id_ in device.device_ids) or say("set.none")
 
 
-def container_holds(pod: str, container: str, resource: str, count: int, role: str = "") -> Invariant:
-    """A pod's container is there, as init, sidecar or app if it is said, and its record holds just so many devices."""
+def container_holds(pod: str, container: str, resource: str, count: int | None, role: str = "") -> Invariant:
+    """A container's record holds just so many devices, and it is init, sidecar or app: as far as that is said."""
 
     def rows(state: ClusterState) -> Iterator[Row]:
         graph, name = holdings_graph(state), f"container {pod} {container}"
@@ -141,12 +142,25 @@ def container_holds(pod: str, container: str, resource: str, count: int, role: s
             sum(of == resource for _, _, of in graph.out_edges(name, data="resource")) if name in graph else 0
         )
         is_ = graph.nodes[name]["role"] if name in graph else role
-        if held != count:
+        if count is None and name not in graph:
+            yield {"key": "no-such-container", "pod": pod, "container": container}
+        if count not in (None, held):
             yield {"pod": pod, "container": container, "held": held, "count": count, "resource": resource}
         if role and is_ != role:
             yield {"key": "container-role", "pod": pod, "container": container, "is_": is_, "role": role}
 
     return invariant("container-holds", rows)
+
+
+def hold_together(count: int, *pods: str) -> Invariant:
+    """These pods hold just so many devices in all."""
+
+    def rows(state: ClusterState) -> Iterator[Row]:
+        held = len({tuple(device) for pod, *device in devices_of(state) if pod in pods})
+        if held != count:
+            yield {"pods": ", ".join(pods), "held": held, "count": count}
+
+    return invariant("hold-together", rows)
 
 
 def check_at_risk(function: "Callable[[DiGraph], Collection[str]]", lab: Watched) -> Checked:

@@ -58,11 +58,11 @@ def _card(
 def _cells(
     decision: DevicesToAllocate, sets: Mapping[str, frozenset[str]], id_: str, columns: Sequence[str]
 ) -> tuple[Shown | str | None, ...]:
-    """A device's place in each set; where it is in none, a word says why."""
+    """A device's place in each set; where it is in none, or only wished for, a word says why."""
     cells = tuple(_cell(decision, name, id_) if id_ in sets[name] else None for name in columns)
-    if any(cells):
-        return cells
     found = decision.sets
+    if cells[0] or (any(cells) and id_ in found.available | found.taken):
+        return cells
     why = "in-use" if id_ in found.in_use else "free" if id_ in found.healthy else "unhealthy"
     return (say(f"multiples.left.{why}"), *cells[1:])
 

@@ -57,7 +57,7 @@ def allocation_picture(
 ) -> Picture:
     """Draw a decision; `devices` are all of the resource, `follow` is the id of a device to light up."""
     rows = _rows(decision, devices, follow)
-    size = 30.0 if len(rows) <= 8 else 25.0
+    size = 30.0 if len(rows) <= 6 else 25.0
     names = short_names(sorted(devices, key=natural))
     board = Board(
         [_head(decision, name) for name in COLUMNS],

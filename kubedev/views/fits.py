@@ -69,7 +69,7 @@ def fits_pictures(
     order = _reasons(list(checks.values()))
     letters = dict(zip(order, ascii_lowercase, strict=False))
     request = compute_pod_resource_request(decision.pod)
-    asks = [name for name in _names(request) if request.get(name)] or [CPU, MEMORY]
+    asks = [n for n in _names(request) if request.get(n) or n in request.scalar_resources] or [CPU, MEMORY]
     many = len(nodes) > _NAMED
     tile = partial(_tile, request=request, names=asks, letters=letters, nodes=len(nodes), do=do)
     later = [tile(node, checks.get(node.name)) for node in nodes]
@@ -110,9 +110,8 @@ def _pieces(
 ) -> Iterator[Count]:
     """The sentence so far, each reason with the number that it has now and the one that it will have."""
     fit = sum(status.is_success for status in seen.values())
-    yield Count(
-        f"{fit}/{nodes}", say("fits.available"), tone="free" if fit else "accent", last=f"{fit}/{nodes}"
-    )
+    available = say("fits.available") + (":" if order else ".")
+    yield Count(f"{fit}/{nodes}", available, tone="free" if fit else "accent", last=f"{fit}/{nodes}")
     for reason, plugin in order.items():
         count, last = (sum(reason in s.reasons for s in some.values()) for some in (seen, checks))
         words = reason + ("." if reason == [*order][-1] else ",")

@@ -1,11 +1,12 @@
 """Every lab runs to its end where there is neither gRPC nor a thread nor a process, as in a browser."""
 
+import ast
 from pathlib import Path
 
 import pytest
 
 from kubedev.views.catalogue import say
-from tests.notebooks.kernel import kernel_of
+from tests.notebooks.kernel import Kernel, kernel_of
 from tests.notebooks.test_notebooks import code, each_lab
 
 MISSING = say("needs-wire", what="|").partition("|")
@@ -41,8 +42,26 @@ def test_a_lab_runs_all_alone_and_only_tagged_cells_say_what_is_missing(
 ) -> None:
     with kernel_of(lab, PYTHONPATH=without_packages) as kernel:
         kernel.say(ALONE)
-        kernel.run(code(kernel.cells))
+        met: set[tuple[str, str]] = set()
         for cell in code(kernel.cells):
+            met |= kinds(kernel, taken_over(cell.source))
+            kernel.run([cell])
             said = "".join(output.text for output in cell.outputs if output.output_type == "stream")
             lacks = said.startswith(MISSING[0]) and said.strip().endswith(MISSING[2])
             assert lacks == ("needs-wire" in cell.metadata.get("tags", ())), (cell.id, said)
+        assert met == kinds(kernel, {name for name, _ in met}), "a cell that is run again finds what it found"
+
+
+def taken_over(source: str) -> set[str]:
+    """The names that a cell reads and does not give itself."""
+    nodes = list(ast.walk(ast.parse(source)))
+    names = [node for node in nodes if isinstance(node, ast.Name)]
+    given = {name.id for name in names if isinstance(name.ctx, ast.Store)}
+    given |= {node.name for node in nodes if isinstance(node, ast.FunctionDef | ast.ClassDef)}
+    return {name.id for name in names} - given - {node.arg for node in nodes if isinstance(node, ast.arg)}
+
+
+def kinds(kernel: Kernel, names: set[str]) -> set[tuple[str, str]]:
+    """Those of the names that the kernel knows, each with the type of its value."""
+    (said,) = kernel.say(f"print([(n, type(v).__name__) for n, v in globals().items() if n in {names}])")
+    return set(ast.literal_eval(said))

@@ -23,7 +23,7 @@ def test_q8_init_and_app_get_the_same_devices(lab: Notebook) -> None:
     lab.run("predict-scene", "predict-same", "predict-same-run")
     seen = facts(lab.run("predict-same-gap"))
     assert seen == {"the_pod": "runs", "app_gets": "those that load had", "allocate_calls": 2}
-    assert lab.say("load") == {"device gpu-node-1 d0", "device gpu-node-1 d1"}
+    assert lab.say("of_load") == {"device gpu-node-1 d0", "device gpu-node-1 d1"}
 
 
 def test_q8_a_sidecar_costs_the_sum(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
@@ -171,7 +171,8 @@ ALL = ANY.replace("any(", "all(")
     ("exercise", "answer", "sentence"),
     [
         (1, "", "pod second is Pending, not Running"),
-        (1, SMALLER, "container warm of pod first holds 3 of example.com/gpu, not 4"),
+        (1, SMALLER, "the pods first, second hold 7 devices together, not 8"),
+        (1, SMALLER.replace("'warm', 3", "'other', 4"), "pod first has no container warm"),
         (1, "lab.delete('first')", "there is no pod first"),
         (1, SMALLER.replace("'warm', 3", "'warm', 2, True"), "container warm of pod first is of kind sidecar"),
         (2, "", "pod web is Pending, not Running"),

@@ -113,7 +113,7 @@ def test_the_kubelet_asks_again_and_differs(lab: Notebook) -> None:
         "GPU is 0 in allocatable": "refused",
         "taint is NoSchedule": "admitted",
         "taint is NoExecute": "refused",
-        "resources_named_of_two_that_are_short": 1,
+        "two resources are short: it names": 1,
     }
     told = lab.say('scheduling.kubelet(*checked["cpu and memory are short"])')
     assert (told.reason, told.message) == (

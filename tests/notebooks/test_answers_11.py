@@ -60,7 +60,7 @@ def test_a_pod_that_ends_wakes_all_who_wait_for_resources(lab: Notebook) -> None
     assert facts(lab.run("predict-ends-gap")) == {
         "eight": "woken", "two": "woken", "web": "woken", "cache": "stays", "near": "stays", "job": "stays",
     }  # fmt: skip
-    told = lab.names["told"]
+    told = lab.names["hints"]
     assert told["cache"].plugin == ""  # NodeAffinity registers nothing about pods
     assert told["near"].plugin == "InterPodAffinity"
     assert "job" not in told

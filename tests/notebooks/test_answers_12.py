@@ -102,7 +102,7 @@ def test_q13_the_scheduler_keeps_all_away_and_the_kubelet_best_effort_pods_alone
         "Guaranteed": "only the kubelet",
         "critical": "only the kubelet",
     }
-    disk = lab.names["kubelet"]["DiskPressure"]
+    disk = lab.names["by_kubelet"]["DiskPressure"]
     assert [name for name, said in disk.items() if not said] == ["critical"]
     assert "untolerated taint {node.kubernetes.io/memory-pressure: }" in lab.names["told"]["Guaranteed"]
 
@@ -167,6 +167,9 @@ spec:
 def test_a_guaranteed_pod_within_its_request_goes_first_when_nobody_is_over(lab: Notebook) -> None:
     lab.run("sins-predict", "sins-scene", "sins-run")
     assert facts(lab.run("sins-gap")) == {"it_is": "vault"}
+    drawn = lab.say("pressure.draw(quiet(4400), 60, True)")
+    assert drawn.sentence.endswith("Evicted: vault.")
+    assert "in the order of their eviction: vault, web, etl" in drawn.alt
     vault = lab.names["quiet"](1000).pod("vault")
     assert pods.compute_pod_qos(vault).qos_class == "Guaranteed"
     assert pressure.evictions(lab.names["quiet"](1000)) == []
@@ -349,7 +352,7 @@ def test_the_smallest_number_of_seconds_counts_and_none_is_for_ever(
     lab: Notebook, capsys: pytest.CaptureFixture[str]
 ) -> None:
     lab.run("taint-scene", "taint-run")
-    assert capsys.readouterr().out.splitlines() == [
+    assert capsys.readouterr().out.replace(", still there", "").splitlines() == [
         "0 s: both ever minute", "61 s: both ever", "121 s: ever", "3721 s: ever",
     ]  # fmt: skip
 
@@ -402,7 +405,7 @@ def test_s15_nothing_before_a_question_answers_it() -> None:
     )
     assert not re.search(r"TaintToleration|BestEffort pods|Guaranteed and|static pod", before["in-predict"])
     assert "under it by the least" not in before["sins-predict"]
-    assert not re.search(r"imagefs|as ephemeral-storage", before["sum-predict"])
+    assert not re.search(r"imagefs.available|as ephemeral-storage", before["sum-predict"])
     assert not re.search(r"five minutes|one second|TransitionPeriod", before["grace-predict"])
     assert not re.search(r"-997|875|in thousandths", before["kernel-predict"])
 

@@ -35,3 +35,11 @@ def test_each_word_is_used_where_the_glossary_says(number: str) -> None:
     said = text(number)
     unused = [word for row, _, lab in ROWS if lab == number for word in words(row) if word not in said]
     assert not unused, f"not in lab {number or 'of any number'}: {unused}"
+
+
+def test_s21_one_word_for_one_thing() -> None:
+    others = re.compile(r"(?<![-\w])(sick|turned away|hungriest)\b", re.I)
+    assert others.findall(" ".join([text(), *TEXTS.values()])) == []
+    assert [
+        lab.name for lab in (ROOT / "labs").glob("*.ipynb") if "(glossary.md)" not in lab.read_text("utf-8")
+    ] == []

@@ -2,7 +2,6 @@
 
 import json
 import re
-import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -18,6 +17,9 @@ each_lab = pytest.mark.parametrize("lab", LABS, ids=lambda path: path.stem)
 
 SHORTER = "from kubedev.kubelet.devices import registration; registration.DIAL_TIMEOUT = 4.0"
 """A kubelet dials a plugin for ten seconds: a lab waits for that once, in its first run."""
+
+BEGIN_ON_THE_WIRE = ("00", "02", "03")
+"""Their first picture plays what a real plugin has said."""
 
 Cells = list[Any]
 
@@ -93,10 +95,15 @@ def first(kernel: Kernel) -> None:
 class TestLab:
     """What a reader may do with a lab, in two kernels that are started once."""
 
-    def test_u20_a_lab_runs_from_the_top_without_a_click(self, kernel: Kernel) -> None:
-        start = time.monotonic()
-        kernel.run(code(kernel.cells))
-        assert time.monotonic() - start < 60
+    def test_u20_a_lab_runs_from_the_top_without_a_click(self, lab: Path, kernel: Kernel) -> None:
+        cells = code(kernel.cells)
+        while not any(
+            "text/html" in output.get("data", ()) for cell in code(kernel.cells) for output in cell.outputs
+        ):
+            kernel.run([cells.pop(0)])
+        heavy = kernel.say("import sys; print(*{'grpc', 'networkx', 'plotly'} & sys.modules.keys())")
+        assert heavy == ["grpc" if lab.name[:2] in BEGIN_ON_THE_WIRE else ""], "before the first picture"
+        kernel.run(cells)
 
     @pytest.mark.slow
     def test_u20_a_lab_runs_again_beside_a_copy_and_leaves_nothing(

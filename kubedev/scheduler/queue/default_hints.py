@@ -141,7 +141,7 @@ def after_topology_label(pod: Pod, old: Node | None, new: Node) -> Hint:
         return Hint(True, terms.error)
     keys = [term.topology_key for term in (*terms.required_affinity, *terms.required_anti_affinity)]
     has = any(key in new.labels for key in keys)
-    return Hint(has, f"{new.name} has {'a' if has else 'no'} topology that its terms speak of")
+    return Hint(has, f"{new.name} has {'a' if has else 'no'} label that the pod's topologyKey names")
 
 
 def after_spread_pod_change(pod: Pod, old: Pod | None, new: Pod | None) -> Hint:
