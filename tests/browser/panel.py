@@ -122,7 +122,7 @@ _WRITE = f"""([id, source]) => {{
 }}"""
 
 # A widget's place in a cell's output, while its code has not drawn anything there.
-_NOT_DRAWN_YET = "[data-mime-type*=widget-view]:not(:has(.jupyter-widgets *))"
+_NOT_DRAWN_YET = ".lm-Panel.jp-OutputArea-output:not(:has(> :not(:empty)))"
 
 
 class CellPage:

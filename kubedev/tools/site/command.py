@@ -97,7 +97,7 @@ def build(out: Path, pyodide: Path | None) -> None:
 
 def _say_what_waits(page: Path) -> None:
     """A widget of an earlier visit is loading for ever, since JupyterLite answers no comm_info_request: say so."""
-    waits = "[data-mime-type*=widget-view]:not(.jupyter-widgets,:empty,:has(>*))::after"
+    waits = ".lm-Panel.jp-OutputArea-output:not(.jupyter-widgets,:empty,:has(>*))::after"
     style = f"<style>{waits}{{content:{json.dumps(say('site.waits'), ensure_ascii=False)}}}</style>"
     page.write_text(page.read_text("utf-8").replace("</head>", f"{style}</head>"), "utf-8")
 
