@@ -115,7 +115,8 @@ def _shown_plugins(node: NodeView, message: MessageView | None) -> list[PluginVi
 def _shown_containers(node: NodeView, message: MessageView | None) -> list[ContainerView]:
     """The containers that have a box: the newest, and in any case the one that the message is about."""
     most = _MOST - (len(node.containers) > _MOST)  # the others are counted in the place of one
-    ranked = sorted(node.containers[::-1], key=lambda each: not _takes_part(each, message))[:most]
+    newest = node.containers[::-1]
+    ranked = sorted(newest, key=lambda each: not _takes_part(each, message))[:most]
     return [container for container in node.containers if container in ranked]
 
 
