@@ -3,6 +3,7 @@ gone back to.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 import ipywidgets as widgets
@@ -11,6 +12,7 @@ from traitlets import TraitError
 from kubedev.lab.controls import FIT, ROW, control
 from kubedev.lab.links import Links
 from kubedev.lab.pictured import Pictured
+from kubedev.views.catalogue import say
 from kubedev.views.live import frames_html
 from kubedev.views.picture import Picture
 from kubedev.views.stage import Frame, Stage
@@ -56,7 +58,7 @@ class Explorer(Pictured):
         self._setting = False
         self.history: list[Values] = [self.values]
         self._at = 0
-        self._recorded = self._pictures(self._steps) if RECORDS and self._steps else None
+        self._recorded = self._for_a_room() if RECORDS and self._steps else None
         first = [Frame(draw(**self.values))]
         self.picture = Stage(first, mode="turned", on_action=self._acted, on_seek=self._go)
         self._links = Links(self.act)
@@ -109,6 +111,21 @@ class Explorer(Pictured):
         pictures = self._recorded or self._pictures(self._steps or self.history)
         return {**self.picture.still(), "text/html": frames_html(pictures)}
 
+    def _for_a_room(self) -> list[Picture]:
+        """A slide has no knobs, so each picture says what is turned. The last one is the cell's own: the text after
+        it speaks of that, and a handout prints it.
+        """
+        first = self.history[0]
+        settings = [{name: to for name, to in step.items() if to != first[name]} for step in self._steps]
+        settings += [{}] if settings[-1] else []
+        turned = [", ".join(_set_to(self._knobs[name], to) for name, to in each.items()) for each in settings]
+        return [
+            replace(picture, sentence=say("frame.with", turned=said, sentence=picture.sentence))
+            if said
+            else picture
+            for said, picture in zip(turned, self._pictures(settings), strict=True)
+        ]
+
     def _pictures(self, settings: Iterable[Mapping[str, Any]]) -> list[Picture]:
         return [self._draw(**{**self.history[0], **values}) for values in settings]
 
@@ -136,7 +153,7 @@ class Explorer(Pictured):
         self.history = [*self.history[: self._at], self.values]
         before = self.history[self._at - 1]
         turned = [knob for name, knob in self._knobs.items() if knob.value != before[name]]
-        label = ", ".join(map(_set_to, turned))
+        label = ", ".join(_set_to(knob, knob.value) for knob in turned)
         self._links.follow([{"do": "turn", **self.values}])
         self.picture.put(self._at, [Frame(self._draw(**self.values), "you", label)], at=self._at, report=None)
 
@@ -165,9 +182,9 @@ class Explorer(Pictured):
             self.picture.report(str(error.args[0]), control)
 
 
-def _set_to(knob: widgets.Widget) -> str:
+def _set_to(knob: widgets.Widget, value: Any) -> str:
     """What a knob is set to, short enough for a mark on the slider: its name, too, if the words are not a sentence."""
-    said = knob.label if isinstance(knob, widgets.Dropdown) else str(knob.value)
+    said = next((str(words) for words, choice in getattr(knob, "options", ()) if choice == value), str(value))
     return said if len(said) > _NAMELESS else f"{knob.description} {said}"
 
 

@@ -41,7 +41,8 @@ CHECK = """() => {
     return !node.closest('nav') && box.right > nav.left + 1 && box.bottom > nav.top + 1;
   };
   return {
-    empty: !texts.some((node) => slide.contains(node) && !node.closest('.where')),
+    empty: !texts.some((node) => slide.contains(node) && !node.closest('.where'))
+      || slide.querySelector('.kd-scroll')?.offsetHeight < 20,
     out: [...slide.querySelectorAll('*')].filter((node) => seen(node) && out(node)).map(name),
     clipped: [slide, ...slide.querySelectorAll('pre, .kd-sentence, .kd-scroll')].filter(clipped).map(name),
     covered: texts.filter(underNav).map(name),

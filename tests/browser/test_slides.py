@@ -221,7 +221,14 @@ explore(draw, n=range(9), frames=[{"n": 0}, {"n": 8}, {"n": 1}])"""
     slides = Slides(window(chromium), small_deck(tmp_path, cell))
     for line in (0, 8, 1):
         slides.page.wait_for_function(SEEN, arg=f"line {line}")
+        assert slides.sentence == f"(n {line}) " * bool(line) + f"Line {line}."
         slides.page.keyboard.press("ArrowRight")
+    assert slides.sentence == "Line 0.", (
+        "the last step is what the cell shows, of which the next slide speaks"
+    )
+    for _ in range(3):
+        slides.page.keyboard.press("ArrowRight")
+    slides.page.wait_for_function(SEEN, arg="8")
     slides.page.context.close()
 
 
@@ -396,7 +403,7 @@ explore(draw, count=range(1, 5), frames=[{"count": 1}, {"count": 3}])"""
     assert slides.sentence == "There are 1."
     assert slides.page.locator("section.present.page .kd-title").is_visible()
     slides.page.keyboard.press("Enter")
-    assert slides.sentence == "There are 3."
+    assert slides.sentence == "(count 3) There are 3."
     assert slides.page.locator("section.present.page svg").text_content() == "3 devices"
     slides.page.context.close()
 

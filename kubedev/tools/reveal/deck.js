@@ -6,6 +6,8 @@ const PICTURE_DRAWN = 720; // pictures are drawn this wide for slides, so that t
 const TOP = 76; // where a slide begins, below the name of its section
 const EDGE = 10; // above and below a picture
 const BAND = 92; // below a picture: its steps and its sentence
+const STRIP = 60; // less of a picture is not worth a slide
+const LONG_WORD = /\S{14}/;
 const LETTERS = 60; // of a sentence, that surely fit on a line
 const STATEMENT = 420; // a slide of words that is lower than this is set larger
 const TEXT_SIZES = [28, 24]; // of code and of what it prints; no text is smaller
@@ -143,6 +145,8 @@ function fitTable(block) {
   table.style.width = "";
   table.style.fontSize = `${size ?? TABLE_SIZES.at(-1)}px`;
   table.classList.toggle("narrow", !size); // words stay whole where there is room for the longest
+  if (table.offsetWidth > block.clientWidth)
+    for (const cell of table.querySelectorAll("td")) if (LONG_WORD.test(cell.textContent)) cell.style.overflowWrap = "anywhere";
   if (table.offsetWidth > block.clientWidth) table.classList.remove("narrow");
 }
 
@@ -195,7 +199,7 @@ function cutPicture(block, scene, svg, room) {
   let [reached, best] = [0, 0];
   for (const span of spans) {
     const gap = (reached + span.top - top) / 2;
-    const is = span.top - top > reached && gap > from && gap - from <= room;
+    const is = span.top - top > reached && gap > from + STRIP && gap - from <= room;
     if (is && Math.abs(gap - middle) < Math.abs(best - middle)) best = gap;
     reached = Math.max(reached, span.bottom - top);
   }
@@ -219,15 +223,15 @@ function drawChart(block) {
   const font = { ...layout.font, size: Math.max(layout.font?.size ?? 0, 24), color: INK };
   const large = (part) => ({ ...part, font: { ...part?.font, size: 24 } });
   const axes = Object.keys(layout).filter((name) => /^[xy]axis/.test(name));
-  const set = { font, width: 1136, height: 560, autosize: false, margin: { t: layout.title ? 70 : 20, r: 30 } };
+  const set = { font, width: 1136, height: 560, autosize: false, margin: { t: layout.title ? 90 : 20, r: 30 } };
   Object.assign(set, { paper_bgcolor: "rgba(0,0,0,0)", plot_bgcolor: "rgba(0,0,0,0)" });
-  if (layout.title) set.title = large(layout.title);
+  if (layout.title) set.title = { ...large(layout.title), y: 0.99, yanchor: "top" }; // a legend stands below it
   set.legend = { ...large(layout.legend), bgcolor: "rgba(0,0,0,0)" };
   set.annotations = layout.annotations?.map(large);
   for (const name of ["xaxis", "yaxis", ...axes]) {
     const axis = layout[name];
     const tickfont = axis?.type === "log" && !axis.ticktext ? POWERS : { size: 24 };
-    set[name] = { ...axis, automargin: true, tickfont, ...(axis?.title && { title: { ...large(axis.title), standoff: 14 } }) };
+    set[name] = { ...axis, automargin: true, tickangle: "auto", tickfont, ...(axis?.title && { title: { ...large(axis.title), standoff: 14 } }) };
   }
   const place = element("div", "");
   workshop.append(place); // where it can be measured

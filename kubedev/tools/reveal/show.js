@@ -44,9 +44,9 @@ function backward() {
   if (!(step(-1) || further(-1))) reveal.prev();
 }
 
-/** Whether there was more of a picture that is only higher than the slide. */
+/** Whether there was more of a picture that is higher than the slide: after its last step, too, comes its lower end. */
 function further(by) {
-  const scene = reveal.getCurrentSlide()?.querySelector("[data-pan]");
+  const scene = reveal.getCurrentSlide()?.querySelector(by > 0 ? "[data-room]" : "[data-pan]");
   const before = scene?.dataset.at ?? 0;
   if (scene) look(scene, Number(before) + by * 0.8 * Number(scene.dataset.room));
   return Boolean(scene) && Number(scene.dataset.at) !== Number(before);
@@ -153,7 +153,9 @@ function arrive({ currentSlide, previousSlide }) {
   const slider = stepsOf(currentSlide);
   if (!slider || !previousSlide) return;
   const start = Number(slider.closest("[data-start]").dataset.start);
-  setStep(slider, numbers.get(previousSlide) > numbers.get(currentSlide) ? Number(slider.max) : start);
+  const behind = numbers.get(previousSlide) > numbers.get(currentSlide);
+  setStep(slider, behind ? Number(slider.max) : start);
+  for (const scene of behind ? currentSlide.querySelectorAll("[data-room]") : []) look(scene, Infinity);
 }
 reveal.on("slidechanged", arrive);
 arrive({ currentSlide: reveal.getCurrentSlide() });
