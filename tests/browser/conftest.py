@@ -7,7 +7,7 @@ from pathlib import Path
 
 import nbformat
 import pytest
-from playwright.sync_api import Browser, sync_playwright
+from playwright.sync_api import Browser, expect, sync_playwright
 
 from tests.browser.jupyterlab import CELL, LabPage, OpenLab, Theme
 from tests.conftest import ROOT
@@ -23,6 +23,8 @@ FLAGS = [
     "--disable-sync",
 ]
 NO_CHROMIUM = "no chromium: `apt install chromium` (Debian) brings it"
+
+expect.set_options(timeout=30_000)  # milliseconds: three browsers may share two cores
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

@@ -1,7 +1,7 @@
 """The first screens in a page: they move, follow the theme, and are still where nothing may move."""
 
 import shutil
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from pathlib import Path
 
 import pytest
@@ -33,11 +33,11 @@ def opened(browser: Browser, folder: Path, dark: bool = False) -> Page:
     return page
 
 
-def seen(page: Page) -> Seen:
+def seen(page: Page, but: Collection[str] = ()) -> Seen:
     """What is on the screen, image by image."""
     height = SIZE["height"]
     clips = {path.stem: {"x": 0, "y": height * place, **SIZE} for place, path in enumerate(IMAGES)}
-    return {name: page.screenshot(clip=clip) for name, clip in clips.items()}  # type: ignore[arg-type]
+    return {name: page.screenshot(clip=clip) for name, clip in clips.items() if name not in but}  # type: ignore[arg-type]
 
 
 @pytest.fixture
@@ -51,15 +51,15 @@ def still(chromium: Browser) -> Iterator[Browser]:
 
 
 def changed(before: Seen, after: Seen) -> set[str]:
-    return {name for name in before if before[name] != after[name]}
+    return {name for name in after if before[name] != after[name]}
 
 
 def test_every_first_screen_moves(chromium: Browser, tmp_path: Path) -> None:
     page = opened(chromium, tmp_path)
     before, moved = seen(page), set[str]()
-    for _ in range(TURNS):
-        page.wait_for_timeout(PAUSE)
-        moved |= changed(before, seen(page))
+    for look in range(20):  # at an even pace each look might meet the same moment of a turn
+        page.wait_for_timeout(100 * look)
+        moved |= changed(before, seen(page, but=moved))
         if moved == before.keys():
             break
     page.close()
