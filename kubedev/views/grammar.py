@@ -236,9 +236,6 @@ class AtLeast(Around):
 class Squeezed(Around):
     """A part that makes do with the width that it gets: a long name in it wraps, and its row stays a row."""
 
-    def lay(self, width: float, key: str) -> Block:
-        return self.part.lay(width, key)
-
     def least(self) -> float:
         return 0.0
 
