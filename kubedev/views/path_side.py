@@ -88,6 +88,8 @@ def _details(pod: PodView, containers: tuple[ContainerView, ...], most: int) -> 
         if container.pid is not None:
             said.append(Words(say("path.pod.pid", container=container.name, pid=container.pid), "muted"))
         said += [Words(line, "muted", mono=True) for line in container.lines]
+    if most and len(said) == most + 1:  # to say that one line is left out takes a line
+        most += 1
     more = [Words(say("path.pod.more", count=len(said) - most), "muted")] * (len(said) > most)
     return [_Indented(part) for part in (*more, *said[-most:])] if most else []
 
