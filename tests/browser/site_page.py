@@ -14,6 +14,7 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 
+import playwright
 import pytest
 from playwright.sync_api import Browser, BrowserContext, Page
 
@@ -25,6 +26,7 @@ from tests.pyodide_folder import assemble
 __all__ = ["SECONDS", "Served", "SitePage", "alone", "built", "served"]
 
 NO_OTHER_HOST = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"
+NODE = Path(playwright.__file__).parent / "driver" / "node"  # a fresh machine has no other
 SECONDS = 120_000  # milliseconds: a page loads a Python, on a busy machine
 
 
@@ -35,7 +37,7 @@ def built(folder: Path) -> Path:
         assemble(pyodide)
     except subprocess.CalledProcessError as error:
         pytest.skip(f"no Pyodide from the registries: {(error.stderr or error.stdout).strip()[-300:]}")
-    build(site, pyodide)
+    build(site, pyodide, str(NODE))
     shutil.rmtree(pyodide)
     settings = site / "jupyter-lite.json"
     config = json.loads(settings.read_text("utf-8"))

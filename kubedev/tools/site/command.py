@@ -21,6 +21,7 @@ from kubedev.tools.site.pyodide import (
     NotPyodideError,
     copy_core,
     fetch_lock,
+    precompile,
     python_version,
     settings,
     write_lock,
@@ -62,16 +63,19 @@ def main(argv: Sequence[str] | None = None) -> int:
         help="a folder with Pyodide, which then is a part of the site (default: each page fetches it from its makers)",
     )
     options = parser.parse_args(argv)
+    node = shutil.which("node")
     try:
-        build(options.out.resolve(), options.pyodide and options.pyodide.resolve())
+        build(options.out.resolve(), options.pyodide and options.pyodide.resolve(), node)
     except (MissingPackageError, NotPyodideError, SiteError, OSError) as error:
         parser.error(reason(error))
     print(say("site.built", folder=options.out))
+    if not (options.pyodide and node):
+        print(say("site.slower"))
     return 0
 
 
-def build(out: Path, pyodide: Path | None) -> None:
-    """Build the site, with Pyodide from a folder in it.
+def build(out: Path, pyodide: Path | None, node: str | None = None) -> None:
+    """Build the site, with Pyodide from a folder in it; with the path of Node.js as well, its pages start sooner.
 
     Raises MissingPackageError, NotPyodideError, SiteError, OSError.
     """
@@ -84,6 +88,8 @@ def build(out: Path, pyodide: Path | None) -> None:
         python = python_version(target)
         wheels = [micropip, *_wheels(target, python)]
         write_lock(target, wheels)
+        if pyodide and node:
+            precompile(target, wheels, node)
         _lite(lite, out, settings(wheels, python, own=pyodide is not None))
         shutil.copytree(lite / "files", out, dirs_exist_ok=True)
     for path in out.rglob("*.map"):

@@ -2,8 +2,10 @@
 
 import json
 import shutil
+import subprocess
 import urllib.request
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from kubedev.tools.site.wheels import Wheel, from_file
@@ -15,6 +17,7 @@ __all__ = [
     "NotPyodideError",
     "copy_core",
     "fetch_lock",
+    "precompile",
     "python_version",
     "settings",
     "write_lock",
@@ -80,6 +83,22 @@ def write_lock(target: Path, wheels: Sequence[Wheel]) -> None:
     (target / LOCK).write_text(json.dumps(lock, indent=1), "utf-8")
 
 
+def precompile(target: Path, wheels: Sequence[Wheel], node: str) -> None:
+    """Add the bytecode that a page starts with; `node` is the path of Node.js. Raises NotPyodideError."""
+    command = [node, str(Path(__file__).with_name("rehearsal.mjs")), str(target), *_first(wheels)]
+    done = subprocess.run(command, capture_output=True, text=True)
+    if done.returncode:
+        raise NotPyodideError(
+            f"expected that {node} starts this Pyodide, but it said: {done.stderr.strip()[-1000:]}\n"
+            "Take a newer Node.js, or none: without one on the PATH each page compiles for itself."
+        )
+    write_lock(target, [replace(wheel, sha256=from_file(target / wheel.file).sha256) for wheel in wheels])
+
+
+def _first(wheels: Sequence[Wheel]) -> list[str]:
+    return [wheel.name for wheel in wheels if wheel.name not in LATER]
+
+
 def _entry(wheel: Wheel, there: set[str]) -> dict[str, object]:
     """A package needs what is loaded with it: what comes later comes by itself."""
     later = wheel.name in LATER
@@ -103,7 +122,7 @@ def settings(wheels: Sequence[Wheel], python: str, *, own: bool) -> dict[str, ob
         "disablePyPIFallback": True,
         "loadPyodideOptions": {
             "lockFileURL": f"{FOLDER}/{LOCK}",
-            "packages": [wheel.name for wheel in wheels if wheel.name not in LATER],
+            "packages": _first(wheels),
             "env": {"HOME": "/home/pyodide", "PYTHONSTARTUP": STARTUP.format(python=python)},
         },
     }
