@@ -13,6 +13,7 @@ RUN pip install --no-cache-dir --no-deps . \
  && cp kubedev/tools/overrides.json /usr/local/share/jupyter/lab/settings/overrides.json \
  && cp kubedev/tools/exported.json /usr/local/etc/jupyter/jupyter_server_config.d/kubedev.json \
  && cp binder/hub/jupyter_server_config.py /usr/local/etc/jupyter/ \
+ && install -D -m 644 kubedev/tools/startup.py /usr/local/etc/ipython/startup/50-kubedev.py \
  && kubedev lab --help >/dev/null \
  && chown -R student /home/student
 USER student

@@ -1,7 +1,7 @@
 """`kubedev lab`: JupyterLab on a lab, in a clean layout, on this machine only, until Ctrl-C.
 
 The layout stands in `overrides.json` (no news) and `workspace.json` (side bars folded); `exported.json` has pictures
-step in exported HTML. They and all that the
+step in exported HTML, `startup.py` has a kernel import the labs while the page loads. They and all that the
 server writes live in a private folder that goes with it. The user's own settings of JupyterLab count where there are
 any; nothing is made in the home where there are none.
 """
@@ -146,6 +146,9 @@ def _serve(notebook: Path, cell: str, port: int, *, browser: bool) -> None:
         workspaces, settings_dir = private / "workspaces", private / "settings"
         settings_dir.mkdir()
         shutil.copyfile(_HERE / "overrides.json", settings_dir / "overrides.json")
+        startup = Path(os.environ["IPYTHONDIR"], "profile_default", "startup")
+        startup.mkdir(parents=True)
+        shutil.copyfile(_HERE / "startup.py", startup / "50-kubedev.py")
         WorkspacesManager(str(workspaces)).save("default", (_HERE / "workspace.json").read_text("utf-8"))
         token, page = secrets.token_hex(24), f"/lab/tree/{quote(notebook.name)}"
         where = f"#cell-id={quote(cell)}" if cell else ""
