@@ -10,8 +10,9 @@ const TELL = 60; // milliseconds: a slider that is dragged tells the kernel no m
 /** Whether the reader wants nothing to move by itself. */
 const calm = () => matchMedia("(prefers-reduced-motion: reduce)").matches;
 
-/** A message of the kernel, which was packed. */
+/** A message of the kernel, which was packed if it is long. */
 function unpacked(bytes) {
+  if (typeof bytes === "string") return JSON.parse(bytes);
   const stream = new DecompressionStream("deflate");
   const writer = stream.writable.getWriter();
   writer.write(bytes);

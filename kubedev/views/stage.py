@@ -275,11 +275,16 @@ def _still_line() -> str:
     return f'<p class="kd kubedev">{escape(say("stage.still"))}</p>'
 
 
-def _packed(update: Mapping[str, Any]) -> bytes:
-    """A message to the page: pictures resemble one another, so a fifth of it is enough."""
-    return zlib.compress(json.dumps(update, ensure_ascii=False).encode())
+def _packed(update: Mapping[str, Any]) -> bytes | str:
+    """A message to the page: pictures resemble one another, so a fifth of it is enough. One short step goes as it is,
+    since a page takes longer to unpack it than to get it.
+    """
+    text = json.dumps(update, ensure_ascii=False)
+    short = len(update.get("steps", ())) <= 1 and len(text) <= _SHORT
+    return text if short else zlib.compress(text.encode())
 
 
+_SHORT = 8_000  # characters
 _ONCE = {"at", "begin", "graph", "resume"}
 
 
