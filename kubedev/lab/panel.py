@@ -4,7 +4,9 @@ import inspect
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Any
+from typing import Any, Self
+
+from IPython.display import display
 
 from kubedev.api.manifests import ManifestError
 from kubedev.cluster.history import History
@@ -104,6 +106,18 @@ class Panel(Stage):
         self._player = Player(lab, self._follow, paced)
         self._work.start()
         self._player.start()
+
+    def __enter__(self) -> Self:
+        """`with lab.play():` shows the stage at once; what the block does happens while the page draws."""
+        self._output = display(self, display_id=True)  # type: ignore[no-untyped-call]
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        """What the block did belongs to the scene: "start over" does it again, and a page without a kernel shows it."""
+        self._setting = [done.action for done in self.lab.actions]
+        self._follow()
+        if self._output is not None:
+            self._output.update(self)
 
     def sleep(self) -> None:
         """Follow no more: the stage keeps its history, and its controls say why they do nothing."""

@@ -3,6 +3,7 @@
 `World` carries out what the events ask for, and posts what comes of it. Nothing here decides anything.
 """
 
+import threading
 from collections.abc import Callable, Collection, Sequence
 from itertools import count
 
@@ -33,50 +34,51 @@ class World:
         self._backend = backend
         self._runtime = backend.runtime()
         self._nodes: dict[str, Node] = {}
+        self._created: dict[str, None] = {}  # all names in their order, also of nodes that were not needed yet
+        self._making = threading.RLock()
         self._opened = ClusterState()
         self._register_ids = count(1)
 
     @property
     def directories(self) -> dict[str, str]:
         """The real socket directory of each node."""
-        return {name: node.transport.directory for name, node in self._nodes.items()}
+        return {name: self._node(name).transport.directory for name in self._created}
 
     def files(self, node: str) -> list[str]:
         """The names of the files in a node's socket directory."""
-        return self._nodes[node].transport.files()
+        return self._node(node).transport.files()
 
     def plugin(self, node: str, name: str) -> PluginHandle:
         """A plugin that was started here. KeyError where it has ended."""
-        return self._nodes[node].plugins[name]
+        return self._node(node).plugins[name]
 
     def answers(self, node: str, name: str, own: OwnPlugin) -> None:
         """Have a reader's class answer for a plugin that is to be started on a node."""
-        self._nodes[node].own[name] = own
+        self._node(node).own[name] = own
 
     def server(self, node: str, name: str, state: Callable[[], Plugin], methods: Collection[str]) -> Server:
         """A plugin's end of the wire on a node, for plugins that are led by hand."""
-        return self._backend.server(self._nodes[node].transport, name, state, methods)
+        return self._backend.server(self._node(node).transport, name, state, methods)
 
     def register(self, node: str, request: RegisterRequest, on_done: OnRegistered) -> Registering:
         """Call Register on a node by hand."""
-        return self._backend.register(self._nodes[node].transport, request, on_done)
+        return self._backend.register(self._node(node).transport, request, on_done)
 
     def open(self, post: Post, state: ClusterState) -> None:
         """Take over what stands in a state. Nothing is told yet: what was on its way waits for `go_on`."""
         self._post = post
         self._register_ids = count(1 + max(underway.register_ids(state), default=0))
         self._opened = state
-        for name in state.kubelets:
-            self._add_node(name)
+        self._created = dict.fromkeys(state.kubelets)
         if not self._backend.adopts:
             return
         plugins = underway.plugins(state)
         for plugin in plugins.serving:
-            self._nodes[plugin.node].adopt(plugin)
+            self._node(plugin.node).adopt(plugin)
         for register_id, plugin in plugins.registering:
-            self._nodes[plugin.node].expect_reply(register_id, plugin)
+            self._node(plugin.node).expect_reply(register_id, plugin)
         for stream in underway.streams(state):
-            self._nodes[stream.node].wire.resume(stream)
+            self._node(stream.node).wire.resume(stream)
         for container in underway.containers(state)[0]:
             self._take_container(container, state)
 
@@ -118,7 +120,7 @@ class World:
         for plugin in plugins.to_register:
             now = state.plugins[underway.key(plugin)]
             if now.alive and now.launch == plugin.launch:
-                self._nodes[plugin.node].start(now)
+                self._node(plugin.node).start(now)
         for plugin in plugins.ending:
             if state.plugins[underway.key(plugin)] == plugin:
                 self._post(e.PluginExited(plugin.node, plugin.name, plugin.launch))
@@ -139,24 +141,24 @@ class World:
             if unchanged and (name, call_id) in answers:
                 self._post(answers[name, call_id])
             else:
-                self._nodes[name].wire.carry_out(k.Ask(call_id, call))
+                self._node(name).wire.carry_out(k.Ask(call_id, call))
 
     def carry_out(self, event: e.Event, state: ClusterState) -> None:
         """Do what an event asks of the world."""
         match event:
             case e.NodeCreated(node):
-                self._add_node(node.name)
+                self._created[node.name] = None
             case e.PluginLaunched(node, resource):
-                self._nodes[node].launch(state.plugins[node, resource])
+                self._node(node).launch(state.plugins[node, resource])
             case e.HealthSet(node, resource, device_id, health):
                 if device_id in [device.id for device in state.plugins[node, resource].devices]:
-                    self._nodes[node].set_health(resource, device_id, health == HEALTHY)
+                    self._node(node).set_health(resource, device_id, health == HEALTHY)
             case e.DeviceListed(node, resource, device_id, listed):
-                self._nodes[node].set_listed(resource, device_id, listed)
+                self._node(node).set_listed(resource, device_id, listed)
             case e.PluginKilled(node, resource):
-                self._nodes[node].kill(resource)
+                self._node(node).kill(resource)
             case e.KubeletStopped(node, reboot):
-                self._nodes[node].restart(reboot)
+                self._node(node).restart(reboot)
                 if reboot:
                     for uid, name in [key for key, c in state.containers.items() if c.node == node]:
                         self._runtime.stop((uid, name))
@@ -166,20 +168,28 @@ class World:
                 self._start_container(effect, state, self._post)
             case e.FromKubelet(_, k.StopContainer(uid, name)):
                 self._runtime.stop((uid, name))
-            case e.FromKubelet(node, effect):
-                self._nodes[node].wire.carry_out(effect)
+            case e.FromKubelet(node, effect) if node in self._nodes or isinstance(effect, k.Ask | k.OpenStream):
+                self._node(node).wire.carry_out(effect)
             case e.OnKubelet(node, told) if node in self._nodes:
-                self._nodes[node].wire.handled(told)
+                self._node(node).wire.handled(told)
 
     def close(self) -> None:
         """End everything, and wait for it."""
+        with self._making:
+            self._created = dict.fromkeys(self._nodes)  # no other one is made from now on
         for node in self._nodes.values():
             node.close()
         self._runtime.close()
         self._backend.close()
 
-    def _add_node(self, name: str) -> None:
-        self._nodes[name] = Node(name, self._backend, self._post, self._register_ids)
+    def _node(self, name: str) -> Node:
+        """A node's end of the wire, made when it is first needed: until then nobody knows where its sockets would be,
+        and a first picture need not wait for gRPC. KeyError for a node that was not created.
+        """
+        with self._making:
+            if name in self._created and name not in self._nodes:
+                self._nodes[name] = Node(name, self._backend, self._post, self._register_ids)
+            return self._nodes[name]
 
     def _start_container(self, effect: k.StartContainer, state: ClusterState, post: Post) -> None:
         uid, name = effect.pod_uid, effect.container

@@ -18,8 +18,21 @@ each_lab = pytest.mark.parametrize("lab", LABS, ids=lambda path: path.stem)
 SHORTER = "from kubedev.kubelet.devices import registration; registration.DIAL_TIMEOUT = 4.0"
 """A kubelet dials a plugin for ten seconds: a lab waits for that once, in its first run."""
 
-BEGIN_ON_THE_WIRE = ("00", "02", "03")
-"""Their first picture plays what a real plugin has said."""
+HEAVY = """
+def _watch(found):
+    import sys
+
+    def formatted(*given, plain=get_ipython().display_formatter.format, **named):
+        data, more = plain(*given, **named)
+        if "text/html" in data and not found:
+            found.append(sorted({"grpc", "networkx", "plotly"} & sys.modules.keys()))
+        return data, more
+
+    get_ipython().display_formatter.format = formatted
+
+_watch(_heavy := [])
+"""
+"""Notes what is imported when the first picture leaves the kernel, also in the middle of a cell."""
 
 Cells = list[Any]
 
@@ -95,15 +108,10 @@ def first(kernel: Kernel) -> None:
 class TestLab:
     """What a reader may do with a lab, in two kernels that are started once."""
 
-    def test_u20_a_lab_runs_from_the_top_without_a_click(self, lab: Path, kernel: Kernel) -> None:
-        cells = code(kernel.cells)
-        while not any(
-            "text/html" in output.get("data", ()) for cell in code(kernel.cells) for output in cell.outputs
-        ):
-            kernel.run([cells.pop(0)])
-        heavy = kernel.say("import sys; print(*{'grpc', 'networkx', 'plotly'} & sys.modules.keys())")
-        assert heavy == ["grpc" if lab.name[:2] in BEGIN_ON_THE_WIRE else ""], "before the first picture"
-        kernel.run(cells)
+    def test_u20_a_lab_runs_from_the_top_without_a_click(self, kernel: Kernel) -> None:
+        kernel.say(HEAVY)
+        kernel.run(code(kernel.cells))
+        assert kernel.say("print(*_heavy)") == ["[]"], "before the first picture"
 
     @pytest.mark.slow
     def test_u20_a_lab_runs_again_beside_a_copy_and_leaves_nothing(
