@@ -77,13 +77,14 @@ class View {
     }
   }
 
-  show(doc, tableWord) {
+  /** `least` is a height that is kept free also where the picture is lower. */
+  show(doc, tableWord, least = 0) {
     const [title, sentence, alt, width, height] = doc.head;
     if (this.title.textContent !== title) this.title.textContent = title;
     if (this.sentence.textContent !== sentence) this.sentence.textContent = sentence;
     this.svg.setAttribute("aria-label", alt);
     const edge = 1.5; // a line at the edge is drawn in its full width
-    this.svg.setAttribute("viewBox", `${-edge} ${-edge} ${width + 2 * edge} ${height + 2 * edge}`);
+    this.svg.setAttribute("viewBox", `${-edge} ${-edge} ${width + 2 * edge} ${Math.max(height, least) + 2 * edge}`);
     if (tableWord) this.summary.textContent = tableWord;
     this.showMarks(doc.marks);
     this.showTables(doc.tables);

@@ -5,6 +5,9 @@ const PACE = 800; // milliseconds a message is shown, at speed 1
 const SPEEDS = [0.5, 1, 4];
 const APART = 10; // pixels between two labels over the slider
 const LOOKED = 120_000; // milliseconds: how often the kernel is told that the page is in front
+const HIGH = 560; // pixels: of a stage in a laptop's window
+const KEPT = 480; // how much height a run's highest picture keeps free in the others, so that the transport stays put
+const SMALLEST = 0.935; // of a picture's size: its text has 13 pixels then
 const TELL = 60; // milliseconds: a slider that is dragged tells the kernel no more often
 
 /** Whether the reader wants nothing to move by itself. */
@@ -340,6 +343,7 @@ class StageView {
     this.bar.classList.toggle("narrow", width < 820);
     if (width && width !== this.width) {
       this.width = width;
+      this.picture.sentence.style.minHeight = "";
       this.labels();
       if (!this.run.recorded) this.run.send({ width });
     }
@@ -350,9 +354,10 @@ class StageView {
     const { whole, at, last } = run;
     const { words } = whole;
     const doc = run.docs[at];
-    if (doc !== this.doc) {
-      this.doc = doc;
-      this.picture.show(doc);
+    const least = Math.min(run.docs.reduce((most, { head }) => Math.max(most, head[4]), 0), KEPT);
+    if (doc !== this.doc || least !== this.least) {
+      Object.assign(this, { doc, least });
+      this.picture.show(doc, "", least);
       this.picture.svg.style.minWidth = `${0.92 * doc.head[3]}px`;
     }
     const still = last === 0 && ["plain", "turned"].includes(whole.mode) && !run.recorded;
@@ -417,8 +422,21 @@ class StageView {
   labels() {
     this.labelling ??= requestAnimationFrame(() => {
       this.labelling = undefined;
+      this.fit();
       this.drawLabels();
     });
+  }
+
+  /** A sentence keeps the lines that it once had; in a low window a high picture gives way, as far as it stays legible. */
+  fit() {
+    const { svg, scroll, sentence, summary } = this.picture;
+    if (!this.root.offsetParent) return;
+    const { width, height } = svg.viewBox.baseVal;
+    const knobs = this.root.closest(".kubedev-panel")?.firstChild.offsetHeight ?? 0;
+    const around = knobs + this.scene.offsetHeight - scroll.offsetHeight + this.bar.offsetHeight + summary.offsetHeight + 6;
+    sentence.style.minHeight = getComputedStyle(sentence).height;
+    svg.style.maxWidth = innerHeight < 920 ? `${width * Math.max((HIGH - around) / height, SMALLEST)}px` : "";
+    this.bar.style.maxWidth = svg.style.maxWidth;
   }
 
   /** Dots for messages, wedges for what the reader did, squares for health; labels where there is room. */
