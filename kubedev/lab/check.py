@@ -60,7 +60,9 @@ class Shown(Protocol[S_co]):
 
 def check(lab: Shown[S], *invariants: Callable[[S], Iterator[str]]) -> "Checked":
     """Whether the state that the lab shows keeps all invariants."""
-    return Checked([sentence for invariant in invariants for sentence in invariant(lab.state)])
+    return Checked(
+        [sentence for invariant in invariants for sentence in invariant(lab.state)], getattr(lab, "name", "")
+    )
 
 
 def tried(function: Callable[[T], object], cases: Mapping[str, tuple[T, object]]) -> "Checked":
@@ -79,8 +81,8 @@ def tried(function: Callable[[T], object], cases: Mapping[str, tuple[T, object]]
 class Checked:
     """The outcome: true if nothing is broken, else the sentences that say what is. Help is folded below them."""
 
-    def __init__(self, broken: list[str]) -> None:
-        self.broken = broken
+    def __init__(self, broken: list[str], lab: str = "") -> None:
+        self.broken, self._lab = broken, lab
         self._cell = record.cell()
         record.checked(self._cell, not broken)
 
@@ -99,9 +101,11 @@ class Checked:
     def _repr_html_(self) -> str:
         items = "".join(f"<li>{escape(sentence)}</li>" for sentence in self._told)
         said = f"✗ {say('check.bad')}" if self.broken else f"✓ {say('check.good')}"
+        scene = f"<p>{escape(say('check.scene', lab=self._lab))}</p>" if self.broken and self._lab else ""
         return (  # the keys are the folds': JupyterLab would take Enter for its own
             f'<div class="kubedev-check{" kubedev-good" * bool(self)}" data-lm-suppress-shortcuts="true">'
-            f"<strong>{escape(said)}</strong>{f'<ul>{items}</ul>' * bool(items)}{folded(self._cell, bool(self))}</div>"
+            f"<strong>{escape(said)}</strong>{f'<ul>{items}</ul>' * bool(items)}{scene}"
+            f"{folded(self._cell, bool(self))}</div>"
         )
 
 

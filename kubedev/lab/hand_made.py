@@ -15,7 +15,7 @@ from kubedev.cluster.loop import beside
 from kubedev.cluster.state import ClusterState
 from kubedev.deviceplugin.plugin import Plugin, make_devices
 from kubedev.kubelet.config import KubeletConfig
-from kubedev.kubelet.events import Ask, ListReceived
+from kubedev.kubelet.events import Ask, ListReceived, OpenStream
 from kubedev.lab.needs_wire import NeedsWireError
 from kubedev.lab.registration_scene import registration_state, short
 from kubedev.lab.session import Lab
@@ -85,11 +85,6 @@ class RegistrationLab(Lab):
         capacity, allocatable = node.capacity[resource], node.allocatable.get(resource)
         return say("numbers", capacity=capacity, allocatable=allocatable)
 
-    def after(self, step: Callable[[], object], resource: str) -> str:
-        """Take a step, then say what the node's status says of a resource."""
-        step()
-        return self.numbers(resource)
-
     def start_all(self, plugins: Iterable["HandMade"], unserved: Collection["HandMade"] = ()) -> list[str]:
         """Start plugins at the same time, and wait for all; what Register answered to each of them.
 
@@ -104,18 +99,18 @@ class RegistrationLab(Lab):
         """The methods that the kubelet has called, in order."""
         history = self.history
         events = (history[index].event for index in range(history.first, len(history)))
-        return tuple(
-            event.effect.call.method
-            for event in events
-            if isinstance(event, FromKubelet) and isinstance(event.effect, Ask)
-        )
+        effects = (event.effect for event in events if isinstance(event, FromKubelet))
+        calls = (effect for effect in effects if isinstance(effect, Ask | OpenStream))
+        return tuple(each.call.method if isinstance(each, Ask) else "ListAndWatch" for each in calls)
 
-    def attempt(self, plugin: "HandMade", title: str, note: str = "") -> Attempt:
+    def attempt(self, plugin: "HandMade", title: str, note: str = "", pod: str = "") -> Attempt:
         """What a plugin went through up to its answer, for `attempts_picture`."""
         calls = registration_state(self.history, len(self.history) - 1, self.node().name, plugin.name).calls
         before = [c for c in calls if not c.answer]
         error = "" if plugin.answer == say("hand.accepted") else plugin.answer
-        return Attempt(title, tuple(c for c in before if c.text != "ListAndWatch" or not error), error, note)
+        return Attempt(
+            title, tuple(c for c in before if c.text != "ListAndWatch" or not error), error, note, pod
+        )
 
     def end(self) -> None:
         """End the plugins by hand, then the rest."""

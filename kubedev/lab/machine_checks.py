@@ -158,8 +158,10 @@ def passes(provider: Provider, pods: Mapping[str, int], admit: bool = True) -> M
         policies = POLICIES[1:] if admit else POLICIES[-1:]
         for pod, count in pods.items():
             try:
-                said = provider(count, written_out(machine.hints(gpu=count)[0].hints) if count else ())
+                hints = written_out(machine.hints(gpu=count)[0].hints) if count else ()
+                said = provider(count, hints)
                 made = [decide(machine.manager(policy), [said]).admit for policy in policies]
+                silent = bool(hints) and not any((said or {}).values())
             except Exception as error:  # whatever a reader's function does
                 yield say("check.error", what=f"pod {pod}", error=repr(error))
                 continue
@@ -167,6 +169,8 @@ def passes(provider: Provider, pods: Mapping[str, int], admit: bool = True) -> M
                 policy = policies[made.index(not admit)]
                 key = "check.merge.refused" if admit else "check.merge.admitted"
                 yield say(key, pod=pod, count=count, policy=policy, said=repr(said))
+            elif silent:
+                yield say("check.merge.silent", pod=pod, said=repr(said))
 
     return broken
 

@@ -156,7 +156,9 @@ def _quantity_row(text: str) -> tuple[str, ...]:
         read = Quantity.parse(text)
     except QuantityError as error:
         return text, str(error), "", "", "", ""
-    return text, read.as_dec(), str(read.milli_value()), str(read.value()), str(read), str(read.format)
+    number = read.as_dec()
+    number = number.rstrip("0").rstrip(".") if "." in number else number
+    return text, number, str(read.milli_value()), str(read.value()), str(read), str(read.format)
 
 
 def draw(pod: Pod, resource: str = CPU, api_server: bool = True, top: int = 0) -> Picture:

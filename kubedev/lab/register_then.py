@@ -50,7 +50,7 @@ class Kind:
 
 PLUGINS: Mapping[str, Kind] = {
     "good": Kind(),
-    "does not serve yet": Kind(serves=False),
+    "never serves": Kind(serves=False),
     "without GetDevicePluginOptions": Kind(tells_options=False),
     "speaks v1alpha": Kind(RegisterRequest("v1alpha", "gpu.sock", GPU)),
     "named gpu": Kind(RegisterRequest(VERSION, "gpu.sock", "gpu")),

@@ -52,14 +52,14 @@ def check_way(way_back: "Callable[[MultiDiGraph, str], Iterable[str]]") -> Check
     for state in graph:
         fewest = nx.shortest_path_length(graph, state, "connected")
         try:
-            events = list(way_back(life(), state))
+            events = list(map(str, way_back(life(), state)))
         except Exception as error:  # whatever a reader's function does
             broken.append(say("check.error", what=state, error=repr(error)))
             continue
         at = state
         for event in events:
             at = _LIFE.get((at, event), "")
-        said = ", ".join(map(str, events)) or say("set.none")
+        said = ", ".join(events) or say("set.none")
         if at != "connected":
             broken.append(say("check.way", state=state, events=said, to=at or say("check.way.nowhere")))
         elif len(events) > fewest:

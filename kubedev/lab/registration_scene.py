@@ -31,6 +31,7 @@ class _Run:
     endpoints: dict[int, str] = field(default_factory=dict)  # the plugin's name, by Register call
     moves: dict[int, tuple[Phase, str, Phase]] = field(default_factory=dict)
     sockets: dict[int, str] = field(default_factory=dict)
+    hung_up: set[str] = field(default_factory=set)  # sockets whose streams the kubelet itself closed
     focus: int | None = None
     note: str = ""
 
@@ -71,9 +72,18 @@ def _state(run: _Run, state: ClusterState, node: str) -> RegistrationState:
         calls = [replace(c, source=_one(c.source), target=_one(c.target)) for c in calls]
     before, event, phase = run.moves.get(run.focus or 0, ("absent", "", "absent"))
     there, dead = files(state, node)
+    there += tuple(say("registration.hung-up", file=name) for name in sorted(run.hung_up - set(there)))
+    who = short(run.sockets.get(run.focus or 0, "")) if event and len(alive) > 1 else ""
+    note = run.note or _allocatable(state, node)
     return RegistrationState(
-        phase, before, event, tuple(calls), parties, there, dead, _places(state, node), run.note
+        phase, before, event, tuple(calls), parties, there, dead, _places(state, node), note, who=who
     )
+
+
+def _allocatable(state: ClusterState, node: str) -> str:
+    amounts = state.store.nodes[node].allocatable if node in state.store.nodes else {}
+    counts = ", ".join(f"{count} {name}" for name, count in amounts.items() if "/" in name)
+    return say("registration.allocatable", counts=counts) if counts else ""
 
 
 def _one(party: str) -> str:
@@ -140,6 +150,8 @@ def _note_call(run: _Run, state: ClusterState, event: e.Event | None, node: str)
             calls = list(_heard(run, state, what, node))
         case e.FromKubelet(name, effect) if name == node:
             calls = list(_said(run, effect))
+        case e.KubeletStopped(name) if name == node:
+            return run.hung_up.clear()  # it removes all sockets
         case _:
             return
     for call in calls:
@@ -183,6 +195,7 @@ def _said(run: _Run, effect: k.Effect) -> Iterator[SequenceCall]:
             yield asked(call, short(call.socket))
         case k.OpenStream(client, _, socket):
             run.sockets[client] = socket
+            run.hung_up.discard(posixpath.basename(socket))
             yield SequenceCall(KUBELET, short(socket), "ListAndWatch")
         case k.Reply(number, _, error):
             name = run.endpoints.get(number, "plugin")
@@ -190,6 +203,7 @@ def _said(run: _Run, effect: k.Effect) -> Iterator[SequenceCall]:
             words = error or say("registration.call.ok")
             yield SequenceCall(KUBELET, name, words, answer=True, error=error is not None)
         case k.CloseStream(client) if client in run.sockets:
+            run.hung_up.add(posixpath.basename(run.sockets[client]))
             words = say("registration.call.closed")
             yield SequenceCall(KUBELET, short(run.sockets[client]), words, error=True)
 

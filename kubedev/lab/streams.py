@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING
 from kubedev.api.messages import HEALTHY, UNHEALTHY, Device
 from kubedev.api.objects import Node
 from kubedev.cluster.state import ClusterState, Message
+from kubedev.lab.applying import asked_resources
 from kubedev.lab.check import Invariant, Row, invariant
 from kubedev.lab.panel import Draw
-from kubedev.lab.scene import path_state
+from kubedev.lab.scene import Log, path_state
 from kubedev.lab.session import Lab
 from kubedev.lab.watched import Watched
 from kubedev.views.catalogue import say
@@ -41,7 +42,19 @@ def timeline(resource: str) -> Draw:
     """The picture of a resource of the first node over time, for `lab.show`."""
 
     def draw(lab: Watched, step: int, width: int = WIDTH) -> Picture:
-        return timeline_picture(timeline_of(lab, resource, step), width)
+        state = lab.history[step].state
+        news = "".join(
+            say(
+                "timeline.news",
+                source=say(f"party.{m.source}"),
+                target=say(f"party.{m.target}"),
+                what=m.label,
+            )
+            for m in Log(state, 1).messages
+        )
+        asking = (pod for pod in state.store.pods.values() if resource in asked_resources([pod]))
+        pods = tuple((pod.name, pod.phase or "Pending") for pod in asking)
+        return timeline_picture(replace(timeline_of(lab, resource, step), news=news, pods=pods), width)
 
     return draw
 
@@ -55,10 +68,11 @@ def timeline_of(lab: Watched, resource: str, step: int | None = None) -> Timelin
     plugin = f"plugin/{name}/{resource}"
     told = [m for m in now.messages if plugin in (m.source, m.target) or m.target == f"kubelet/{name}"]
     stops = list(_absences(told, plugin))
+    forgotten = stops and stops[-1][1] is None and not sample_of(now.store.nodes[name], resource)[0]
     return Timeline(
         resource,
         now.now,
-        _devices(now, name, resource),
+        () if forgotten else _devices(now, name, resource),
         _changes(
             (state.now, sample_of(state.store.nodes[name], resource))
             for state in states

@@ -53,7 +53,7 @@ def outlined(name: str, notebook: NotebookNode) -> Outline:
     """Return the outline of a notebook; 0 minutes where it does not say how long it takes."""
     text = "\n".join(cell.source for cell in notebook.cells[:1])
     title = re.search(r"^# +(.+)", text, re.M)
-    time = re.search(r"^\*(\d+) minutes\. ?([^*]*)\*", text, re.M)
+    time = re.search(r"^\*(\d+) minutes[^.*]*\. ?([^*]*)\*", text, re.M)
     minutes = int(time[1]) if time else 0
     sections = _sections(notebook)
     whole = sum(section.minutes for section in sections)

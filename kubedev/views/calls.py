@@ -190,7 +190,9 @@ class StateDiagram(Part):
                 look: Literal["lit", "plain"] = "lit" if state == self.now else "plain"
                 yield Box(f"{key}/{state}", left, top, wide, 34, state, look=look, centred=True)
             if self.event:
-                yield self._moved(routes.get(lit), places[self.now], (x, y, x + width))
+                left, top, wide = places[self.now]
+                free = top - 13 if layers[layer_of[self.now]][0] == self.now else top + 47
+                yield self._moved(routes.get(lit), (left + wide / 2, free), (x, y, x + width))
             for n, line in enumerate(words):
                 at_ = y + head + high + foot + 18 + line_height() * n
                 yield Text(f"{key}/here/{n}", x, at_, line, tone="muted")
@@ -200,13 +202,12 @@ class StateDiagram(Part):
     def _moved(
         self,
         points: tuple[Point, ...] | None,
-        now: tuple[float, float, float],
+        place: Point,
         room: tuple[float, float, float],
     ) -> Pill:
-        """What just happened, on its way; above the states where it has no room there."""
+        """What just happened, on its way, or above the states where that is too short; without a way at `place`."""
         half = (text_width(self.event, bold=True) + PILL_PADDING) / 2
         left, top, right = room
-        place = (now[0] + now[2] / 2, top + 14)
         start = None
         if points is not None:
             start = points[0]

@@ -37,7 +37,9 @@ def timeline_figure(timeline: Timeline, theme: Theme = "light") -> "Figure":
     marker = {"symbol": "circle", "size": 9, "color": colour("ink", theme)}
     texts = [message[1] for message in timeline.messages]
     words = say("timeline.messages.row")
-    figure.add_scatter(x=at, y=[0] * len(at), name=words, mode="markers", marker=marker, text=texts)
+    figure.add_scatter(
+        x=at, y=[0] * len(at), name=words, mode="markers", marker=marker, text=texts, cliponaxis=False
+    )
     for stop, until in timeline.graces():
         figure.add_vrect(
             x0=stop,
@@ -48,7 +50,10 @@ def timeline_figure(timeline: Timeline, theme: Theme = "light") -> "Figure":
             annotation_text=say("timeline.grace"),
             annotation_position="inside bottom right",
         )
-    figure.update_xaxes(title=say("timeline.axis"), rangemode="tozero")
+    figure.update_xaxes(
+        title=say("timeline.axis"),
+        range=[0, 1.04 * max(1, timeline.now, *(end for _, end in timeline.graces()))],
+    )
     most = max((sample.capacity or 0 for sample in timeline.samples), default=0)
     figure.update_yaxes(title=say("timeline.count"), rangemode="tozero", dtick=max(1, round(most / 8)))
     return figure

@@ -22,7 +22,7 @@ def limits_picture(run: LimitsRun, width: float = WIDTH, most: float = 0) -> Pic
     cut = f"{say('limits.cut', drawn=len(run.ran) * PERIOD)}." if run.cut else ""
     cards = (Card(say("limits.cpu"), *_cpu(run, most or run.most)), Card(say("limits.memory"), *_memory(run)))
     rows = [
-        (f"{index * PERIOD} ms", f"{ran:g} ms", f"{wanted:g} ms", f"{memory} MiB")
+        (f"{(index + 1) * PERIOD} ms", f"{ran:g} ms", f"{wanted:g} ms", f"{memory} MiB")
         for index, (ran, wanted, memory) in enumerate(zip(run.ran, run.wanted, run.memory, strict=True))
     ]
     facts = Facts(table("limits", "time ran wanted used", rows))
@@ -34,7 +34,7 @@ def _cpu(run: LimitsRun, most: float) -> tuple[Bars, Legend]:
     bars = [
         Bar(_at(n), (Piece(ran, words=tip), Piece(wanted - ran, "edge", tip, outlined=True)))
         for n, (ran, wanted) in enumerate(zip(run.ran, run.wanted, strict=True))
-        for tip in (say("limits.period", at=n * PERIOD, ran=ran, wanted=wanted),)
+        for tip in (say("limits.period", at=(n + 1) * PERIOD, ran=ran, wanted=wanted),)
     ]
     tones = [(say("limits.ran"), "accent", False), (say("limits.throttled"), "edge", True)]
     words = say("limits.words.cpu", limit=run.cpu_words, quota=f"{run.quota or 0:g}", period=PERIOD)
@@ -49,7 +49,7 @@ def _memory(run: LimitsRun) -> tuple[Bars, Legend]:
             f"✕ {say('limits.killed')}" * killed,
         )
         for n, used in enumerate(run.memory)
-        for killed, tip in ((n == run.killed, say("limits.used.at", at=n * PERIOD, used=used)),)
+        for killed, tip in ((n == run.killed, say("limits.used.at", at=(n + 1) * PERIOD, used=used)),)
     ]
     tones = [(say("limits.used"), "accent", False), (say("limits.killed"), "unhealthy", False)]
     return _bars(bars, run.most_memory, run.memory_limit, run.memory_words, "MiB"), Legend(tones=tones)
@@ -62,4 +62,5 @@ def _bars(bars: list[Bar], top: float, limit: float | None, words: str, unit: st
 
 
 def _at(period: int) -> str:
-    return f"{period * PERIOD} ms" if period % 4 == 0 else ""
+    """A period goes by its end, as in the sentence."""
+    return f"{(period + 1) * PERIOD} ms" if period % 4 == 0 else ""

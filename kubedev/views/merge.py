@@ -58,6 +58,8 @@ def try_permutations(merge: Merge, most: int = MOST_PERMUTATIONS) -> tuple[Tried
         else:
             behind = candidate.loses_by(best)
             because, wins = say(f"merge.behind.{behind}" if behind else "merge.not better"), False
+        if not hint.preferred and all(each.preferred for each in permutation.hints):
+            because = say("merge.differ", because=because)
         best = candidate if wins else best
         tried.append(Tried(number, permutation, wins, because))
     return tuple(tried)
@@ -132,7 +134,7 @@ def _count(merge: Merge) -> Card:
     else:
         seconds = total / _PER_SECOND
         unit = "hours" if seconds > 7200 else "minutes" if seconds > 120 else "seconds"
-        remark = say("merge.many", time=say(f"merge.{unit}"))
+        remark = say("merge.many", time=say(f"merge.{unit}")) if seconds >= 1 else say("merge.quick")
     number = Words(words, bold=True, size=SIZE_TITLE)
     return Card(
         "", Row(number, Words(product, "muted"), shares=(0, 1), middle=True, gap=18), Words(remark, "muted")

@@ -106,8 +106,7 @@ class Bars(Part):
         left, end = self._left(), width - self._right()
         pitch = (end - left) / max(1, len(self.bars))
         labels = [flow(bar.label, self._room(n, pitch)) for n, bar in enumerate(self.bars)]
-        close = any(bar.above and self._up(bar.total) > self.high - line_height() for bar in self.bars)
-        head = line_height() * (1 + close * (not self.beside)) + 8
+        head = line_height() * (1 if self.beside else 2) + 8  # however high they are: one scale, one base
         below = line_height() * max(map(len, labels), default=0) + 6
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:
@@ -174,7 +173,9 @@ class Bars(Part):
 
     def about(self) -> str:
         return say(
-            "grammar.bars", labels=", ".join(bar.label for bar in self.bars), top=self._number(self.top)
+            "grammar.bars",
+            labels=", ".join(bar.label for bar in self.bars if bar.label),
+            top=self._number(self.top),
         )
 
 

@@ -40,7 +40,7 @@ class RegistrationState:
 
     `files` are those of the socket directory, `dead` the ones on which nobody listens any more. `places` says
     where the plugins are, by name, when there are several; `note` is what else is to be said. Where a `node` is named
-    a plugin can be started there; `plugin` is the resource of the one that can be killed.
+    a plugin can be started there; `plugin` is the resource of the one that can be killed, `who` the one that moved.
     """
 
     phase: Phase
@@ -54,6 +54,7 @@ class RegistrationState:
     note: str = ""
     node: str = ""
     plugin: str = ""
+    who: str = ""
 
 
 def registration_picture(state: RegistrationState, width: float = WIDTH) -> Picture:
@@ -62,6 +63,7 @@ def registration_picture(state: RegistrationState, width: float = WIDTH) -> Pict
         sentence = say("registration.sentence", event=state.event, before=state.before, after=state.phase)
     else:
         sentence = say("registration.sentence.start", phase=state.phase)
+    sentence = say("registration.who", name=state.who, what=sentence) if state.who else sentence
     caption = say("table.transitions")
     life = StateDiagram(_LIFE, state.phase, before=state.before, event=state.event, caption=caption)
     calls = [(call.source, call.target, call.text, call.payload) for call in state.calls]
@@ -112,7 +114,8 @@ def _files(state: RegistrationState) -> list[Part]:
 def _calls(state: RegistrationState) -> Card:
     """The newest calls, the last one lit; how many came before."""
     last = len(state.calls) - 1
-    shown = [call.said(lit=n == last) for n, call in enumerate(state.calls)][-_CALLS:]
+    most = _CALLS - (len(state.parties) > 2)  # between three parties the words take more lines
+    shown = [call.said(lit=n == last) for n, call in enumerate(state.calls)][-most:]
     before = len(state.calls) - len(shown)
     corner = [Words(say("registration.calls.before", count=before), "muted")] if before else []
     none = [] if state.calls else [Words(say("registration.calls.none"), "muted")]
@@ -121,27 +124,37 @@ def _calls(state: RegistrationState) -> Card:
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
-    """One plugin: what is special about it, its calls, what Register answered (empty: it was let in), and a note."""
+    """One plugin: what is special about it, its calls, what Register answered (empty: it was let in), and a note.
+
+    `pod` is the phase of a pod that asks for its devices, where that is the question.
+    """
 
     title: str
     calls: tuple[SequenceCall, ...]
     error: str
     note: str = ""
+    pod: str = ""
 
 
 def attempts_picture(attempts: Sequence[Attempt], width: float = WIDTH) -> Picture:
     """Draw a card for each attempt to register: its calls, and the answer that came back."""
     good = sum(1 for attempt in attempts if not attempt.error)
-    rows = [(each.title, each.error or say("attempts.good"), each.note) for each in attempts]
+    rows = [
+        (each.title, each.error or say("attempts.good"), "; ".join(filter(None, (each.note, each.pod))))
+        for each in attempts
+    ]
     facts = Facts(table("attempts", "plugin answer note", rows))
-    sentence = say("attempts.sentence", good=good, count=len(attempts))
+    sentence = say("attempts.sentence", good=good, bad=len(attempts) - good)
+    if any(each.pod for each in attempts):
+        sentence += " " + say("attempts.running", count=sum(each.pod == "Running" for each in attempts))
     body = Column(facts, Grid(*map(_attempt, attempts), across=3))
     return picture(say("attempts.title", count=len(attempts)), sentence, body, width)
 
 
 def _attempt(attempt: Attempt) -> Card:
-    tone, verdict = ("unhealthy", "✕ {}") if attempt.error else ("free", "✓ {}")
-    words = verdict.format(say("attempts.bad" if attempt.error else "attempts.good"))
+    bad = attempt.error or attempt.pod not in ("", "Running")
+    tone, verdict = ("unhealthy", "✕ {}") if bad else ("free", "✓ {}")
+    words = verdict.format(attempt.pod or say("attempts.bad" if attempt.error else "attempts.good"))
     return Card(
         attempt.title,
         Calls(("plugin", "kubelet"), [call.said(payload=False) for call in attempt.calls]),

@@ -34,14 +34,14 @@ def stream_ends_picture(ends: Sequence[StreamEnd], width: float = WIDTH) -> Pict
     cards = Grid(*map(_card, ends), caption=say("table.ends"))
     numbers = Words(say("ends.numbers"), tone="muted", anchor="end")
     legend = Row(Legend(DeviceState.FREE, DeviceState.UNHEALTHY), numbers, shares=(0, 1))
-    lost = sum(not end.samples[1].allocatable for end in ends)
-    back = "; ".join(say(f"ends.{end.way}") for end in ends if end.samples[-1].allocatable)
-    sentence = say("ends.sentence", count=len(ends), lost=lost, back=back or say("ends.back.none"))
+    lost = [end for end in ends if not end.samples[1].allocatable]
+    back = "; ".join(say(f"ends.{end.way}") for end in lost if end.samples[-1].allocatable)
+    sentence = say("ends.sentence", count=len(ends), lost=len(lost), back=back or say("ends.back.none"))
     return picture(say("ends.title"), sentence, Column(cards, legend), width)
 
 
 def _card(end: StreamEnd) -> Card:
-    title = say(f"ends.{end.way}")
+    title = say("ends.mended" if end.next.endswith(".mended") else f"ends.{end.way}")
     read = Words(end.error or say("ends.unseen"), mono=bool(end.error))
     moments = Row(*(_moment(*each) for each in zip(MOMENTS, end.samples, strict=True)), gap=8)
     then = Words(say(end.next or f"ends.{end.way}.next"), tone="muted")

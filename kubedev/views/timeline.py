@@ -32,7 +32,7 @@ class Timeline:
 
     `stops` are the times when the plugin stopped, `returns` those when it came back, in the same order; the
     ones that are missing, or None, say that it did not. Where a `node` is named, its plugin and devices can be acted
-    on.
+    on. `news` is what has just happened, `pods` are those that ask for the resource, with their phases.
     """
 
     resource: str
@@ -43,6 +43,8 @@ class Timeline:
     stops: tuple[float, ...] = ()
     returns: tuple[float | None, ...] = ()
     node: str = ""
+    news: str = ""
+    pods: tuple[tuple[str, str], ...] = ()
 
     def graces(self) -> list[tuple[float, float]]:
         """From when to when a stopped plugin's devices went on counting as capacity."""
@@ -56,19 +58,30 @@ class Timeline:
 def timeline_picture(timeline: Timeline, width: float = WIDTH) -> Picture:
     """Draw the devices above, the lines and dots below; the five minutes after a stop are shaded."""
     resource = timeline.resource
-    devices = (
-        Cells(*_devices(timeline), high=56) if timeline.devices else Words(say("path.no-devices"), "muted")
-    )
+    none = say("timeline.forgotten" if timeline.stops else "path.no-devices")
+    devices = Cells(*_devices(timeline), high=56) if timeline.devices else Words(none, "muted")
     beside = Row(devices, Legend(*ON_A_NODE, upright=True), shares=(1, 0), gap=24)
     samples = [(f"{s.at:g}", _number(s.capacity), _number(s.allocatable)) for s in timeline.samples]
     messages = [(f"{at:g}", text) for at, text in timeline.messages]
     body = Column(
         Facts(table("samples", "time capacity allocatable", samples)),
         Facts(table("messages", "time text", messages)),
-        Card(say("timeline.devices", resource=resource), beside, corner=_knobs(timeline)),
+        Card(
+            say("timeline.devices", resource=resource), beside, corner=[*_pods(timeline), *_knobs(timeline)]
+        ),
         Card("", _course(timeline)),
     )
-    return picture(say("timeline.title", resource=resource), _sentence(timeline), body, width)
+    return picture(
+        say("timeline.title", resource=resource),
+        f"{_sentence(timeline)} {timeline.news}".strip(),
+        body,
+        width,
+    )
+
+
+def _pods(timeline: Timeline) -> list[Words]:
+    said = " · ".join(f"{name}: {phase}" for name, phase in timeline.pods)
+    return [Words(said, bold=True)] if said else []
 
 
 def _knobs(timeline: Timeline) -> list[Knob]:

@@ -34,7 +34,9 @@ class World:
         self._backend = backend
         self._runtime = backend.runtime()
         self._nodes: dict[str, Node] = {}
-        self._created: dict[str, None] = {}  # all names in their order, also of nodes that were not needed yet
+        self._created: dict[
+            str, None
+        ] = {}  # all names in their order, also of nodes that were not needed yet
         self._making = threading.RLock()
         self._opened = ClusterState()
         self._register_ids = count(1)
@@ -168,7 +170,9 @@ class World:
                 self._start_container(effect, state, self._post)
             case e.FromKubelet(_, k.StopContainer(uid, name)):
                 self._runtime.stop((uid, name))
-            case e.FromKubelet(node, effect) if node in self._nodes or isinstance(effect, k.Ask | k.OpenStream):
+            case e.FromKubelet(node, effect) if node in self._nodes or isinstance(
+                effect, k.Ask | k.OpenStream
+            ):
                 self._node(node).wire.carry_out(effect)
             case e.OnKubelet(node, told) if node in self._nodes:
                 self._node(node).wire.handled(told)

@@ -30,7 +30,7 @@ def test_streams_and_a_dial_under_way_do_not_hold_up_the_end() -> None:
     ended = run(SOURCE)
     assert ended.returncode == 0, ended.stderr
     said, directory = ended.stdout.splitlines()
-    assert said == "register: no answer yet"
+    assert said == "register: no answer yet, and the next step waits for it"
     assert Path(directory).parent.is_dir()
     assert not Path(directory).exists()
 

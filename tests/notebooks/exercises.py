@@ -31,8 +31,12 @@ class Notebook:
         return value
 
     def say(self, source: str) -> Any:
-        """Run some source; the value of its last line, if that is an expression."""
+        """Run some source; the value of its last line, if that is an expression, or the stage that it plays on."""
         tree = ast.parse(source)
+        match tree.body[-1:]:
+            case [ast.With([ast.withitem(ast.Call(ast.Attribute(attr="play")), None) as item])]:
+                item.optional_vars = ast.copy_location(ast.Name("_", ast.Store()), item.context_expr)
+                tree.body += ast.parse("_").body
         last = tree.body.pop() if tree.body and isinstance(tree.body[-1], ast.Expr) else None
         exec(compile(tree, "cell", "exec"), self.names)
         if not isinstance(last, ast.Expr):

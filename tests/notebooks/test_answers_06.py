@@ -53,7 +53,7 @@ def test_c1_two_answers_then_and_one_now(lab: Notebook, capsys: pytest.CaptureFi
     lines = capsys.readouterr().out.splitlines()
     assert lines == ["v1.21 aligned: a", "v1.21 aligned: none", "v1.32 {'a': 'aligned', 'b': 'unaligned'}"]
     lab.run("then-predict", "then-run")
-    assert facts(lab.run("then-gap")) == {"v1.21": ("1 to 9",), "v1.32": ("never",)}
+    assert facts(lab.run("then-gap")) == {"v1.21": ("sometimes",), "v1.32": ("never",)}
 
 
 def test_c1_about_a_fifth_of_the_runs_align_nothing(lab: Notebook) -> None:
@@ -99,7 +99,7 @@ def test_b43_what_a_kubelet_says_at_its_start(lab: Notebook, capsys: pytest.Capt
     assert "Kubernetes would try them all, and would not answer" in many
 
 
-@pytest.mark.parametrize("answer", ["first=2, second=1", 'single="NUMA 0"'])
+@pytest.mark.parametrize("answer", ["first=2", 'single="NUMA 0"'])
 def test_b38_exercise_one(lab: Notebook, answer: str) -> None:
     lab.run("one-scene", "one-turn")
     assert lab.run("one-check").broken == [
@@ -113,8 +113,8 @@ def test_b38_exercise_one(lab: Notebook, answer: str) -> None:
 
 def test_b38_exercise_one_answered_wrongly(lab: Notebook) -> None:
     lab.run("one-scene", "one-turn")
-    lab.say("turns.turn(first=1, second=1)")
-    assert lab.run("one-check").broken == ["there is no pod asks-2"]
+    lab.say("turns.turn(first=2); turns.turn(first=1)")
+    assert "refuses pod asks-2" in lab.run("one-check").broken[0]
 
 
 @pytest.mark.parametrize(

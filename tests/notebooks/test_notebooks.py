@@ -76,6 +76,16 @@ def test_a_cell_has_at_most_eight_lines_and_a_title(lab: Path) -> None:
 
 
 @each_lab
+def test_a_gap_has_its_explanation_where_its_card_looks_for_it(lab: Path) -> None:
+    cells = nbformat.read(lab, as_version=4).cells
+    for at, cell in enumerate(cells):
+        if cell.cell_type == "code" and ".compare(" in cell.source:
+            assert any(re.search(r"<summary>[^<]*\?", each.source) for each in cells[at + 1 : at + 5]), (
+                cell.id
+            )
+
+
+@each_lab
 def test_a_prediction_asks(lab: Path) -> None:
     """The card stands alone on a slide: the code around it does not say what is to be predicted."""
     for cell in code(nbformat.read(lab, as_version=4).cells):

@@ -63,10 +63,10 @@ def test_s2_work_done_under_a_cpu_limit(limit: str, done: int, cut: bool) -> Non
 @pytest.mark.parametrize(
     ("wants", "wall", "said", "cut"),
     [
-        (Wants(peak=4096, periods=16), "2Gi", "at 2112 MiB, after 3300 ms, the container is killed", True),
+        (Wants(peak=4096, periods=16), "2Gi", "wants 2112 MiB, after 3300 ms, the container is killed", True),
         (Wants(peak=4096, periods=16), "none", "4096 MiB are used at the peak", True),
         (Wants(peak=512, periods=4), "none", "512 MiB are used at the peak", True),
-        (Wants(peak=512), "256Mi", "at 320 MiB, after 500 ms, the container is killed", False),
+        (Wants(peak=512), "256Mi", "wants 320 MiB, after 500 ms, the container is killed", False),
         (Wants(peak=512), "512Mi", "512 MiB are used at the peak", False),
         (Wants(peak=512), "0", "512 MiB are used at the peak", False),
     ],
@@ -125,7 +125,7 @@ def test_a_pod_as_text_is_the_pod() -> None:
 
 def test_quantities_that_are_none_say_so_in_their_row() -> None:
     rows = quantities("100m", "a lot").rows
-    assert rows[0][:3] == ("100m", "0.100", "100")
+    assert rows[0][:3] == ("100m", "0.1", "100")
     assert rows[1][1].startswith("quantities must match the regular expression")
 
 

@@ -163,7 +163,7 @@ def words(states: tuple[RegistrationState, ...]) -> list[str]:
 
 
 def test_c4_then_register_was_answered_before_the_dial() -> None:
-    good, late = PLUGINS["good"], PLUGINS["does not serve yet"]
+    good, late = PLUGINS["good"], PLUGINS["never serves"]
     assert words(register_then(good)) == ["Register", "ok", "Dial", "ListAndWatch"]
     assert words(register_then(late)) == ["Register", "ok", "Dial"], "the plugin never hears of it"
     assert "context deadline exceeded" in register_then(late)[-1].note

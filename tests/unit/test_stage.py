@@ -347,3 +347,20 @@ def test_who_acts_at_the_end_acts_at_the_newest_frame_though_the_page_lags_behin
     stage._message(None, {"at": 0, "end": True}, None)
     assert acted == [2, 1]
     assert stage.at == 2
+
+
+def test_one_short_step_goes_to_the_page_as_it_is() -> None:
+    stage = Stage([frame(0)], clock=quick())
+    stage.put(1, [frame(1)])
+    assert json.loads(stage.get_state(["update"])["update"]) == stage.update
+
+
+def test_what_is_done_while_a_stage_is_entered_is_its_scene() -> None:
+    with Lab("entered", nodes=1, transport="memory") as lab:
+        with lab.play() as stage:
+            lab.plugin("nvidia.com/gpu", devices=2)
+            lab.apply("one-gpu")
+        assert "trainer" in stage.still()["text/html"]
+        lab.delete("trainer")
+        stage.start_over()
+        assert lab.pod("trainer").phase == "Running"
