@@ -47,6 +47,19 @@ class LabPage:
         self.server.api("/lab/api/workspaces/default", WORKSPACE, "PUT")
         self.page.goto(f"{self.server.base}/lab/tree/{notebook}?token={self.server.token}")
         self.page.wait_for_function(_READY, timeout=60_000, polling=200)
+        self.page.evaluate(_QUIET)
+
+    def go_to(self, notebook: str, theme: Theme) -> None:
+        """As `open`, in the JupyterLab that the page has already, where it has one."""
+        if not self.page.url.startswith(self.server.base):
+            return self.open(notebook, theme)
+        self.turn(theme)
+        self.page.evaluate(_COMMAND, ["docmanager:open", {"path": notebook}])
+        self.page.wait_for_function(_READY, timeout=60_000, polling=200)
+
+    def leave(self) -> None:
+        """Close the notebook, unsaved, and end its kernel."""
+        self.page.evaluate(_LEAVE)
 
     def set_theme(self, theme: Theme) -> None:
         """Choose a theme, from the next page on."""
@@ -80,6 +93,17 @@ _READY = """() => {
   if (!notebook?.isRevealed || document.getElementById("jupyterlab-splash")) return false;
   if (shell.currentWidget !== notebook) return shell.activateById(notebook.id);
   return notebook.sessionContext.kernelDisplayStatus === "idle" && !notebook.content.widgets.at(-1).isPlaceholder();
+}"""
+# At each message JupyterLab fetches another icon for its tab, and lets its own parts fade: frames that nobody sees.
+_QUIET = """() => {
+  for (const icon of document.querySelectorAll("link.favicon")) icon.remove();
+  const still = ":not(.kubedev *, #jupyterlab-splash) { transition: none !important; animation: none !important }";
+  document.head.append(Object.assign(document.createElement("style"), { textContent: still }));
+}"""
+_LEAVE = """async () => {
+  const notebook = window.jupyterapp.shell.currentWidget;
+  await notebook.sessionContext.shutdown();
+  notebook.dispose();
 }"""
 _COMMAND = """([command, given]) => {
   window.commanded = performance.now();

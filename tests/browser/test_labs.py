@@ -5,7 +5,7 @@ A lab is done in one theme, those with odd numbers in the light one, and then lo
 
 import json
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 import pytest
 from playwright.sync_api import Browser, Locator, expect
@@ -18,6 +18,7 @@ from tests.lab_server import LabServer
 from tests.notebooks.exercises import answers
 
 STAGE = 560  # pixels that a stage or a question may be high
+_HEIGHT = "(stage) => new Promise((drawn) => requestAnimationFrame(() => drawn(stage.offsetHeight)))"
 OURS = "svg, .kd-question, .kubedev-check"
 _PALE_OUTPUT = f"""async (cell) => {{
   const output = cell.querySelector(".jp-OutputArea");
@@ -53,18 +54,25 @@ class Reader(CellPage):
         return [p for cell_id in self.sources for p in self.output(cell_id).locator(kind).all()]
 
 
+@pytest.fixture(scope="module")
+def window(chromium: Browser, lab_server: LabServer) -> Iterator[LabPage]:
+    """One JupyterLab for lab after lab, each with a kernel of its own, as a reader has it."""
+    context = chromium.new_context(viewport={"width": 1280, "height": 900}, reduced_motion="reduce")
+    yield LabPage(context.new_page(), lab_server)
+    context.close()
+    lab_server.end_kernels()
+
+
 @pytest.fixture(scope="class")
-def reader(request: pytest.FixtureRequest, chromium: Browser, lab_server: LabServer) -> Iterator[Reader]:
+def reader(request: pytest.FixtureRequest, window: LabPage) -> Iterator[Reader]:
     """The lab as a reader has it; afterwards the page's console shows no error of ours."""
     name = request.cls.lab
     theme: Theme = "light" if int(name[:2]) % 2 else "dark"
-    context = chromium.new_context(viewport={"width": 1280, "height": 900}, reduced_motion="reduce")
-    lab = LabPage(context.new_page(), lab_server)
-    lab.open(f"{name}.ipynb", theme)
-    yield Reader(lab, name, theme)
-    context.close()
-    lab_server.end_kernels()
-    assert lab.errors == []
+    window.go_to(f"{name}.ipynb", theme)
+    yield Reader(window, name, theme)
+    window.leave()
+    errors, window.errors = window.errors, []
+    assert errors == []
 
 
 def _press(control: Locator) -> None:
@@ -85,12 +93,23 @@ _ROWS = """(card) => [...card.querySelectorAll(".kd-choices")].map((row) => {
 })"""
 
 
-def _answer(reader: Reader, form: Locator, said: list[str], press: Callable[[Locator], None]) -> None:
+_CHOOSE = """(card, said) => said.forEach((answer, at) => {
+  const texts = card.querySelectorAll(".kd-choices")[at].querySelectorAll("[role=radio] .kd-text");
+  [...texts].find((text) => text.textContent === answer).click();
+})"""
+
+
+def _answer(reader: Reader, form: Locator, said: list[str], *, mouse: bool = False) -> None:
     """Choose an option in each row, and lock them."""
+    lock = form.get_by_role("button", name="Lock my prediction", disabled=False)
+    if not mouse:
+        form.evaluate(_CHOOSE, said)
+        reader.lab.settle()
+        return _press(lock)
     for answer, row in zip(said, form.locator(".kd-choices").all(), strict=True):
-        press(row.get_by_role("radio", name=answer, exact=True))
+        row.get_by_role("radio", name=answer, exact=True).click()
         reader.lab.settle()  # what the kernel says to it may draw the card anew
-    press(form.get_by_role("button", name="Lock my prediction", disabled=False))
+    lock.click()
 
 
 def _compared(card: Locator, said: list[str]) -> list[str]:
@@ -180,7 +199,7 @@ class Lab:
                 assert form.evaluate(_CHOOSE_ALL) == []
                 reader.idle()
                 said[asked[1]] = [row["all"][0] for row in form.evaluate(_ROWS)]
-                _answer(reader, form, said[asked[1]], _press if len(forms) > 1 else Locator.click)
+                _answer(reader, form, said[asked[1]], mouse=len(forms) == 1)
                 expect(form).to_have_attribute("data-state", "locked", timeout=SECONDS)
             if (gap := re.search(r"^(\w+)\.compare\(", source, re.M)) is not None:
                 form = forms[gap[1]]
@@ -189,11 +208,13 @@ class Lab:
                 expect(card.get_by_role("button", name="Why?")).to_be_visible()
                 _press(form.get_by_role("button", name="answer again"))
                 expect(form).to_have_attribute("data-state", "choose", timeout=SECONDS)
-                _answer(reader, form, right, _press)
+                _answer(reader, form, right)
                 _compared(form, right)
                 expect(form.locator(".kd-gap")).to_have_text("It is as you said.")
                 compared.add(gap[1])
             assert (cell_id, reader.pale(cell_id)) == (cell_id, [])
+            for stage in output.locator(".kd-theatre").all():
+                assert stage.evaluate(_HEIGHT) <= STAGE, cell_id
         assert compared == said.keys()
         assert len(compared) >= 3
         assert reader.page.locator(".jp-OutputArea-output[data-mime-type*=stderr]").all_inner_texts() == []
@@ -274,6 +295,14 @@ class Test01(Lab):
 
 class Test02(Lab):
     lab = "02-registration"
+
+    def test_the_transport_stays_where_it_is_while_the_picture_grows(self, reader: Reader) -> None:
+        stage = reader.run("imports-see").locator(".kd-theatre")
+        expect(stage.locator(".kd-sentence").first).to_contain_text("Allocatable: 2")
+        full = stage.evaluate(_HEIGHT)
+        _press(stage.get_by_role("button", name="To the start"))
+        expect(stage).to_contain_text("No call yet")
+        assert stage.evaluate(_HEIGHT) == full
 
 
 class Test03(Lab):

@@ -37,6 +37,15 @@ def test_the_page_opens_lab_00_in_the_clean_layout(site: SitePage) -> None:
     expect(site.page.locator("#jp-right-stack")).to_be_hidden()
 
 
+COMPILED = """import json, os, IPython, kubedev.lab.panel as panel
+print(json.__file__.endswith(".pyc"), os.path.exists(IPython.__cached__), os.path.exists(panel.__cached__))"""
+
+
+def test_what_a_page_starts_with_comes_compiled(site: SitePage) -> None:
+    assert site.say("import sys; print(sys.dont_write_bytecode)") == ["True"]
+    assert site.say(COMPILED) == ["True True True"]
+
+
 def test_a_link_leads_to_all_labs(site: SitePage) -> None:
     site.page.get_by_role("link", name="All labs").click()
     expect(site.page.locator(".jp-MarkdownViewer td a")).to_have_count(len(LABS), timeout=SECONDS)
