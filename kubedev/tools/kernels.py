@@ -21,7 +21,14 @@ from kubedev.tools.notebooks import PARTS
 from kubedev.wire.owned import owned_folder, sweep
 from kubedev.wire.sockets import have_unix_sockets
 
-__all__ = ["end_at_signals", "end_descendants", "kernel_settings", "private_folder", "transport"]
+__all__ = [
+    "end_at_signals",
+    "end_descendants",
+    "kernel_settings",
+    "private_folder",
+    "private_variables",
+    "transport",
+]
 
 _LONGEST = 14
 """Bytes: what a kernel's socket adds to the folder for temporary files comes to 86 of 103 (macOS)."""
@@ -41,23 +48,30 @@ def transport() -> str:
 
 
 @contextmanager
-def private_folder() -> Iterator[Path]:
+def private_folder(*, here: bool = True) -> Iterator[Path]:
     """Yield a new folder for what a run of Jupyter writes, closed to other users; it goes with the run.
 
     Jupyter and IPython take it for all their folders meanwhile, so that nothing is written into the user's home.
-    Kernels have their sockets in it, which asks for a short path.
+    Kernels have their sockets in it, which asks for a short path. Without `here` this process keeps its environment, as
+    a thread must; a kernel is given `private_variables`.
     """
     folder = Path(owned_folder(_base()))
     before = dict(os.environ)
-    os.environ.update({name: str(folder / path) for name, path in _FOLDERS.items()})
+    variables = private_variables(folder) if here else {}
+    os.environ.update(variables)
     try:
         yield folder
     finally:
-        for name in _FOLDERS:
+        for name in variables:
             os.environ.pop(name, None)
             if name in before:
                 os.environ[name] = before[name]
         shutil.rmtree(folder, ignore_errors=True)
+
+
+def private_variables(folder: Path) -> dict[str, str]:
+    """Return the variables of environment with which Jupyter and IPython write into a folder."""
+    return {name: str(folder / path) for name, path in _FOLDERS.items()}
 
 
 _FOLDERS = {

@@ -4,9 +4,11 @@ import os
 import subprocess
 import time
 from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from threading import current_thread, main_thread
 
 from jupyter_client.kernelspec import NoSuchKernel
 from nbclient import NotebookClient
@@ -17,7 +19,7 @@ from rich.markup import escape
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn
 
 from kubedev.console import Parser, reason, visible
-from kubedev.tools.kernels import end_at_signals, kernel_settings, private_folder
+from kubedev.tools.kernels import end_at_signals, kernel_settings, private_folder, private_variables
 from kubedev.tools.notebooks import BadNotebookError, UnknownLabError, all_labs, find, read_notebook, shipped
 from kubedev.views.catalogue import say
 
@@ -43,7 +45,10 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser.add_argument(
         "labs", nargs="*", metavar="LAB", help="a number, a name or a path (default: all labs)"
     )
+    parser.add_argument("--jobs", type=int, default=3, metavar="N", help="how many at once (default: 3)")
     options = parser.parse_args(argv)
+    if options.jobs < 1:
+        parser.error(f"--jobs: expected 1 or more, got {options.jobs}")
     folder = shipped()
     try:
         notebooks = [find(lab, folder) for lab in options.labs] or all_labs(folder)
@@ -52,16 +57,32 @@ def main(argv: Sequence[str] | None = None) -> int:
     if not notebooks:
         parser.error(say("run.none", folder=folder))
     console = Console(highlight=False, soft_wrap=True)
-    outcomes = [_run_one(notebook, console) for notebook in notebooks]
-    return int(any(outcome.error for outcome in outcomes))
-
-
-def _run_one(notebook: Path, console: Console) -> Outcome:
     columns = TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeElapsedColumn()
+    failed = False
     with Progress(*columns, console=console, transient=True, disable=not console.is_terminal) as progress:
-        task = progress.add_task(escape(visible(notebook.stem)), total=None)
-        outcome = execute(notebook, lambda cell, cells: progress.update(task, completed=cell, total=cells))
-    console.print(_line(outcome))
+        for outcome in _run_all(notebooks, options.jobs, progress):
+            console.print(_line(outcome))
+            failed |= bool(outcome.error)
+    return int(failed)
+
+
+def _run_all(notebooks: Sequence[Path], jobs: int, progress: Progress) -> Iterator[Outcome]:
+    """The outcomes in the order of the labs. Each is begun from this thread: after a signal none begins."""
+    begun: list[Future[Outcome]] = []
+    with private_folder(), ThreadPoolExecutor(jobs) as pool:
+        for notebook in notebooks:
+            if len(running := [each for each in begun if not each.done()]) >= jobs:
+                wait(running, return_when=FIRST_COMPLETED)
+            while begun and begun[0].done():
+                yield begun.pop(0).result()
+            begun.append(pool.submit(_run_one, notebook, progress))
+        yield from (each.result() for each in begun)
+
+
+def _run_one(notebook: Path, progress: Progress) -> Outcome:
+    task = progress.add_task(escape(visible(notebook.stem)), total=None)
+    outcome = execute(notebook, lambda cell, cells: progress.update(task, completed=cell, total=cells))
+    progress.remove_task(task)
     return outcome
 
 
@@ -88,9 +109,9 @@ def own_kernel(
     What cells print comes as messages. What the process itself writes to standard error as it ends, such as a
     library's complaint that a channel is closed, is nobody's.
     """
-    with private_folder() as private:
+    with private_folder(here=current_thread() is main_thread()) as private:
         client = NotebookClient(document, timeout=timeout, config=kernel_settings(private))
-        variables = {**os.environ, **environment}
+        variables = {**os.environ, **private_variables(private), **environment}
         with client.setup_kernel(cwd=str(folder), env=variables, stderr=subprocess.DEVNULL):
             yield client
 

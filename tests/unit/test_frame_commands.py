@@ -140,6 +140,16 @@ def test_run_ends_with_zero_where_all_labs_work(write: Write) -> None:
     assert kubedev_command("run", write("00-good", "print(1)")).returncode == 0
 
 
+@pytest.mark.slow
+def test_labs_run_at_once_and_are_told_in_their_order(write: Write) -> None:
+    waits = write("00-waits", "import os, time\nwhile not os.path.exists('last'): time.sleep(0.05)")
+    ran = kubedev_command(
+        "run", "--jobs", "2", waits, write("01-next", "1"), write("02-last", "open('last', 'w')")
+    )
+    assert [line.split()[0] for line in ran.stdout.splitlines()] == ["00-waits", "01-next", "02-last"]
+    assert ran.returncode == 0
+
+
 def test_no_command_compiles_a_grammar_before_it_begins() -> None:
     source = "import sys, kubedev.tools.lab, kubedev.tools.slides; print('lark' in sys.modules)"
     ran = subprocess.run([sys.executable, "-c", source], capture_output=True, text=True)
@@ -174,7 +184,7 @@ def test_u23_a_run_that_is_stopped_leaves_no_kernel(write: Write, number: int, t
     lab = write("00-long", f"open({str(started)!r}, 'w').close()", "import time; time.sleep(60)")
     mark = f"stopped-{number}"
     process = subprocess.Popen(
-        [sys.executable, "-m", "kubedev", "run", lab],
+        [sys.executable, "-m", "kubedev", "run", *[lab] * 5],
         env={**private_environment(tmp_path), MARK: mark},
         stdout=subprocess.PIPE,
         text=True,
