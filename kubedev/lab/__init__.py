@@ -34,29 +34,18 @@ from kubedev.lab.predict import predict
 from kubedev.lab.session import KubeletConfig, Lab, manifests
 
 if TYPE_CHECKING:
-    from kubedev.lab import (
-        allocate,
-        cpus,
-        holdings,
-        numa,
-        own,
-        pods,
-        pressure,
-        registration,
-        restarts,
-        scheduling,
-        streams,
-    )
-    from kubedev.lab import node_scene as admin
-    from kubedev.lab import stream_ends as ends
+    from kubedev.lab import pods, scheduling
     from kubedev.lab.compare import both_ends, side_by_side
-    from kubedev.lab.machine import Machine, on
+    from kubedev.lab.devices import allocate, holdings, own, registration, restarts, streams
+    from kubedev.lab.devices import stream_ends as ends
+    from kubedev.lab.node import admin, cpus, numa, pressure
+    from kubedev.lab.node.machine import Machine, on
     from kubedev.lab.rows import listed
     from kubedev.lab.turning import turns
-    from kubedev.views import cycle, victims
-    from kubedev.views import placed as placements
-    from kubedev.views import queue as queueing
-    from kubedev.views import shape as curve
+    from kubedev.views.scheduling import cycle, victims
+    from kubedev.views.scheduling import placed as placements
+    from kubedev.views.scheduling import queue as queueing
+    from kubedev.views.scheduling import shape as curve
 
 __all__ = [
     "Device",
@@ -108,24 +97,24 @@ _LATER = {
     "both_ends": "compare",
     "side_by_side": "compare",
     "listed": "rows",
-    "Machine": "machine",
-    "on": "machine",
+    "Machine": "node.machine",
+    "on": "node.machine",
     "turns": "turning",
 }
 _ROOMS = {
-    "admin": "node_scene",
-    "allocate": "allocate",
-    "cpus": "cpus",
-    "ends": "stream_ends",
-    "holdings": "holdings",
-    "numa": "numa",
-    "own": "own",
+    "admin": "node.admin",
+    "allocate": "devices.allocate",
+    "cpus": "node.cpus",
+    "ends": "devices.stream_ends",
+    "holdings": "devices.holdings",
+    "numa": "node.numa",
+    "own": "devices.own",
     "pods": "pods",
-    "pressure": "pressure",
-    "registration": "registration",
-    "restarts": "restarts",
+    "pressure": "node.pressure",
+    "registration": "devices.registration",
+    "restarts": "devices.restarts",
     "scheduling": "scheduling",
-    "streams": "streams",
+    "streams": "devices.streams",
 }
 _PICTURES = {
     "curve": "shape",
@@ -142,7 +131,7 @@ def __getattr__(name: str) -> Any:
     if name in _ROOMS:
         return import_module(f"kubedev.lab.{_ROOMS[name]}")
     if name in _PICTURES:
-        return import_module(f"kubedev.views.{_PICTURES[name]}")
+        return import_module(f"kubedev.views.scheduling.{_PICTURES[name]}")
     raise AttributeError(f"module 'kubedev.lab' has no attribute {name!r}")
 
 

@@ -2,15 +2,15 @@
 
 from kubedev.cluster.history import History
 from kubedev.cluster.state import ClusterState, Message
-from kubedev.lab.lookup import devices_of, find_pod
-from kubedev.lab.scene import path_state
+from kubedev.lab.run.lookup import devices_of, find_pod
 from kubedev.lab.session import Lab
 from kubedev.views.catalogue import say
-from kubedev.views.fork import End, Event, fork_picture
-from kubedev.views.live import LivePicture
-from kubedev.views.multiples import ClusterView, multiples_picture
-from kubedev.views.parts import Device
-from kubedev.views.path_devices import device_state, device_words, numa_text
+from kubedev.views.parts.cells import Device
+from kubedev.views.path.devices import device_state, device_words, numa_text
+from kubedev.views.path.fork import End, Event, fork_picture
+from kubedev.views.path.multiples import ClusterView, multiples_picture
+from kubedev.views.path.scene import path_state
+from kubedev.views.widgets.live import LivePicture
 
 __all__ = ["both_ends", "side_by_side"]
 

@@ -9,13 +9,13 @@ from typing import Any
 import ipywidgets as widgets
 from traitlets import TraitError
 
-from kubedev.lab.controls import FIT, ROW, control
-from kubedev.lab.links import Links
-from kubedev.lab.pictured import Pictured
+from kubedev.lab.knobs.controls import FIT, ROW, control
+from kubedev.lab.knobs.links import Links
+from kubedev.lab.knobs.pictured import Pictured
 from kubedev.views.catalogue import say
-from kubedev.views.live import frames_html
 from kubedev.views.picture import Picture
-from kubedev.views.stage import Frame, Stage
+from kubedev.views.widgets.live import frames_html
+from kubedev.views.widgets.stage import Frame, Stage
 
 __all__ = ["Explorer", "explore"]
 

@@ -12,19 +12,19 @@ from kubedev.api.manifests import ManifestError
 from kubedev.cluster.history import History
 from kubedev.cluster.loop import Loop
 from kubedev.cluster.state import ClusterState
-from kubedev.lab import idle
-from kubedev.lab.actions import carry_out, line_of_code
-from kubedev.lab.applying import manifests
-from kubedev.lab.links import Links
-from kubedev.lab.player import Player
-from kubedev.lab.scene import path_state, tick
-from kubedev.lab.watched import Watched
+from kubedev.lab.knobs.links import Links
+from kubedev.lab.run import idle
+from kubedev.lab.run.actions import carry_out, line_of_code
+from kubedev.lab.run.applying import manifests
+from kubedev.lab.run.player import Player
+from kubedev.lab.run.watched import Watched
 from kubedev.views.catalogue import say
-from kubedev.views.path import path_picture
-from kubedev.views.path_state import PathControls
+from kubedev.views.path.path import path_picture
+from kubedev.views.path.scene import path_state, tick
+from kubedev.views.path.state import PathControls
 from kubedev.views.picture import Picture
-from kubedev.views.stage import Frame, Mode, Stage
 from kubedev.views.style import WIDTH
+from kubedev.views.widgets.stage import Frame, Mode, Stage
 
 __all__ = ["Draw", "Panel", "draw_path"]
 

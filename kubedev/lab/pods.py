@@ -18,14 +18,14 @@ from kubedev.api.validation import validate_pod
 from kubedev.kubelet.pressure.two_limits import PERIOD
 from kubedev.kubelet.pressure.two_limits import Wants as Wants
 from kubedev.kubelet.pressure.two_limits import against_limits as against_limits
-from kubedev.lab.node_scene import pod_yaml as pod_yaml
+from kubedev.lab.node.admin import pod_yaml as pod_yaml
 from kubedev.lab.rows import Rows
 from kubedev.lab.session import Lab
-from kubedev.views.arithmetic import arithmetic_picture, lives_picture, refused_picture
 from kubedev.views.catalogue import say
-from kubedev.views.limits import limits_picture
-from kubedev.views.live import LivePicture
+from kubedev.views.node.arithmetic import arithmetic_picture, lives_picture, refused_picture
+from kubedev.views.node.limits import limits_picture
 from kubedev.views.picture import Picture
+from kubedev.views.widgets.live import LivePicture
 
 __all__ = [
     "Quantity",

@@ -10,7 +10,7 @@ from typing import Any
 
 from kubedev.lab import record
 from kubedev.views.catalogue import say
-from kubedev.views.question import Question
+from kubedev.views.widgets.question import Question
 
 __all__ = ["Gap", "Prediction", "predict"]
 

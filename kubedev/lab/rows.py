@@ -5,8 +5,8 @@ from html import escape
 from typing import Any
 
 from kubedev.views.grammar import Card, Facts, picture
-from kubedev.views.listing import Entry, Listing
-from kubedev.views.live import LivePicture
+from kubedev.views.parts.listing import Entry, Listing
+from kubedev.views.widgets.live import LivePicture
 
 __all__ = ["Rows", "listed"]
 

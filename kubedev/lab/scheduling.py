@@ -14,9 +14,9 @@ from kubedev.api.requests import compute_pod_resource_request
 from kubedev.api.storage import StorageObject
 from kubedev.cluster.events import SchedulerConfigured
 from kubedev.kubelet.predicates import PredicateAdmission, admit_by_predicates
-from kubedev.lab.lookup import read_taint
 from kubedev.lab.pods import Amounts, container, pod
-from kubedev.lab.scheduler_config import SchedulerConfig
+from kubedev.lab.run.lookup import read_taint
+from kubedev.lab.run.scheduler_config import SchedulerConfig
 from kubedev.lab.session import Lab
 from kubedev.lab.turning import Turns
 from kubedev.scheduler.context import Context
@@ -34,13 +34,13 @@ from kubedev.scheduler.status import SUCCESS
 from kubedev.scheduler.storage import Storage
 from kubedev.views.catalogue import say
 from kubedev.views.controls import Button, act
-from kubedev.views.fits import Asked, asked_picture, fits_picture, fits_pictures
-from kubedev.views.live import LivePicture
 from kubedev.views.part import Knob
 from kubedev.views.picture import Picture
-from kubedev.views.placed import draw as placed_picture
-from kubedev.views.stage import Frame, Stage
+from kubedev.views.scheduling.fits import Asked, asked_picture, fits_picture, fits_pictures
+from kubedev.views.scheduling.placed import draw as placed_picture
 from kubedev.views.style import WIDTH
+from kubedev.views.widgets.live import LivePicture
+from kubedev.views.widgets.stage import Frame, Stage
 
 __all__ = [
     "EXTENSION_POINTS",

@@ -21,9 +21,9 @@ from kubedev.deviceplugin.plugin import make_devices
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.kubelet import new_kubelet
 from kubedev.kubelet.kubelet_configuration import KubeletConfiguration
-from kubedev.lab import idle
-from kubedev.lab.actions import action, allow
-from kubedev.lab.applying import (
+from kubedev.lab.run import idle
+from kubedev.lab.run.actions import action, allow
+from kubedev.lab.run.applying import (
     MAX_DEVICES,
     admitted,
     changed_pods,
@@ -34,10 +34,10 @@ from kubedev.lab.applying import (
     new_nodes,
     new_pods,
 )
-from kubedev.lab.kubelet_config import kubelet_config, kubelet_readers, restarted
-from kubedev.lab.lookup import node_name, plugin_key, read_devices
-from kubedev.lab.scheduler_config import SchedulerConfig, configured, unhandled
-from kubedev.lab.watched import Watched
+from kubedev.lab.run.kubelet_config import kubelet_config, kubelet_readers, restarted
+from kubedev.lab.run.lookup import node_name, plugin_key, read_devices
+from kubedev.lab.run.scheduler_config import SchedulerConfig, configured, unhandled
+from kubedev.lab.run.watched import Watched
 from kubedev.scheduler.configuration.loading import Configuration
 from kubedev.views.catalogue import say
 from kubedev.wire.backends import world

@@ -3,9 +3,9 @@
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from kubedev.lab.links import Links
+from kubedev.lab.knobs.links import Links
 from kubedev.views.picture import Picture
-from kubedev.views.stage import Frame, Stage
+from kubedev.views.widgets.stage import Frame, Stage
 
 if TYPE_CHECKING:
     from plotly.graph_objects import Figure

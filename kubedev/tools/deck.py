@@ -19,8 +19,8 @@ from nbformat import NotebookNode
 
 from kubedev.console import read_bytes
 from kubedev.views.catalogue import say
-from kubedev.views.live import unpacked
-from kubedev.views.page import page_script, page_sheet
+from kubedev.views.widgets.live import unpacked
+from kubedev.views.widgets.page import page_script, page_sheet
 
 __all__ = ["Code", "deck_html"]
 

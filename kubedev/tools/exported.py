@@ -8,7 +8,7 @@ from typing import Any
 
 from nbconvert.preprocessors import Preprocessor
 
-from kubedev.views.stage import recording
+from kubedev.views.widgets.stage import recording
 
 __all__ = ["Recordings"]
 

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 from kubedev.kubelet.topology.hints import ResourceHints
 from kubedev.scheduler.plugins.resource_scores import UtilizationPoint, broken_linear
 from kubedev.views.catalogue import say
+from kubedev.views.devices.timeline import Timeline
 from kubedev.views.masks import mask_words
 from kubedev.views.style import FONT, WIDTH, Theme, colour
-from kubedev.views.timeline import Timeline
 
 if TYPE_CHECKING:
     from plotly.graph_objects import Figure

@@ -15,13 +15,13 @@ import anywidget
 import pytest
 import traitlets
 
-from kubedev.views import samples
+from kubedev.views.devices.timeline import Sample, Timeline, timeline_picture
 from kubedev.views.document import document, to_json
-from kubedev.views.path import path_picture
-from kubedev.views.path_state import DeviceView, MessageView, ResourceView
+from kubedev.views.images import samples
+from kubedev.views.path.path import path_picture
+from kubedev.views.path.state import DeviceView, MessageView, ResourceView
 from kubedev.views.picture import Picture
-from kubedev.views.stage import Frame, Stage
-from kubedev.views.timeline import Sample, Timeline, timeline_picture
+from kubedev.views.widgets.stage import Frame, Stage
 
 SIZES = (8, 64, 512)
 GPU = "example.com/gpu"

@@ -419,7 +419,7 @@ def test_long_output_goes_on_on_the_next_slide(chromium: Browser, tmp_path: Path
 
 
 def test_a_picture_that_is_too_high_goes_on_on_the_next_slide(chromium: Browser, tmp_path: Path) -> None:
-    tall = """from kubedev.views.live import LivePicture
+    tall = """from kubedev.views.widgets.live import LivePicture
 from kubedev.views.picture import Picture, Panel
 cards = tuple(Panel(f"c{i}", 0, 220 * i, 720, 200, f"card {i}") for i in range(5))
 LivePicture(Picture("Five cards", "Too high for one slide.", 1100, cards, (), "cards"))"""
@@ -436,7 +436,7 @@ LivePicture(Picture("Five cards", "Too high for one slide.", 1100, cards, (), "c
 def test_a_part_too_high_for_a_slide_is_seen_from_its_own_top_to_its_end(
     chromium: Browser, tmp_path: Path
 ) -> None:
-    tall = """from kubedev.views.live import LivePicture
+    tall = """from kubedev.views.widgets.live import LivePicture
 from kubedev.views.picture import Picture, Panel, Text
 cards = Panel("low", 0, 0, 720, 200, "low"), Panel("high", 0, 220, 720, 700, "high"), Text("end", 20, 900, "end")
 LivePicture(Picture("Two cards", "One is too high for a slide.", 940, cards, (), "cards"))"""

@@ -5,13 +5,13 @@ from dataclasses import replace
 import pytest
 from playwright.sync_api import Browser, Page
 
-from kubedev.views import samples
-from kubedev.views.live import frames_html
-from kubedev.views.page import made_of
-from kubedev.views.path import path_picture
-from kubedev.views.path_state import PathState
+from kubedev.views.images import samples
+from kubedev.views.path.path import path_picture
+from kubedev.views.path.state import PathState
 from kubedev.views.picture import Picture
 from kubedev.views.svg import inline
+from kubedev.views.widgets.live import frames_html
+from kubedev.views.widgets.page import made_of
 from tests.browser.looks import CUT
 from tests.unit.test_views_path import path_states
 

@@ -9,8 +9,9 @@ from typing import Any
 import psutil
 import pytest
 
-from kubedev.lab import Lab, idle, registration
-from kubedev.lab.idle import AFTER, Idle
+from kubedev.lab import Lab, registration
+from kubedev.lab.run import idle
+from kubedev.lab.run.idle import AFTER, Idle
 
 GPU = "nvidia.com/gpu"
 

@@ -10,9 +10,9 @@ from kubedev.cluster import events as e
 from kubedev.kubelet import events as k
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.pressure.settings import SettingsError
-from kubedev.lab.actions import line_of_code
-from kubedev.lab.scene import path_state
+from kubedev.lab.run.actions import line_of_code
 from kubedev.lab.session import Lab
+from kubedev.views.path.scene import path_state
 from tests.unit.node_world import World
 
 NODE = """

@@ -7,7 +7,7 @@ from kubedev.api.requests import pod_requests
 from kubedev.kubelet.pressure.two_limits import Wants, against_limits
 from kubedev.lab import pods
 from kubedev.lab.pods import as_in_2021, container, life, manifest, quantities
-from kubedev.views.limits import limits_picture
+from kubedev.views.node.limits import limits_picture
 from kubedev.views.picture import Band, Line, Picture, Text
 from tests.unit.test_views_decisions import check as check_picture
 

@@ -12,7 +12,7 @@ from kubedev.api.messages import Device
 from kubedev.cluster.events import FromKubelet
 from kubedev.kubelet.events import NodeStatus
 from kubedev.lab import Lab, explore
-from kubedev.lab.allocation_scene import (
+from kubedev.lab.devices.allocation_scene import (
     FRAMES,
     KNOBS,
     MASKS,
@@ -24,8 +24,8 @@ from kubedev.lab.allocation_scene import (
     edge_of_alignment,
     plugins_side_by_side,
 )
-from kubedev.lab.device_checks import check_preference
-from kubedev.lab.handover import (
+from kubedev.lab.devices.device_checks import check_preference
+from kubedev.lab.devices.handover import (
     allocate_requests,
     allocate_with,
     flat_and_per_container,
@@ -35,12 +35,12 @@ from kubedev.lab.handover import (
     thaw,
     waits,
 )
-from kubedev.lab.node_scene import bind, patch_node, pod_yaml
-from kubedev.lab.stream_ends import WAYS, check_list, end_stream
-from kubedev.lab.streams import lists, numbers, timeline, timeline_of
+from kubedev.lab.devices.stream_ends import WAYS, check_list, end_stream
+from kubedev.lab.devices.streams import lists, numbers, timeline, timeline_of
+from kubedev.lab.node.admin import bind, patch_node, pod_yaml
+from kubedev.views.devices.stream_ends import stream_ends_picture
 from kubedev.views.masks import natural_list
 from kubedev.views.picture import Cell, Dots, Text
-from kubedev.views.stream_ends import stream_ends_picture
 from kubedev.views.style import DeviceState
 from tests.unit.picture_checks import problems
 

@@ -4,10 +4,10 @@ import pytest
 
 from kubedev.kubelet.topology.hints import TopologyHint
 from kubedev.lab import numa
-from kubedev.lab.machine import POLICIES, Machine, on, pod_asking
-from kubedev.lab.machine_scene import machine_board
+from kubedev.lab.node.machine import POLICIES, Machine, on, pod_asking
 from kubedev.views.document import document
-from kubedev.views.numa import numa_picture
+from kubedev.views.node.machine_scene import machine_board
+from kubedev.views.node.numa import numa_picture
 from kubedev.views.picture import Cell, Picture
 from tests.unit.picture_checks import problems
 

@@ -5,10 +5,10 @@ from collections.abc import Iterator
 import pytest
 
 from kubedev.lab import Lab
-from kubedev.lab.node_scene import pod_yaml
+from kubedev.lab.node.admin import pod_yaml
 from kubedev.lab.panel import draw_path
-from kubedev.lab.scene import path_state
-from kubedev.views.path_state import DeviceView
+from kubedev.views.path.scene import path_state
+from kubedev.views.path.state import DeviceView
 from kubedev.views.picture import Text
 from tests.unit.picture_checks import problems
 

@@ -26,7 +26,7 @@ from kubedev.api.messages import (
 from kubedev.deviceplugin.own import OwnPlugin
 from kubedev.deviceplugin.plugin import own_plugin
 from kubedev.lab import Lab, own
-from kubedev.lab.own import judge
+from kubedev.lab.devices.own import judge
 from kubedev.tools.plugin import _from_file
 from kubedev.wire.plugin_runner import PluginRunner
 from kubedev.wire.within import within

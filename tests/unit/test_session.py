@@ -11,8 +11,8 @@ from kubedev.cluster import events as e
 from kubedev.cluster.cluster import ClusterError
 from kubedev.cluster.history import History, HistoryError
 from kubedev.cluster.step import step
-from kubedev.lab.scene import path_state
 from kubedev.lab.session import Lab
+from kubedev.views.path.scene import path_state
 
 GPU = "nvidia.com/gpu"
 

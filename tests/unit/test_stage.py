@@ -15,11 +15,11 @@ import jedi
 import pytest
 
 from kubedev.lab import Lab, check, explore, predict
-from kubedev.lab.actions import line_of_code
-from kubedev.views.live import LivePicture
+from kubedev.lab.run.actions import line_of_code
 from kubedev.views.picture import Picture, Text
-from kubedev.views.question import Question
-from kubedev.views.stage import Frame, Stage
+from kubedev.views.widgets.live import LivePicture
+from kubedev.views.widgets.question import Question
+from kubedev.views.widgets.stage import Frame, Stage
 
 GPU = "nvidia.com/gpu"
 

@@ -6,8 +6,8 @@ import pytest
 
 from kubedev.lab import Lab, Machine, check, numa, pods, registration, runs, streams
 from kubedev.views.grammar import picture
+from kubedev.views.parts.plots import Bar, Bars, Piece
 from kubedev.views.picture import Line, Picture, Text
-from kubedev.views.plots import Bar, Bars, Piece
 
 GPU = "nvidia.com/gpu"
 

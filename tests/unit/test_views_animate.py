@@ -7,7 +7,7 @@ from xml.etree import ElementTree
 import pytest
 
 from kubedev.views.animate import SECONDS, animated
-from kubedev.views.images import FIRSTS, draw_firsts
+from kubedev.views.images.__main__ import FIRSTS, draw_firsts
 from kubedev.views.picture import Picture, Pill, Text
 from tests.conftest import ROOT
 from tests.unit.picture_checks import problems

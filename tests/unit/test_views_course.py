@@ -4,8 +4,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kubedev.views.course import Course, Dotted, Shade, Track
 from kubedev.views.grammar import picture
+from kubedev.views.parts.course import Course, Dotted, Shade, Track
 from kubedev.views.picture import Dot, Dots, Line, Picture, Text
 from tests.unit.picture_checks import problems
 

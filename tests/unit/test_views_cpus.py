@@ -4,10 +4,10 @@ import pytest
 
 from kubedev.api.objects import Pod
 from kubedev.lab import Machine, cpus, pods
-from kubedev.lab.machine_scene import machine_board
 from kubedev.views.document import document
-from kubedev.views.firsts_cpus import taking
-from kubedev.views.numa import numa_picture
+from kubedev.views.images.firsts_cpus import taking
+from kubedev.views.node.machine_scene import machine_board
+from kubedev.views.node.numa import numa_picture
 from kubedev.views.picture import Band, Cell, Picture, Text
 from kubedev.views.style import DeviceState, text_width
 from tests.unit.picture_checks import problems

@@ -8,13 +8,13 @@ import pytest
 from kubedev.lab import curve, cycle, explore, placements, pods, scheduling, turns
 from kubedev.scheduler.node_info import NodeInfo
 from kubedev.scheduler.plugins.default_plugins import default_framework
-from kubedev.views.cycle import Cycle
 from kubedev.views.document import document
 from kubedev.views.grammar import picture
+from kubedev.views.parts.pipeline import Pipeline, Stop
 from kubedev.views.picture import Box, Handle, Picture, Pill, Text
-from kubedev.views.pipeline import Pipeline, Stop
-from kubedev.views.scored import explained
-from kubedev.views.stage import Stage
+from kubedev.views.scheduling.cycle import Cycle
+from kubedev.views.scheduling.scored import explained
+from kubedev.views.widgets.stage import Stage
 from tests.unit.picture_checks import problems
 
 GPU = "nvidia.com/gpu"

@@ -24,19 +24,19 @@ from kubedev.kubelet.topology.topology import (
     TopologyManager,
     decide,
 )
-from kubedev.views import samples
-from kubedev.views.allocation_sets import COLUMNS, allocation_picture
-from kubedev.views.arithmetic import arithmetic_picture, moments
 from kubedev.views.charts import hints_figure, timeline_figure
+from kubedev.views.devices.allocation_sets import COLUMNS, allocation_picture
+from kubedev.views.devices.registration import RegistrationState, SequenceCall, registration_picture
+from kubedev.views.devices.timeline import Sample, Timeline, timeline_picture
 from kubedev.views.document import document
-from kubedev.views.hints import hints_picture
-from kubedev.views.merge import MOST_PERMUTATIONS, merge_picture, try_permutations
-from kubedev.views.numa import CpuView, NumaBoard, NumaNodeView, numa_picture
-from kubedev.views.path_state import DeviceView, ResourceView
+from kubedev.views.images import samples
+from kubedev.views.node.arithmetic import arithmetic_picture, moments
+from kubedev.views.node.hints import hints_picture
+from kubedev.views.node.merge import MOST_PERMUTATIONS, merge_picture, try_permutations
+from kubedev.views.node.numa import CpuView, NumaBoard, NumaNodeView, numa_picture
+from kubedev.views.path.state import DeviceView, ResourceView
 from kubedev.views.picture import Box, Cell, Line, Picture, Pill, Text
-from kubedev.views.registration import RegistrationState, SequenceCall, registration_picture
 from kubedev.views.style import DeviceState
-from kubedev.views.timeline import Sample, Timeline, timeline_picture
 from tests.unit.picture_checks import problems
 
 GPU = "example.com/gpu"

@@ -5,12 +5,12 @@ import pytest
 from kubedev.lab import pods, scheduling
 from kubedev.scheduler.diagnosis import fit_error
 from kubedev.scheduler.node_info import NodeInfo
-from kubedev.views.counted import Count, Counted
 from kubedev.views.document import document
-from kubedev.views.fills import Fill, Fills
-from kubedev.views.fits import fits_picture
 from kubedev.views.grammar import picture
+from kubedev.views.parts.counted import Count, Counted
+from kubedev.views.parts.fills import Fill, Fills
 from kubedev.views.picture import Band, Picture, Pill, Text
+from kubedev.views.scheduling.fits import fits_picture
 from tests.unit.picture_checks import problems
 
 GPU = "nvidia.com/gpu"

@@ -6,16 +6,16 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kubedev.views.board import Board, BoardRow, Decision, Decisions, Head
-from kubedev.views.calls import Calls, Said, StateDiagram, Transition
 from kubedev.views.controls import Button, act
 from kubedev.views.document import document
 from kubedev.views.grammar import Card, Column, Facts, Field, Grid, Knob, Part, Row, Space, Words, picture
-from kubedev.views.parts import Cells, Device, Legend
+from kubedev.views.parts.board import Board, BoardRow, Decision, Decisions, Head
+from kubedev.views.parts.calls import Calls, Said, StateDiagram, Transition
+from kubedev.views.parts.cells import Cells, Device, Legend
+from kubedev.views.parts.plots import Bar, Bars, Piece, Steps
+from kubedev.views.parts.wires import Way, Wired
 from kubedev.views.picture import Band, Box, Cell, Line, Panel, Picture, Pill, Table, Text
-from kubedev.views.plots import Bar, Bars, Piece, Steps
 from kubedev.views.style import DeviceState, flow, text_width
-from kubedev.views.wires import Way, Wired
 from tests.unit.picture_checks import inside, overlapping, problems
 
 LONG = "a-word-of-fifty-characters-that-nobody-can-break-at-spaces"

@@ -5,7 +5,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from kubedev.views.images import IMAGES, draw
+from kubedev.views.images.__main__ import IMAGES, draw
 from tests.unit.picture_checks import problems
 
 IMAGES_DIRECTORY = Path(__file__).parents[2] / "images"

@@ -10,8 +10,9 @@ from hypothesis import strategies as st
 from kubedev.lab import Lab
 from kubedev.lab.panel import draw_path
 from kubedev.views.document import document
-from kubedev.views.path import path_picture
-from kubedev.views.path_state import (
+from kubedev.views.images.samples import sample_path
+from kubedev.views.path.path import path_picture
+from kubedev.views.path.state import (
     ContainerView,
     DeviceView,
     MessageView,
@@ -25,7 +26,6 @@ from kubedev.views.path_state import (
     ResourceView,
 )
 from kubedev.views.picture import Box, Cell, Control, Panel, Picture, Pill, Text
-from kubedev.views.samples import sample_path
 from kubedev.views.style import DeviceState
 from tests.unit.picture_checks import problems
 

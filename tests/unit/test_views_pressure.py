@@ -7,11 +7,11 @@ import pytest
 from kubedev.lab import Lab, listed, pressure
 from kubedev.lab.session import new_node
 from kubedev.views.document import document
-from kubedev.views.firsts_pressure import pressure as sample
-from kubedev.views.firsts_pressure import rising
 from kubedev.views.grammar import picture
+from kubedev.views.images.firsts_pressure import pressure as sample
+from kubedev.views.images.firsts_pressure import rising
+from kubedev.views.node.pressure import Gauge, Look, Memory, gi, pressure_picture
 from kubedev.views.picture import Band, Line, Picture, Text
-from kubedev.views.pressure import Gauge, Look, Memory, gi, pressure_picture
 from tests.unit.picture_checks import problems
 
 GI, MI = 2**30, 2**20

@@ -11,8 +11,8 @@ from kubedev.lab import Lab, admin, pods, queueing, scheduling, victims
 from kubedev.scheduler.cycle import Decision
 from kubedev.scheduler.node_info import NodeInfo
 from kubedev.views.picture import Box, Panel
-from kubedev.views.queue import queue_picture
-from kubedev.views.victims import victims_pictures
+from kubedev.views.scheduling.queue import queue_picture
+from kubedev.views.scheduling.victims import victims_pictures
 from tests.unit.picture_checks import problems
 
 GPU = "nvidia.com/gpu"

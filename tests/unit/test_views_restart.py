@@ -3,11 +3,11 @@
 import pytest
 
 from kubedev.lab import Lab, pods, restarts
-from kubedev.views.checkpoint import file_leaves
+from kubedev.views.devices.checkpoint import file_leaves
 from kubedev.views.grammar import picture
-from kubedev.views.lanes import Lanes, Life
+from kubedev.views.parts.lanes import Lanes, Life
+from kubedev.views.parts.tree import Leaf, Tree
 from kubedev.views.picture import Box, Cell, Dot, Picture, Text
-from kubedev.views.tree import Leaf, Tree
 from tests.unit.picture_checks import problems
 
 GPU = "example.com/gpu"

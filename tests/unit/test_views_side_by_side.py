@@ -3,10 +3,10 @@
 import pytest
 
 from kubedev.views.document import document
-from kubedev.views.fork import End, Event, fork_picture
-from kubedev.views.multiples import ClusterView, multiples_picture
-from kubedev.views.parts import Device
-from kubedev.views.path_state import DeviceView
+from kubedev.views.parts.cells import Device
+from kubedev.views.path.fork import End, Event, fork_picture
+from kubedev.views.path.multiples import ClusterView, multiples_picture
+from kubedev.views.path.state import DeviceView
 from kubedev.views.picture import Box, Cell, Line, Picture, Text
 from kubedev.views.style import DeviceState
 from tests.unit.picture_checks import problems

@@ -7,8 +7,8 @@ import pytest
 
 from kubedev.api.objects import Container, Pod
 from kubedev.lab import Lab, Machine, holdings, pods
+from kubedev.views.devices.tray import tray_multiples
 from kubedev.views.picture import Picture, Text
-from kubedev.views.tray import tray_multiples
 from tests.unit.picture_checks import problems
 
 GPU = "example.com/gpu"

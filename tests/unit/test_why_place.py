@@ -7,9 +7,9 @@ import pytest
 
 from kubedev import cluster_from
 from kubedev.__main__ import main
-from kubedev.views.live import LivePicture
 from kubedev.views.picture import Picture, Text
-from kubedev.views.placing import placing_picture
+from kubedev.views.scheduling.placing import placing_picture
+from kubedev.views.widgets.live import LivePicture
 from tests.unit.why_world import GPU, Values, dump, node, pod
 
 JOB = """

@@ -71,8 +71,8 @@ class Placement:
 
     def picture(self) -> object:
         """The nodes that got pods, with what they had and what they got; and what is left over. For a notebook."""
-        from kubedev.views.live import LivePicture  # with all that draws: only where somebody looks
-        from kubedev.views.placing import placing_picture
+        from kubedev.views.scheduling.placing import placing_picture
+        from kubedev.views.widgets.live import LivePicture  # with all that draws: only where somebody looks
 
         return LivePicture(placing_picture(self.nodes, self.resources, len(self.placed), self.reasons))
 

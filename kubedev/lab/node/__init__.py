@@ -1,0 +1,1 @@
+"""Experiments with one machine: its NUMA nodes, its CPUs, its memory, and what an administrator does to it."""

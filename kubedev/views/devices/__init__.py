@@ -1,0 +1,1 @@
+"""Pictures of plugins and the device manager: registration, streams, allocation, restarts, duties."""

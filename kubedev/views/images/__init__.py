@@ -1,0 +1,1 @@
+"""`python -m kubedev.views.images` draws the files of `images/` (`samples`) and the labs' first screens (`firsts`)."""

@@ -1,0 +1,63 @@
+"""The tables beside the path's picture: devices, pods, messages, nodes in trouble."""
+
+from functools import lru_cache
+
+from kubedev.views.catalogue import say
+from kubedev.views.path.state import DeviceView, MessageView, PathState
+from kubedev.views.picture import Table, table
+
+__all__ = ["path_tables"]
+
+
+def path_tables(state: PathState) -> tuple[Table, ...]:
+    """Return the same facts as text."""
+    return _devices(state), _pods(state), _messages(state), *_nodes(state)
+
+
+def _devices(state: PathState) -> Table:
+    rows = (
+        _device(node.name, resource.name, device)
+        for node in state.nodes
+        for resource in node.resources
+        for device in resource.devices
+    )
+    return table("devices", "node resource device numa health owner", rows)
+
+
+@lru_cache(4096)  # most devices stay as they are from step to step
+def _device(node: str, resource: str, device: DeviceView) -> tuple[str, ...]:
+    return (
+        node,
+        resource,
+        device.id,
+        ",".join(map(str, device.numa)),
+        say("table.healthy" if device.healthy else "table.unhealthy"),
+        f"{device.owner}/{device.container}" if device.container else device.owner,
+    )
+
+
+def _pods(state: PathState) -> Table:
+    rows = tuple(
+        (pod.name, pod.phase, pod.node, pod.devices, ": ".join(p for p in (pod.reason, pod.message) if p))
+        for pod in state.pods
+    )
+    return table("pods", "pod phase node devices.list reason", rows)
+
+
+def _messages(state: PathState) -> Table:
+    return table("messages", "number from to node text", map(_message, state.messages))
+
+
+@lru_cache(4096)  # each stands in the table of every later picture
+def _message(m: MessageView) -> tuple[str, ...]:
+    return (str(m.number), say(f"party.{m.source}"), say(f"party.{m.target}"), m.node, m.text)
+
+
+def _nodes(state: PathState) -> tuple[Table, ...]:
+    """The nodes that are in trouble, if there are any."""
+    rows = tuple(
+        (node.name, ", ".join(node.conditions), ", ".join(node.taints))
+        for node in state.nodes
+        if node.conditions or node.taints
+    )
+    return (table("nodes", "node conditions taints", rows),) if rows else ()

@@ -1,0 +1,110 @@
+"""Pictures in a page: as a widget, and as frames that are stepped through where no kernel is."""
+
+import base64
+import gzip
+import json
+import re
+from collections.abc import Sequence
+from html import escape
+from typing import Any
+
+import traitlets
+
+from kubedev.views.catalogue import say
+from kubedev.views.document import document, patches, to_json
+from kubedev.views.picture import Picture, Table
+from kubedev.views.svg import inline
+from kubedev.views.widgets.page import InPage, frames_script, made_of, page_script, page_sheet
+
+__all__ = ["LivePicture", "frames_html", "unpacked", "with_frames"]
+
+
+class LivePicture(InPage):
+    """A picture in the page, which stays as it is: what changes stands on a stage."""
+
+    _esm = made_of("picture.js", "live.js")
+    whole = traitlets.Dict().tag(sync=True)
+
+    def __init__(self, picture: Picture) -> None:
+        self.picture = picture
+        super().__init__(whole={"document": to_json(document(picture)), "table": say("frame.table")})
+
+    def _repr_mimebundle_(self, **options: Any) -> Any:
+        """Return the widget's own formats, and HTML for a page that has no kernel."""
+        bundle = super()._repr_mimebundle_(**options)
+        data = bundle[0] if isinstance(bundle, tuple) else bundle
+        if data is not None:
+            data.update(self.without_kernel())
+        return bundle
+
+    def without_kernel(self) -> dict[str, str]:
+        """Return what stands for the picture where no kernel is: a line of text, and HTML."""
+        text = f"{self.picture.title}. {self.picture.sentence}"
+        return {"text/html": frames_html([self.picture]), "text/plain": text}
+
+
+def frames_html(pictures: Sequence[Picture], start: int = 0) -> str:
+    """Return HTML, whole in itself, that shows one of some pictures, by default the first, and steps through all."""
+    first, steps = patches(pictures)
+    words = {
+        "back": say("frame.back"),
+        "forward": say("frame.forward"),
+        "history": say("frame.history"),
+        "table": say("frame.table"),
+    }
+    packed = _packed({"first": first, "steps": steps, "words": words, "script": page_script()})
+    picture = pictures[start]
+    tables = "".join(map(_table, picture.tables))
+    svg = inline(picture)
+    return (
+        f'<div class="kd kubedev" data-kubedev-frames data-start="{start}">'
+        f'<style>{page_sheet()}</style><div class="kd-stage">'
+        f'<div class="kd-title">{escape(picture.title)}</div>'
+        f'<p class="kd-sentence">{escape(picture.sentence)}</p><div class="kd-scroll">{svg}</div>'
+        f"<details><summary>{say('frame.table')}</summary>{tables}</details></div>"
+        f'<script type="application/gzip">{packed}</script>'
+        f"{frames_script()}</div>"
+    )
+
+
+def unpacked(html: str) -> str:
+    """Return a page with frames in which their data stand as JSON, for `page_script`: longer, and there at once."""
+
+    def plain(found: re.Match[str]) -> str:
+        data = json.loads(_plain(found[1]))
+        del data["script"]
+        text = json.dumps(data, ensure_ascii=False).replace("</", "<\\/")
+        return f'<script type="application/json">{text}</script>'
+
+    return re.sub(_DATA, plain, html).replace(frames_script(), "")
+
+
+def with_frames(html: str, first: object, steps: Sequence[object], start: int) -> str:
+    """Return a page with frames (`frames_html`) that has these frames instead, as documents and patches, and opens
+    at `start`.
+    """
+
+    def changed(found: re.Match[str]) -> str:
+        data = _packed({**json.loads(_plain(found[1])), "first": first, "steps": steps})
+        return f'<script type="application/gzip">{data}</script>'
+
+    return re.sub(_DATA, changed, re.sub(r'data-start="\d+"', f'data-start="{start}"', html))
+
+
+_DATA = r'<script type="application/gzip">(.*?)</script>'
+
+
+def _packed(data: object) -> str:
+    text = json.dumps(data, ensure_ascii=False)
+    return base64.b64encode(gzip.compress(text.encode("utf-8"), mtime=0)).decode("ascii")
+
+
+def _plain(packed: str) -> str:
+    return gzip.decompress(base64.b64decode(packed)).decode("utf-8")
+
+
+def _table(table: Table) -> str:
+    head = "".join(f'<th scope="col">{escape(column)}</th>' for column in table.columns)
+    rows = "".join(f"<tr>{''.join(f'<td>{escape(cell)}</td>' for cell in row)}</tr>" for row in table.rows)
+    caption = f"<caption>{escape(table.caption)}</caption>"
+    return f"<table>{caption}<thead><tr>{head}</tr></thead><tbody>{rows}</tbody></table>"
