@@ -32,7 +32,7 @@ class PluginServer:
 
     def __init__(self, path: str, state: State, methods: Collection[str] = tuple(METHODS)) -> None:
         self._state = state
-        self._lock = threading.Lock()
+        self._lock = threading.Condition()
         self._streams: set[Lists] = set()
         handlers = {
             METHODS[name].path: unary(METHODS[name], self._answer)
@@ -66,6 +66,8 @@ class PluginServer:
     def stop(self) -> None:
         """End the streams, then serve no more, and remove the socket."""
         self.end_streams()
+        with self._lock:  # a shutdown may overtake a stream's status, and the kubelet would read an error
+            self._lock.wait_for(lambda: not self._streams, timeout=1)
         self._server.stop(grace=1)
 
     def kill(self) -> None:
@@ -94,12 +96,17 @@ class PluginServer:
         with self._lock:
             stream.put(self._state().devices)
             self._streams.add(stream)
-        try:
-            if context.add_callback(lambda: _put(stream, None)):
-                yield from map(ListAndWatchResponse, iter(stream.get, None))
-        finally:
+
+        def ended() -> None:
             with self._lock:
+                _put(stream, None)
                 self._streams.discard(stream)
+                self._lock.notify_all()
+
+        if context.add_callback(ended):
+            yield from map(ListAndWatchResponse, iter(stream.get, None))
+        else:
+            ended()
 
 
 def _abort(context: grpc.ServicerContext, error: RpcError) -> None:

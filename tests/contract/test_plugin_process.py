@@ -21,6 +21,7 @@ from kubedev.deviceplugin.plugin import Plugin, make_devices, variable_name
 from kubedev.wire.backends import RealBackend
 from kubedev.wire.grpc_transport import GrpcTransport
 from kubedev.wire.plugin_process import PluginProcess
+from kubedev.wire.plugin_server import PluginServer
 from kubedev.wire.transport import PluginEvent, endpoint_name
 from tests.contract.harness import PATIENCE, Kubelet, Notes, ids, nothing_left_behind
 from tests.contract.program import Program
@@ -344,3 +345,21 @@ def test_r11_permission_that_is_missing_is_said_and_waited_for(directory: Path, 
     tool.process.terminate()
     assert tool.end() == 0
     kubelet.stop()
+
+
+def test_a_plugin_that_stops_has_ended_its_streams_before_it_shuts_down(
+    directory: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Otherwise the kubelet reads `Unavailable` for EOF, once in some thousand times."""
+    path, notes = str(directory / "a.sock"), Notes()
+    server = PluginServer(path, lambda: Plugin("a.b/c", make_devices(1)))
+    server.start()
+    stop = server._server.stop
+    monkeypatch.setattr(server._server, "stop", lambda **how: (notes.add(len(server._streams)), stop(**how)))
+    client = GrpcTransport(str(directory)).connect(path)
+    client.list_and_watch(lambda _: notes.add("list"), notes.add)
+    notes.has("list")
+    server.stop()
+    notes.has("EOF")
+    client.close()
+    assert set(notes.all) == {"list", 0, "EOF"}
