@@ -15,6 +15,8 @@ from pathlib import Path
 __all__ = ["rehearse"]
 
 AT_THE_START = ("piplite", "pyodide_kernel", "kubedev.tools.site.startup")
+FIRST_CELLS = ("kubedev/lab/", "kubedev/views/")
+"""Each lab begins with some more of these."""
 
 
 def rehearse(folder: str) -> None:
@@ -29,7 +31,7 @@ def rehearse(folder: str) -> None:
         with zipfile.ZipFile(path, "a") as archive:
             for name in archive.namelist():
                 file = f"{packages if unpacked else library}/{name}"
-                if name.endswith(".py") and file in used:
+                if name.endswith(".py") and (file in used or name.startswith(FIRST_CELLS)):
                     where = zipfile.ZipInfo(cache_from_source(name) if unpacked else f"{name}c")
                     archive.writestr(where, _compiled(archive.read(name), file), zipfile.ZIP_DEFLATED)
 
