@@ -9,6 +9,8 @@ import pytest
 from kubedev.lab import Lab
 from tests.contract.harness import PATIENCE
 
+pytestmark = pytest.mark.slow
+
 SOURCE = """
 from kubedev.kubelet.devices import registration
 from kubedev.lab.devices.hand_made import RegistrationLab
