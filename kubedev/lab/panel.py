@@ -15,7 +15,6 @@ from kubedev.cluster.state import ClusterState
 from kubedev.lab.knobs.links import Links
 from kubedev.lab.run import idle
 from kubedev.lab.run.actions import carry_out, line_of_code
-from kubedev.lab.run.applying import manifests
 from kubedev.lab.run.player import Player
 from kubedev.lab.run.watched import Watched
 from kubedev.views.catalogue import say
@@ -47,8 +46,8 @@ def draw_path(lab: Watched, step: int, width: int = WIDE, node: str = "", status
     """
     state = lab.history[step].state
     count = len(state.messages)
-    samples = sorted(manifests(), key=lambda name: (name != "one-gpu", name))
-    controls = PathControls(tuple(samples), samples[0] if samples else "", True) if CONTROLS else None
+    samples = lab.samples
+    controls = PathControls(samples, samples[0] if samples else "", True) if CONTROLS else None
     title = say("path.title")
     drawn = path_state(
         state,

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 from weakref import WeakKeyDictionary
 
@@ -11,7 +12,7 @@ from kubedev.cluster.cluster import Cluster
 from kubedev.cluster.history import History
 from kubedev.lab.needs_wire import NeedsWireError
 from kubedev.lab.run.actions import Action, Done, carry_out
-from kubedev.lab.run.applying import asked_resources
+from kubedev.lab.run.applying import asked_resources, manifests
 from kubedev.lab.run.claims import Claims
 from kubedev.lab.run.lookup import devices_of, find_pod
 from kubedev.views.catalogue import say
@@ -45,6 +46,11 @@ class Watched(Claims):
     def real(self) -> bool:
         """Whether the live run has sockets and processes: not in memory, nor where there is no gRPC."""
         return self._real
+
+    @cached_property
+    def samples(self) -> tuple[str, ...]:
+        """The manifests that its pictures offer. Looked for once: in a browser each look at a folder is a request."""
+        return tuple(sorted(manifests(), key=lambda name: (name != "one-gpu", name)))
 
     def pids(self) -> dict[str, int]:
         """The processes of plugins and containers, by name. NeedsWireError where they are in memory."""

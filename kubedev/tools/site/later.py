@@ -57,3 +57,4 @@ class Later:
 nbformat = sys.modules["nbformat"] = types.ModuleType("nbformat")
 nbformat.__version__ = "5.10.0"  # type: ignore[attr-defined]
 sys.meta_path.append(Later())
+sys.path.sort(key=lambda place: not place)  # the reader's folder last: each look into it is a request

@@ -1,5 +1,7 @@
 # What a page's kernel begins with, while its reader reads: it runs among the reader's names, and leaves none.
-import kubedev.lab.panel
 import kubedev.tools.site.later
+
+# isort: split
+import kubedev.lab.panel
 
 del kubedev
