@@ -155,6 +155,15 @@ def test_a_page_in_front_says_so_and_a_lab_that_rests_says_how_it_goes_on(opened
     expect(panel.mode).to_contain_text(re.compile("to live|real processes"), timeout=SECONDS)
 
 
+def test_a_stage_whose_kernel_is_shut_down_says_so_and_still_steps(opened: Opened) -> None:
+    panel = opened.panel("play")
+    opened.lab.page.evaluate("window.jupyterapp.shell.currentWidget.sessionContext.shutdown()")
+    panel.press("To the end")
+    panel.press("To the start")
+    expect(panel.slider).to_have_value("0")
+    expect(panel.root.locator(".kd-mode")).to_have_attribute("data-mode", "recording")
+
+
 def test_n03_every_view_shows_the_same_state(opened: Opened) -> None:
     panel = opened.panel("play")
     panel.press("To the end")
@@ -162,7 +171,7 @@ def test_n03_every_view_shows_the_same_state(opened: Opened) -> None:
     opened.cells.run("again")
     other = opened.panel("again")
     other.press("To the end")
-    expect(other.sentence).to_contain_text("nvidia.com/gpu 4, allocatable 3", timeout=SECONDS)
+    expect(other.sentence).to_contain_text("nvidia.com/gpu capacity 4, allocatable 3", timeout=SECONDS)
     for _ in range(3):
         other.press("Step back")
     assert panel.sentence.inner_text() == other.sentence.inner_text()

@@ -25,13 +25,24 @@ function unpacked(bytes) {
 
 /** What all views of one stage share: the run, the frame on show, and whether it plays. */
 class Run {
-  constructor(whole, send, save) {
-    Object.assign(this, { send, save, views: new Set(), seen: new Set(), playing: false, speed: 1, touched: -Infinity });
+  constructor(whole, post, save) {
+    Object.assign(this, { post, save, views: new Set(), seen: new Set(), playing: false, speed: 1, touched: -Infinity });
     this.take(whole);
     this.recorded = Boolean(whole.saved);
     if (this.recorded) this.at = this.last;
     this.told = this.at;
     if (whole.play && this.at < this.last && !calm()) this.play();
+  }
+
+  /** Tell the kernel. Where it was shut down, what the page holds is a recording from then on. */
+  send(content) {
+    try {
+      this.post(content);
+    } catch (error) {
+      if (error.message !== "Cannot send") throw error;
+      this.recorded = true;
+      this.show();
+    }
   }
 
   take(whole) {
