@@ -168,7 +168,7 @@ lab.plugin("nvidia.com/gpu", devices=4)
 lab.show()"""
     slides = Slides(window(chromium), small_deck(tmp_path, scene, "lab.set_health('d0', False)"))
     slides.to_picture()
-    assert slides.sentence == "kubelet to store: nvidia.com/gpu 4, allocatable 4"
+    assert slides.sentence == "kubelet to store: nvidia.com/gpu capacity 4, allocatable 4"
     slides.page.keyboard.press("Enter")
     assert slides.sentence == "you to plugin: d0 is Unhealthy"
     slides.page.context.close()

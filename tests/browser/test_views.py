@@ -40,6 +40,7 @@ def test_frames_step_with_the_keyboard_and_without_a_kernel(chromium: Browser) -
     page = open_page(chromium, frames_html(frames()))
     sentence = page.locator(".kd-sentence")
     assert sentence.inner_text() == "Step 0 of 18: Nothing has happened yet."
+    page.get_by_role("button").nth(1).wait_for()  # the frames are unpacked first
     back, forward = page.get_by_role("button").all()
     assert back.is_disabled()
     forward.focus()
