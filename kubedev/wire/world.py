@@ -34,9 +34,7 @@ class World:
         self._backend = backend
         self._runtime = backend.runtime()
         self._nodes: dict[str, Node] = {}
-        self._created: dict[
-            str, None
-        ] = {}  # all names in their order, also of nodes that were not needed yet
+        self._created: dict[str, None] = {}  # in their order, also those that were not needed yet
         self._making = threading.RLock()
         self._opened = ClusterState()
         self._register_ids = count(1)
@@ -170,10 +168,9 @@ class World:
                 self._start_container(effect, state, self._post)
             case e.FromKubelet(_, k.StopContainer(uid, name)):
                 self._runtime.stop((uid, name))
-            case e.FromKubelet(node, effect) if node in self._nodes or isinstance(
-                effect, k.Ask | k.OpenStream
-            ):
-                self._node(node).wire.carry_out(effect)
+            case e.FromKubelet(node, effect):
+                if node in self._nodes or isinstance(effect, k.Ask | k.OpenStream):
+                    self._node(node).wire.carry_out(effect)
             case e.OnKubelet(node, told) if node in self._nodes:
                 self._node(node).wire.handled(told)
 
