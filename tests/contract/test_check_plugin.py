@@ -24,8 +24,6 @@ from tests.contract import duty_plugins
 from tests.contract.harness import PATIENCE
 from tests.contract.program import STARTED
 
-pytestmark = pytest.mark.slow
-
 GPU = "example.com/gpu"
 PLUGIN = (sys.executable, "-m", "tests.contract.duty_plugins")
 CHECK = (sys.executable, "-m", "kubedev", "check-plugin", "--resource", GPU)
@@ -100,6 +98,7 @@ def check(place: Path, *arguments: str) -> "subprocess.CompletedProcess[str]":
 # Good plugins
 
 
+@pytest.mark.slow
 def test_our_own_plugin_keeps_its_duties(place: Path) -> None:
     ran = check(place, "--json", "--", *OWN)
     report = json.loads(ran.stdout)
@@ -143,6 +142,7 @@ def test_a_plugin_like_the_sample_has_warnings_at_most() -> None:
         (duty_plugins.WithoutDevices, set()),
     ],
 )
+@pytest.mark.slow
 def test_what_real_plugins_do_is_not_broken(odd: type[duty_plugins.Plugin], warnings: set[str]) -> None:
     verdicts = tried(*PLUGIN, "DIR", odd.__name__, limits=Limits(own_socket=4, allocations=100, held=0.5))
     assert of(verdicts, "broken") == {}
@@ -192,6 +192,7 @@ CONSEQUENCES = {
 
 
 @pytest.mark.parametrize("fault", FAULTS, ids=lambda fault: fault.__name__)
+@pytest.mark.slow
 def test_a_fault_is_named_by_its_duty(
     fault: type[duty_plugins.Plugin], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -237,6 +238,7 @@ def test_a_plugin_that_ends_before_it_registers_is_broken(place: Path, command: 
     assert "\x1b" not in ran.stdout
 
 
+@pytest.mark.slow
 def test_a_report_for_machines(place: Path, tmp_path: Path) -> None:
     file = tmp_path / "report.xml"
     ran = check(place, "--junit", str(file), "--json", "--", *PLUGIN, "{dir}", "OldVersion")
@@ -272,6 +274,7 @@ def test_nothing_is_left_when_it_is_stopped(place: Path, number: signal.Signals)
     assert process.wait(PATIENCE) == (-9 if number == signal.SIGKILL else 2)
 
 
+@pytest.mark.slow
 def test_a_plugin_that_runs_already_goes_on_running(place: Path, directory: Path) -> None:
     plugin = subprocess.Popen([*PLUGIN, str(directory)], cwd=ROOT, text=True)
     STARTED.append(plugin)

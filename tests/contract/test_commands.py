@@ -23,9 +23,7 @@ from tests.contract.harness import PATIENCE
 from tests.contract.program import STARTED
 from tests.lab_server import MARK, left_over
 
-pytestmark = pytest.mark.slow
-
-HEAVY = ["lab", "run", "slides"]
+HEAVY = [pytest.param(command, marks=pytest.mark.slow) for command in ("lab", "run", "slides")]
 COMMANDS = ["kubelet", "plugin", "devices", "check-plugin", *HEAVY]
 KUBEDEV = (sys.executable, "-m", "kubedev")
 PYTHONS_WORDS = re.compile(r"Traceback|Errno|\b[A-Z]\w+(Error|Exception|Interrupt)\b|<class|\bb'")
@@ -152,6 +150,7 @@ def test_a_notebook_that_is_none(place: Place, command: str, kind: str) -> None:
         is_said(ran, 1, f"cannot be read: {what}")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["run", "slides"])
 def test_r8_one_bad_notebook_does_not_stop_the_others(place: Place, command: str) -> None:
     bad = {
@@ -176,6 +175,7 @@ def test_r8_one_bad_notebook_does_not_stop_the_others(place: Place, command: str
     assert "ok" in lines[-1] or "good.html" in lines[-1]
 
 
+@pytest.mark.slow
 def test_r15_an_error_of_a_cell_is_shown_without_its_control_characters(place: Place) -> None:
     lab = place.notebook("bad", "raise ValueError('pod \\x1b[31mred\\x9b1m')")
     ran = place.run("run", lab.name)
@@ -184,6 +184,7 @@ def test_r15_an_error_of_a_cell_is_shown_without_its_control_characters(place: P
     assert "\x1b" not in ran.stdout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("out", ["/dev/null", "/dev/null/x", "/proc/nowhere"])
 def test_slides_that_cannot_be_written(place: Place, out: str) -> None:
     is_said(place.run("slides", place.notebook("good", "1").name, "--out", out), 2, f"{out}: ")
@@ -275,6 +276,7 @@ def test_a_second_kubelet_is_refused_and_the_first_goes_on(place: Place) -> None
     assert list((place.folder / "d").iterdir()) == []
 
 
+@pytest.mark.slow
 def test_r16_a_run_needs_no_home_and_writes_nothing_into_one(place: Place) -> None:
     lab = place.notebook("good", "import IPython, os; IPython.get_ipython().history_manager")
     is_said(place.run("run", lab.name), 0, "ok")
@@ -282,6 +284,7 @@ def test_r16_a_run_needs_no_home_and_writes_nothing_into_one(place: Place) -> No
     is_said(place.run("run", lab.name, env={**without, "HOME": "/proc/nowhere"}), 0, "ok")
 
 
+@pytest.mark.slow
 def test_a_second_lab_has_an_address_of_its_own(place: Place) -> None:
     lab = place.notebook("good", "1")
     there, addresses = [], []
@@ -376,6 +379,7 @@ def test_r6_what_may_not_be_read_is_named(place: Place, what: str) -> None:
     assert not [path for path in folder.iterdir() if path.is_socket()]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["run", "slides"])
 def test_r8_a_notebook_that_may_not_be_read_does_not_stop_the_others(place: Place, command: str) -> None:
     closed, good = place.notebook("closed", "1"), place.notebook("good", "1")
@@ -410,6 +414,7 @@ def test_r11_a_plugin_waits_for_the_right_to_write(place: Place, read_only: Path
     assert process.returncode == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["run", "slides"])
 def test_a_notebook_in_a_folder_that_is_read_only(place: Place, read_only: Path, command: str) -> None:
     lab = place.notebook("good", "1")
@@ -457,6 +462,7 @@ def ended_by(process: "subprocess.Popen[str]", number: int, patience: float) -> 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 @pytest.mark.parametrize("command", ["kubelet --dir d", "plugin --kubelet-socket d/kubelet.sock"])
+@pytest.mark.slow
 def test_r1_a_signal_at_any_moment(place: Place, command: str, number: signal.Signals) -> None:
     """From the first import (then by the signal itself) until it serves."""
     for moment in range(10):
@@ -469,6 +475,7 @@ def test_r1_a_signal_at_any_moment(place: Place, command: str, number: signal.Si
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+@pytest.mark.slow
 def test_r1_a_signal_ends_one_who_waits_for_a_kubelet_that_never_answers(
     place: Place, number: signal.Signals
 ) -> None:
@@ -483,6 +490,7 @@ def test_r1_a_signal_ends_one_who_waits_for_a_kubelet_that_never_answers(
             assert (process.returncode, out) == (-number, "")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 @pytest.mark.parametrize("command", ["run", "slides", "lab"])
 def test_r9_a_signal_at_any_moment_leaves_nothing(place: Place, command: str, number: signal.Signals) -> None:
@@ -552,6 +560,7 @@ def test_r9_a_folder_of_a_process_that_is_gone_is_removed_and_no_other(tmp_path:
     assert set(tmp_path.iterdir()) == {mine, theirs}
 
 
+@pytest.mark.slow
 def test_r9_what_a_killed_run_left_goes_at_the_next_start(place: Place) -> None:
     lab = place.notebook("long", "open('started', 'w').close(); import time; time.sleep(60)")
     process = place.start("run", lab.name)

@@ -9,8 +9,6 @@ import pytest
 from kubedev.lab import Lab
 from tests.contract.harness import PATIENCE
 
-pytestmark = pytest.mark.slow
-
 SOURCE = """
 from kubedev.kubelet.devices import registration
 from kubedev.lab.devices.hand_made import RegistrationLab

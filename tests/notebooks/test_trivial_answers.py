@@ -7,8 +7,6 @@ import pytest
 
 from tests.notebooks.exercises import Notebook, answers, check_with
 
-pytestmark = pytest.mark.slow
-
 NOTHING = "from kubedev.lab.node.admin import pod_yaml\nlab.delete('{0}'); lab.apply(pod_yaml('{0}', {{}}))"
 LESS = (
     "from kubedev.lab.node.admin import pod_yaml\nlab.delete('{0}'); lab.apply(pod_yaml('{0}', {{{1!r}: 1}}))"

@@ -485,7 +485,7 @@ def twice(state: ClusterState) -> Iterator[str]:
 
 
 Walk.TestCase.settings = settings(max_examples=30, stateful_step_count=40)
-test_a_walk_through_a_cluster = pytest.mark.slow(Walk.TestCase)
+test_a_walk_through_a_cluster = Walk.TestCase
 
 
 @pytest.mark.parametrize("before", [0, 1, 2, 4])

@@ -3,15 +3,12 @@
 import re
 from typing import Any
 
-import pytest
 import yaml
 from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 
 from kubedev.api.manifests import ManifestError, load
 from kubedev.api.strict import TYPES
-
-pytestmark = pytest.mark.slow
 
 FIELDS = sorted({field.partition(":")[0] for fields in TYPES.values() for field in fields.split()})
 SPEC_FIELDS = {field.partition(":")[0] for field in TYPES["PodSpec"].split()} - {"containers"}

@@ -7,8 +7,6 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pytest
-
 from tests.conftest import place_in_order, scope_of
 
 ROOT = Path(__file__).parents[2]
@@ -59,7 +57,6 @@ def test_what_shares_a_kernel_or_a_browser_goes_to_one_worker() -> None:
     assert scope_of("tests/unit/test_x.py::test_a[a::b]") == "tests/unit/test_x.py"
 
 
-@pytest.mark.slow
 def test_two_workers_begin_with_the_browser_and_end_with_what_is_short(tmp_path: Path) -> None:
     folders = ("unit", "notebooks", "browser")
     for folder in folders:
