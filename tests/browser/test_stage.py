@@ -25,6 +25,11 @@ lab.apply("one-gpu")
 stage = lab.play()
 stage""",
     "again": "stage",
+    "entered": """
+other = Lab("entered", nodes=1)
+with other.play():
+    other.plugin("nvidia.com/gpu", devices=4)
+    other.apply("one-gpu")""",
     "flip": "lab.set_health('d3', healthy=False)",
     "linked": """
 import ipywidgets as widgets
@@ -162,6 +167,16 @@ def test_a_stage_whose_kernel_is_shut_down_says_so_and_still_steps(opened: Opene
     panel.press("To the start")
     expect(panel.slider).to_have_value("0")
     expect(panel.root.locator(".kd-mode")).to_have_attribute("data-mode", "recording")
+
+
+def test_a_stage_that_is_entered_stands_once_and_plays_what_its_block_does(opened: Opened) -> None:
+    expect(opened.cells.run("entered").locator(".kd-theatre")).to_have_count(1)
+    panel = opened.panel("entered")
+    panel.root.evaluate("(root) => root.scrollIntoView({ block: 'center' })")
+    expect(panel.root.locator(".kd-mode")).to_have_attribute("data-mode", "playing")
+    expect(panel.slider).not_to_have_value(panel.slider.input_value())
+    panel.press("To the end")
+    expect(panel.phase("trainer")).to_have_text("Running")
 
 
 def test_n03_every_view_shows_the_same_state(opened: Opened) -> None:
