@@ -8,6 +8,7 @@ import os
 import shutil
 import signal
 import tempfile
+import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -22,6 +23,7 @@ from kubedev.wire.owned import owned_folder, sweep
 from kubedev.wire.sockets import have_unix_sockets
 
 __all__ = [
+    "STARTING",
     "end_at_signals",
     "end_descendants",
     "kernel_settings",
@@ -32,6 +34,8 @@ __all__ = [
 
 _LONGEST = 14
 """Bytes: what a kernel's socket adds to the folder for temporary files comes to 86 of 103 (macOS)."""
+STARTING = threading.RLock()
+"""Held while a kernel and its folder are made. A signal takes it for good: no thread starts one behind its back."""
 TIME_TO_END = 20.0
 """Seconds: a kernel ends its labs' processes and takes their files away, which a busy machine does slowly."""
 
@@ -96,6 +100,7 @@ def end_at_signals(said: str = "") -> None:
     def end(*_: object) -> None:
         for number in END_SIGNALS:
             signal.signal(number, signal.SIG_IGN)
+        STARTING.acquire(timeout=5)
         end_descendants()
         for part in list(PARTS):
             with suppress(OSError):

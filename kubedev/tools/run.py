@@ -5,7 +5,7 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from threading import current_thread, main_thread
@@ -19,7 +19,7 @@ from rich.markup import escape
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn
 
 from kubedev.console import Parser, reason, visible
-from kubedev.tools.kernels import end_at_signals, kernel_settings, private_folder, private_variables
+from kubedev.tools.kernels import STARTING, end_at_signals, kernel_settings, private_folder, private_variables
 from kubedev.tools.notebooks import BadNotebookError, UnknownLabError, all_labs, find, read_notebook, shipped
 from kubedev.views.catalogue import say
 
@@ -109,10 +109,14 @@ def own_kernel(
     What cells print comes as messages. What the process itself writes to standard error as it ends, such as a
     library's complaint that a channel is closed, is nobody's.
     """
-    with private_folder(here=current_thread() is main_thread()) as private:
-        client = NotebookClient(document, timeout=timeout, config=kernel_settings(private))
-        variables = {**os.environ, **private_variables(private), **environment}
-        with client.setup_kernel(cwd=str(folder), env=variables, stderr=subprocess.DEVNULL):
+    with ExitStack() as ending:
+        with STARTING:
+            private = ending.enter_context(private_folder(here=current_thread() is main_thread()))
+            client = NotebookClient(document, timeout=timeout, config=kernel_settings(private))
+            variables = {**os.environ, **private_variables(private), **environment}
+            client.km = client.create_kernel_manager()
+            client.start_new_kernel(cwd=str(folder), env=variables, stderr=subprocess.DEVNULL)
+        with client.setup_kernel():
             yield client
 
 

@@ -490,6 +490,29 @@ def test_r1_a_signal_ends_one_who_waits_for_a_kubelet_that_never_answers(
             assert (process.returncode, out) == (-number, "")
 
 
+SIGNAL_BEFORE = """
+import os, signal, sys, time
+from kubedev.tools import run
+step, leave = getattr(run, sys.argv[1]), os._exit
+def signalled(*given, **named):
+    os.kill(os.getpid(), signal.SIGTERM)
+    time.sleep(0.5)
+    return step(*given, **named)
+setattr(run, sys.argv[1], signalled)
+os._exit = lambda code: (time.sleep(1.5), leave(code))
+run.main(sys.argv[2:])
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("step", ["read_notebook", "kernel_settings", "private_variables"])
+def test_a_thread_starts_no_kernel_once_a_signal_has_cleaned_up(place: Place, step: str) -> None:
+    command = [sys.executable, "-c", SIGNAL_BEFORE, step, str(place.notebook("good", "1"))]
+    process = subprocess.Popen(command, env=place.environment())
+    assert process.wait(60) == 130
+    assert (list(place.temporary.iterdir()), folders_of(process.pid)) == ([], [])
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 @pytest.mark.parametrize("command", ["run", "slides", "lab"])
