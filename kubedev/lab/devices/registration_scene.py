@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
 from kubedev.api.messages import Call, Device, DevicePluginOptions, Dial, RpcError
+from kubedev.api.names import is_extended_resource_name
 from kubedev.cluster import events as e
 from kubedev.cluster.history import History
 from kubedev.cluster.state import ClusterState
@@ -82,7 +83,9 @@ def _state(run: _Run, state: ClusterState, node: str) -> RegistrationState:
 
 def _allocatable(state: ClusterState, node: str) -> str:
     amounts = state.store.nodes[node].allocatable if node in state.store.nodes else {}
-    counts = ", ".join(f"{count} {name}" for name, count in amounts.items() if "/" in name)
+    counts = ", ".join(
+        f"{count} {name}" for name, count in amounts.items() if is_extended_resource_name(name)
+    )
     return say("registration.allocatable", counts=counts) if counts else ""
 
 
