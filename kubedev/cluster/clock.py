@@ -7,13 +7,10 @@ from kubedev.cluster import controlling, figures, scheduling
 from kubedev.cluster import events as e
 from kubedev.cluster.state import ClusterState, then
 from kubedev.cluster.volumes import provisioned
-from kubedev.kubelet.devices.endpoint import STOP_GRACE_PERIOD
+from kubedev.kubelet.devices.endpoint import NODE_STATUS_PERIOD, STOP_GRACE_PERIOD
 from kubedev.kubelet.events import NodeStatusDue
 
 __all__ = ["advanced", "next_due"]
-
-STATUS_EVERY = 10.0
-"""Seconds between a kubelet's looks at its node's status (`nodeStatusUpdateFrequency`)."""
 
 
 def _grace_over(state: ClusterState) -> float | None:
@@ -21,7 +18,7 @@ def _grace_over(state: ClusterState) -> float | None:
     stops = (
         each.stop_time for agent in state.kubelets.values() for each in agent.devices.connections.values()
     )
-    times = (at + STOP_GRACE_PERIOD + STATUS_EVERY for at in stops if at is not None)
+    times = (at + STOP_GRACE_PERIOD + NODE_STATUS_PERIOD for at in stops if at is not None)
     return min((at for at in times if at > state.now), default=None)
 
 

@@ -18,6 +18,7 @@ from kubedev.api.quantity import Quantity, QuantityError
 from kubedev.console import reason
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.devices.checkpoint import checkpoint_text
+from kubedev.kubelet.devices.endpoint import NODE_STATUS_PERIOD
 from kubedev.kubelet.events import (
     ContainerExited,
     Effect,
@@ -45,7 +46,6 @@ from kubedev.wire.sockets import (
 
 __all__ = ["USAGE", "CommandError", "KubeletTool", "parse_requests"]
 
-NODE_STATUS_PERIOD = 10.0  # seconds, as in a real kubelet
 COMMANDS_AHEAD = 100  # so many may wait; who sends more has to wait too
 USAGE = {
     "allocate POD RESOURCE=N[,RESOURCE=N]": "a pod with one container comes to this node",

@@ -9,7 +9,7 @@ from typing import Literal, TypeVar
 
 from kubedev.api.messages import Answer, Call, Conversation, DevicePluginOptions, Request, RpcError
 
-__all__ = ["PLUGIN_PHASES", "STOP_GRACE_PERIOD", "Endpoint", "Phase", "ask", "moved"]
+__all__ = ["NODE_STATUS_PERIOD", "PLUGIN_PHASES", "STOP_GRACE_PERIOD", "Endpoint", "Phase", "ask", "moved"]
 
 Phase = Literal["absent", "dialing", "asking options", "connected", "superseded", "dead unnoticed", "stopped"]
 
@@ -37,6 +37,8 @@ PLUGIN_PHASES: Mapping[tuple[Phase, str], Phase] = {
 
 # How long a stopped plugin's devices still count as capacity, in seconds.
 STOP_GRACE_PERIOD = 300.0
+# Its end is seen when the kubelet next writes its node's status: every so many seconds (nodeStatusUpdateFrequency).
+NODE_STATUS_PERIOD = 10.0
 
 
 @dataclass(frozen=True, slots=True)
