@@ -7,7 +7,7 @@ run sent to a colleague is checked as it is read.
 import json
 from bisect import bisect_right
 from dataclasses import dataclass
-from typing import Self
+from typing import Protocol, Self
 
 from kubedev import KUBERNETES_VERSION
 from kubedev.cluster.events import Event
@@ -15,7 +15,7 @@ from kubedev.cluster.serialise import decode, encode
 from kubedev.cluster.state import ClusterState
 from kubedev.cluster.step import step
 
-__all__ = ["Entry", "History", "HistoryError", "Run"]
+__all__ = ["Entry", "HasHistory", "History", "HistoryError", "Run"]
 
 FORMAT = "kubedev history 1"
 
@@ -139,6 +139,15 @@ class History:
         except (KeyError, TypeError, ValueError, AttributeError) as error:
             raise HistoryError(f"this history cannot be stepped through: {error!r}") from error
         return history
+
+
+class HasHistory(Protocol):
+    """A cluster, a lab, or whatever else has a history to draw."""
+
+    @property
+    def history(self) -> History:
+        """Its states, step by step."""
+        ...
 
 
 def _weight(state: ClusterState) -> int:

@@ -4,10 +4,10 @@ What a notebook uses stands here. What only later cells need is imported when it
 does not wait for it: `pods` is how pods are written, `admin` what is done to a node by hand, `registration` plugins
 that register by hand, `streams` what a plugin's stream makes of a node, `ends` how a stream ends on a real wire,
 `allocate` what lab 04 explores, `numa` labs 05 and 06, `scheduling` what the scheduler decides,
-`holdings` who holds which device and how it came by it, `restarts` what is left when a kubelet has started again,
-`cpus` who runs on which CPUs, `own` plugins of the reader's own, `pressure` a node
-that runs short. Pictures of what the scheduler decides: `cycle` one pod's way, `curve` a score that is bent,
-`placements` where pods went, `queueing` who waits in its queue, `victims` who has to go.
+`holdings` who holds which device, `cpus` who runs on which CPUs, `own` plugins of the reader's own, `pressure` a node
+that runs short. Kinds of picture: `tray` how a pod's containers came by their devices, `restarts` what is left when a
+kubelet has started again, `cycle` one pod's way through the scheduler, `curve` a score that is bent, `placements` where
+pods went, `queueing` who waits in its queue, `victims` who has to go.
 """
 
 from importlib import import_module
@@ -36,12 +36,14 @@ from kubedev.lab.session import KubeletConfig, Lab, manifests
 if TYPE_CHECKING:
     from kubedev.lab import pods, scheduling
     from kubedev.lab.compare import both_ends, side_by_side
-    from kubedev.lab.devices import allocate, holdings, own, registration, restarts, streams
+    from kubedev.lab.devices import allocate, holdings, own, registration, streams
     from kubedev.lab.devices import stream_ends as ends
     from kubedev.lab.node import admin, cpus, numa, pressure
     from kubedev.lab.node.machine import Machine, on
     from kubedev.lab.rows import listed
     from kubedev.lab.turning import turns
+    from kubedev.views.devices import restart as restarts
+    from kubedev.views.devices import tray
     from kubedev.views.scheduling import cycle, victims
     from kubedev.views.scheduling import placed as placements
     from kubedev.views.scheduling import queue as queueing
@@ -88,6 +90,7 @@ __all__ = [
     "scheduling",
     "side_by_side",
     "streams",
+    "tray",
     "tried",
     "turns",
     "victims",
@@ -112,16 +115,17 @@ _ROOMS = {
     "pods": "pods",
     "pressure": "node.pressure",
     "registration": "devices.registration",
-    "restarts": "devices.restarts",
     "scheduling": "scheduling",
     "streams": "devices.streams",
 }
 _PICTURES = {
-    "curve": "shape",
-    "cycle": "cycle",
-    "placements": "placed",
-    "queueing": "queue",
-    "victims": "victims",
+    "curve": "scheduling.shape",
+    "cycle": "scheduling.cycle",
+    "placements": "scheduling.placed",
+    "queueing": "scheduling.queue",
+    "restarts": "devices.restart",
+    "tray": "devices.tray",
+    "victims": "scheduling.victims",
 }
 
 
@@ -131,7 +135,7 @@ def __getattr__(name: str) -> Any:
     if name in _ROOMS:
         return import_module(f"kubedev.lab.{_ROOMS[name]}")
     if name in _PICTURES:
-        return import_module(f"kubedev.views.scheduling.{_PICTURES[name]}")
+        return import_module(f"kubedev.views.{_PICTURES[name]}")
     raise AttributeError(f"module 'kubedev.lab' has no attribute {name!r}")
 
 

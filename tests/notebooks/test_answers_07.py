@@ -6,7 +6,7 @@ from typing import Any
 import nbformat
 import pytest
 
-from kubedev.lab import Lab, Machine, holdings, numa, on, pods
+from kubedev.lab import Lab, Machine, numa, on, pods, tray
 from kubedev.views.picture import Text
 from tests.conftest import ROOT
 from tests.notebooks.exercises import Notebook, answers, check_with, facts
@@ -120,7 +120,7 @@ def test_s19_records_go_at_the_next_allocation(lab: Notebook, capsys: pytest.Cap
 def test_s19_the_three_rules(lab: Notebook, counts: tuple[int, ...], gets: dict[str, str]) -> None:
     lab.run("step-explore")
     lab.names["counts"] = counts
-    shown, _ = lab.say("holdings.told(four, web(*counts))")
+    shown, _ = lab.say("tray.told(four, web(*counts))")
     assert {turn.name: " ".join(sorted(turn.taken)) for turn in shown} == gets
     assert [turn.name for turn in shown if turn.error] == [name for name, ids in gets.items() if not ids]
 
@@ -131,7 +131,7 @@ def test_s19_scheduler_and_kubelet_come_to_the_same_number(lab: Notebook) -> Non
     for number in range(8 * 8):
         large_ones, kinds = number // 8, number % 8
         inits = [asks(f"i{n}", 1 + 2 * (large_ones >> n & 1), bool(kinds >> n & 1)) for n in range(3)]
-        _, (counted, held) = holdings.told(large, pods.pod(asks("app", 2), init=inits, name="web"))
+        _, (counted, held) = tray.told(large, pods.pod(asks("app", 2), init=inits, name="web"))
         assert re.findall(r"\d+", counted)[0] == re.findall(r"\d+", held)[0], (large_ones, kinds)
 
 

@@ -6,7 +6,7 @@ from typing import Any
 import nbformat
 import pytest
 
-from kubedev.lab import Lab, Machine, holdings, pods, restarts, streams
+from kubedev.lab import Lab, Machine, holdings, on, pods, streams
 from tests.conftest import ROOT
 from tests.notebooks.exercises import Notebook, answers, check_with, facts
 
@@ -56,11 +56,11 @@ def test_b11_a_bare_pod_does_not_come_back_after_a_reboot(lab: Notebook) -> None
 
 def test_b11_where_the_plugin_is_first_the_pod_has_its_devices_and_no_allocate_call() -> None:
     pod = pods.pod(asks("app", 2), name="trainer")
-    trained = Machine.of(1, gpu=4).admit(pod)[0]
-    refused, _ = restarts.again(restarts.restarted(trained, run=False), pod)
+    trained = Machine.of(1, gpu=4).after(pod)
+    refused = trained.restarted(runs=False).refusal(pod)
     assert refused == NO_HEALTHY
-    machine = restarts.restarted(trained, run=False, listed="d0 d1 d2 d3")
-    refused, decided = restarts.again(machine, pod)
+    machine = trained.restarted(runs=False).listed("gpu", on(0, "d0 d1 d2 d3"))
+    refused, decided = machine.refusal(pod), machine.device_decisions(pod)
     assert (refused, decided["app"].devices) == ("", None)
     assert machine.admit(pod)[0].held_by("trainer") == ("d0", "d1")
 
@@ -187,7 +187,7 @@ def test_b18_a_wrong_checksum_is_forgotten_in_silence(
 
 def test_of_a_full_node_nothing_is_given_out_twice(lab: Notebook) -> None:
     run = lab.say("node('full')")
-    run.restart_kubelet(checkpoint=restarts.file(run).replace('"d0"', '"d3"', 1))
+    run.restart_kubelet(checkpoint=run.checkpoint().replace('"d0"', '"d3"', 1))
     run.apply(pods.pod_yaml("third", {GPU: 3}))
     assert (run.pod("third").phase or "Pending", run.devices_of("third")) == ("Pending", ())
 

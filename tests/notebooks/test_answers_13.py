@@ -11,6 +11,7 @@ from kubedev.kubelet.pod_resources import answer
 from kubedev.lab import Machine, cpus, numa
 from tests.conftest import ROOT
 from tests.notebooks.exercises import Notebook, answers, facts, read_before, text
+from tests.unit.picture_checks import problems
 
 NAME = "13-cpus-are-not-devices"
 RIGHT = answers(NAME)
@@ -18,7 +19,7 @@ RIGHT = answers(NAME)
 
 def given(lab: Notebook, count: int, **settings: Any) -> str:
     machine = Machine.set_up(cpus.settings(**settings))
-    return cpus.of(cpus.admitted(machine, lab.names["asks"]("p", count)), "p")
+    return cpus.of(machine.after(lab.names["asks"]("p", count)), "p")
 
 
 def test_three_of_eleven_are_a_whole_core_and_one_whose_core_is_broken_already(lab: Notebook) -> None:
@@ -46,9 +47,7 @@ def test_packing_does_not_look_for_one_node_and_the_topology_manager_does(lab: N
         config = cpus.settings(
             cores=32, dealt=False, reserved="0,64", topology_manager_policy=policy, options=""
         )
-        after = cpus.admitted(
-            Machine.set_up(config), lab.names["asks"]("first", 6), lab.names["asks"]("t", 57)
-        )
+        after = Machine.set_up(config).after(lab.names["asks"]("first", 6), lab.names["asks"]("t", 57))
         return set(details.keep_only(cpus.parse_cpus(cpus.of(after, "t"))).ids("numa_node"))
 
     assert (nodes("none"), nodes("best-effort")) == ({0, 1}, {1})
@@ -63,11 +62,9 @@ def test_when_the_others_lose_their_cpus_is_said_alike_everywhere() -> None:
 def test_the_others_lose_what_a_pod_takes_and_reserved_cpus_are_shared(lab: Notebook) -> None:
     lab.run("see-show")
     web, trainer = lab.names["web"], lab.names["trainer"]
-    after = cpus.admitted(Machine.set_up(cpus.settings()), web, trainer)
+    after = Machine.set_up(cpus.settings()).after(web, trainer)
     assert cpus.cgroup(after, "web")["main"]["cpuset.cpus"] == "0,2,4,6,8,10"
-    shared = cpus.admitted(
-        Machine.set_up(cpus.settings(cpu_manager_policy="none", reserved="")), web, trainer
-    )
+    shared = Machine.set_up(cpus.settings(cpu_manager_policy="none", reserved="")).after(web, trainer)
     assert cpus.of(shared, "trainer") == "shared"
 
 
@@ -83,7 +80,7 @@ def test_b44_who_gets_cpus_of_its_own(lab: Notebook) -> None:
         "a GPU and nothing else": "shared",
     }
     qos = {
-        name: cpus.decisions(lab.names["empty"], pod)[0].qos.qos_class
+        name: lab.names["empty"].cpu_decisions(pod)[0].qos.qos_class
         for name, pod in lab.names["comers"].items()
     }
     assert qos["2, no memory limit"] == qos["a proxy without limits"] == "Burstable"
@@ -131,7 +128,7 @@ def test_the_knobs_show_what_the_text_says_of_them(
 
 def test_full_pcpus_only_refuses_three(lab: Notebook) -> None:
     machine = Machine.set_up(cpus.settings(options="full-pcpus-only"))
-    (decision,) = cpus.decisions(machine, lab.names["asks"]("p", 3))
+    (decision,) = machine.cpu_decisions(lab.names["asks"]("p", 3))
     assert decision.refusal is not None
     assert decision.refusal.reason == "SMTAlignmentError"
     assert decision.error == "SMT Alignment Error: requested 3 cpus not multiple cpus per core = 2"
@@ -139,7 +136,7 @@ def test_full_pcpus_only_refuses_three(lab: Notebook) -> None:
 
 def test_three_options_that_need_another_machine(lab: Notebook) -> None:
     lab.run("multiples-more-scene", "multiples-more")
-    got = {name: cpus.admitted(machine, pod) for name, (machine, pod) in lab.names["more"].items()}
+    got = {name: machine.after(pod) for name, (machine, pod) in lab.names["more"].items()}
     own = {name: cpus.of(after, "trainer") for name, after in got.items()}
     assert own["8 CPUs, two caches"] == "1-4,9-12"
     assert own["prefer-align-cpus-by-uncorecache"] == "4-7,12-15"
@@ -219,7 +216,9 @@ def test_the_two_managers_write_their_policies_differently() -> None:
 
 
 def test_b47_which_changes_keep_a_kubelet_down(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
-    lab.run("files-scene", "files-predict", "files-cases", "files-run")
+    picture = lab.run("files-scene", "files-predict", "files-cases", "files-run").picture
+    assert (problems(picture), picture.sentence) == ([], "3 of 6 kubelets start.")
+    assert 'configured policy "none" differs' in repr(picture.tables)
     assert facts(lab.run("files-gap")) == {
         "nothing has changed": "starts",
         "policy is none now": "does not",
@@ -239,7 +238,7 @@ def test_b47_which_changes_keep_a_kubelet_down(lab: Notebook, capsys: pytest.Cap
 
 def test_what_is_taken_stays_and_what_is_reserved_anew_is_nobodys(lab: Notebook) -> None:
     lab.run("files-scene")
-    after = cpus.restarted(lab.names["was"], cpus.settings(reserved="0,4"))
+    after = lab.say("was.restarted(cpus.settings(reserved='0,4')).after(*was.pods)")
     assert cpus.of(after, "trainer") == "2,6,8"
     assert 4 not in after.kubelet.cpus.available
 

@@ -3,7 +3,7 @@
 import pytest
 
 from kubedev.kubelet.topology.hints import TopologyHint
-from kubedev.lab import numa
+from kubedev.lab import KubeletConfig, numa, pods
 from kubedev.lab.node.machine import POLICIES, Machine, on, pod_asking
 from kubedev.views.document import document
 from kubedev.views.node.machine_scene import machine_board
@@ -146,3 +146,24 @@ def test_what_is_measured_is_counted_rightly() -> None:
     every, at_once = figure.data
     assert list(every.x) == [225, 3375, 16_581_375, 4_228_250_625]
     assert (list(at_once.x), at_once.y[0] > 0) == ([9], True)
+
+
+def test_a_machine_admits_by_the_policy_that_it_was_set_up_with() -> None:
+    config = KubeletConfig(topology_manager_policy="single-numa-node")
+    machine, pod = Machine.set_up(config).listed("gpu", on(0, "a") + on(1, "b")), pod_asking("p", {"gpu": 2})
+    assert machine.refusal(pod) == "Resources cannot be allocated with Topology locality"
+    assert machine.admit(pod, "none")[0].held_by("p") == ("a", "b")
+
+
+def test_a_restart_keeps_devices_and_cpus() -> None:
+    before = Machine.of(1, cpus=4, gpu=2).after(pod_asking("p", {"gpu": 1, "cpu": 2}))
+    after = before.restarted(before.kubelet.config).after(*before.pods)
+    assert (after.pods, after.held_by("p")) == (before.pods, ("d0",))
+    assert after.kubelet.cpus.assigned("p", "c1") == {1, 2}
+
+
+@pytest.mark.parametrize("sidecar", [True, False])
+def test_a_sidecar_runs_on_over_a_restart_and_an_init_container_has_ended(sidecar: bool) -> None:
+    one = {"example.com/gpu": 1}
+    pod = pods.pod(pods.container("app"), init=[pods.container("load", one, one, sidecar)])
+    assert (Machine.of(1, gpu=2).after(pod).restarted().refusal(pod) == "") is sidecar

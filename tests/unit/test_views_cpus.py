@@ -28,7 +28,7 @@ def asks(name: str, cpu: str | int) -> Pod:
 
 def machine(sockets: int, cores: int, threads: int, nodes: int = 1, dealt: bool = True) -> Machine:
     empty = Machine.set_up(cpus.settings(sockets, cores, threads, nodes=nodes, dealt=dealt))
-    return cpus.admitted(empty, asks("web", "500m"), asks("trainer", 2), asks("far-too-large", 1000))
+    return empty.after(asks("web", "500m"), asks("trainer", 2), asks("far-too-large", 1000))
 
 
 def check(picture: Picture) -> None:
@@ -91,11 +91,6 @@ def test_cards_are_whole_and_say_what_was_refused() -> None:
         picture := cpus.side_by_side("three", {name: (m, asks("t", 3)) for name, m in small.items()}).picture
     )
     assert "SMT Alignment Error" in repr(picture.tables)
-    was = machine(2, 3, 2)
-    changes = {"same": (was, cpus.settings()), "none": (was, cpus.settings(cpu_manager_policy="none"))}
-    check(picture := cpus.restarts("files", changes).picture)
-    assert picture.sentence == "1 of 2 kubelets start."
-    assert 'configured policy "none" differs' in repr(picture.tables)
 
 
 def test_the_first_screen_does_not_say_which_three() -> None:
@@ -139,7 +134,7 @@ def test_cards_of_sixteen_cpus_name_each_of_them() -> None:
 
 
 def test_all_words_of_twelve_cpus_are_read_in_a_column_of_700_pixels() -> None:
-    before = cpus.admitted(Machine.set_up(cpus.settings()), asks("web", "500m"), asks("far-too-large", 1000))
+    before = Machine.set_up(cpus.settings()).after(asks("web", "500m"), asks("far-too-large", 1000))
     picture = cpus.draw(before, asks("trainer", 6))
     check(picture)
     ends = {

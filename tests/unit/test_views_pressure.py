@@ -10,7 +10,8 @@ from kubedev.views.document import document
 from kubedev.views.grammar import picture
 from kubedev.views.images.firsts_pressure import pressure as sample
 from kubedev.views.images.firsts_pressure import rising
-from kubedev.views.node.pressure import Gauge, Look, Memory, gi, pressure_picture
+from kubedev.views.node.gauge import Gauge, Look, Memory, gi
+from kubedev.views.node.pressure import pressure_picture
 from kubedev.views.picture import Band, Line, Picture, Text
 from tests.unit.picture_checks import problems
 

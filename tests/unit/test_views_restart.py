@@ -32,8 +32,8 @@ def test_nothing_overlaps_or_is_cut_at_any_step(count: int, width: int) -> None:
         lab.advance(10)
         lab.restart_kubelet()
         lab.plugin(GPU, devices=count, numa=2)
-        lab.restart_kubelet(reboot=True, checkpoint=restarts.file(lab).replace("d0", "d3", 1))
-        lab.restart_kubelet(checkpoint=restarts.file(lab)[:200])
+        lab.restart_kubelet(reboot=True, checkpoint=lab.checkpoint().replace("d0", "d3", 1))
+        lab.restart_kubelet(checkpoint=lab.checkpoint()[:200])
         for step in range(0, len(lab.history), 1 if count == 8 else 7):
             shown = restarts.draw(lab, step, width)
             assert problems(shown) == [], step
@@ -47,7 +47,7 @@ def test_a_record_is_read_back_and_the_devices_are_not() -> None:
         lab.restart_kubelet()
         leaves = {
             leaf.text: leaf.note
-            for leaf in file_leaves(restarts.file(lab), lab.state.kubelets["gpu-node-1"].devices)
+            for leaf in file_leaves(lab.checkpoint(), lab.state.kubelets["gpu-node-1"].devices)
         }
     assert leaves["default/trainer app example.com/gpu"] == leaves["example.com/gpu"] == "read back"
     assert leaves["[d0, d1, d2, d3]"] == "not used"

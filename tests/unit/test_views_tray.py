@@ -6,8 +6,7 @@ from pathlib import Path
 import pytest
 
 from kubedev.api.objects import Container, Pod
-from kubedev.lab import Lab, Machine, holdings, pods
-from kubedev.views.devices.tray import tray_multiples
+from kubedev.lab import Lab, Machine, pods, tray
 from kubedev.views.picture import Picture, Text
 from tests.unit.picture_checks import problems
 
@@ -29,7 +28,7 @@ def texts(picture: Picture) -> list[str]:
 @pytest.mark.parametrize("count", [4, 8, 64])
 @pytest.mark.parametrize("step", range(5))
 def test_nothing_overlaps_or_is_cut(count: int, step: int) -> None:
-    picture = holdings.draw(*web(count), step)
+    picture = tray.draw(*web(count), step)
     assert problems(picture) == []
     assert not any("…" in text for text in texts(picture))
     assert picture.height <= 450 or count == 64
@@ -37,15 +36,15 @@ def test_nothing_overlaps_or_is_cut(count: int, step: int) -> None:
 
 @pytest.mark.parametrize("count", [8, 64])
 def test_multiples_are_whole(count: int) -> None:
-    case = holdings.told(*web(count))
-    picture = tray_multiples({"one": case, "two": case, "three": case})
+    case = web(count)
+    picture = tray.side_by_side({"one": case, "two": case, "three": case}).picture
     assert problems(picture) == []
     assert len(picture.tables[0].rows) == 12
 
 
 def test_a_refused_container_says_why_and_nobody_runs() -> None:
     machine, pod = web(8)
-    picture = holdings.draw(machine.taken("d0 d1 d2"), pod)
+    picture = tray.draw(machine.taken("d0 d1 d2"), pod)
     said = " ".join(texts(picture))
     assert "requested number of devices unavailable" in said
     assert "never runs; its record is left" in said
@@ -54,7 +53,7 @@ def test_a_refused_container_says_why_and_nobody_runs() -> None:
 
 
 def test_without_the_tray_nothing_tells_of_it() -> None:
-    picture = holdings.draw(*web(8), 2, tray=False)
+    picture = tray.draw(*web(8), 2, tray=False)
     assert "tray" not in " ".join([picture.sentence, *texts(picture)])
     assert [row[1:5] for row in picture.tables[0].rows] == [
         ("load", "4", "d0, d1, d2, d3", "d4, d5, d6, d7"),

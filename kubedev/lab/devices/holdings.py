@@ -1,9 +1,8 @@
-"""Who holds which device, and how a pod's containers came by theirs: pictures, an agent's view, and checks."""
+"""Who holds which device: as a monitoring agent is told, and as exercises check it."""
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import TYPE_CHECKING
 
-from kubedev.api.objects import Pod
 from kubedev.api.podresources import (
     AllocatableResourcesRequest,
     AllocatableResourcesResponse,
@@ -12,78 +11,21 @@ from kubedev.api.podresources import (
     ListPodResourcesResponse,
     PodResourcesAnswer,
 )
-from kubedev.api.requests import pod_requests
 from kubedev.cluster.state import ClusterState
-from kubedev.kubelet.devices.device_manager import AllocationDecision
-from kubedev.kubelet.devices.devices import Ids
 from kubedev.kubelet.devices.holdings import condition_of
 from kubedev.kubelet.kubelet_state import KubeletState
 from kubedev.kubelet.pod_resources import answer
 from kubedev.lab.check import Checked, Invariant, Row, devices_of, invariant, tried
 from kubedev.lab.needs_wire import NeedsWireError
-from kubedev.lab.node.machine import GPU, Machine
 from kubedev.lab.run.watched import Watched
 from kubedev.views.catalogue import say
-from kubedev.views.devices.tray import Turn, tray_multiples, tray_picture, turns
 from kubedev.views.graphs import holdings_graph
-from kubedev.views.masks import natural_list
-from kubedev.views.picture import Picture
-from kubedev.views.widgets.live import LivePicture
 from kubedev.wire.sockets import have_grpc
 
 if TYPE_CHECKING:
     from networkx import DiGraph
 
-__all__ = [
-    "agent",
-    "check_at_risk",
-    "container_holds",
-    "draw",
-    "finds_idle",
-    "hold_together",
-    "listed",
-    "show",
-    "side_by_side",
-    "told",
-    "tray",
-]
-
-
-def told(machine: Machine, pod: Pod) -> tuple[Sequence[Turn], Sequence[str]]:
-    """The turns of a pod's containers at a machine's GPUs; what the scheduler counts then, and what records hold."""
-    free = machine.kubelet.devices.free(GPU)
-    after, admission = machine.admit(pod)
-    decisions = [a.decision for a in admission.allocations if isinstance(a.decision, AllocationDecision)]
-    shown = turns(pod, decisions, GPU, free, tray(after).get(pod.uid, frozenset()))
-    held = natural_list(after.held_by(pod.uid))
-    counted = pod_requests(pod)[GPU].value() if GPU in pod_requests(pod) else 0
-    sums = [
-        say("tray.counted", count=counted),
-        say("tray.held", count=len(after.held_by(pod.uid)), devices=held),
-    ]
-    return shown, sums[: 1 if shown[-1].error else 2]
-
-
-def tray(machine: Machine) -> dict[str, Ids]:
-    """The GPUs that the kubelet keeps for reuse, by the pod: its `devicesToReuse`."""
-    kept = machine.kubelet.devices.devices_to_reuse
-    return {uid: resources.get(GPU, frozenset()) for uid, resources in kept.items()}
-
-
-def draw(machine: Machine, pod: Pod, step: int = 99, tray: bool = True) -> Picture:
-    """A pod's admission up to a turn, and the tray of reusable devices if it is to be seen."""
-    shown, sums = told(machine, pod)
-    return tray_picture(pod.name, shown, sums, min(step, len(shown)), tray)
-
-
-def show(machine: Machine, pod: Pod) -> LivePicture:
-    """A pod's whole admission, as a cell shows it."""
-    return LivePicture(draw(machine, pod))
-
-
-def side_by_side(pods: Mapping[str, tuple[Machine, Pod]]) -> LivePicture:
-    """Small multiples: pods by their titles, each with the machine that it is admitted to."""
-    return LivePicture(tray_multiples({title: told(*case) for title, case in pods.items()}))
+__all__ = ["agent", "check_at_risk", "container_holds", "finds_idle", "hold_together", "listed"]
 
 
 def listed(state: ClusterState) -> Iterator[tuple[str, str, str]]:

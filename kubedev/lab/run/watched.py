@@ -10,11 +10,12 @@ from kubedev.api.objects import Node, Pod
 from kubedev.cluster import events as e
 from kubedev.cluster.cluster import Cluster
 from kubedev.cluster.history import History
+from kubedev.kubelet.devices.checkpoint import checkpoint_text
 from kubedev.lab.needs_wire import NeedsWireError
 from kubedev.lab.run.actions import Action, Done, carry_out
 from kubedev.lab.run.applying import asked_resources, manifests
 from kubedev.lab.run.claims import Claims
-from kubedev.lab.run.lookup import devices_of, find_pod
+from kubedev.lab.run.lookup import devices_of, find_pod, node_name
 from kubedev.views.catalogue import say
 from kubedev.wire.world import World
 
@@ -91,6 +92,10 @@ class Watched(Claims):
     def devices_of(self, name: str) -> tuple[str, ...]:
         """The ids of the devices that a pod holds."""
         return devices_of(self.state, self.pod(name))
+
+    def checkpoint(self, node: str = "") -> str:
+        """The text of a kubelet's checkpoint file, empty where there is none."""
+        return checkpoint_text(self.state.kubelets[node_name(self.state, node)].devices) or ""
 
     def graph(self) -> "DiGraph":
         """Who holds what, as a networkx graph: pod, container, device, NUMA node; see `kubedev.views.graphs`."""

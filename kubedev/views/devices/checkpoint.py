@@ -2,15 +2,18 @@
 
 import base64
 import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
+from kubedev.kubelet.devices import device_manager
 from kubedev.kubelet.devices.devices import DeviceManagerState
 from kubedev.views.catalogue import say
-from kubedev.views.parts.tree import Leaf
+from kubedev.views.grammar import Card, Grid, picture
+from kubedev.views.parts.tree import Leaf, Tree
+from kubedev.views.widgets.live import LivePicture
 
-__all__ = ["file_leaves"]
+__all__ = ["file_leaves", "files"]
 
 
 def file_leaves(
@@ -65,3 +68,15 @@ def _leaves(file: Any, read: DeviceManagerState | None) -> Iterator[Leaf]:
 def _plain(value: Any) -> str:
     """A part of the file with room to wrap."""
     return json.dumps(value).replace('"', "")
+
+
+def files(texts: Mapping[str, str], written: str = "") -> LivePicture:
+    """Checkpoint files by their titles: what is different from the one `written`, and what a kubelet makes of each."""
+    reads = {title: device_manager.restart(text, 0.0) for title, text in texts.items()}
+    cards = [
+        Card(title, Tree(*file_leaves(texts[title], read, written or texts[title]), caption=title))
+        for title, read in reads.items()
+    ]
+    said = {title: read.read_error or say("checkpoint.lit") for title, read in reads.items()}
+    told = " ".join(say("restart.case", title=title, said=words) for title, words in said.items())
+    return LivePicture(picture(say("restart.files"), told, Grid(*cards, across=2)))

@@ -3,27 +3,61 @@
 In the file is lit what the newest kubelet has read back; what it knew before, and what it knows now, stand beside it.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
+from kubedev.api.objects import Pod
+from kubedev.cluster.history import HasHistory
+from kubedev.cluster.machine import GPU, Machine
 from kubedev.cluster.state import ClusterState, PluginState
+from kubedev.kubelet.devices.allocation import DevicesToAllocate
 from kubedev.kubelet.devices.checkpoint import checkpoint_text
 from kubedev.kubelet.devices.devices import DeviceManagerState
 from kubedev.views.catalogue import say
 from kubedev.views.controls import Button, act
-from kubedev.views.devices.checkpoint import file_leaves
-from kubedev.views.grammar import Card, Column, Knob, Row, Words, picture
-from kubedev.views.masks import natural
+from kubedev.views.devices.checkpoint import file_leaves, files
+from kubedev.views.grammar import Card, Column, Grid, Knob, Row, Words, picture
+from kubedev.views.masks import natural, natural_list
 from kubedev.views.part import Part
+from kubedev.views.parts.board import Decision, Decisions
 from kubedev.views.parts.cells import Cells, Device
 from kubedev.views.parts.lanes import Lanes, Life
 from kubedev.views.parts.tree import Tree
 from kubedev.views.picture import Look, Picture
 from kubedev.views.style import WIDTH, DeviceState
+from kubedev.views.widgets.live import LivePicture
 
-__all__ = ["lives", "memory_card", "restart_picture"]
+__all__ = ["draw", "draw_again", "files", "restart_picture", "side_by_side", "watch"]
 
 _LIVES = ("plugin", "kubelet", "machine", "status")
+_QUESTIONS = ("same request", "running", "registered", "healthy", "held healthy", "needed")
 Was = tuple[str, Look, int]
+
+
+def draw(lab: HasHistory, step: int, width: int = WIDTH, knobs: bool = True) -> Picture:
+    """The lives on a lab's node up to a step, for `lab.show`, and the file between two kubelets."""
+    return restart_picture(_states(lab, step), GPU, width, knobs)
+
+
+def watch(lab: HasHistory, step: int, width: int = WIDTH) -> Picture:
+    """The same without what ends the lives."""
+    return draw(lab, step, width, knobs=False)
+
+
+def side_by_side(labs: Mapping[str, HasHistory]) -> LivePicture:
+    """The lives in several labs of one node, by what is different in them: since most of their pods ran."""
+    cards, told = [], list[str]()
+    for title, lab in labs.items():
+        states = _states(lab, len(lab.history) - 1)
+        running = [sum(pod.phase == "Running" for pod in state.store.pods.values()) for state in states]
+        cards.append(Card(title, _lives(states[running.index(max(running)) :], GPU, most=5)))
+        pods = (f"{pod.name} {pod.phase or 'Pending'}" for pod in states[-1].store.pods.values())
+        said = ", ".join([_moment(states[-1], GPU)["status"][0], *pods])
+        told.append(say("restart.case", title=title, said=said))
+    return LivePicture(picture(say("restart.multiples"), " ".join(told), Grid(*cards, across=2)))
+
+
+def _states(lab: HasHistory, step: int) -> list[ClusterState]:
+    return [lab.history[i].state for i in range(lab.history.first, step + 1)]
 
 
 def restart_picture(
@@ -39,11 +73,11 @@ def restart_picture(
     leaves = file_leaves(checkpoint_text(read or before), read, checkpoint_text(before))
     after: Part = Card(say("restart.next"), Words(say("restart.next.words"), "muted"))
     body = Column(
-        Card("", lives(states, resource, 8 if width > 900 else 4, knobs)),
+        Card("", _lives(states, resource, 8 if width > 900 else 4, knobs)),
         Row(
-            memory_card("before" if read else "now", before, resource),
+            _memory_card("before" if read else "now", before, resource),
             Card("kubelet_internal_checkpoint", Tree(*leaves, caption=say("table.checkpoint"))),
-            memory_card("after", known[-1], resource) if read else after,
+            _memory_card("after", known[-1], resource) if read else after,
             shares=(1, 2.2, 1),
         ),
         gap=8,
@@ -54,7 +88,7 @@ def restart_picture(
     return picture(say("restart.title"), f"{said[:1].upper()}{said[1:]}.", body, width)
 
 
-def lives(states: Sequence[ClusterState], resource: str, most: int = 8, knobs: bool = False) -> Lanes:
+def _lives(states: Sequence[ClusterState], resource: str, most: int = 8, knobs: bool = False) -> Lanes:
     """The lives of plugin, kubelet and machine, the node's status and the pods, at the newest moments that differ."""
     moments = [(f"{state.now:g}", _moment(state, resource)) for state in states if state.store.nodes]
     moments = [pair for n, pair in enumerate(moments) if not n or pair[1] != moments[n - 1][1]]
@@ -133,7 +167,7 @@ def _knobs(state: ClusterState, resource: str) -> dict[str, tuple[Part, ...]]:
     }
 
 
-def memory_card(title: str, devices: DeviceManagerState, resource: str) -> Card:
+def _memory_card(title: str, devices: DeviceManagerState, resource: str) -> Card:
     """What a kubelet has in its memory of a resource."""
     held = {
         f"{_short(uid)} {name}": resources[resource].devices
@@ -154,3 +188,34 @@ def _cells(where: str, title: str, ids: frozenset[str], state: DeviceState) -> P
     shown = [Device(i, state, f"{where}/{title}/{i}") for i in sorted(ids, key=natural)]
     cells = Cells(*shown, high=28.0) if shown else Words(say("set.none"), "unhealthy", bold=True)
     return Column(Words(title, "muted"), cells, gap=2)
+
+
+def draw_again(machine: Machine, pod: Pod, width: float = WIDTH) -> Picture:
+    """The questions that a kubelet asks about each container of a pod, up to the one that decides."""
+    refusal, found = machine.refusal(pod), machine.device_decisions(pod)
+    cards = [Card(name, Decisions(*_asked(one), caption=name)) for name, one in found.items()]
+    calls = sum(one.devices is not None and one.error is None for one in found.values())
+    told = (
+        say("again.refused", pod=pod.name, error=refusal)
+        if refusal
+        else say("again.goes-on", pod=pod.name, calls=calls)
+    )
+    body = Row(_memory_card("memory", machine.kubelet.devices, GPU), Column(*cards), shares=(1, 3))
+    return picture(say("again.title", pod=pod.name), told, body, width)
+
+
+def _asked(one: DevicesToAllocate) -> list[Decision]:
+    settled = one.steps[-1].rule if one.devices is None else ""
+    shown = []
+    for rule in _QUESTIONS:
+        here, failed = rule == settled, rule == settled and one.error is not None
+        answer = say("again.yes" if here == (rule == "running") else "again.no")
+        why = one.steps[-1].why if here else say("again.passed")
+        shown.append(Decision(say(f"again.{rule}"), answer, why, failed))
+        if here:
+            return shown
+    taken = natural_list(one.devices or frozenset())
+    return [
+        *shown,
+        Decision(say("again.takes"), taken, one.error or one.steps[-1].why, one.error is not None),
+    ]

@@ -3,11 +3,12 @@
 The tray is what the kubelet calls devicesToReuse. A container keeps its row, its turn keeps its column.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from kubedev.api.objects import Pod
-from kubedev.kubelet.devices.device_manager import AllocationDecision
+from kubedev.api.requests import pod_requests
+from kubedev.cluster.machine import GPU, Machine
 from kubedev.kubelet.devices.devices import Ids
 from kubedev.views.catalogue import say
 from kubedev.views.grammar import Card, Column, Facts, Grid, Row, Space, Words, picture
@@ -16,8 +17,9 @@ from kubedev.views.part import Part
 from kubedev.views.parts.cells import Cells, Device
 from kubedev.views.picture import Picture, table
 from kubedev.views.style import WIDTH, DeviceState
+from kubedev.views.widgets.live import LivePicture
 
-__all__ = ["Turn", "tray_multiples", "tray_picture", "turns"]
+__all__ = ["Turn", "draw", "show", "side_by_side", "told"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,31 +42,40 @@ class Turn:
         return self.error or told or say("tray.end.none")
 
 
-def turns(
-    pod: Pod, decisions: Iterable[AllocationDecision], resource: str, free: Ids, tray: Ids
-) -> list[Turn]:
-    """Return the turns up to the first refusal: `free` devices before the first one, the `tray` after the last."""
-    found = {d.container: one for d in decisions for one in d.decisions if one.request.resource == resource}
+def told(machine: Machine, pod: Pod) -> tuple[Sequence[Turn], Sequence[str]]:
+    """The turns of a pod's containers at a machine's GPUs, up to the first refusal; what the scheduler counts then, and
+    what records hold.
+    """
+    found, after = machine.device_decisions(pod), machine.after(pod)
+    free, tray = machine.kubelet.devices.free(GPU), after.reusable().get(pod.uid, frozenset())
     before, made = [one.sets.reusable for one in found.values()] + [tray], list[Turn]()
     for c in (*pod.init_containers, *pod.containers):
         role = "app" if c in pod.containers else "sidecar" if c.restartable else "init"
-        asked, one = c.limits[resource].value() if resource in c.limits else 0, found.get(c.name)
+        asked, one = c.limits[GPU].value() if GPU in c.limits else 0, found.get(c.name)
         taken = (one.devices if one else None) or frozenset()
         reused, free = taken & before[0], free - taken
         before = before[1:] if one else before
         made.append(Turn(c.name, role, asked, taken, reused, before[0], free, (one and one.error) or ""))
         if made[-1].error:
             break
-    return made
+    held, requests = after.held_by(pod.uid), pod_requests(pod)
+    counted = say("tray.counted", count=requests[GPU].value() if GPU in requests else 0)
+    holds = say("tray.held", count=len(held), devices=natural_list(held))
+    return made, [counted] if made[-1].error else [counted, holds]
 
 
-def tray_picture(
-    pod: str, shown: Sequence[Turn], sums: Sequence[str], step: int, tray: bool = True, width: float = WIDTH
-) -> Picture:
-    """Draw the turns up to a step; after the last one, what becomes of the devices, and the `sums` of it.
+def show(machine: Machine, pod: Pod) -> LivePicture:
+    """A pod's whole admission, as a cell shows it."""
+    return LivePicture(draw(machine, pod))
+
+
+def draw(machine: Machine, pod: Pod, step: int = 99, tray: bool = True, width: float = WIDTH) -> Picture:
+    """Draw a pod's admission up to a turn; after the last one, what becomes of the devices.
 
     Without `tray` nothing says what is kept for reuse.
     """
+    shown, sums = told(machine, pod)
+    step = min(step, len(shown))
     done, refused = step >= len(shown), bool(shown[-1].error)
     heads = [Words(say("tray.turn", number=n + 1), "muted") for n in range(len(shown))]
     rows: list[Part] = [
@@ -85,9 +96,9 @@ def tray_picture(
     below = [_line(Words(say("tray.name"), "reusable", bold=True), kept)] * tray
     below.append(_line(Words(say("tray.free"), "muted"), free))
     rows.append(_pair(Column(*below, gap=6), *map(Words, sums if done else ())))
-    facts = _facts({pod: shown[:step]}, tray)
-    told = _told(shown[step - 1], tray) if step else say("tray.start")
-    return picture(say("tray.title", pod=pod), told, Column(*rows, facts, gap=4), width)
+    facts = _facts({pod.name: shown[:step]}, tray)
+    sentence = _told(shown[step - 1], tray) if step else say("tray.start")
+    return picture(say("tray.title", pod=pod.name), sentence, Column(*rows, facts, gap=4), width)
 
 
 def _pair(left: Part, *right: Part) -> Row:
@@ -132,15 +143,14 @@ def _facts(pods: Mapping[str, Sequence[Turn]], tray: bool = True) -> Facts:
     return Facts(table("tray", "pod container asks gets free.left" + " reused tray.left" * tray, rows))
 
 
-def tray_multiples(
-    cases: Mapping[str, tuple[Sequence[Turn], Sequence[str]]], width: float = WIDTH
-) -> Picture:
-    """Draw a card for each title with its turns and sums: what each container gets, and where it comes from."""
+def side_by_side(pods: Mapping[str, tuple[Machine, Pod]], width: float = WIDTH) -> LivePicture:
+    """Small multiples: pods by their titles, each with the machine that it comes to."""
+    cases = {title: told(*case) for title, case in pods.items()}
     cards = [
         Card(title, *(Row(_name(turn), _got(turn, title)) for turn in shown), *map(Words, sums))
         for title, (shown, sums) in cases.items()
     ]
     held = [len(frozenset[str]().union(*(turn.taken for turn in shown))) for shown, _ in cases.values()]
-    told = say("tray.held-each", counts=", ".join(map(str, held)))
+    sentence = say("tray.held-each", counts=", ".join(map(str, held)))
     facts = _facts({title: shown for title, (shown, _) in cases.items()})
-    return picture(say("tray.multiples"), told, Column(Grid(*cards, across=3), facts), width)
+    return LivePicture(picture(say("tray.multiples"), sentence, Column(Grid(*cards, across=3), facts), width))

@@ -9,7 +9,8 @@ from kubedev.kubelet.cpu.cpu_policy import NO_CPUS, new_static_policy
 from kubedev.kubelet.cpu.cpu_topology import CPUTopology
 from kubedev.views.catalogue import say
 from kubedev.views.images.firsts import First, screen
-from kubedev.views.node.cpus import CPUBoard, May, cpus_picture
+from kubedev.views.node.cpu_board import CPUBoard, May
+from kubedev.views.node.cpus import cpus_picture
 from kubedev.views.picture import Picture
 from kubedev.views.style import WIDTH
 

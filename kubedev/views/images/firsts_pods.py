@@ -2,20 +2,10 @@
 lab 08, where a kubelet ends and another one begins with its file.
 """
 
-from collections.abc import Sequence
-
-from kubedev.api.messages import (
-    AllocateResponse,
-    ContainerAllocateResponse,
-    Device,
-    converse,
-)
 from kubedev.api.objects import Container, Pod
 from kubedev.api.quantity import Quantity
-from kubedev.kubelet.devices.capacity import with_plugin
+from kubedev.cluster.machine import GPU, Machine, on
 from kubedev.kubelet.devices.checkpoint import checkpoint_text
-from kubedev.kubelet.devices.device_manager import AllocationDecision, allocate
-from kubedev.kubelet.devices.devices import DeviceManagerState
 from kubedev.views.catalogue import say
 from kubedev.views.devices.checkpoint import file_leaves
 from kubedev.views.grammar import Card, Part, Row, Space, Words
@@ -27,28 +17,17 @@ from kubedev.views.parts.wires import Way, Wired
 from kubedev.views.picture import Look
 from kubedev.views.style import DeviceState
 
-__all__ = ["allocations", "forgotten", "reused"]
+__all__ = ["forgotten", "reused"]
 
-_GPU = "example.com/gpu"
-
-
-def allocations(pod: Pod, ids: Sequence[str]) -> tuple[DeviceManagerState, list[AllocationDecision]]:
-    """Give a pod's containers their devices, of so many that are free: the state after it, and the decisions."""
-    state = with_plugin(DeviceManagerState(), _GPU, [Device(i) for i in ids])
-    decisions = []
-    for container in (*pod.init_containers, *pod.containers):
-        talk = allocate(state, pod, container, [pod])
-        state, decision = converse(talk, lambda _: AllocateResponse((ContainerAllocateResponse(),)))
-        decisions.append(decision)
-    return state, decisions
+_FOUR = Machine.of(1, gpu=on(None, "d0 d1 d2 d3"))
 
 
 def reused() -> First:
     """Lab 07: what the init container gets is told; where the next one's devices come from is not."""
-    ids, count = ("d0", "d1", "d2", "d3"), 2
-    load, app = (Container(name, limits={_GPU: Quantity.of(count)}) for name in ("load", "app"))
-    (decision, _) = allocations(Pod("web", uid="web", containers=(app,), init_containers=(load,)), ids)[1]
-    taken, bodies = decision.decisions[0].devices or frozenset(), []
+    ids, count = _FOUR.devices, 2
+    load, app = (Container(name, limits={GPU: Quantity.of(count)}) for name in ("load", "app"))
+    pod = Pod("web", uid="web", containers=(app,), init_containers=(load,))
+    taken, bodies = _FOUR.device_decisions(pod)["load"].devices or frozenset(), []
     for now in range(4):
         held = taken if now >= 2 else frozenset()
         free = [Shown(i, DeviceState.FREE, f"cell/{i}") for i in ids if i not in held]
@@ -67,10 +46,10 @@ def reused() -> First:
 
 def forgotten() -> First:
     """Lab 08: what a kubelet has in its memory and what it writes; not what the next one knows."""
-    app = Container("app", limits={_GPU: Quantity.of(2)})
+    app = Container("app", limits={GPU: Quantity.of(2)})
     pod = Pod("trainer", uid="trainer", containers=(app,))
-    state, _ = allocations(pod, ("d0", "d1", "d2", "d3"))
-    held, bodies = sorted(state.allocated_devices[_GPU]), []
+    state = _FOUR.after(pod).kubelet.devices
+    held, bodies = sorted(state.allocated_devices[GPU]), []
     for now in range(5):
         cells = [Shown(i, DeviceState.ALLOCATED, f"cell/{i}") for i in held]
         known: list[Part] = [Words(say("restart.held", name="trainer"), "muted"), Cells(*cells, high=40)]

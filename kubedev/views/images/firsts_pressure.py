@@ -9,7 +9,8 @@ from kubedev.kubelet.pressure.ranking import RankBy, rank
 from kubedev.kubelet.pressure.usage import MemoryStats, PodStats, Summary
 from kubedev.views.catalogue import say
 from kubedev.views.images.firsts import First, screen
-from kubedev.views.node.pressure import Gauge, Look, Memory, pressure_picture
+from kubedev.views.node.gauge import Gauge, Look, Memory
+from kubedev.views.node.pressure import pressure_picture
 from kubedev.views.picture import Picture
 from kubedev.views.style import WIDTH
 

@@ -5,6 +5,7 @@ from dataclasses import replace
 from kubedev.api.messages import Device, PreferredAllocationResponse, converse
 from kubedev.api.objects import Container, Pod
 from kubedev.api.quantity import Quantity
+from kubedev.cluster.machine import Machine
 from kubedev.kubelet.devices.allocation import DeviceRequest, DevicesToAllocate, devices_to_allocate
 from kubedev.kubelet.devices.capacity import with_plugin
 from kubedev.kubelet.devices.devices import DeviceManagerState
@@ -12,8 +13,7 @@ from kubedev.views.catalogue import say
 from kubedev.views.devices.allocation_multiples import allocation_multiples
 from kubedev.views.devices.stream_ends import StreamEnd, stream_ends_picture
 from kubedev.views.devices.timeline import Sample
-from kubedev.views.devices.tray import tray_picture, turns
-from kubedev.views.images.firsts_pods import allocations
+from kubedev.views.devices.tray import draw
 from kubedev.views.picture import Picture
 from kubedev.views.style import WIDTH
 
@@ -62,9 +62,6 @@ def tray(width: float = WIDTH) -> Picture:
     def asks(name: str, count: int, policy: str | None = None) -> Container:
         return Container(name, limits={_GPU: Quantity.of(count)}, restart_policy=policy)
 
-    inits, ids = (asks("load", 2), asks("check", 1), asks("proxy", 1, "Always")), ("d0", "d1", "d2", "d3")
+    inits = (asks("load", 2), asks("check", 1), asks("proxy", 1, "Always"))
     pod = Pod("web", uid="web", containers=(asks("app", 2),), init_containers=inits)
-    state, decisions = allocations(pod, ids)
-    shown = turns(pod, decisions, _GPU, frozenset(ids), state.devices_to_reuse["web"][_GPU])
-    held = say("tray.held", count=len(state.allocated_devices[_GPU]), devices="d0, d1, d2")
-    return tray_picture("web", shown, [say("tray.counted", count=3), held], len(shown), width=width)
+    return draw(Machine.of(1, gpu=4), pod, width=width)

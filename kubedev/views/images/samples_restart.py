@@ -6,13 +6,12 @@ from kubedev.api.messages import Device, DevicePluginOptions
 from kubedev.api.objects import Container, Node, Pod
 from kubedev.api.quantity import Quantity
 from kubedev.cluster.journal import Journal
+from kubedev.cluster.machine import Machine
 from kubedev.cluster.state import ClusterState, ContainerState, Message, PluginState
 from kubedev.cluster.store import Store
 from kubedev.kubelet.devices import device_manager
 from kubedev.kubelet.devices.checkpoint import checkpoint_text
-from kubedev.kubelet.kubelet_state import new_kubelet
 from kubedev.views.devices.restart import restart_picture
-from kubedev.views.images.firsts_pods import allocations
 from kubedev.views.picture import Picture
 from kubedev.views.style import WIDTH
 
@@ -26,11 +25,10 @@ def restart(width: float = WIDTH) -> Picture:
     ids = ("d0", "d1", "d2", "d3")
     app = Container("app", limits={_GPU: Quantity.of(2)})
     pod = Pod("trainer", uid="trainer", containers=(app,), node_name=_NODE, phase="Running")
-    known, _ = allocations(pod, ids)
+    kubelet = Machine.of(1, gpu=[*map(Device, ids)]).after(pod).kubelet
     plugin = PluginState(
         _NODE, _GPU, tuple(map(Device, ids)), DevicePluginOptions(), "registered", heard=True
     )
-    kubelet = replace(new_kubelet(Node(_NODE), ""), devices=known)
     one = ClusterState(
         store=Store(pods={pod.uid: pod}),
         kubelets={_NODE: kubelet},
@@ -39,7 +37,7 @@ def restart(width: float = WIDTH) -> Picture:
     )
     one = _says(one, 4, 4)
     gone = _says(replace(one, now=60.0, plugins={(_NODE, _GPU): replace(plugin, phase="dead")}), 4, 0)
-    read = device_manager.restart(checkpoint_text(known), 70.0)
+    read = device_manager.restart(checkpoint_text(kubelet.devices), 70.0)
     said = Journal([Message(1, 70.0, "local", "you", f"kubelet/{_NODE}", "kubelet-restarted")])
     again = replace(gone, now=70.0, kubelets={_NODE: replace(kubelet, devices=read)}, messages=said)
     zero = _says(again, 0, 0)
