@@ -36,8 +36,12 @@ def default_pod(pod: Pod) -> Pod:
     """A pod as the API server stores it: missing requests are copied from the limits, one resource at a time.
 
     Quantities are rounded up to thousandths. A pod on the host's network takes its container ports there.
+    Raises TypeError for what is not a pod, such as the text of a manifest.
     """
-
+    if not isinstance(pod, Pod):
+        raise TypeError(
+            f"expected a Pod, got {type(pod).__name__}; the text of a manifest has to be read first"
+        )
     return replace(
         pod,
         containers=default_containers(Same(pod.containers), pod.host_network),

@@ -10,6 +10,7 @@ from kubedev.lab import Lab, Machine, numa, on, pods, tray
 from kubedev.views.picture import Text
 from tests.conftest import ROOT
 from tests.notebooks.exercises import Notebook, answers, check_with, facts
+from tests.unit.picture_checks import problems
 
 NAME = "07-init-and-sidecars"
 GPU = "example.com/gpu"
@@ -194,3 +195,18 @@ def test_a_wrong_answer_is_told_what_is_broken(exercise: int, answer: str, sente
     checked = check_with(NAME, exercise, answer)
     assert not checked
     assert any(sentence in broken for broken in checked.broken), checked.broken
+
+
+def test_an_init_container_that_runs_again_has_the_devices_of_its_record() -> None:
+    pod = pods.pod(asks("app", 1), init=[asks("load", 3)], name="web")
+    again = Machine.of(1, gpu=4).after(pod).restarted(runs=False).listed("gpu", on(0, "d0 d1 d2 d3"))
+    assert (again.refusal(pod), again.device_decisions(pod)["load"].devices) == ("", None), (
+        "nothing new is taken"
+    )
+    assert again.after(pod).held_by("web") == ("d0", "d1", "d2")
+
+
+@pytest.mark.parametrize("count", [8, 64])
+def test_the_masks_of_a_pod_with_an_init_container_are_whole(count: int) -> None:
+    pod = pods.pod(asks("app", 1), init=[asks("load", count * 3 // 4)])
+    assert problems(numa.draw_scopes(Machine.of(2, gpu=count), pod, "restricted", "container")) == []

@@ -314,3 +314,31 @@ def test_a_wrong_answer_is_told_what_is_broken(exercise: int, answer: str, sente
     checked = check_with(NAME, exercise, answer)
     assert not checked
     assert any(sentence in broken for broken in checked.broken), checked.broken
+
+
+def test_b12_a_trail_of_failed_pods_and_one_that_runs(lab: Notebook) -> None:
+    lab.run("again-trail-run")
+    assert [row[2:] for row in lab.names["rows"]] == [
+        *((f"web-{n}", "Failed", NO_HEALTHY) for n in (1, 2, 3)),
+        ("web-4", "Pending", "0/1 nodes are available: 1 Insufficient example.com/gpu."),
+        ("web-4", "Running", ""),
+    ]
+
+
+def test_an_ended_pod_keeps_its_record_until_another_asks_for_devices(lab: Notebook) -> None:
+    lab.run("predict-reboot-run")
+    run = lab.names["lab"]
+    run.apply(pods.pod_yaml("plain", {}))
+    assert "trainer" in run.checkpoint()
+    run.apply(pods.pod_yaml("next", {GPU: 1}))
+    assert "trainer" not in run.checkpoint()
+
+
+def test_the_grace_begins_anew_with_each_restart(lab: Notebook) -> None:
+    run = lab.say("node('08-grace')")
+    run.kill_plugin(GPU)
+    run.advance(200)
+    run.restart_kubelet()
+    for seconds, known in ((290, True), (30, False)):
+        run.advance(seconds)
+        assert (run.state.kubelets["gpu-node-1"].devices.endpoint(GPU) is not None) is known

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubedev.lab import Lab, pods, restarts
+from kubedev.lab import Lab, Machine, pods, restarts
 from kubedev.views.devices.checkpoint import file_leaves
 from kubedev.views.grammar import picture
 from kubedev.views.parts.lanes import Lanes, Life
@@ -134,3 +134,20 @@ def test_a_pod_that_is_bound_under_a_name_that_was_there_before() -> None:
     with node(4) as lab:
         lab.delete("trainer")
         assert admin.bind(lab, "trainer", GPU) == "Running"
+
+
+@pytest.mark.parametrize("count", [8, 64])
+def test_files_multiples_and_questions_are_whole(count: int) -> None:
+    with node(count) as lab:
+        machine, text = Machine.known_to(lab), lab.checkpoint()
+        lab.restart_kubelet(reboot=True)
+        assert problems(restarts.side_by_side({"one": lab, "two": lab}).picture) == []
+        assert problems(restarts.files({"whole": text, "cut": text[:-9]}).picture) == []
+        assert problems(restarts.draw_again(machine.restarted(runs=False), *machine.pods)) == []
+
+
+def test_the_lives_are_those_of_the_plugin_that_there_is() -> None:
+    with Lab("another resource", nodes=1, transport="memory") as lab:
+        lab.plugin("vendor.io/nic", devices=3)
+        assert "3 / 3" in restarts.draw(lab, lab.position).sentence
+        assert "3 / 3" in restarts.side_by_side({"no pod": lab}).picture.sentence

@@ -88,3 +88,10 @@ def test_the_graph_knows_what_a_container_is_in_its_pod() -> None:
             for name in ("load", "proxy", "check", "app")
         }
         assert roles == {"load": "init", "proxy": "sidecar", "check": "init", "app": "app"}
+
+
+def test_a_pod_is_drawn_as_the_api_server_takes_it() -> None:
+    machine = Machine.of(1, gpu=4)
+    assert "counts 2" in tray.told(machine, pods.pod(pods.container("app", limits={GPU: 2})))[1][0]
+    with pytest.raises(ValueError, match="Limit must be set"):
+        tray.draw(machine, pods.pod(pods.container("app", {GPU: 2})))

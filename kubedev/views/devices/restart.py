@@ -35,7 +35,7 @@ Was = tuple[str, Look, int]
 
 def draw(lab: HasHistory, step: int, width: int = WIDTH, knobs: bool = True) -> Picture:
     """The lives on a lab's node up to a step, for `lab.show`, and the file between two kubelets."""
-    return restart_picture(_states(lab, step), GPU, width, knobs)
+    return restart_picture(_states(lab, step), _resource(lab), width, knobs)
 
 
 def watch(lab: HasHistory, step: int, width: int = WIDTH) -> Picture:
@@ -49,11 +49,16 @@ def side_by_side(labs: Mapping[str, HasHistory]) -> LivePicture:
     for title, lab in labs.items():
         states = _states(lab, len(lab.history) - 1)
         running = [sum(pod.phase == "Running" for pod in state.store.pods.values()) for state in states]
-        cards.append(Card(title, _lives(states[running.index(max(running)) :], GPU, most=5)))
+        cards.append(Card(title, _lives(states[running.index(max(running)) :], _resource(lab), most=5)))
         pods = (f"{pod.name} {pod.phase or 'Pending'}" for pod in states[-1].store.pods.values())
-        said = ", ".join([_moment(states[-1], GPU)["status"][0], *pods])
+        said = ", ".join([_moment(states[-1], _resource(lab))["status"][0], *pods])
         told.append(say("restart.case", title=title, said=said))
     return LivePicture(picture(say("restart.multiples"), " ".join(told), Grid(*cards, across=2)))
+
+
+def _resource(lab: HasHistory) -> str:
+    """That of the lab's first plugin."""
+    return next((plugin.resource for plugin in lab.history.state.plugins.values()), GPU)
 
 
 def _states(lab: HasHistory, step: int) -> list[ClusterState]:

@@ -6,8 +6,10 @@ The tray is what the kubelet calls devicesToReuse. A container keeps its row, it
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from kubedev.api.defaults import default_pod
 from kubedev.api.objects import Pod
 from kubedev.api.requests import pod_requests
+from kubedev.api.validation import validate_pod
 from kubedev.cluster.machine import GPU, Machine
 from kubedev.kubelet.devices.devices import Ids
 from kubedev.views.catalogue import say
@@ -44,8 +46,11 @@ class Turn:
 
 def told(machine: Machine, pod: Pod) -> tuple[Sequence[Turn], Sequence[str]]:
     """The turns of a pod's containers at a machine's GPUs, up to the first refusal; what the scheduler counts then, and
-    what records hold.
+    what records hold. ValueError for resources that the API server refuses.
     """
+    pod = default_pod(pod)
+    if wrong := [problem for problem in map(str, validate_pod(pod)) if ".resources" in problem]:
+        raise ValueError(f'The Pod "{pod.name}" is invalid: {wrong[0]}')
     found, after = machine.device_decisions(pod), machine.after(pod)
     free, tray = machine.kubelet.devices.free(GPU), after.reusable().get(pod.uid, frozenset())
     before, made = [one.sets.reusable for one in found.values()] + [tray], list[Turn]()
