@@ -6,6 +6,7 @@ from functools import reduce
 from itertools import repeat
 from typing import Any
 
+from kubedev.api.defaults import default_pod
 from kubedev.api.manifests import load
 from kubedev.api.objects import ContainerImage, Node, Pod
 from kubedev.api.pod_groups import PodDisruptionBudget
@@ -36,7 +37,7 @@ from kubedev.views.catalogue import say
 from kubedev.views.controls import Button, act
 from kubedev.views.part import Knob
 from kubedev.views.picture import Picture
-from kubedev.views.scheduling.fits import Asked, asked_picture, fits_picture, fits_pictures
+from kubedev.views.scheduling.fits import NAMED, Asked, asked_picture, fits_picture, fits_pictures
 from kubedev.views.scheduling.placed import draw as placed_picture
 from kubedev.views.style import WIDTH
 from kubedev.views.widgets.live import LivePicture
@@ -84,7 +85,7 @@ def node(
     named = {"kubernetes.io/hostname": name, **(labels or {})}
     held = tuple(ContainerImage((n,), Quantity.parse(size).value()) for n, size in (images or {}).items())
     made = Node(name, named, {}, taints, unschedulable, amounts, amounts, held)
-    there = (replace(each, node_name=name, start_time=each.start_time or 0.0) for each in holds)
+    there = (replace(default_pod(each), node_name=name, start_time=each.start_time or 0.0) for each in holds)
     return NodeInfo.of(made, (*((first, *others) if requested or pods > 1 else ()), *there))
 
 
@@ -127,11 +128,15 @@ def decide(
     """One cycle of the scheduler, by default Kubernetes' own: `message` is what the pod's condition would say.
 
     `storage` are volumes, claims and the like; `start` is the number of the node to look at first; `budgets` are
-    those that a search for victims looks at.
+    those that a search for victims looks at. The pod is taken as the API server stores it; ValueError for one that
+    does not come into the queue.
     """
+    pod, profile = default_pod(pod), profile or default_framework()
+    if not (gate := profile.pre_enqueue(pod)).is_success:
+        raise ValueError(say("cycle.gated", pod=pod.name, why=gate.message))
     stored = reduce(Storage.with_object, storage, Storage())
     snapshot = Snapshot.of(Context(tuple(nodes), storage=stored), budgets=budgets)
-    return schedule_one(profile or default_framework(), pod, snapshot, start)
+    return schedule_one(profile, pod, snapshot, start)
 
 
 def place(
@@ -150,7 +155,7 @@ def place(
         name = decide(one, [*now.values()], profile).node_name if given is None else given
         placed[one.name] = name
         if name:
-            now[name] = now[name].add_pod(replace(one, node_name=name))
+            now[name] = now[name].add_pod(replace(default_pod(one), node_name=name))
     return placed, tuple(now.values())
 
 
@@ -161,14 +166,18 @@ def verdicts(
     storage: Iterable[StorageObject] = (),
 ) -> dict[str, str]:
     """What each node says: fits, or refuses."""
-    found = decide(pod, nodes, profile, storage).found
-    checks = found.checks if found else {}
-    return {name: say(f"fits.{'fits' if c.status.is_success else 'refuses'}") for name, c in checks.items()}
+    decision = decide(pod, nodes, profile, storage)
+    said = {info.name: decision.status(info.name) for info in nodes}
+    return {
+        name: say(f"fits.{'fits' if s.is_success else 'refuses'}")
+        for name, s in said.items()
+        if s is not None
+    }
 
 
 def kubelet(pod: Pod, node: NodeInfo) -> PredicateAdmission:
     """What the node's kubelet checks itself when the pod is bound to it."""
-    return admit_by_predicates(node.node, pod, [there.pod for there in node.pods])
+    return admit_by_predicates(node.node, default_pod(pod), [there.pod for there in node.pods])
 
 
 def draw(pod: Pod, nodes: Sequence[NodeInfo], looked: int | None = None) -> Picture:
@@ -195,7 +204,7 @@ def side_by_side(title: str, cases: Mapping[str, tuple[Any, ...]], kubelets: boo
         if kubelets:
             admission = kubelet(one, at)
             words = say("fits.admitted") if admission.admit else f"{admission.reason}: {admission.message}"
-        asked.append(Asked(name, at, compute_pod_resource_request(one), refused, words))
+        asked.append(Asked(name, at, compute_pod_resource_request(default_pod(one)), refused, words))
     return LivePicture(asked_picture(title, asked))
 
 
@@ -211,6 +220,11 @@ def play(queue: Sequence[Pod], nodes: Sequence[NodeInfo], resource: str) -> Turn
 
     The value is the node of each pod so far, an empty text for one that was left Pending.
     """
+    names = [info.name for info in nodes]
+    if len(names) > NAMED:
+        raise ValueError(
+            f"expected at most {NAMED} nodes, so that each has a card to press, got {len(names)}"
+        )
 
     def there(chosen: tuple[str, ...]) -> tuple[NodeInfo, ...]:
         return place(queue, nodes, chosen=chosen)[1]
@@ -234,10 +248,11 @@ def play(queue: Sequence[Pod], nodes: Sequence[NodeInfo], resource: str) -> Turn
         if len(chosen) == len(queue):
             raise ValueError(say("play.over"))
         pod = queue[len(chosen)]
-        found = decide(pod, there(chosen)).found
-        if found and not found.checks[node].status.is_success:
-            why = found.checks[node].status.message
-            raise ValueError(say("play.refused", node=node, pod=pod.name, why=why))
+        if node not in names:
+            raise ValueError(f"expected one of the nodes {', '.join(names)}, got {node!r}")
+        decision = decide(pod, there(chosen))
+        if (status := decision.status(node)) is None or not status.is_success:
+            raise ValueError(say("play.refused", node=node, pod=pod.name, why=(status or decision).message))
         return (*chosen, node)
 
     def skip(chosen: tuple[str, ...]) -> tuple[str, ...]:

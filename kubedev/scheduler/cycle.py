@@ -6,7 +6,7 @@ Go: `pkg/scheduler/schedule_one.go: schedulingCycle, schedulePod, findNodesThatF
 """
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import Enum
 from functools import lru_cache
 
@@ -45,7 +45,7 @@ class Decision:
 
     `nominated_node_name`: None leaves the pod's nomination as it is, an empty text clears it. `message` is
     what the user reads; empty if the pod is scheduled. `next_start` is where the next cycle begins to look at
-    nodes.
+    nodes. `framework` is the profile that looked at them.
     """
 
     pod: Pod
@@ -60,6 +60,16 @@ class Decision:
     unschedulable_plugins: tuple[str, ...] = ()
     pending_plugins: tuple[str, ...] = ()
     next_start: int = 0
+    framework: Framework | None = field(default=None, compare=False, repr=False)
+
+    def status(self, node_name: str) -> Status | None:
+        """What was found of one node, by a filter or by PreFilter; None if its turn did not come."""
+        if self.found is None:
+            return None
+        if node_name in self.found.checks:
+            return self.found.checks[node_name].status
+        absent, worth_a_look = self.found.statuses.absent, self.found.pre_filtered.node_names or ()
+        return absent if absent.reasons and node_name not in worth_a_look else None
 
     def answers(self, node_name: str) -> tuple[PluginAnswer, ...]:
         """Every filter's answer for one node, in order; empty if the node was not looked at."""
@@ -97,7 +107,9 @@ def schedule_one(
         return Decision(pod, Outcome.UNSCHEDULABLE, message=NO_NODES_AVAILABLE, nominated_node_name="")
     way = way_of(framework, pod, snapshot)
     found, next_start = way.find(start)
-    decision = Decision(pod, Outcome.SCHEDULED, num_all_nodes=total, found=found, next_start=next_start)
+    decision = Decision(
+        pod, Outcome.SCHEDULED, num_all_nodes=total, found=found, next_start=next_start, framework=framework
+    )
     if found.error:
         return failed(decision, found.error)
     if not found.feasible:

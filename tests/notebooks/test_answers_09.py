@@ -223,3 +223,8 @@ def test_b60_what_turns_over_fits_and_with_plain_arithmetic_does_not(
     assert scheduling.kubelet(pod, node).admit
     plain = fits(compute_pod_resource_request(pod, ["128684"]), node)
     assert [lack.resource_name for lack in plain] == ["cpu", "memory"]
+
+
+def test_not_every_large_number_comes_out_as_nothing() -> None:
+    assert (pods.Quantity.parse("50E").value(), pods.Quantity.parse("10P").milli_value()) == (0, 0)
+    assert pods.Quantity.parse("20000000000000000000").value() == 2 * 10**19 - 2**64

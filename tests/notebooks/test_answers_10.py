@@ -275,9 +275,7 @@ def test_a_plugin_of_ones_own_is_asked_at_filter_and_score(
     )
 
 
-def test_a_binding_that_fails_is_forgotten_and_wakes_others(
-    lab: Notebook, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_a_binding_that_fails_is_forgotten(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
     lab.run("bind-predict", "bind-scene", "bind-run")
     first, *_, last = capsys.readouterr().out.splitlines()
     assert (
@@ -358,7 +356,8 @@ def test_b58_exercise_one_by_other_strategies(lab: Notebook, strategy: str, wait
             "100 * (node_info.requested.get(gpu) + asked(pod)) // node_info.allocatable.get(gpu)",
             "no GPU: your answer gives ('3 of 4',)",
         ),
-        ("100 * node_info.requested.get(gpu)", "'NoneType' object has no attribute 'best'"),
+        ("100 * node_info.requested.get(gpu)", "it should in the range of [0, 100]"),
+        ("100 / 3", "expected a whole number"),
     ],
 )
 def test_exercise_two_answered_wrongly(lab: Notebook, body: str, sentence: str) -> None:
@@ -376,3 +375,13 @@ def test_exercise_two_answered_wrongly(lab: Notebook, body: str, sentence: str) 
 )
 def test_exercise_three_answered_in_other_ways(lab: Notebook, answer: str, broken: int) -> None:
     assert len(lab.exercise("three", f"which = lambda ask: {answer}").broken) == broken
+
+
+def test_one_pod_in_a_zone_outweighs_half_a_node(lab: Notebook) -> None:
+    lab.run("weights-scene", "weights-spread-picture")
+    assert [lab.say(f"spread({n}).node_name") for n in range(3)] == ["roomy", "tight", "tight"]
+    gains = {
+        one.plugin: one.weighted("tight") - one.weighted("roomy")
+        for one in lab.say("spread(1).scores.plugins")
+    }
+    assert (gains["PodTopologySpread"], gains["NodeResourcesFit"]) == (200, pytest.approx(-50, abs=1))

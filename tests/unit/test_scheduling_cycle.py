@@ -180,6 +180,19 @@ def test_a_failed_binding_gives_the_room_back() -> None:
     assert here.state.cache.assumed == {}
 
 
+def test_a_failed_binding_wakes_a_pod_that_was_refused_for_its_room() -> None:
+    here = World()
+    here.node(make_node("n0"))
+    here.pod(make_pod("first", cpu="4"))
+    here.state, _, (bind,) = schedule_next(here.state, 0)
+    assert isinstance(bind, Bind)
+    here.pod(make_pod("second", cpu="4"))
+    here.wait(5)
+    assert here.place("second") is Place.UNSCHEDULABLE
+    here.state, _ = bind_finished(here.state, bind.pod, bind.node_name, "the API server is away", here.now)
+    assert here.place("second") is Place.ACTIVE
+
+
 def test_a_pod_nobody_confirms_expires_where_there_is_a_time_to_live() -> None:
     state = World(SchedulerState(cache=Cache(ttl=30)))
     state.node(make_node("n0"))

@@ -35,7 +35,7 @@ def fleet(count: int) -> list[NodeInfo]:
 
 def moments(count: int) -> list[Cycle]:
     framework = default_framework()
-    return Cycle.of(scheduling.decide(TRAINER, fleet(count), framework), framework)
+    return Cycle.of(scheduling.decide(TRAINER, fleet(count), framework))
 
 
 def texts(shown: Picture) -> list[str]:
@@ -56,7 +56,7 @@ def test_nodes_do_not_overlap_and_nothing_is_cut(count: int, width: float) -> No
 
 def test_of_many_nodes_those_that_were_stopped_alike_share_a_row_and_all_are_told() -> None:
     end = moments(200)[-1]
-    stops = Counter(end.stop(node) for node in end.nodes)
+    stops = Counter(end.nodes[node] for node in end.nodes)
     said = texts(end.picture())
     assert {f"{count} nodes" for stop, count in stops.items() if stop} <= set(said)
     assert f"{stops[0] - 6} more" in said
@@ -79,7 +79,7 @@ def test_a_node_keeps_its_row_from_moment_to_moment() -> None:
 def test_a_decision_without_a_node_ends_at_post_filter() -> None:
     framework = default_framework()
     full = [scheduling.node("a", {"cpu": 1}), scheduling.node("b", {"cpu": 2})]
-    last = Cycle.of(scheduling.decide(TRAINER, full, framework), framework)[-1]
+    last = Cycle.of(scheduling.decide(TRAINER, full, framework))[-1]
     assert "PostFilter" in [m.text for m in last.picture().marks if isinstance(m, Pill)]
     assert problems(last.picture()) == []
 
@@ -87,7 +87,7 @@ def test_a_decision_without_a_node_ends_at_post_filter() -> None:
 def test_a_tie_is_told_as_one() -> None:
     nodes = [scheduling.node(name, {"cpu": 16, "memory": "64Gi", GPU: 8}) for name in "abc"]
     framework = default_framework()
-    last = Cycle.of(scheduling.decide(TRAINER, nodes, framework), framework)[-1]
+    last = Cycle.of(scheduling.decide(TRAINER, nodes, framework))[-1]
     assert last.picture().sentence.startswith("3 nodes share the highest sum")
 
 
@@ -261,3 +261,55 @@ def test_what_is_refused_is_told_where_it_was_done_and_changes_nothing() -> None
     assert (shown.value, len(shown.frames)) == (1, 1)
     with pytest.raises(ValueError, match="expected one of add; got take"):
         shown.act({"do": "take"})
+
+
+@pytest.mark.parametrize("count", [8, 24, 200])
+@pytest.mark.parametrize(("method", "point"), [("pre_filter", 2), ("filter", 3), ("score", 6)])
+def test_a_plugin_that_fails_ends_the_picture_there_with_its_error(
+    method: str, point: int, count: int
+) -> None:
+    profile = scheduling.profile("", type("Mine", (), {method: lambda *_: 1 / 0}))
+    last = Cycle.of(scheduling.decide(TRAINER, fleet(count), profile))[-1]
+    shown = last.picture()
+    assert (last.point, problems(shown)) == (point, [])
+    assert shown.sentence.startswith("A plugin fails")
+    assert "division by zero" in " ".join(texts(shown))
+
+
+@pytest.mark.parametrize(("count", "why"), [(8, '"data" not found'), (0, "no nodes available")])
+def test_a_refusal_before_any_node_is_told(count: int, why: str) -> None:
+    pod = pods.from_spec("p", volumes=[{"name": "v", "persistentVolumeClaim": {"claimName": "data"}}])
+    nodes = fleet(count)
+    for shown in (cycle.draw(scheduling.decide(pod, nodes)), scheduling.draw(pod, nodes)):
+        assert problems(shown) == []
+        assert why in " ".join(texts(shown))
+    assert [*scheduling.verdicts(pod, nodes).values()] == ["refuses"] * count
+
+
+def test_what_has_no_cycle_says_why() -> None:
+    with pytest.raises(ValueError, match=r"waiting for scheduling gates: \[a\]"):
+        scheduling.decide(pods.from_spec("p", schedulingGates=[{"name": "a"}]), fleet(2))
+    with pytest.raises(TypeError, match="expected a Pod, got str"):
+        scheduling.decide(pods.manifest(), fleet(2))
+
+
+@pytest.mark.parametrize("name", ["n", "a-node-with-a-name-as-long-as-a-cloud-gives-it-"])
+@pytest.mark.parametrize("count", [2, 24, 200])
+def test_names_at_both_ends_of_the_curve_are_whole(count: int, name: str) -> None:
+    nodes = [scheduling.node(f"{name}{n}", {GPU: 64}, {GPU: 63 - n * 63 % 72}) for n in range(count)]
+    shape, pod = ((0, 0), (100, 10)), pods.pod(pods.container("c", {GPU: 1}))
+    assert problems(curve.draw(shape, scheduling.decide(pod, nodes, scheduling.shaped(shape, GPU)))) == []
+
+
+@pytest.mark.parametrize(("first", "told"), [(1, "Only n001 has room"), (2, "0/2 nodes are available")])
+def test_a_curve_that_nobody_asked_says_so(first: int, told: str) -> None:
+    assert curve.draw(((0, 0), (100, 10)), scheduling.decide(TRAINER, fleet(4)[first:])).sentence.startswith(
+        told
+    )
+
+
+def test_a_game_names_its_nodes_and_has_no_more_than_can_be_pressed() -> None:
+    with pytest.raises(ValueError, match="n023, got 'n24'"):
+        scheduling.play([TRAINER], fleet(24), GPU).act({"do": "bind", "node": "n24"})
+    with pytest.raises(ValueError, match="at most 36 nodes"):
+        scheduling.play([TRAINER], fleet(37), GPU)

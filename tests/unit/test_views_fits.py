@@ -173,3 +173,23 @@ def test_cases_beside_one_another_have_both_answers(width: float) -> None:
         f"OutOf{GPU}",
         "OutOfpods",
     ]
+
+
+def test_nodes_that_were_not_looked_at_are_not_said_to_be_full() -> None:
+    shown = scheduling.draw(pods.from_spec("p"), [scheduling.node(f"n{n}", {}) for n in range(200)])
+    assert shown.sentence == "100 nodes with room are enough: the scheduler stopped after 100 of 200."
+
+
+def test_a_filter_that_has_no_word_of_its_own_refuses() -> None:
+    rule = {"maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "DoNotSchedule"}
+    assert (
+        texts(scheduling.draw(pods.from_spec("p", topologySpreadConstraints=[rule]), fleet(3))).count(
+            "refuses"
+        )
+        == 3
+    )
+
+
+def test_a_limit_alone_is_a_request() -> None:
+    two = [pods.pod(pods.container("c", limits={GPU: 1}), name=name) for name in "ab"]
+    assert scheduling.place(two, fleet(1))[0] == {"a": "n000", "b": ""}

@@ -81,4 +81,4 @@ def _cycle(framework: Framework, count: int) -> list[Cycle]:
         node = Node.parse({**manifest, "status": {"allocatable": amounts}})
         nodes.append(NodeInfo.of(node, [_pod("web", cpu, gpus)]))
     decision = schedule_one(framework, _pod("trainer", 4, 3), Snapshot.of(Context(tuple(nodes))))
-    return Cycle.of(decision, framework)
+    return Cycle.of(decision)

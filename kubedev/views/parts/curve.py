@@ -44,21 +44,29 @@ class Curve(Part):
             lambda x, y, _height: self._draw((x, y), y + head + self.high, width, strip, key),
         )
 
-    def _strip(self, unit: float) -> list[tuple[float, str, int]]:
-        """The names of what lies at one place across, and the row in which there is room for them."""
-        out: list[tuple[float, str, int]] = []
+    def _strip(self, unit: float) -> list[tuple[float, float, str, int]]:
+        """The names of what lies at one place across, with the pixel and the row at which there is room for them."""
+        out: list[tuple[float, float, str, int]] = []
         places = sorted({place[0] for place in self.marks.values()})
         for across in places:
             named = [name for name, place in self.marks.items() if place[0] == across]
-            words = ", ".join(named) if len(named) <= 4 else say("curve.many", count=len(named))
+            words = ", ".join(named)
+            if len(named) > 4 or text_width(words) > self.top[0] * unit:
+                words = say("curve.many", count=len(named))
             half, row = text_width(words) / 2 + 5, 0
-            while any(r == row and abs(across - a) * unit < half + text_width(w) / 2 + 5 for a, w, r in out):
+            middle = min(max(across * unit, half - _LEFT), self.top[0] * unit + 20 - half)
+            while any(r == row and abs(middle - m) < half + text_width(w) / 2 + 5 for _, m, w, r in out):
                 row += 1
-            out.append((across, words, row))
+            out.append((across, middle, words, row))
         return out
 
     def _draw(
-        self, corner: Point, base: float, width: float, strip: Sequence[tuple[float, str, int]], key: str
+        self,
+        corner: Point,
+        base: float,
+        width: float,
+        strip: Sequence[tuple[float, float, str, int]],
+        key: str,
     ) -> Iterator[Mark]:
         x, y = corner
         unit = ((width - _LEFT - 20) / self.top[0], -self.high / self.top[1])
@@ -74,7 +82,7 @@ class Curve(Part):
             yield Line(f"{key}/up/{n}", (at(0, up), at(self.top[0], up)), "rule")
             yield word(f"{key}/across/{n}/words", at(across, 0)[0], base + 24, f"{across:g}")
             yield word(f"{key}/up/{n}/words", x + _LEFT - 14, at(0, up)[1] + 5, f"{up:g}", anchor="end")
-        for across, words, row in strip:
+        for across, middle, words, row in strip:
             foot = y + line_height() * (row + 2)
             lowest = min(place[1] for place in self.marks.values() if place[0] == across)
             yield Line(
@@ -83,7 +91,7 @@ class Curve(Part):
                 "faint",
                 dashed=True,
             )
-            yield word(f"{key}/{across:g}/name", at(across, 0)[0], foot - 4, words, "ink")
+            yield word(f"{key}/{across:g}/name", x + _LEFT + middle, foot - 4, words, "ink")
         ends = [(0, self.points[0][1]), *self.points, (self.top[0], self.points[-1][1])]
         yield Line(f"{key}/curve", tuple(at(*point) for point in ends), "strong")
         yield Dots(f"{key}/marks", tuple(at(*place) for place in self.marks.values()), 5, "reusable")

@@ -1,12 +1,10 @@
 """One pod through the scheduling cycle: the extension points, the filters node by node, and the scores."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
 
-from kubedev.scheduler.cycle import Decision
-from kubedev.scheduler.framework import Framework
-from kubedev.scheduler.plugins.default_plugins import default_framework
+from kubedev.scheduler.cycle import Decision, Outcome
 from kubedev.views.catalogue import say
 from kubedev.views.controls import act
 from kubedev.views.grammar import Card, Column, Facts, Part, Row, Words, picture
@@ -26,62 +24,55 @@ _BRIEF = (0, 2, _FILTER, _SCORE, _RESERVE, _POINTS.index("Bind"))
 _NAMED = 12  # so many nodes have a row each; of more, those that were stopped alike share one
 
 
-def show(decision: Decision, profile: Framework | None = None, end: bool = False) -> Stage:
-    """A decision by a profile (by default Kubernetes' own) as a stage, from point to point, or at its `end` at once."""
-    frames = [Frame(moment.picture()) for moment in Cycle.of(decision, profile or default_framework())]
+def show(decision: Decision, end: bool = False) -> Stage:
+    """A decision as a stage, from point to point, or at its `end` at once."""
+    frames = [Frame(moment.picture()) for moment in Cycle.of(decision)]
     since = len(frames) - 1 if end else 0
     stage = Stage(frames, since=since, play=not end, on_action=lambda _, at, control: stage.tell(control, at))
     return stage
 
 
-def draw(decision: Decision, profile: Framework | None = None) -> Picture:
+def draw(decision: Decision) -> Picture:
     """The same as it ends, as a picture."""
-    return Cycle.of(decision, profile or default_framework())[-1].picture()
+    return Cycle.of(decision)[-1].picture()
 
 
 @dataclass(frozen=True, slots=True)
 class Cycle:
-    """A decision at one moment: the extension point, how many filters were asked by then, how many scores are there."""
+    """A decision at one moment: the extension point, how many filters were asked by then, how many scores are there.
+
+    `nodes` are those that were looked at, each with the number of the filter that stopped it, or 0.
+    """
 
     decision: Decision
-    framework: Framework
+    filters: Sequence[str]
+    nodes: Mapping[str, int]
     point: int
     asked: int
     scored: int
+    last: bool
 
     @classmethod
-    def of(cls, decision: Decision, framework: Framework) -> "list[Cycle]":
-        """All that there is to see, one after the other."""
-        filters = len(framework.at("filter"))
-        scores = len(decision.scores.plugins) if decision.scores else 0
-        end = cls(decision, framework, _POINTS.index("PostBind"), filters, scores)
-        stops = sorted({stop for name in end.nodes if (stop := end.stop(name))} | {filters})
+    def of(cls, decision: Decision) -> "list[Cycle]":
+        """All that there is to see, one after the other; an error ends it where it comes."""
+        found = decision.found
+        names = [plugin.name for plugin in decision.framework.at("filter")] if decision.framework else []
+        said = {node: found.checks[node].status for node in sorted(found.checks)} if found else {}
+        nodes = {node: 0 if s.is_success else names.index(s.plugin) + 1 for node, s in said.items()}
+        filters, scores = len(names), len(decision.scores.plugins) if decision.scores else 0
+        stops = sorted({*nodes.values(), filters} - {0}) if nodes else []
         seen = [(0, 0, 0), (1, 0, 0), (2, 0, 0), *((_FILTER, n, 0) for n in stops)]
         if scores:
             seen += [(_PRE_SCORE, filters, 0), *((_SCORE, filters, n) for n in range(1, scores + 1))]
-        after = range(_RESERVE, len(_POINTS)) if decision.node_name else [_POST_FILTER]
-        return [
-            cls(decision, framework, *moment) for moment in [*seen, *((n, filters, scores) for n in after)]
-        ]
-
-    @property
-    def filters(self) -> list[str]:
-        """The filters in their order."""
-        return [plugin.name for plugin in self.framework.at("filter")]
-
-    @property
-    def nodes(self) -> list[str]:
-        """The nodes that were looked at."""
-        return sorted(self.decision.found.checks) if self.decision.found else []
-
-    def stop(self, node: str) -> int:
-        """The number of the filter that stopped a node; 0 where none did."""
-        status = self.decision.found.checks[node].status if self.decision.found else None
-        return 0 if status is None or status.is_success else self.filters.index(status.plugin) + 1
+        if decision.node_name:
+            seen += [(n, filters, scores) for n in range(_RESERVE, len(_POINTS))]
+        elif found and not found.error:
+            seen.append((_SCORE if found.feasible else _POST_FILTER, filters, 0))
+        return [cls(decision, names, nodes, *moment, last=moment == seen[-1]) for moment in seen]
 
     def is_out(self, node: str) -> bool:
         """Whether a filter has stopped the node by now."""
-        return 0 < self.stop(node) <= self.asked
+        return 0 < self.nodes[node] <= self.asked
 
     def picture(self, width: float = WIDTH, brief: bool = False) -> Picture:
         """Draw it; a raw score opens to its arithmetic. In `brief` some points are left out, and filters' names."""
@@ -102,8 +93,11 @@ class Cycle:
         points = [n for n in range(len(_POINTS)) if not brief or n in _BRIEF]
         line = Pipeline([self._point(n) for n in points], points.index(self.point))
         sheet = Card("", Sheet(heads, list(self._rows()), last), *([] if brief else [Words(legend, "muted")]))
+        body: list[Part] = [facts, line, *([sheet] if self.nodes else [])]
+        if self.last and self.decision.message:
+            body.append(Card(self.decision.outcome.value, Words(self.decision.message, "unhealthy")))
         title = say("cycle.title", pod=self.decision.pod.name)
-        return picture(title, self._sentence(), Column(facts, line, sheet), width)
+        return picture(title, self._sentence(), Column(*body), width)
 
     def _asked(self) -> tuple[int, ...]:
         found = self.decision.found
@@ -116,6 +110,10 @@ class Cycle:
         said = _POINTS[self.point]
         if self.point >= _RESERVE and len(best) != 1:
             said = "tie" if best else "only"
+        elif self.last and self.decision.outcome is Outcome.ERROR:
+            said = "error"
+        elif self.last and not self.nodes:
+            said = "no-look"
         return say(
             f"cycle.{said}",
             out=len(self.nodes) - left,
@@ -134,7 +132,7 @@ class Cycle:
 
     def _point(self, n: int) -> Stop:
         group = "queue" if n < 2 else "scheduling" if n < _PRE_BIND else "binding"
-        fit = sum(not self.stop(node) for node in self.nodes)
+        fit = sum(not self.nodes[node] for node in self.nodes)
         skipped = (
             fit > 0 if n == _POST_FILTER else fit < 2 if n in (_PRE_SCORE, _SCORE) else n > _SCORE and not fit
         )
@@ -151,7 +149,7 @@ class Cycle:
         if len(self.nodes) <= _NAMED:
             yield from (self._row(node, node) for node in self.nodes)
             return
-        out = sorted((self.stop(node), self._told(node), node) for node in self.nodes if self.is_out(node))
+        out = sorted((self.nodes[node], self._told(node), node) for node in self.nodes if self.is_out(node))
         for _, alike in groupby(out, key=lambda each: each[:2]):
             same = [node for *_, node in alike]
             yield self._row(same[0], say("cycle.nodes", count=len(same)) if len(same) > 1 else same[0])
@@ -170,8 +168,8 @@ class Cycle:
     def _row(self, node: str, name: str, whole: bool = True) -> Entry:
         scores, stations, asked = self.decision.scores, len(self.filters), self._asked()
         if self.is_out(node):
-            way = Way(stations, asked, self.stop(node) - 1, stopped=True)
-            by = Words(self.filters[self.stop(node) - 1], "unhealthy", bold=True)
+            way = Way(stations, asked, self.nodes[node] - 1, stopped=True)
+            by = Words(self.filters[self.nodes[node] - 1], "unhealthy", bold=True)
             told = Row(by, Words(self._told(node)), shares=(0, 1), gap=10)
             return Entry((Words(name, "muted"), way), told)
         cells: list[Part] = [Words(name, bold=True), Way(stations, asked, self.asked)]
@@ -195,7 +193,7 @@ class Cycle:
         scores = self.decision.scores
         total = str(scores.totals[node]) if scores and node in scores.totals and self.scored else ""
         return (
-            (node, self.filters[self.stop(node) - 1], self._told(node), "")
+            (node, self.filters[self.nodes[node] - 1], self._told(node), "")
             if self.is_out(node)
             else (node, "", "", total)
         )

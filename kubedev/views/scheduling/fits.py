@@ -8,11 +8,11 @@ from string import ascii_lowercase
 
 from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY, PODS
 from kubedev.api.requests import Resource, compute_pod_resource_request
-from kubedev.scheduler.cycle import Decision
+from kubedev.scheduler.cycle import Decision, Outcome
 from kubedev.scheduler.node_info import NodeInfo
 from kubedev.scheduler.plugins.fits import InsufficientResource
 from kubedev.scheduler.status import Status
-from kubedev.views.catalogue import say
+from kubedev.views.catalogue import TEXTS, say
 from kubedev.views.controls import act
 from kubedev.views.grammar import Block, Card, Column, Facts, Field, Grid, Part, Space, Words, picture
 from kubedev.views.part import Around
@@ -22,9 +22,9 @@ from kubedev.views.parts.fills import Fill, Fills
 from kubedev.views.picture import Look, Picture, table
 from kubedev.views.style import WIDTH
 
-__all__ = ["Asked", "asked_picture", "fits_picture", "fits_pictures"]
+__all__ = ["NAMED", "Asked", "asked_picture", "fits_picture", "fits_pictures"]
 
-_NAMED = 36  # nodes that have a card with words each; more have their bars and their letters
+NAMED = 36  # nodes that have a card with words each; more have their bars and their letters
 _FEW = 12  # nodes that tell of every resource that is short; more have room for the first one
 _CASE = 150.0  # so wide that the words of an answer stay whole
 _SCALES = {CPU: 1000, MEMORY: 1 << 30, EPHEMERAL_STORAGE: 1 << 30}  # cores, and GiB
@@ -65,12 +65,12 @@ def fits_pictures(
     *more: Part,
 ) -> list[Picture]:
     """The same for several numbers of nodes that were looked at; a node that does not change is laid out once."""
-    checks = {name: check.status for name, check in decision.found.checks.items()} if decision.found else {}
+    checks = {node.name: status for node in nodes if (status := decision.status(node.name)) is not None}
     order = _reasons(list(checks.values()))
     letters = dict(zip(order, ascii_lowercase, strict=False))
     request = compute_pod_resource_request(decision.pod)
     asks = [n for n in _names(request) if request.get(n) or n in request.scalar_resources] or [CPU, MEMORY]
-    many = len(nodes) > _NAMED
+    many = len(nodes) > NAMED
     tile = partial(_tile, request=request, names=asks, letters=letters, nodes=len(nodes), do=do)
     later = [tile(node, checks.get(node.name)) for node in nodes]
     before = [_Steady(tile(node, None), end) for node, end in zip(nodes, later, strict=True)]
@@ -93,9 +93,13 @@ def fits_pictures(
         )
         fit = sum(status.is_success for status in seen.values())
         said = "looked" if looked < len(nodes) else "some" if fit else "sentence"
-        sentence = say(f"fits.{said}", looked=looked, fit=fit, count=len(nodes), pod=pod)
+        if looked >= len(nodes) and (decision.outcome is Outcome.ERROR or len(checks) < len(nodes)):
+            said = "enough" if decision.node_name else "error"
+        sentence = say(f"fits.{said}", looked=min(looked, len(checks)), fit=fit, count=len(nodes), pod=pod)
         told: Part = Card("", Counted(*_pieces(order, letters, seen, checks, len(nodes))))
-        if do and fit:  # the sentence is not written, so the letters are told
+        if said == "error" or not (decision.found and decision.found.pre_filtered.status.is_success):
+            told = Card("", Words(decision.message, "unhealthy"))  # nothing is counted in it
+        elif (do and fit) or said == "enough":  # the sentence is not written, so the letters are told
             told = Words(". ".join(f"{letter}: {reason}" for reason, letter in letters.items()), "muted")
         out.append(picture(say("fits.title", pod=pod), sentence, Column(facts, above, grid, told), width))
     return out
@@ -169,7 +173,7 @@ def _tile(
     do: str = "",
 ) -> Part:
     """One of so many nodes with its name, the letters of its reasons and its bars; of many only letters and bars."""
-    refused, many = status is not None and not status.is_success, nodes > _NAMED
+    refused, many = status is not None and not status.is_success, nodes > NAMED
     tone = "unhealthy" if refused else "free"
     given = "".join(letters.get(reason, "") for reason in status.reasons) if status else " "
     tag = Words(given or "✓", tone, anchor="start" if many else "end")
@@ -181,7 +185,7 @@ def _tile(
     foot = (
         "; ".join(map(_sum, lacks))
         if lacks
-        else say(f"fits.by.{status.plugin}")
+        else TEXTS.get(f"fits.by.{status.plugin}", say("fits.refuses"))
         if status and refused
         else room
     )

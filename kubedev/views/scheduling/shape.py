@@ -23,8 +23,11 @@ def draw(shape: Shape, decision: Decision, width: float = WIDTH) -> Picture:
     names = (say("shape.across"), say("shape.up"))
     curve = Curve(shape, (100, 10), (5, 1), names, {n: (u, totals[n] / 10) for n, u in full.items()})
     facts = Facts(table("shape", "node full score", [(n, str(u), str(totals[n])) for n, u in full.items()]))
-    best = decision.scores.best() if decision.scores else (decision.node_name,)
-    sentence = say("shape.sentence", best=say("shape.or").join(best), score=totals.get(best[0], 0))
+    if decision.scores:
+        best = decision.scores.best()
+        sentence = say("shape.sentence", best=say("shape.or").join(best), score=totals[best[0]])
+    else:
+        sentence = decision.message or say("shape.only", node=decision.node_name)
     return picture(say("shape.title"), sentence, Column(facts, curve), width)
 
 
