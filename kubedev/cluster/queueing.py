@@ -28,8 +28,9 @@ def asked(history: History, since: int) -> int:
 
 
 def answers(history: History, since: int) -> dict[str, Asked]:
-    """What each waiting pod was told at that step, by its name."""
-    return {each.pod.partition("/")[2]: each for each in _queue(history, asked(history, since)).asked}
+    """What each waiting pod was told at that step, by its name; nothing where none was asked."""
+    step = asked(history, since)
+    return {each.pod.partition("/")[2]: each for each in _queue(history, step).asked if step > since}
 
 
 def tries(history: History, pod: str) -> list[float]:

@@ -288,3 +288,21 @@ def test_the_picture_of_events_stays_what_it_is_when_later_cells_have_run(lab: N
     ):
         lab.say(f"picture.turn(event={event!r})")
         assert f"Woken: {names}. " in lab.say("picture.picture.picture.sentence")
+
+
+def test_each_of_the_two_passes_refuses_somebody(lab: Notebook) -> None:
+    lab.run("room-scene", "room-newcomers", "room-passes")
+    assert [row[1:] for row in lab.names["rows"]] == [
+        *[("✕ Insufficient nvidia.com/gpu", "not made")] * 2,
+        ("not made: high is lower", "✓ fits"),
+        ("✓ fits", "✓ fits"),
+        ("✓ fits", "✕ node(s) didn't match pod affinity rules"),
+    ]
+
+
+def test_b56_more_gpus_are_no_answer_and_waiting_takes_fifty_seconds(lab: Notebook) -> None:
+    more = "lab.plugin(gpu, devices=8, node='gpu-node-2'); lab.advance(5)"
+    assert lab.exercise("three", more).broken == ["gpu-node-2 has more than its 4 GPUs"]
+    lab.run("three-scene")
+    assert lab.say("lab.advance(49); lab.pod('high').node_name") == ""
+    assert lab.say("lab.advance(11); lab.pod('high').node_name") == "gpu-node-2"

@@ -10,7 +10,7 @@ from kubedev.api.pod_groups import PodDisruptionBudget
 from kubedev.lab import Lab, admin, pods, queueing, scheduling, victims
 from kubedev.scheduler.cycle import Decision
 from kubedev.scheduler.node_info import NodeInfo
-from kubedev.views.picture import Box, Panel
+from kubedev.views.picture import Box, Panel, Text
 from kubedev.views.scheduling.queue import queue_picture
 from kubedev.views.scheduling.victims import victims_pictures
 from tests.unit.picture_checks import problems
@@ -195,3 +195,31 @@ def test_both_pictures_keep_their_columns_on_a_slide(lab: Lab) -> None:
     shown = victims_pictures(search(pod("trainer", 1000, 2), nodes), nodes, 720)[-1]
     assert problems(shown) == []
     assert len({mark.y for mark in shown.marks if isinstance(mark, Panel)}) == 1
+
+
+@pytest.mark.parametrize("count", [6, 24, 200])
+def test_the_node_that_is_chosen_has_a_column_and_priorities_have_all_their_digits(count: int) -> None:
+    def asks(name: str, priority: int) -> Pod:
+        return pods.from_spec(
+            name, priority=priority, containers=[{"name": "c", "resources": {"limits": {GPU: 4}}}]
+        )
+
+    nodes = [
+        scheduling.node(f"n{n}", {GPU: 4}, holds=[asks(f"p{n}", 10**7 + (n != 5))]) for n in range(count)
+    ]
+    shown = victims.draw(scheduling.decide(asks("high", 10**9), nodes), nodes)
+    assert problems(shown) == []
+    assert {"nominated", "10000000 ✓", "10000001 ✕"} <= {m.text for m in shown.marks if isinstance(m, Text)}
+
+
+@pytest.mark.parametrize("count", [24, 200])
+def test_many_who_wait_are_whole_and_an_older_event_is_no_answer(count: int) -> None:
+    with Lab("many wait", nodes=1, transport="memory") as lab:
+        lab.apply("---\n".join(admin.pod_yaml(f"p{n}", {}, nodeSelector={"zone": "b"}) for n in range(count)))
+        at = lab.position
+        lab.label("zone=c")
+        told = queueing.answers(lab.history, at)
+        assert len(told) == count
+        assert problems(queueing.side_by_side({"zone=c": told}).picture) == []
+        assert problems(queueing.draw(lab.history, lab.position)) == []
+        assert queueing.answers(lab.history, queueing.asked(lab.history, at)) == {}

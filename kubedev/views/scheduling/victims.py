@@ -1,5 +1,6 @@
 """Who would have to go for a pod that fits nowhere: nodes as stacks of pods, and the criteria below them."""
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
@@ -19,7 +20,7 @@ from kubedev.views.widgets.stage import Frame, Stage
 
 __all__ = ["draw", "show", "victims_pictures"]
 
-_NODES = 5  # so many have a column
+_NODES = 5  # so many have a column: those that come farthest
 _WIDE = 900  # what they need with what each pod takes
 _START = len(CRITERIA) - 1
 _LOOKS: dict[str, tuple[Look, str]] = {
@@ -70,7 +71,11 @@ class Search:
     def picture(self, width: float = WIDTH, end: bool = False) -> Picture:
         """Draw it; at the `end` with the node that is nominated."""
         tried = {trial.node_name: trial for trial in self.why.trials}
-        shown = sorted(self.nodes, key=lambda info: info.name not in tried)[:_NODES]
+        far = Counter([*tried, *(name for done in self.why.rounds for name in done.left), self.why.node_name])
+        farthest = sorted((info.name for info in self.nodes), key=lambda name: -far[name])[:_NODES]
+        shown = sorted(
+            (info for info in self.nodes if info.name in farthest), key=lambda i: i.name not in tried
+        )
         gap = 8 if width >= _WIDE else 4
         shares = (0.8 if width >= _WIDE else 0.7, *(1.0 for _ in shown))
         won = self.why.node_name if end else ""
@@ -197,4 +202,4 @@ def _value(n: int, trial: NodeTrial) -> str:
     if CRITERIA[n].name == "smallest sum of priorities":
         count = len(trial.victims)
         return f"{count}·2³¹ {'+' if value >= count * 2**31 else '-'} {abs(int(value) - count * 2**31)}"
-    return f"{value:g}"
+    return str(int(value))
