@@ -4,6 +4,8 @@ import ast
 import builtins
 import inspect
 import linecache
+from symtable import SymbolTable, symtable
+from textwrap import dedent
 from types import FunctionType
 
 __all__ = ["source"]
@@ -16,17 +18,19 @@ def source(cls: type) -> str:
     code is not known, and for one that uses something else of the notebook.
     """
     parts = [_source(each) for each in reversed(cls.__mro__[:-1])]
-    tree = ast.parse("\n".join(parts))
-    nodes = [node for node in ast.walk(tree) if isinstance(node, ast.Name)]
-    bound = {node.id for node in nodes if not isinstance(node.ctx, ast.Load)} | set(dir(builtins))
-    bound |= {node.arg for node in ast.walk(tree) if isinstance(node, ast.arg)}
-    bound |= {node.name for node in ast.walk(tree) if isinstance(node, ast.ClassDef | ast.FunctionDef)}
-    used = sorted({node.id for node in nodes} - bound)
+    read = _globals(symtable("\n".join(parts), "plugin", "exec"))
+    used = sorted(read - {each.__name__ for each in cls.__mro__} - set(dir(builtins)))
     there = {
         name: value for each in cls.__mro__ for f in _functions(each) for name, value in f.__globals__.items()
     }
     before = [_before(cls, name, there.get(name)) for name in used]
     return "\n\n".join(["\n".join(before)] * bool(before) + parts) + "\n"
+
+
+def _globals(scope: SymbolTable) -> set[str]:
+    """The names that code looks up in its module."""
+    own = {name.get_name() for name in scope.get_symbols() if name.is_global() and name.is_referenced()}
+    return own.union(*map(_globals, scope.get_children()))
 
 
 def _before(cls: type, name: str, value: object) -> str:
@@ -58,7 +62,8 @@ def _source(cls: type) -> str:
             n for n in ast.walk(ast.parse(text)) if isinstance(n, ast.ClassDef) and n.name == cls.__name__
         ]
         if found:
-            return ast.get_source_segment(text, found[-1]) or ""
+            first = min([found[-1].lineno, *(each.lineno for each in found[-1].decorator_list)])
+            return dedent("".join(linecache.getlines(file)[first - 1 : found[-1].end_lineno])).rstrip()
     raise ValueError(
         f"the code of {cls.__name__} is not known. Expected a class with at least one method, written in a cell or a "
         "file"

@@ -210,6 +210,7 @@ class Fair(Fair):
             "Hiding.list_and_watch = lambda self: [{'id': 'g0'}, {'id': 'g1', 'health': 'healthy'}]",
             "red",
         ),
+        ("one", "Hiding.list_and_watch = lambda self: ['g0', 'g2']", "without g1"),
         ("two", TAKING_TURNS, "six, three end, one comes"),
         (
             "two",

@@ -1,8 +1,10 @@
 """A reader's class as a device plugin: what it may return, and what is said where it does something else."""
 
 import contextlib
+import runpy
 import time
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any, ClassVar
 
 import pytest
@@ -30,6 +32,7 @@ from kubedev.lab.devices.own import judge
 from kubedev.tools.plugin import _from_file
 from kubedev.wire.plugin_runner import PluginRunner
 from kubedev.wire.within import within
+from tests.unit.picture_checks import problems
 
 GPU = "example.com/gpu"
 
@@ -356,3 +359,38 @@ def test_a_file_is_served_if_one_class_in_it_is_a_plugin(tmp_path: Any) -> None:
 def test_no_duty_of_allocate_is_kept_without_the_method() -> None:
     outcomes = {one.outcome for one in judge(like(allocate=None)) if one.group == "Allocate"}
     assert outcomes == {"broken", "not asked"}
+
+
+@pytest.mark.parametrize(
+    "method",
+    [
+        "import os\n        return os.fspath(NAME)",
+        "try: raise OSError(NAME)\n        except OSError as e: return str(e)",
+        "match NAME:\n            case found: return found",
+        "return (lambda NAME: NAME)(NAME)",
+        "return self.ids[0]",
+    ],
+)
+def test_a_class_as_a_file_does_what_it_did_in_its_cell(method: str, tmp_path: Path) -> None:
+    cell, file = tmp_path / "cell.py", tmp_path / "file.py"
+    cell.write_text(
+        "from dataclasses import dataclass, field\nNAME = 'g0'\n@dataclass\nclass Mine:\n"
+        f"    ids: list = field(default_factory=lambda: ['g0'])\n    def first(self):\n        {method}\n"
+    )
+    file.write_text(own.source(runpy.run_path(str(cell))["Mine"]))
+    assert runpy.run_path(str(file))["Mine"]().first() == "g0"
+
+
+@pytest.mark.parametrize("count", [8, 64])
+def test_each_duty_is_whole_when_it_is_opened(count: int) -> None:
+    class Many:
+        resource = "example.com/gpu"
+
+        def get_device_plugin_options(self) -> dict[str, bool]:
+            return {}
+
+        def list_and_watch(self) -> list[str]:
+            return [f"g{n}" for n in range(count)]
+
+    for duty in own.judge(Many):
+        assert problems(own.draw(Many, duty.name)) == []
