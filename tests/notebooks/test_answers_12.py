@@ -422,6 +422,12 @@ def test_s15_nothing_before_a_question_answers_it() -> None:
         ("one", "db = {'requests': '2561Mi', 'priority': 1000}", False),
         ("two", "thresholds = {'hard': '512Mi', 'soft': '1Gi', 'grace': '1m', 'max_pod_grace': 30}", True),
         ("two", "thresholds = {'hard': '512Mi', 'soft': '1Gi', 'grace': '1m', 'max_pod_grace': 0}", False),
+        (
+            "two",
+            "thresholds = {'hard': '512Mi', 'soft': '600Mi', 'grace': '10s', 'max_pod_grace': 30}",
+            False,
+        ),
+        ("two", "thresholds = {'hard': '512Mi', 'soft': '712Mi', 'grace': '10s', 'max_pod_grace': 30}", True),
         ("two", "thresholds = {'hard': '512Mi', 'soft': '4Gi', 'grace': '1m', 'max_pod_grace': 30}", False),
         ("two", "thresholds = {'hard': '512Mi', 'soft': '1Gi', 'grace': '5m', 'max_pod_grace': 30}", False),
         (
@@ -444,3 +450,17 @@ def test_the_answers_say_what_is_so(lab: Notebook) -> None:
     assert lab.exercise("one", "db = {'requests': '2560Mi', 'priority': 0}")
     zero = "thresholds = {'hard': '256Mi', 'soft': '1Gi', 'grace': '0s', 'max_pod_grace': 30}"
     assert "('hard', 1)" in repr(lab.exercise("two", zero)), "a soft one without grace is a hard one"
+
+
+def test_inodes_are_counted_and_cost_the_pod_that_has_them(lab: Notebook) -> None:
+    assert "10 inodes" in repr(lab.run("disk-inodes").picture.tables)
+    assert [name for _, name, *_ in pressure.evictions(lab.names["many"])] == ["empty-files"]
+
+
+@pytest.mark.parametrize(("used", "lines"), [(84, []), (86, ["imagefs"]), (91, ["imagefs", "nodefs"])])
+def test_one_disk_has_two_lines(used: int, lines: list[str]) -> None:
+    with pressure.begin("two lines", pressure.settings()) as run:
+        run.machine_uses(disk=f"{used}Gi")
+        run.advance(10)
+        crossed = [each.signal for each in run.look().crossed]
+    assert [name for name in ("imagefs", "nodefs") if f"{name}.available" in crossed] == lines

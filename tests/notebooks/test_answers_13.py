@@ -137,7 +137,7 @@ def test_full_pcpus_only_refuses_three(lab: Notebook) -> None:
 def test_three_options_that_need_another_machine(lab: Notebook) -> None:
     lab.run("multiples-more-scene", "multiples-more")
     got = {name: machine.after(pod) for name, (machine, pod) in lab.names["more"].items()}
-    own = {name: cpus.of(after, "trainer") for name, after in got.items()}
+    own = {name: cpus.of(after, lab.names["more"][name][1].name) for name, after in got.items()}
     assert own["8 CPUs, two caches"] == "1-4,9-12"
     assert own["prefer-align-cpus-by-uncorecache"] == "4-7,12-15"
     assert own["align-by-socket"] == "4-5,12-13"
@@ -294,6 +294,7 @@ def test_b44_exercise_one_answered_wrongly(lab: Notebook, change: str, sentence:
         ([6], [6, 6]),
         ([3, 3, 3, 3], [0, 0]),
         ([2] * 7, [14, 0]),
+        ([1.5] * 8, [0, 0]),
     ],
 )
 def test_b45_exercise_two_answered_wrongly(lab: Notebook, sizes: list[int], after: list[int]) -> None:

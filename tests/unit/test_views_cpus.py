@@ -148,3 +148,27 @@ def test_all_words_of_twelve_cpus_are_read_in_a_column_of_700_pixels() -> None:
 def test_a_legends_first_mark_is_whole() -> None:
     picture = cpus.draw(Machine.set_up(cpus.settings()), asks("web", "500m"))
     assert min(m.x for m in picture.marks if isinstance(m, Cell)) >= 1, "half of a stroke of two pixels"
+
+
+@pytest.mark.parametrize(
+    ("settings", "why"),
+    [
+        ({"topology_manager_policy": "single-numa-node"}, "Topology locality"),
+        ({"options": ["full-pcpus-only"], "reserved": 0}, "SMT Alignment Error"),
+        ({"memory": 2}, "memorymanager"),
+    ],
+)
+def test_a_refusal_is_told_whoever_refuses(settings: dict[str, object], why: str) -> None:
+    empty = Machine.set_up(cpus.settings(**settings))
+    pod = pods.default_pod(pods.pod(pods.container("main", limits={"cpu": 7, "memory": "8Gi"}), name="t"))
+    check(picture := cpus.draw(empty, pod))
+    assert why in picture.sentence
+    assert why in repr(cpus.side_by_side("one", {"case": (empty, pod)}).picture.tables)
+    assert cpus.of(empty.after(pod), "t") == "refused"
+
+
+def test_without_a_policy_a_pod_runs_everywhere() -> None:
+    after = Machine.set_up(cpus.settings(cpu_manager_policy="none")).after(asks("t", 2))
+    assert cpus.draw(after).sentence.startswith("t: 0-11")
+    with pytest.raises(ValueError, match=r"\(t/main\), got u/main"):
+        cpus.of(after, "u")

@@ -151,3 +151,51 @@ def test_a_lab_begins_with_nodes_of_ones_own() -> None:
         assert list(lab.state.store.nodes) == ["one", "two"]
     with pytest.raises(ValueError, match="expected 1 to 5000 nodes, got 0"):
         Lab("none", nodes=[], transport="memory")
+
+
+@pytest.mark.parametrize("signal", ["memory.available", "nodefs.inodesFree", "pid.available"])
+@pytest.mark.parametrize("count", [24, 200])
+def test_many_pods_of_any_priority_are_whole(count: int, signal: str) -> None:
+    many = pressure.order(
+        [(pressure.pod(f"p{n}", priority=n % 3 * 10**9), n * MI) for n in range(count)], signal
+    )
+    check(pressure.draw_order(many))
+    check(pressure.side_by_side("three", dict.fromkeys("abc", many)).picture)
+
+
+def test_many_evictions_are_whole_and_stay_told_when_a_pod_is_deleted() -> None:
+    many = [pressure.pod(f"p{n}") for n in range(24)]
+    with pressure.begin("many", pressure.settings(), *many, machine="8Gi") as lab:
+        pressure.show(lab)  # before the first look
+        lab.advance(240)
+        for pod in many:
+            lab.delete(pod.name)
+        check(pressure.draw(lab))
+        assert {name for _, name, *_ in pressure.evictions(lab)} == {pod.name for pod in many}
+
+
+def test_pressure_that_comes_twice_is_not_drawn_as_one_stretch() -> None:
+    drawn = pressure_picture("t", "s", Memory(GAUGE, course([7200, 7200, 100, 100, 7200, 7200]), 300))
+    check(drawn)
+    ends = [mark.key.rpartition("/")[2] for mark in drawn.marks if isinstance(mark, Band)]
+    assert (ends.count("grace"), ends.count("band")) == (2, 4)
+
+
+def test_a_broken_limit_is_no_threshold() -> None:
+    with pressure.begin(
+        "limit", pressure.settings(), pressure.pod("p", {}, {"ephemeral-storage": "1Gi"})
+    ) as lab:
+        lab.use("p", rootfs="2Gi")
+        lab.advance(10)
+        assert pressure.evictions(lab)[0][1:3] == ("p", "limit")
+
+
+def test_what_is_mistyped_is_told() -> None:
+    with pytest.raises(ValueError, match=r"pid\.available.*got 'pids\.available'"):
+        ranking("pids.available")
+    with pytest.raises(ValueError, match="expected hard as a dict"):
+        pressure.settings(hard="512Mi")
+    with pytest.raises(ValueError, match="as a number of seconds"):
+        pressure.settings(eviction_max_pod_grace_period="30s")
+    config = pressure.settings(soft={"memory.available": "1Gi"}, grace={"memory.available": 60})
+    assert 'missing unit in duration "60"' in pressure.start_error(config)

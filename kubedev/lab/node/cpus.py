@@ -1,5 +1,6 @@
 """Machines whose kubelet gives CPUs of their own to containers: which ones, to whom, and whether it starts again."""
 
+from collections.abc import Sequence
 from typing import Any
 
 from kubedev.api.names import MEMORY
@@ -50,8 +51,8 @@ def settings(
     nodes: int = 1,
     caches: int = 1,
     dealt: bool = True,
-    reserved: str = "0",
-    options: str = "",
+    reserved: str | int = "0",
+    options: str | Sequence[str] = "",
     alpha: bool = True,
     memory: int = 0,
     **more: Any,
@@ -61,8 +62,14 @@ def settings(
     `options` are those of the policy that are on, `alpha` is the gate of most of them. With `memory`, GiB a NUMA node,
     the memory manager has the policy Static, and 1 GiB of node 0 is reserved. `more` are other fields of KubeletConfig.
     """
+    if not isinstance(memory, int):
+        raise TypeError(f"expected memory as a number of GiB, got {memory!r}")
+    names = options.split() if isinstance(options, str) else options
     topology = CPUTopology.regular(sockets, nodes, cores, threads, caches, dealt=dealt)
-    fields: dict[str, Any] = {"cpu_manager_policy": "static", "reserved_system_cpus": parse_cpus(reserved)}
+    fields: dict[str, Any] = {
+        "cpu_manager_policy": "static",
+        "reserved_system_cpus": parse_cpus(str(reserved)),
+    }
     if memory:
         fields["memory_manager_policy"] = "Static"
         fields["numa_memory"] = tuple(NUMAMemory(n, memory << 30) for n in range(topology.num_numa_nodes))
@@ -71,14 +78,24 @@ def settings(
     return KubeletConfig(
         NUMAInfo(tuple(range(topology.num_numa_nodes))),
         cpu_topology=topology,
-        cpu_manager_policy_options=tuple((option, "true") for option in options.split()),
+        cpu_manager_policy_options=tuple((option, "true") for option in names),
         feature_gates=(("CPUManagerPolicyAlphaOptions", alpha),),
         **{**fields, **more},
     )
 
 
 def of(machine: Machine, pod: str, container: str = "main") -> str:
-    """A container's own CPUs as Linux writes them; `shared` where it has none."""
+    """A container's own CPUs as Linux writes them; `shared` where it has none, `refused` where its pod was."""
+    records = machine.kubelet.pods
+    there = [
+        f"{uid}/{c.name}" for uid, r in records.items() for c in (*r.pod.init_containers, *r.pod.containers)
+    ]
+    if f"{pod}/{container}" not in there:
+        raise ValueError(
+            f"expected one of the containers there are ({', '.join(there)}), got {pod}/{container}"
+        )
+    if not records[pod].active:
+        return say("cpus.refused")
     own = machine.kubelet.cpus.assigned(pod, container)
     return format_cpus(own) if own else say("cpus.none")
 

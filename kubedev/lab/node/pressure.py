@@ -57,7 +57,12 @@ def settings(**given: Any) -> KubeletConfig:
     """
     fields: dict[str, Any] = {}
     for name, to in given.items():
-        fields[_FIELDS.get(name, name)] = tuple(to.items()) if isinstance(to, Mapping) else to
+        if name in _FIELDS and not isinstance(to, Mapping):
+            raise ValueError(f"expected {name} as a dict by signal or resource, got {to!r}")
+        if name == "eviction_max_pod_grace_period" and not isinstance(to, int):
+            raise ValueError(f"expected evictionMaxPodGracePeriod as a number of seconds, got {to!r}")
+        texts = tuple((key, str(amount)) for key, amount in to.items()) if isinstance(to, Mapping) else to
+        fields[_FIELDS.get(name, name)] = texts
     return KubeletConfig(**fields)
 
 
@@ -88,7 +93,7 @@ def begin(
     for each, mib in (uses or {}).items():
         if lab.pod(each).phase == "Running":
             lab.use(each, memory=f"{mib}Mi")
-    if uses is not None:
+    if uses is not None or machine != "0":
         lab.machine_uses(memory=machine)
     return lab
 

@@ -27,14 +27,25 @@ __all__ = ["draw", "show", "side_by_side"]
 def draw(machine: Machine, new: Pod | None = None, piece: int = 99) -> Picture:
     """A machine's CPUs and its containers, after the pod `new` has come; `piece` pieces of its CPUs are taken."""
     if new is None:
-        return cpus_picture(say("cpus.title"), say("cpus.nobody"), _board(machine, rows=True))
+        board = _board(machine, rows=True)
+        return cpus_picture(say("cpus.title"), board.says() or say("cpus.nobody"), board)
     made, after = machine.cpu_decisions(new), machine.after(new)
+    if refused := _refused(machine, new):
+        return cpus_picture(
+            say("cpus.title"), say("cpus.told", name=new.name, why=refused), _board(after, rows=True)
+        )
     pieces = [step.cpus for step in steps(made[-1])]
     lit = NO_CPUS.union(*pieces[:piece])
     after = _without(after, new.uid, made[-1].container, NO_CPUS.union(*pieces[piece:]))
     names = {each.container: _name(new, each.container) for each in made}
     told = "; ".join(say("cpus.told", name=names[each.container], why=why(each, piece)) for each in made)
     return cpus_picture(say("cpus.title"), told, _board(after, lit, rows=True))
+
+
+def _refused(machine: Machine, pod: Pod) -> str:
+    """Why a pod is refused, by the CPU manager or by another one; empty if it is admitted."""
+    error = next((each.error for each in machine.cpu_decisions(pod) if each.error), machine.refusal(pod))
+    return say("cpus.why.refused", error=error) if error else ""
 
 
 def _without(machine: Machine, pod: str, container: str, later: CPUSet) -> Machine:
@@ -62,9 +73,8 @@ def side_by_side(title: str, cases: Mapping[str, tuple[Machine, Pod]]) -> LivePi
     shown = {}
     for name, (machine, pod) in cases.items():
         made, after = machine.cpu_decisions(pod), machine.after(pod)
-        policy = machine.kubelet.config.topology_manager_policy
-        said = why(made[-1]) if made else say("cpus.nowhere", policy=policy)
-        own = made[-1].cpus if made else None
+        refused = _refused(machine, pod)
+        said, own = (refused, None) if refused else (why(made[-1]), made[-1].cpus)
         shown[name] = (_board(after, own or NO_CPUS), [*_rows(after)][-1], said)
     return LivePicture(requests_picture(title, say("cpus.cases", count=len(cases)), shown))
 
@@ -84,7 +94,7 @@ def _name(pod: Pod, container: str) -> str:
 
 
 def _rows(machine: Machine) -> Iterator[May]:
-    cpus = machine.kubelet.cpus
+    cpus, every = machine.kubelet.cpus, machine.kubelet.config.cpus_of_machine.details.cpus
     for uid, record in machine.kubelet.pods.items():
         containers, qos = (
             (*record.pod.init_containers, *record.pod.containers),
@@ -92,7 +102,7 @@ def _rows(machine: Machine) -> Iterator[May]:
         )
         for c in containers:
             about = say("cpus.asks", qos=qos, cpu=c.requests[CPU]) if CPU in c.requests else qos
-            its = cpus.cpus_of(uid, c.name) if record.active else None
+            its = (cpus.cpus_of(uid, c.name) if cpus.policy else every) if record.active else None
             yield May(
                 _name(record.pod, c.name), about, its, bool(cpus.assigned(uid, c.name)), say("cpus.refused")
             )

@@ -3,9 +3,9 @@
 Gauge and course have one scale, so reserved parts and thresholds are seen at one height.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from itertools import accumulate, pairwise
+from itertools import accumulate, groupby, pairwise
 from typing import Self
 
 from kubedev.api.names import MEMORY
@@ -30,6 +30,14 @@ def gi(amount: float) -> str:
     """Bytes as `1.25 Gi`, or `50 Mi` where they are few."""
     many = abs(amount) >= 2**30
     return f"{amount / 2**30:.3g} Gi" if many else f"{amount / 2**20:.0f} Mi" if amount else "0"
+
+
+def _spans(so: Iterable[bool]) -> Iterator[tuple[int, int]]:
+    """The first and the last number of each stretch in which something is so."""
+    for is_so, stretch in groupby(enumerate(so), key=lambda each: each[1]):
+        if is_so:
+            numbers = [n for n, _ in stretch]
+            yield numbers[0], numbers[-1]
 
 
 def _apart(wanted: Sequence[float]) -> list[float]:
@@ -156,32 +164,32 @@ class Memory(Part):
             yield word(f"{key}/{name}/words", at(self.until) + 8, told, words, tone, "start")
 
     def _course(self, key: str, at: Scale, up: Scale, room: float) -> Iterator[Mark]:
-        waits = [n for n, look in enumerate(self.looks) if look.waits]
-        if waits:
-            start, end = (at(self.looks[n].at) for n in (waits[0], min(waits[-1] + 1, len(self.looks) - 1)))
-            yield Band(
-                f"{key}/grace", start, up(self.gauge.capacity), max(end - start, 3.0), self.high, radius=3
-            )
-            yield word(f"{key}/grace/words", start + 5, up(0) - 12, say("pressure.grace"), "ink", "start")
+        free = 0.0
+        for first, last in _spans(look.waits for look in self.looks):
+            start, end = (at(self.looks[n].at) for n in (first, min(last + 1, len(self.looks) - 1)))
+            name, words = f"{key}/{first}/grace", say("pressure.grace")
+            yield Band(name, start, up(self.gauge.capacity), max(end - start, 3.0), self.high, radius=3)
+            if start >= free:
+                yield word(f"{name}/words", start + 5, up(0) - 12, words, "ink", "start")
+                free = start + text_width(words) + 8
         for time, words in ticks(self.until, room):
             yield word(f"{key}/time/{time:g}", at(time), up(0) + 20, words)
         points = tuple((at(look.at), up(look.used)) for look in self.looks)
         yield Line(f"{key}/used", (points[0], *points), "strong")
         yield Dot(f"{key}/now", *points[-1], 5)
-        free = line = 0.0
-        for look, (across, level) in zip(self.looks, points, strict=True):
-            if look.evicted:  # words that would run into those before them stand one line higher
-                half = (
-                    text_width(words := say("pressure.evicted", pods=", ".join(look.evicted)), bold=True) / 2
-                )
-                middle = min(max(across, at(0) + half), at(self.until) - half)
-                line = line + line_height() if middle - half < free else 0.0
-                free, foot, name = (
-                    max(free, middle + half + 8),
-                    up(0) - 36 - line,
-                    f"{key}/evicted/{look.at:g}",
-                )
-                yield Dot(name, across, level, 6, "unhealthy")
+        yield from self._evicted(key, at, up)
+
+    def _evicted(self, key: str, at: Scale, up: Scale) -> Iterator[Mark]:
+        """A dot for each eviction, and its pods in the lowest of six lines that has room; the sentence names all."""
+        free = [0.0] * 6
+        for look in (look for look in self.looks if look.evicted):
+            across, level, name = at(look.at), up(look.used), f"{key}/evicted/{look.at:g}"
+            yield Dot(name, across, level, 6, "unhealthy")
+            words = say("pressure.evicted", pods=", ".join(look.evicted))
+            half = text_width(words, bold=True) / 2
+            middle = min(max(across, at(0) + half), at(self.until) - half)
+            for line in [n for n, end in enumerate(free) if max(end, at(0) - 1) <= middle - half][:1]:
+                free[line], foot = middle + half + 8, up(0) - 36 - line * line_height()
                 yield Line(f"{name}/to", ((across, level), (across, foot - 14)), "faint", dashed=True)
                 yield word(f"{name}/words", middle, foot, words, "unhealthy", bold=True)
 
@@ -190,6 +198,8 @@ class Memory(Part):
         words = say(f"pressure.{kind}", names=", ".join(getattr(held[-1], kind)) if held else "").strip()
         yield word(key, x, top + 15, words, "unhealthy" if held else "muted", "start", bold=bool(held))
         yield Line(f"{key}/rule", ((at(0), top + 10), (at(self.until), top + 10)), "rule")
-        if held:
-            start, end = at(held[0].at), at(held[-1].at)
-            yield Band(f"{key}/band", start, top, max(end - start, 4.0), 20, "unhealthy", 4, outlined=True)
+        for first, last in _spans(bool(getattr(look, kind)) for look in self.looks):
+            start, end = at(self.looks[first].at), at(self.looks[last].at)
+            yield Band(
+                f"{key}/{first}/band", start, top, max(end - start, 4.0), 20, "unhealthy", 4, outlined=True
+            )

@@ -20,6 +20,10 @@ def _node(state: ClusterState) -> str:
     return next(iter(state.kubelets), "")
 
 
+def _name(state: ClusterState, uid: str) -> str:
+    return state.store.pods[uid].name if uid in state.store.pods else uid
+
+
 def _rounds(lab: HasHistory) -> list[tuple[EvictionRound, ClusterState]]:
     """What the kubelet found at each of its looks, and the state in which all has come of it."""
     states = (lab.history[n].state for n in range(lab.history.first, len(lab.history)))
@@ -34,19 +38,19 @@ def looks(lab: HasHistory) -> list[tuple[Look, ClusterState]]:
 
 
 def _seen(found: EvictionRound, state: ClusterState) -> Look:
-    node, pods = state.store.nodes[_node(state)], state.store.pods
+    node = state.store.nodes[_node(state)]
     conditions = tuple(c.type for c in node.conditions if c.type != "Ready" and c.status == "True")
     taints = tuple(taint.key.removeprefix("node.kubernetes.io/") for taint in node.taints)
-    return Look.of(found, conditions, taints, tuple(pods[uid].name for uid in found.evicted if uid in pods))
+    return Look.of(found, conditions, taints, tuple(_name(state, uid) for uid in found.evicted))
 
 
 def evictions(lab: HasHistory) -> list[tuple[float, str, str, int]]:
-    """Who was evicted so far: when, which pod, over a hard or soft threshold, and the seconds it had to end."""
+    """Who was evicted so far: when, which pod, by a hard or soft threshold or its limit, and its seconds to end."""
     return [
         (
             found.at,
-            state.store.pods[kill.uid].name,
-            "hard" if found.threshold and found.threshold.hard else "soft",
+            _name(state, kill.uid),
+            "limit" if found.threshold is None else "hard" if found.threshold.hard else "soft",
             max(kill.grace_seconds or 0, 1),  # 0 counts as 1
         )
         for found, state in _rounds(lab)
@@ -69,8 +73,10 @@ def draw(lab: HasHistory, until: float = 300, who: bool = False, upto: int | Non
 
 def show(lab: HasHistory, until: float = 300, who: bool = False) -> Stage:
     """A stage that plays the looks of a lab's kubelet."""
-    count = len(looks(lab))
-    return Stage([Frame(draw(lab, until, who, n)) for n in range(1, count + 1)], since=1, play=True)
+    count = max(len(looks(lab)), 1)
+    return Stage(
+        [Frame(draw(lab, until, who, n)) for n in range(1, count + 1)], since=min(1, count - 1), play=True
+    )
 
 
 def _ranking(state: ClusterState) -> Ranking:

@@ -3,10 +3,10 @@
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from kubedev.api.names import MEMORY
 from kubedev.api.objects import Pod
 from kubedev.api.quantity import Quantity
-from kubedev.kubelet.pressure.ranking import RankBy, Ranked, Ranking, rank, rank_by_signal
+from kubedev.kubelet.pressure.ranking import Ranked, Ranking, rank, rank_by_signal
+from kubedev.kubelet.pressure.thresholds import SIGNALS
 from kubedev.kubelet.pressure.usage import ContainerStats, FsUsage, PodStats
 from kubedev.views.catalogue import say
 from kubedev.views.grammar import Block, Card, Grid, Part, picture
@@ -22,13 +22,15 @@ _KEY = 66.0  # the room of a key
 
 
 def order(pods: Iterable[tuple[Pod, Any]], signal: str = "memory.available") -> Ranking:
-    """The pods as they would be evicted under a signal, each with what it uses: bytes, or a number of processes."""
+    """The pods as they would be evicted under a signal, each with what it uses: bytes, inodes or processes."""
     stats, pairs = {}, list(pods)
     for each, used in pairs:
         amount = Quantity.from_json(used).value()
         disk = ContainerStats("main", amount, FsUsage(amount, amount))
         stats[each.uid] = PodStats(each.uid, amount, amount, (disk,))
-    by = rank_by_signal(signal, image_fs=False, split_fs=False) or RankBy(MEMORY)
+    by = rank_by_signal(signal, image_fs=False, split_fs=False)
+    if by is None:
+        raise ValueError(f"expected one of the signals {', '.join(SIGNALS)}, got {signal!r}")
     return rank([each for each, _ in pairs], stats, by)
 
 
@@ -53,10 +55,14 @@ class Order(Part):
     """
 
     def __init__(self, ranking: Ranking) -> None:
+        if not ranking.ranked:
+            raise ValueError("expected at least one pod to rank, got none")
         self.ranking, self.counted = ranking, ranking.by.resource == "pids"
         groups = enumerate(ranking.groups(), 1)
         self.rows = [self._row(str(place), each) for place, group in groups for each in group]
         self.last = max(88.0, *(text_width(row[-1]) + 14 for row in self.rows))  # the room of the last key
+        self.priority = max(_KEY, *(text_width(row[-2]) + 14 for row in self.rows))
+        self.place = max(18.0, text_width(self.rows[-1][0]) + 8)
 
     def _row(self, place: str, each: Ranked) -> tuple[str, ...]:
         """Place, name, use and request, then the value of each key."""
@@ -66,11 +72,13 @@ class Order(Part):
         about = say("pressure.of", used=gi(each.usage or 0), request=gi(each.request.value()))
         over = say("pressure.yes" if each.over_request else "pressure.no")
         amount = f"{'+' * (each.over > 0)}{gi(each.over // 10**9)}"
+        if self.ranking.by.resource == "inodes":
+            about, amount = say("pressure.inodes", count=each.usage), f"{each.over // 10**9:+}"
         return place, each.pod.name, about, over, str(each.priority), amount
 
     def least(self) -> float:
         words = [max(text_width(name, bold=True), text_width(about)) for _, name, about, *_ in self.rows]
-        return max(words) + 62 + _KEY + self.last
+        return max(words) + 44 + self.place + self.priority + self.last
 
     def about(self) -> str:
         return say("pressure.order.about", pods=", ".join(name for _, name, *_ in self.rows))
@@ -83,7 +91,9 @@ class Order(Part):
         keys = [
             name for name, _ in self.ranking.ranked[0].keys(self.ranking.by.resource) if name != "no stats"
         ]
-        ends = [width - 12 - self.last * (n > 0) - _KEY * (n > 1) for n in reversed(range(len(keys)))]
+        ends = [
+            width - 12 - self.last * (n > 0) - self.priority * (n > 1) for n in reversed(range(len(keys)))
+        ]
         names = [*keys[:-1], "processes" if self.counted else keys[-1]]
         room = [*(_KEY for _ in keys[1:]), self.last - 8]
         heads = [flow(say(f"pressure.key.{name}"), wide) for name, wide in zip(names, room, strict=True)]
@@ -97,8 +107,8 @@ class Order(Part):
                 row, at = f"{key}/{name}", y + top + 42 * n
                 yield Band(row, x - 6, at, width + 12, 38, "card" if n else "wash", 6)
                 yield word(f"{row}/n", x, at + 24, place, anchor="start")
-                yield word(f"{row}/name", x + 18, at + 16, name, "ink", "start", bold=True)
-                yield word(f"{row}/about", x + 18, at + 33, about, anchor="start")
+                yield word(f"{row}/name", x + self.place, at + 16, name, "ink", "start", bold=True)
+                yield word(f"{row}/about", x + self.place, at + 33, about, anchor="start")
                 for value, end in zip(values, ends, strict=True):
                     yield word(f"{row}/{end}", x + end, at + 24, value, "ink", "end")
             for n, each in enumerate(self.ranking.comparisons()):
