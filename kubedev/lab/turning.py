@@ -1,5 +1,6 @@
 """A picture of a value that the reader changes: what is done makes the next value, and each can be gone back to."""
 
+import json
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
@@ -73,8 +74,9 @@ class Turns(Stage, Generic[V]):
         """
         from IPython.display import display
 
-        def bundle(value: V) -> Any:  # a figure that displays itself could not be replaced
-            return draw(value)._repr_mimebundle_()
+        def bundle(value: V) -> Any:
+            # A figure that displays itself could not be replaced, and plotly's renderers take seconds to import.
+            return {"application/vnd.plotly.v1+json": json.loads(draw(value).to_json())}
 
         shown: Any = display(bundle(self.value), raw=True, display_id=True)  # type: ignore[no-untyped-call]
         if shown is not None:  # there is a page to show it on

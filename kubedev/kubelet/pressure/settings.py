@@ -7,6 +7,7 @@ the first one by name.
 
 from collections.abc import Collection, Mapping
 from dataclasses import replace
+from functools import lru_cache
 
 from kubedev.api.gonumbers import NumberError, divide_float32, parse_duration, parse_float32
 from kubedev.api.gotext import quote
@@ -134,6 +135,7 @@ def _check_signal(signal: str) -> None:
         raise SettingsError(f"unsupported eviction signal {signal}")
 
 
+@lru_cache(maxsize=64)  # exact arithmetic, asked for at each look
 def _percentage(text: str) -> float:
     try:
         return divide_float32(parse_float32(text.rstrip("%")), 100)

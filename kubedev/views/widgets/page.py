@@ -1,6 +1,7 @@
 """What every widget and every page with pictures needs: script and style, and how widgets share them."""
 
 import json
+from functools import cache
 from pathlib import Path
 
 import anywidget
@@ -42,6 +43,7 @@ _PAGE_RULES = f"""
 """
 
 
+@cache
 def page_sheet() -> str:
     """Return the whole style sheet of a page that shows pictures."""
     return theme_sheet() + style_sheet() + _PAGE_RULES.replace("\n", "")
@@ -57,6 +59,7 @@ def frames_script() -> str:
     return f'<script type="module">{_read("frames.js")}</script>'
 
 
+@cache
 def _read(name: str) -> str:
     return (_HERE / name).read_text("utf-8")
 
