@@ -116,6 +116,13 @@ _RUN = f"""async (id) => {{
   content.deselectAll();
   await window.jupyterapp.commands.execute("notebook:run-cell");
 }}"""
+# Without making it the active cell, for which JupyterLab measures all editors anew and lists the folder again.
+_EXECUTE = f"""async (id) => {{
+  {_FOUND}
+  const cell = content.widgets[place];
+  await cell.constructor.execute(cell, content.parent.sessionContext);
+  if (cell.model.outputs.length) cell.outputArea.node.scrollIntoViewIfNeeded();
+}}"""
 _WRITE = f"""([id, source]) => {{
   {_FOUND}
   content.widgets[place].model.sharedModel.setSource(source);
@@ -141,9 +148,9 @@ class CellPage:
         """What a cell shows."""
         return self.cell(cell_id).locator(".jp-Cell-outputWrapper")
 
-    def run(self, cell_id: str) -> Locator:
+    def run(self, cell_id: str, *, menu: bool = True) -> Locator:
         """Run a cell and wait for its end, and until its widgets are drawn; its output."""
-        self.page.evaluate(_RUN, cell_id)
+        self.page.evaluate(_RUN if menu else _EXECUTE, cell_id)
         output = self.output(cell_id)
         expect(output.locator(_NOT_DRAWN_YET)).to_have_count(0, timeout=SECONDS)
         return output

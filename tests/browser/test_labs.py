@@ -39,6 +39,9 @@ class Reader(CellPage):
         super().__init__(lab.page, ROOT / "labs" / f"{name}.ipynb")
         self.lab, self.name, self.theme = lab, name, theme
 
+    def run(self, cell_id: str, *, menu: bool = False) -> Locator:
+        return super().run(cell_id, menu=menu)
+
     def idle(self) -> None:
         """Wait until what was pressed has reached the kernel, and its answer the page."""
         self.page.wait_for_timeout(150)
@@ -122,6 +125,13 @@ def _compared(card: Locator, said: list[str]) -> list[str]:
     return [row["is"][0] for row in rows]
 
 
+_BUTTONS = """(stage) => [...stage.querySelectorAll("button")]
+  .filter((button) => button.offsetParent).map((button) => [button.ariaLabel ?? button.textContent, button])"""
+# Whether it could be pressed: one that was pressed before may have taken it away.
+_PRESS_NAMED = f"""(stage, name) => {{
+  const [, button] = ({_BUTTONS})(stage).find(([its]) => its === name) ?? [];
+  return button && !button.disabled && (button.click(), true);
+}}"""
 NAMELESS = ":is(select, input, [role=slider]):not([aria-label], label *)"
 
 # The sentence and the marks of a panel's picture, in whatever order they were drawn.
@@ -241,14 +251,9 @@ class Lab:
         assert bool(panels) == any(stages.search(source) for source in reader.sources.values())
         pressed = set()
         for panel in panels:
-            names = panel.locator("button").evaluate_all(
-                "(all) => all.filter((b) => b.offsetParent).map((b) => b.ariaLabel ?? b.textContent)"
-            )
-            for name in names:
-                button = panel.get_by_role("button", name=name, exact=True).first
-                if button.count() and button.evaluate(
-                    "(button) => !button.disabled && (button.click(), true)"
-                ):
+            stage = panel.element_handle()
+            for name in stage.evaluate(f"(stage) => ({_BUTTONS})(stage).map(([name]) => name)"):
+                if stage.evaluate(_PRESS_NAMED, name):
                     pressed.add(name)
                     _whole(reader, panel)
             expect(panel.locator(".kd-sentence").first).not_to_be_empty()

@@ -23,6 +23,8 @@ THREADS = """import threading
 threads = [thread for thread in threading.enumerate() if not type(thread).__module__.startswith("zmq.")]
 print(*(thread.name for thread in threads), sep="\\n")"""
 """All but pyzmq's own: it starts one when the first large message is sent, whoever sends it."""
+FREEZE = "import gc; gc.freeze()"
+"""What there is so far is not searched for garbage again, as it would be at each `%reset`."""
 
 
 class Kernel:

@@ -10,7 +10,7 @@ import nbformat
 import pytest
 
 from tests.conftest import ROOT
-from tests.notebooks.kernel import Kernel, kernel_of
+from tests.notebooks.kernel import FREEZE, Kernel, kernel_of
 
 LABS = sorted((ROOT / "labs").rglob("*.ipynb"))
 each_lab = pytest.mark.parametrize("lab", LABS, ids=lambda path: path.stem)
@@ -140,6 +140,7 @@ class TestLab:
     def test_u19_each_section_runs_alone_and_each_cell_twice(self, copy: Kernel) -> None:
         (_, imports), *others = sections(copy.cells)
         assert others
+        copy.say(FREEZE)
         for _, cells in others:
             copy.say("%reset -f")
             copy.run(imports)
