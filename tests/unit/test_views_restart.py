@@ -146,6 +146,12 @@ def test_files_multiples_and_questions_are_whole(count: int) -> None:
         assert problems(restarts.draw_again(machine.restarted(runs=False), *machine.pods)) == []
 
 
+def test_lives_side_by_side_begin_when_all_runs() -> None:
+    with node(4) as lab:
+        lab.kill_plugin(GPU)
+        assert not {"runs nothing", "Pending"} & {*texts(restarts.side_by_side({"one": lab}).picture)}
+
+
 def test_the_lives_are_those_of_the_plugin_that_there_is() -> None:
     with Lab("another resource", nodes=1, transport="memory") as lab:
         lab.plugin("vendor.io/nic", devices=3)

@@ -44,11 +44,11 @@ def watch(lab: HasHistory, step: int, width: int = WIDTH) -> Picture:
 
 
 def side_by_side(labs: Mapping[str, HasHistory]) -> LivePicture:
-    """The lives in several labs of one node, by what is different in them: since most of their pods ran."""
+    """The lives in several labs of one node, by what is different in them: since all their containers ran."""
     cards, told = [], list[str]()
     for title, lab in labs.items():
         states = _states(lab, len(lab.history) - 1)
-        running = [sum(pod.phase == "Running" for pod in state.store.pods.values()) for state in states]
+        running = [sum(c.phase == "running" for c in state.containers.values()) for state in states]
         cards.append(Card(title, _lives(states[running.index(max(running)) :], _resource(lab), most=5)))
         pods = (f"{pod.name} {pod.phase or 'Pending'}" for pod in states[-1].store.pods.values())
         said = ", ".join([_moment(states[-1], _resource(lab))["status"][0], *pods])
