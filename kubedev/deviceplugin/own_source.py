@@ -2,11 +2,11 @@
 
 import ast
 import builtins
+import dis
 import inspect
 import linecache
-from symtable import SymbolTable, symtable
-from textwrap import dedent
-from types import FunctionType
+from collections.abc import Iterator
+from types import CodeType, FunctionType
 
 __all__ = ["source"]
 
@@ -18,8 +18,8 @@ def source(cls: type) -> str:
     code is not known, and for one that uses something else of the notebook.
     """
     parts = [_source(each) for each in reversed(cls.__mro__[:-1])]
-    read = _globals(symtable("\n".join(parts), "plugin", "exec"))
-    used = sorted(read - {each.__name__ for each in cls.__mro__} - set(dir(builtins)))
+    read = _globals(compile("\n".join(parts), "plugin", "exec"))
+    used = sorted({*read} - {each.__name__ for each in cls.__mro__} - {*dir(builtins), "__annotations__"})
     there = {
         name: value for each in cls.__mro__ for f in _functions(each) for name, value in f.__globals__.items()
     }
@@ -27,10 +27,16 @@ def source(cls: type) -> str:
     return "\n\n".join(["\n".join(before)] * bool(before) + parts) + "\n"
 
 
-def _globals(scope: SymbolTable) -> set[str]:
+def _globals(code: CodeType) -> Iterator[str]:
     """The names that code looks up in its module."""
-    own = {name.get_name() for name in scope.get_symbols() if name.is_global() and name.is_referenced()}
-    return own.union(*map(_globals, scope.get_children()))
+    stored = set()
+    for step in dis.get_instructions(code):
+        if step.opname == "STORE_NAME":
+            stored.add(step.argval)
+        elif step.opname in ("LOAD_GLOBAL", "LOAD_NAME") and step.argval not in stored:
+            yield step.argval
+        elif isinstance(step.argval, CodeType):
+            yield from _globals(step.argval)
 
 
 def _before(cls: type, name: str, value: object) -> str:
@@ -61,9 +67,11 @@ def _source(cls: type) -> str:
         found = [
             n for n in ast.walk(ast.parse(text)) if isinstance(n, ast.ClassDef) and n.name == cls.__name__
         ]
+        if found and found[-1].col_offset:  # it loses its indentation, and with it its comments
+            return ast.unparse(found[-1])
         if found:
             first = min([found[-1].lineno, *(each.lineno for each in found[-1].decorator_list)])
-            return dedent("".join(linecache.getlines(file)[first - 1 : found[-1].end_lineno])).rstrip()
+            return "".join(linecache.getlines(file)[first - 1 : found[-1].end_lineno]).rstrip()
     raise ValueError(
         f"the code of {cls.__name__} is not known. Expected a class with at least one method, written in a cell or a "
         "file"

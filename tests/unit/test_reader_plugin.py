@@ -369,6 +369,8 @@ def test_no_duty_of_allocate_is_kept_without_the_method() -> None:
         "match NAME:\n            case found: return found",
         "return (lambda NAME: NAME)(NAME)",
         "return self.ids[0]",
+        "return self.NAME\n    NAME = NAME",
+        "global NAME; NAME += ''; return self.top('g0')\n    def top(self, x): return x",
     ],
 )
 def test_a_class_as_a_file_does_what_it_did_in_its_cell(method: str, tmp_path: Path) -> None:
@@ -394,3 +396,14 @@ def test_each_duty_is_whole_when_it_is_opened(count: int) -> None:
 
     for duty in own.judge(Many):
         assert problems(own.draw(Many, duty.name)) == []
+
+
+def test_an_indented_class_keeps_its_texts() -> None:
+    class Inner:
+        def text(self) -> str:
+            return """a
+    b"""
+
+    names: dict[str, type] = {}
+    exec(own.source(Inner), names)
+    assert names["Inner"]().text() == "a\n    b"
