@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from functools import reduce
 from typing import Self
 
+from kubedev.api.defaults import default_pod
 from kubedev.api.messages import (
     UNHEALTHY,
     AllocateRequest,
@@ -245,9 +246,9 @@ class Machine:
     def admit(self, pod: Pod, policy: str = "", scope: str = "") -> tuple[Self, TopologyAdmission]:
         """The machine after the topology manager's admission of a pod, with all that was decided.
 
-        Policy and scope are those of the kubelet's settings, unless others are given.
+        The pod is as the API server stores it. Policy and scope are the kubelet's, unless others are given.
         """
-        config = self.kubelet.config
+        pod, config = default_pod(pod), self.kubelet.config
         manager = replace(
             config,
             topology_manager_policy=policy or config.topology_manager_policy,

@@ -428,6 +428,9 @@ def test_s15_nothing_before_a_question_answers_it() -> None:
             False,
         ),
         ("two", "thresholds = {'hard': '512Mi', 'soft': '712Mi', 'grace': '10s', 'max_pod_grace': 30}", True),
+        ("two", "thresholds = {'hard': '50Mi', 'soft': '150Mi', 'grace': '10s', 'max_pod_grace': 30}", False),
+        ("two", "thresholds = {'hard': '1Mi', 'soft': '100Mi', 'grace': '10s', 'max_pod_grace': 30}", False),
+        ("two", "thresholds = {'hard': '1Mi', 'soft': '1Gi', 'grace': '10s', 'max_pod_grace': 30}", True),
         ("two", "thresholds = {'hard': '512Mi', 'soft': '4Gi', 'grace': '1m', 'max_pod_grace': 30}", False),
         ("two", "thresholds = {'hard': '512Mi', 'soft': '1Gi', 'grace': '5m', 'max_pod_grace': 30}", False),
         (

@@ -292,12 +292,12 @@ def test_b44_exercise_one_answered_wrongly(lab: Notebook, change: str, sentence:
         ([4, 4, 4], [12, 0]),
         ([4, 2, 2, 2, 2], [12, 8]),
         ([6], [6, 6]),
-        ([3, 3, 3, 3], [0, 0]),
+        ([3, 3, 3, 3], ["a pod is refused at once"]),
         ([2] * 7, [14, 0]),
         ([1.5] * 8, [0, 0]),
     ],
 )
-def test_b45_exercise_two_answered_wrongly(lab: Notebook, sizes: list[int], after: list[int]) -> None:
+def test_b45_exercise_two_answered_wrongly(lab: Notebook, sizes: list[int], after: list[object]) -> None:
     assert f"your answer gives {after}" in "\n".join(lab.exercise("two", f"sizes = {sizes}").broken)
 
 
@@ -349,3 +349,7 @@ def test_b47_what_exercise_three_calls_right_is_what_the_kubelet_says(lab: Noteb
         error = cpus.start_error(config, machines[file["policyName"]])
         said = next((kind for words, kind in kinds.items() if words in error), error)
         assert (name, said) == (name, right)
+
+
+def test_b45_every_pod_of_an_answer_has_to_run(lab: Notebook) -> None:
+    assert "a pod is refused at once" in repr(lab.exercise("two", "sizes = [2] * 6 + [12]"))

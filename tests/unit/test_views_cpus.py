@@ -172,3 +172,8 @@ def test_without_a_policy_a_pod_runs_everywhere() -> None:
     assert cpus.draw(after).sentence.startswith("t: 0-11")
     with pytest.raises(ValueError, match=r"\(t/main\), got u/main"):
         cpus.of(after, "u")
+
+
+def test_limits_alone_get_cpus_of_their_own() -> None:
+    pod = pods.pod(pods.container("main", limits={"cpu": 3, "memory": "1Gi"}))
+    assert cpus.of(Machine.set_up(cpus.settings()).after(pod), "pod") == "2,6,8"

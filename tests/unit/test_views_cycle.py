@@ -264,7 +264,9 @@ def test_what_is_refused_is_told_where_it_was_done_and_changes_nothing() -> None
 
 
 @pytest.mark.parametrize("count", [8, 24, 200])
-@pytest.mark.parametrize(("method", "point"), [("pre_filter", 2), ("filter", 3), ("score", 6)])
+@pytest.mark.parametrize(
+    ("method", "point"), [("pre_filter", 2), ("filter", 3), ("pre_score", 5), ("score", 6)]
+)
 def test_a_plugin_that_fails_ends_the_picture_there_with_its_error(
     method: str, point: int, count: int
 ) -> None:

@@ -177,7 +177,7 @@ def test_cases_beside_one_another_have_both_answers(width: float) -> None:
 
 def test_nodes_that_were_not_looked_at_are_not_said_to_be_full() -> None:
     shown = scheduling.draw(pods.from_spec("p"), [scheduling.node(f"n{n}", {}) for n in range(200)])
-    assert shown.sentence == "100 nodes with room are enough: the scheduler stopped after 100 of 200."
+    assert shown.sentence == "The scheduler looked at 100 of 200 nodes, found room on 100, and stopped there."
 
 
 def test_a_filter_that_has_no_word_of_its_own_refuses() -> None:

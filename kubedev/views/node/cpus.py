@@ -129,7 +129,7 @@ def why(decision: CPUDecision, piece: int = 99) -> str:
     still = sum(len(step.cpus) for step in steps(decision)[piece:])
     said = [say("cpus.gets", pieces=", ".join(taken))] * bool(taken)
     said += [say("cpus.needed", count=still)] * bool(still)
-    about = {"error": decision.error, "steps": "; ".join(said), "because": decision.qos.because}
+    about = {"steps": "; ".join(said), "because": decision.qos.because}
     return say(f"cpus.why.{decision.reason}", qos=decision.qos.qos_class, **about)
 
 

@@ -67,7 +67,8 @@ class Cycle:
         if decision.node_name:
             seen += [(n, filters, scores) for n in range(_RESERVE, len(_POINTS))]
         elif found and not found.error:
-            seen.append((_SCORE if found.feasible else _POST_FILTER, filters, 0))
+            scoring = _PRE_SCORE if decision.message.startswith("running PreScore") else _SCORE
+            seen.append((scoring if found.feasible else _POST_FILTER, filters, 0))
         return [cls(decision, names, nodes, *moment, last=moment == seen[-1]) for moment in seen]
 
     def is_out(self, node: str) -> bool:
