@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from kubedev.api.objects import Container, Pod
-from kubedev.lab import Lab, Machine, pods, tray
+from kubedev.lab import KubeletConfig, Lab, Machine, on, pods, tray
 from kubedev.views.picture import Picture, Text
 from tests.unit.picture_checks import problems
 
@@ -95,3 +95,12 @@ def test_a_pod_is_drawn_as_the_api_server_takes_it() -> None:
     assert "counts 2" in tray.told(machine, pods.pod(pods.container("app", limits={GPU: 2})))[1][0]
     with pytest.raises(ValueError, match="Limit must be set"):
         tray.draw(machine, pods.pod(pods.container("app", {GPU: 2})))
+
+
+@pytest.mark.parametrize(("scope", "names"), [("container", ["load", "app"]), ("pod", ["load"])])
+def test_a_refusal_by_the_topology_manager_ends_the_turns(scope: str, names: list[str]) -> None:
+    config = KubeletConfig(topology_manager_policy="single-numa-node", topology_manager_scope=scope)
+    machine = Machine.set_up(config).listed("gpu", on(0, "a") + on(1, "b"))
+    pod = pods.pod(pods.container("app", limits={GPU: 2}), init=[pods.container("load", limits={GPU: 1})])
+    assert [turn.name for turn in tray.told(machine, pod)[0]] == names
+    assert "Topology locality" in tray.draw(machine, pod).sentence

@@ -12,6 +12,7 @@ from kubedev.api.requests import pod_requests
 from kubedev.api.validation import validate_pod
 from kubedev.cluster.machine import GPU, Machine
 from kubedev.kubelet.devices.devices import Ids
+from kubedev.kubelet.topology.topology import NO_LOCALITY
 from kubedev.views.catalogue import say
 from kubedev.views.grammar import Card, Column, Facts, Grid, Row, Space, Words, picture
 from kubedev.views.masks import natural, natural_list
@@ -51,7 +52,10 @@ def told(machine: Machine, pod: Pod) -> tuple[Sequence[Turn], Sequence[str]]:
     pod = default_pod(pod)
     if wrong := [problem for problem in map(str, validate_pod(pod)) if ".resources" in problem]:
         raise ValueError(f'The Pod "{pod.name}" is invalid: {wrong[0]}')
-    found, after = machine.device_decisions(pod), machine.after(pod)
+    found, (after, admission) = machine.device_decisions(pod), machine.admit(pod)
+    unaligned = {
+        each.container for each in admission.alignments if not each.decision.admit
+    }  # None: the whole pod
     free, tray = machine.kubelet.devices.free(GPU), after.reusable().get(pod.uid, frozenset())
     before, made = [one.sets.reusable for one in found.values()] + [tray], list[Turn]()
     for c in (*pod.init_containers, *pod.containers):
@@ -60,8 +64,9 @@ def told(machine: Machine, pod: Pod) -> tuple[Sequence[Turn], Sequence[str]]:
         taken = (one.devices if one else None) or frozenset()
         reused, free = taken & before[0], free - taken
         before = before[1:] if one else before
-        made.append(Turn(c.name, role, asked, taken, reused, before[0], free, (one and one.error) or ""))
-        if made[-1].error:
+        error = NO_LOCALITY.message if unaligned & {c.name, None} else (one and one.error) or ""
+        made.append(Turn(c.name, role, asked, taken, reused, before[0], free, error))
+        if error:
             break
     held, requests = after.held_by(pod.uid), pod_requests(pod)
     counted = say("tray.counted", count=requests[GPU].value() if GPU in requests else 0)
