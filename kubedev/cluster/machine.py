@@ -25,7 +25,6 @@ from kubedev.api.objects import Container, Node, Pod
 from kubedev.api.quantity import Quantity
 from kubedev.deviceplugin.plugin import make_devices
 from kubedev.kubelet.config import KubeletConfig
-from kubedev.kubelet.cpu.cpu_manager import CPUDecision
 from kubedev.kubelet.cpu.cpu_topology import CPUTopology
 from kubedev.kubelet.devices import device_manager
 from kubedev.kubelet.devices.allocation import DevicesToAllocate
@@ -215,10 +214,10 @@ class Machine:
         """The pods that run."""
         return tuple(record.pod for record in self.kubelet.pods.values() if record.phase == "Running")
 
-    def reusable(self, short: str = "gpu") -> dict[str, Ids]:
-        """The devices that the kubelet keeps for a pod's next container, by the pod: its `devicesToReuse`."""
+    def reusable(self) -> dict[str, Ids]:
+        """The GPUs that the kubelet keeps for a pod's next container, by the pod: its `devicesToReuse`."""
         kept = self.kubelet.devices.devices_to_reuse
-        return {uid: resources.get(full_name(short), frozenset()) for uid, resources in kept.items()}
+        return {uid: resources.get(GPU, frozenset()) for uid, resources in kept.items()}
 
     def held_by(self, pod: str) -> tuple[str, ...]:
         """The devices that a pod holds."""
@@ -233,9 +232,15 @@ class Machine:
             found += answer.values()
         return tuple(found)
 
-    def manager(self, policy: str, scope: str = "container", **options: str) -> TopologyManager:
-        """A topology manager for this machine; ValueError where a kubelet would not start with it."""
-        return TopologyManager.new(policy, scope, self.kubelet.config.numa, options)
+    def manager(self, policy: str = "", scope: str = "", **options: str) -> TopologyManager:
+        """The kubelet's topology manager, or one with other settings; ValueError where it would not start with them."""
+        config = self.kubelet.config
+        return replace(
+            config,
+            topology_manager_policy=policy or config.topology_manager_policy,
+            topology_manager_scope=scope or config.topology_manager_scope,
+            topology_manager_policy_options=(*config.topology_manager_policy_options, *options.items()),
+        ).topology()
 
     def decide(self, policy: str, **asked: int) -> PolicyDecision:
         """What a policy makes of the hints for one container."""
@@ -248,12 +253,7 @@ class Machine:
 
         The pod is as the API server stores it. Policy and scope are the kubelet's, unless others are given.
         """
-        pod, config = default_pod(pod), self.kubelet.config
-        manager = replace(
-            config,
-            topology_manager_policy=policy or config.topology_manager_policy,
-            topology_manager_scope=scope or config.topology_manager_scope,
-        ).topology()
+        pod, manager = default_pod(pod), self.manager(policy, scope)
         state = _with_pod(self.kubelet, pod, "Admitting")
         state, admission = converse(admit(manager, state, pod, PROVIDERS), _answer)
         return type(self)(_with_pod(state, pod, "Failed" if admission.refusal else "Running")), admission
@@ -263,18 +263,12 @@ class Machine:
         refusal = self.admit(pod)[1].refusal
         return refusal.message if refusal else ""
 
-    def device_decisions(self, pod: Pod, short: str = "gpu") -> dict[str, DevicesToAllocate]:
-        """What is decided about a resource for each container of a pod that comes, up to the first refusal."""
+    def device_decisions(self, pod: Pod) -> dict[str, DevicesToAllocate]:
+        """What is decided about the GPUs of each container of a pod that comes, up to the first refusal."""
         made = [
             a.decision for a in self.admit(pod)[1].allocations if isinstance(a.decision, AllocationDecision)
         ]
-        return {
-            d.container: one for d in made for one in d.decisions if one.request.resource == full_name(short)
-        }
-
-    def cpu_decisions(self, pod: Pod) -> list[CPUDecision]:
-        """The same of the CPU manager."""
-        return [a.decision for a in self.admit(pod)[1].allocations if isinstance(a.decision, CPUDecision)]
+        return {d.container: one for d in made for one in d.decisions if one.request.resource == GPU}
 
     # Inside
 

@@ -9,6 +9,7 @@ from kubedev.api.podresources import ListPodResourcesRequest, ListPodResourcesRe
 from kubedev.kubelet.devices import device_manager
 from kubedev.kubelet.pod_resources import answer
 from kubedev.lab import Machine, cpus, numa
+from kubedev.views.node.cpus import came
 from tests.conftest import ROOT
 from tests.notebooks.exercises import Notebook, answers, facts, read_before, text
 from tests.unit.picture_checks import problems
@@ -80,8 +81,7 @@ def test_b44_who_gets_cpus_of_its_own(lab: Notebook) -> None:
         "a GPU and nothing else": "shared",
     }
     qos = {
-        name: lab.names["empty"].cpu_decisions(pod)[0].qos.qos_class
-        for name, pod in lab.names["comers"].items()
+        name: came(lab.names["empty"], pod)[1][0].qos.qos_class for name, pod in lab.names["comers"].items()
     }
     assert qos["2, no memory limit"] == qos["a proxy without limits"] == "Burstable"
     assert (qos["1500m"], qos["a GPU and nothing else"]) == ("Guaranteed", "BestEffort")
@@ -128,7 +128,7 @@ def test_the_knobs_show_what_the_text_says_of_them(
 
 def test_full_pcpus_only_refuses_three(lab: Notebook) -> None:
     machine = Machine.set_up(cpus.settings(options="full-pcpus-only"))
-    (decision,) = machine.cpu_decisions(lab.names["asks"]("p", 3))
+    (decision,) = came(machine, lab.names["asks"]("p", 3))[1]
     assert decision.refusal is not None
     assert decision.refusal.reason == "SMTAlignmentError"
     assert decision.error == "SMT Alignment Error: requested 3 cpus not multiple cpus per core = 2"

@@ -21,7 +21,7 @@ from kubedev.views.style import WIDTH, DeviceState
 from kubedev.views.widgets.live import LivePicture
 from kubedev.views.widgets.stage import Frame, Stage
 
-__all__ = ["draw", "show", "side_by_side"]
+__all__ = ["came", "cpus_picture", "draw", "show", "side_by_side"]
 
 
 def draw(machine: Machine, new: Pod | None = None, piece: int = 99) -> Picture:
@@ -29,8 +29,8 @@ def draw(machine: Machine, new: Pod | None = None, piece: int = 99) -> Picture:
     if new is None:
         board = _board(machine, rows=True)
         return cpus_picture(say("cpus.title"), board.says() or say("cpus.nobody"), board)
-    made, after = machine.cpu_decisions(new), machine.after(new)
-    if refused := _refused(machine, new):
+    after, made, refused = came(machine, new)
+    if refused:
         return cpus_picture(
             say("cpus.title"), say("cpus.told", name=new.name, why=refused), _board(after, rows=True)
         )
@@ -42,10 +42,14 @@ def draw(machine: Machine, new: Pod | None = None, piece: int = 99) -> Picture:
     return cpus_picture(say("cpus.title"), told, _board(after, lit, rows=True))
 
 
-def _refused(machine: Machine, pod: Pod) -> str:
-    """Why a pod is refused, by the CPU manager or by another one; empty if it is admitted."""
-    error = next((each.error for each in machine.cpu_decisions(pod) if each.error), machine.refusal(pod))
-    return say("cpus.why.refused", error=error) if error else ""
+def came(machine: Machine, pod: Pod) -> tuple[Machine, list[CPUDecision], str]:
+    """The machine after a pod has come, the CPU manager's decisions, and why any manager refused it, if one did."""
+    after, admission = machine.admit(pod)
+    made = [each.decision for each in admission.allocations if isinstance(each.decision, CPUDecision)]
+    if admission.refusal is None:
+        return after, made, ""
+    error = next((each.error for each in made if each.error), admission.refusal.message)
+    return after, made, say("cpus.why.refused", error=error)
 
 
 def _without(machine: Machine, pod: str, container: str, later: CPUSet) -> Machine:
@@ -72,8 +76,7 @@ def side_by_side(title: str, cases: Mapping[str, tuple[Machine, Pod]]) -> LivePi
     """Small multiples: what a pod gets on each machine, and why."""
     shown = {}
     for name, (machine, pod) in cases.items():
-        made, after = machine.cpu_decisions(pod), machine.after(pod)
-        refused = _refused(machine, pod)
+        after, made, refused = came(machine, pod)
         said, own = (refused, None) if refused else (why(made[-1]), made[-1].cpus)
         shown[name] = (_board(after, own or NO_CPUS), [*_rows(after)][-1], said)
     return LivePicture(requests_picture(title, say("cpus.cases", count=len(cases)), shown))
