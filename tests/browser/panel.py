@@ -117,7 +117,7 @@ _RUN = f"""async (id) => {{
   await window.jupyterapp.commands.execute("notebook:run-cell");
 }}"""
 # Without making it the active cell, for which JupyterLab measures all editors anew and lists the folder again.
-_EXECUTE = f"""async (id) => {{
+EXECUTE = f"""async (id) => {{
   {_FOUND}
   const cell = content.widgets[place];
   await cell.constructor.execute(cell, content.parent.sessionContext);
@@ -135,6 +135,8 @@ _NOT_DRAWN_YET = ".lm-Panel.jp-OutputArea-output:not(:has(> :not(:empty)))"
 class CellPage:
     """The code cells of a notebook in a page, by their ids in the file."""
 
+    runs_by = _RUN
+
     def __init__(self, page: Page, notebook: Path) -> None:
         cells = json.loads(notebook.read_text("utf-8"))["cells"]
         self.sources = {cell["id"]: "".join(cell["source"]) for cell in cells if cell["cell_type"] == "code"}
@@ -148,9 +150,9 @@ class CellPage:
         """What a cell shows."""
         return self.cell(cell_id).locator(".jp-Cell-outputWrapper")
 
-    def run(self, cell_id: str, *, menu: bool = True) -> Locator:
+    def run(self, cell_id: str) -> Locator:
         """Run a cell and wait for its end, and until its widgets are drawn; its output."""
-        self.page.evaluate(_RUN if menu else _EXECUTE, cell_id)
+        self.page.evaluate(self.runs_by, cell_id)
         output = self.output(cell_id)
         expect(output.locator(_NOT_DRAWN_YET)).to_have_count(0, timeout=SECONDS)
         return output

@@ -12,7 +12,7 @@ from playwright.sync_api import Browser, Locator, expect
 
 from tests.browser.jupyterlab import LabPage, Theme
 from tests.browser.looks import CUT, PALE
-from tests.browser.panel import SECONDS, CellPage
+from tests.browser.panel import EXECUTE, SECONDS, CellPage
 from tests.conftest import ROOT
 from tests.lab_server import LabServer
 from tests.notebooks.exercises import answers
@@ -35,12 +35,11 @@ _PALE_OUTPUT = f"""async (cell) => {{
 class Reader(CellPage):
     """A lab on the page, and what a reader does in it."""
 
+    runs_by = EXECUTE
+
     def __init__(self, lab: LabPage, name: str, theme: Theme) -> None:
         super().__init__(lab.page, ROOT / "labs" / f"{name}.ipynb")
         self.lab, self.name, self.theme = lab, name, theme
-
-    def run(self, cell_id: str, *, menu: bool = False) -> Locator:
-        return super().run(cell_id, menu=menu)
 
     def idle(self) -> None:
         """Wait until what was pressed has reached the kernel, and its answer the page."""
@@ -258,7 +257,9 @@ class Lab:
                     _whole(reader, panel)
             expect(panel.locator(".kd-sentence").first).not_to_be_empty()
             assert panel.locator(NAMELESS).count() == 0
-        assert not panels or {"To the start", "To the end"} <= pressed
+        for name in ("To the start", "To the end") if panels else ():
+            assert name in pressed
+            assert any(panel.get_by_role("button", name=name, exact=True).count() for panel in panels)
 
     def test_exercises_right_and_wrong(self, reader: Reader) -> None:
         checks = [cell_id for cell_id in reader.sources if cell_id.endswith("-check")]
