@@ -193,3 +193,10 @@ def test_a_filter_that_has_no_word_of_its_own_refuses() -> None:
 def test_a_limit_alone_is_a_request() -> None:
     two = [pods.pod(pods.container("c", limits={GPU: 1}), name=name) for name in "ab"]
     assert scheduling.place(two, fleet(1))[0] == {"a": "n000", "b": ""}
+
+
+def test_nodes_that_pre_filter_leaves_out_refuse() -> None:
+    term = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["n001"]}]}
+    must = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [term]}}
+    pod = pods.from_spec("p", affinity={"nodeAffinity": must})
+    assert [*scheduling.verdicts(pod, fleet(3)).values()] == ["refuses", "fits", "refuses"]

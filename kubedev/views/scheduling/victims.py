@@ -73,9 +73,7 @@ class Search:
         tried = {trial.node_name: trial for trial in self.why.trials}
         far = Counter([*tried, *(name for done in self.why.rounds for name in done.left), self.why.node_name])
         farthest = sorted((info.name for info in self.nodes), key=lambda name: -far[name])[:_NODES]
-        shown = sorted(
-            (info for info in self.nodes if info.name in farthest), key=lambda i: i.name not in tried
-        )
+        shown = [info for info in self.nodes if info.name in farthest]
         gap = 8 if width >= _WIDE else 4
         shares = (0.8 if width >= _WIDE else 0.7, *(1.0 for _ in shown))
         won = self.why.node_name if end else ""
