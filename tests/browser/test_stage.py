@@ -30,6 +30,7 @@ other = Lab("entered", nodes=1)
 with other.play():
     other.plugin("nvidia.com/gpu", devices=4)
     other.apply("one-gpu")""",
+    "asked": "from kubedev.lab import predict; predict('late', 'Does it come?', comes=['yes', 'no'])",
     "flip": "lab.set_health('d3', healthy=False)",
     "linked": """
 import ipywidgets as widgets
@@ -251,6 +252,22 @@ def exported(context: BrowserContext, server: LabServer, folder: Path) -> Locato
     return page.locator("[data-kubedev-frames]").first
 
 
+def open_again(lab: LabPage, server: LabServer, *shown: str) -> int:
+    """Open the saved notebook with a new kernel; each of these is there once. How many outputs ipywidgets gave up.
+
+    It says so on the console where the models come during its last nap, which `restored.js` cannot prevent.
+    """
+    assert lab.errors == []
+    server.end_kernels()
+    lab.open("stage.ipynb")
+    for selector in shown:
+        expect(lab.page.locator(selector)).to_have_count(1)
+    expect(lab.page.get_by_text("Error displaying widget")).to_have_count(0)
+    missed = [error for error in lab.errors if error.startswith("Error: widget model not found")]
+    lab.errors = [error for error in lab.errors if error not in missed]
+    return len(missed)
+
+
 def test_s11_a_saved_notebook_shows_its_last_picture_without_a_kernel_and_when_it_is_exported(
     opened: Opened, lab_server: LabServer, tmp_path: Path
 ) -> None:
@@ -266,8 +283,7 @@ def test_s11_a_saved_notebook_shows_its_last_picture_without_a_kernel_and_when_i
     html.get_by_role("button", name="Step back").click()
     expect(html.locator(".kd-sentence")).to_contain_text("d3 Unhealthy")
     expect(html.page.get_by_text("What came later was not saved here")).to_have_count(0)
-    lab_server.end_kernels()
-    opened.lab.open("stage.ipynb")
+    open_again(opened.lab, lab_server, ".kd-theatre")
     panel = PanelPage(page, opened.views.first)
     expect(panel.mode).to_contain_text("This is a recording")
     expect(panel.sentence).to_contain_text("allocatable 3")
@@ -275,3 +291,27 @@ def test_s11_a_saved_notebook_shows_its_last_picture_without_a_kernel_and_when_i
     expect(panel.sentence).to_contain_text("d3 Unhealthy")
     panel.press("To the start")
     expect(panel.devices).to_have_count(0)
+
+
+# A nap of ipywidgets' lasts until the models are there, and then its 2 s are over.
+_LAST_NAP = """const later = window.setTimeout, now = Date.now;
+const nap = (wake) => {
+  if (!window.kubedevModules?.size) return later(nap, 10, wake);
+  Date.now = () => now() + 2000;
+  wake();
+};
+window.setTimeout = (does, time, ...more) =>
+  time === 100 && new Error().stack.includes("get_model") ? nap(does) : later(does, time, ...more);"""
+
+
+def test_saved_widgets_are_shown_whose_models_come_just_as_ipywidgets_gives_up(
+    opened: Opened, lab_server: LabServer
+) -> None:
+    for cell in ("asked", "flip"):
+        opened.cells.run(cell)
+    opened.panel("play").press("To the end")
+    wait_for_save(opened.lab, lab_server)
+    opened.lab.page.add_init_script(_LAST_NAP)
+    shown = (".kd-theatre", ".kd-question")
+    assert open_again(opened.lab, lab_server, *shown) == len(shown)
+    expect(opened.panel("play").sentence).to_contain_text("allocatable 3")

@@ -30,7 +30,9 @@ async function load(model) {
   if (!modules.has(script)) {
     modules.set(script, import(URL.createObjectURL(new Blob([script], { type: "text/javascript" }))));
   }
-  return (await modules.get(script)).default;
+  const module = await modules.get(script);
+  module.showMissed(model.widget_manager);
+  return module.default;
 }
 
 export default () => {

@@ -16,6 +16,7 @@ __all__ = ["InPage", "frames_script", "made_of", "page_script", "page_sheet"]
 # plotly does not know the page's theme: white becomes the page's ground, dark becomes light, and hues stay.
 _DARK_CHART = "filter:invert(1) hue-rotate(180deg);mix-blend-mode:screen"
 _HERE = Path(__file__).parent
+_SCRIPTS = ("picture.js", "live.js", "stage.js", "question.js", "restored.js")
 _PAGE_RULES = f"""
 .kubedev{{background:var(--kd-ground);color:var(--kd-ink);font-family:{FONT};font-size:15px;
  padding:14px 0;max-width:1320px}}
@@ -66,7 +67,7 @@ def _read(name: str) -> str:
 
 def made_of(*names: str) -> str:
     """Return the script of a kind of widget: it looks for those that it is made of in what all widgets share."""
-    return f"const NAMES = {json.dumps(names)};\n{_read('page.js')}"
+    return f"const NAMES = {json.dumps([*names, 'restored.js'])};\n{_read('page.js')}"
 
 
 class _Shared(ipywidgets.Widget):
@@ -85,6 +86,6 @@ class InPage(anywidget.AnyWidget):
     def _share(self) -> _Shared:
         if InPage._held is None or InPage._held.comm is None:  # who closes all widgets has closed it, too
             style = page_sheet() + _read("stage.css") + _read("question.css")
-            scripts = {name: _read(name) for name in ("picture.js", "live.js", "stage.js", "question.js")}
+            scripts = {name: _read(name) for name in _SCRIPTS}
             InPage._held = _Shared(texts={**scripts, "style": style})
         return InPage._held
