@@ -142,6 +142,42 @@ def test_s12_it_plays_only_where_it_is_seen_and_back_goes_one_back(opened: Opene
     expect(panel.mode).to_contain_text("playing")
 
 
+# A busy page tells of several changes at once, the oldest first.
+_HIDDEN_BEFORE = """() => {
+  const hidden = { intersectionRatio: 0, intersectionRect: { height: 0 }, rootBounds: null };
+  window.IntersectionObserver = class extends IntersectionObserver {
+    constructor(tell, options) {
+      super((all) => tell(all[0].target.closest(".kd-theatre") ? [hidden, ...all] : all), options);
+    }
+  };
+}"""
+# It steps while it is hidden, and comes back where nobody looks. Of one frame, as at a change of theme, nobody is told.
+_STEPS_HIDDEN = """async (root, hidden) => {
+  const frames = async (count) => { while (count--) await new Promise(requestAnimationFrame); };
+  root.style.translate = "-3000px";
+  await frames(3);
+  await new Promise((resolve) => setTimeout(resolve));
+  root.style.display = "none";
+  root.querySelector("button[aria-label='Step back']").click();
+  await frames(hidden);
+  root.style.display = "";
+}"""
+
+
+def test_a_stage_that_was_hidden_has_its_time_line_and_plays(opened: Opened) -> None:
+    panel = opened.panel("play")
+    panel.press("To the end")
+    for frames in (1, 3):
+        panel.root.evaluate(_STEPS_HIDDEN, frames)
+        expect(panel.root.locator(".kd-rail em")).to_have_text(["plugin", "+ trainer"])
+    opened.lab.page.evaluate(_HIDDEN_BEFORE)
+    opened.cells.run("again")
+    other = opened.panel("again")
+    other.root.evaluate("(root) => root.scrollIntoView({ block: 'center' })")
+    other.press("Replay")
+    expect(other.mode).to_have_attribute("data-mode", "playing")
+
+
 def test_a_page_in_front_says_so_and_a_lab_that_rests_says_how_it_goes_on(opened: Opened) -> None:
     panel, page, cells = opened.panel("play"), opened.lab.page, opened.cells
     panel.press("To the end")

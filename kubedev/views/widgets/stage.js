@@ -243,7 +243,7 @@ class StageView {
       if (run.playing) run.touched = performance.now();
       if (run.playing) (run.pause(), run.show());
     });
-    this.watch = new IntersectionObserver(([entry]) => this.look(entry), { threshold: [0, 0.3, 0.6, 0.9, 1] });
+    this.watch = new IntersectionObserver((changes) => this.look(changes.at(-1)), { threshold: [0, 0.3, 0.6, 0.9, 1] });
     this.watch.observe(this.picture.svg);
     this.measure = new ResizeObserver(() => this.resized());
     this.measure.observe(root);
@@ -352,6 +352,7 @@ class StageView {
   resized() {
     const width = this.root.clientWidth;
     this.bar.classList.toggle("narrow", width < 820);
+    if (width && this.wasHidden) this.labels();
     if (width && width !== this.width) {
       this.width = width;
       this.picture.sentence.style.minHeight = "";
@@ -433,6 +434,12 @@ class StageView {
   labels() {
     this.labelling ??= requestAnimationFrame(() => {
       this.labelling = undefined;
+      this.wasHidden = !this.root.clientWidth;
+      if (this.wasHidden && this.run.views.has(this)) {
+        // Watched anew, it is told its size even if it is back within this frame, as at a change of theme.
+        this.measure.disconnect();
+        this.measure.observe(this.root);
+      }
       this.fit();
       this.drawLabels();
     });
