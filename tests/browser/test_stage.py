@@ -288,20 +288,9 @@ def exported(context: BrowserContext, server: LabServer, folder: Path) -> Locato
     return page.locator("[data-kubedev-frames]").first
 
 
-def open_again(lab: LabPage, server: LabServer, *shown: str) -> int:
-    """Open the saved notebook with a new kernel; each of these is there once. How many outputs ipywidgets gave up.
-
-    It says so on the console where the models come during its last nap, which `restored.js` cannot prevent.
-    """
-    assert lab.errors == []
-    server.end_kernels()
-    lab.open("stage.ipynb")
-    for selector in shown:
-        expect(lab.page.locator(selector)).to_have_count(1)
-    expect(lab.page.get_by_text("Error displaying widget")).to_have_count(0)
-    missed = [error for error in lab.errors if error.startswith("Error: widget model not found")]
-    lab.errors = [error for error in lab.errors if error not in missed]
-    return len(missed)
+# ipywidgets' 2 s for a model never end, however slowly the kernel starts. Their end has a test of its own, below.
+_PATIENT = """const now = Date.now;
+Date.now = () => (new Error().stack.includes("get_model") ? 0 : now());"""
 
 
 def test_s11_a_saved_notebook_shows_its_last_picture_without_a_kernel_and_when_it_is_exported(
@@ -319,7 +308,10 @@ def test_s11_a_saved_notebook_shows_its_last_picture_without_a_kernel_and_when_i
     html.get_by_role("button", name="Step back").click()
     expect(html.locator(".kd-sentence")).to_contain_text("d3 Unhealthy")
     expect(html.page.get_by_text("What came later was not saved here")).to_have_count(0)
-    open_again(opened.lab, lab_server, ".kd-theatre")
+    lab_server.end_kernels()
+    page.add_init_script(_PATIENT)
+    opened.lab.open("stage.ipynb")
+    expect(opened.views).to_have_count(1)
     panel = PanelPage(page, opened.views.first)
     expect(panel.mode).to_contain_text("This is a recording")
     expect(panel.sentence).to_contain_text("allocatable 3")
@@ -346,8 +338,15 @@ def test_saved_widgets_are_shown_whose_models_come_just_as_ipywidgets_gives_up(
     for cell in ("asked", "flip"):
         opened.cells.run(cell)
     opened.panel("play").press("To the end")
-    wait_for_save(opened.lab, lab_server)
-    opened.lab.page.add_init_script(_LAST_NAP)
-    shown = (".kd-theatre", ".kd-question")
-    assert open_again(opened.lab, lab_server, *shown) == len(shown)
+    lab = opened.lab
+    wait_for_save(lab, lab_server)
+    lab_server.end_kernels()
+    lab.page.add_init_script(_LAST_NAP)
+    lab.open("stage.ipynb")
+    expect(opened.views).to_have_count(1)
+    expect(lab.page.locator(".kd-question")).to_have_count(1)
     expect(opened.panel("play").sentence).to_contain_text("allocatable 3")
+    expect(lab.page.get_by_text("Error displaying widget")).to_have_count(0)
+    # It did give up, on both.
+    assert [error.splitlines()[0] for error in lab.errors] == ["Error: widget model not found"] * 2
+    lab.errors.clear()
