@@ -1,0 +1,1 @@
+"""Tests that everything a released version offered or stored still works."""

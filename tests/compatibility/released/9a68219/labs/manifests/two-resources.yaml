@@ -1,0 +1,15 @@
+# Two containers, two resources of two plugins.
+apiVersion: v1
+kind: Pod
+metadata:
+  name: stream
+spec:
+  containers:
+    - name: encoder
+      image: example.com/encoder:1
+      resources:
+        limits: { example.com/encoder: 1, cpu: 1, memory: 200Mi }
+    - name: network
+      image: example.com/network:1
+      resources:
+        limits: { example.com/vf: 1, cpu: 1, memory: 200Mi }
