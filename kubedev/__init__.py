@@ -1,45 +1,51 @@
-"""kubedev: how Kubernetes manages devices, as a lab you can step through.
+"""kubedev: an interactive course on how Kubernetes manages devices.
 
-Behaviour is that of Kubernetes `KUBERNETES_VERSION` with its default feature gates, checked against inputs
-and outputs recorded from the Go code. The rooms, each importing only from those before it:
-`api`, `deviceplugin` and `scheduler`, `kubelet`, `cluster`, `views`, `lab`; `wire` speaks gRPC, `tools` are the
-commands.
+The simulator behaves like Kubernetes `KUBERNETES_VERSION` with its default feature gates. Start with `Cluster` to
+experiment, or read `kubedev.core` to see how it works. labs/docs/architecture.md describes the other packages.
 
-The names here are what one tries a decision with at a Python prompt. Each is imported when it is asked for, so
-that `import kubedev` costs nothing.
+Each public name is imported on first use, so that `import kubedev` stays fast.
 """
 
+import sys
 from importlib import import_module
 from typing import Any
+
+from kubedev.compat import hook, names
 
 __version__ = "0.1.0"
 KUBERNETES_VERSION = "v1.32.10"
 
-_FACE = {
+_EXPORTS = {
     "Device": "api.messages",
     "Lab": "lab",
-    "NodeInfo": "scheduler.node_info",
+    "NodeInfo": "core.node_info",
     "Quantity": "api.quantity",
-    "cluster_from": "tools.why.cluster",
-    "converse": "api.messages",
+    "cluster_from": "tools.why.python_api",
     "device_hints": "kubelet.topology.hints",
-    "filter_by_affinity": "kubelet.devices.allocation",
-    "fits": "scheduler.plugins.fits",
+    "filter_by_affinity": "core.allocation",
+    "fits": "core.fits",
     "get_pod_qos": "api.qos",
     "load": "api.manifests",
-    "make_devices": "deviceplugin.plugin",
+    "make_devices": "core.plugin",
     "pod_arithmetic": "api.requests",
-    "who_holds": "kubelet.devices.holdings",
+    "run_to_completion": "api.messages",
+    "who_holds": "core.holdings",
 }
 
-__all__ = ["KUBERNETES_VERSION", "__version__", *_FACE]
+_CURRENT = ["KUBERNETES_VERSION", "__version__", *_EXPORTS]
+__all__ = [*_CURRENT, *names.RENAMED[__name__]]  # `from kubedev import *` still provides the old names
 
 
 def __getattr__(name: str) -> Any:
-    if name not in _FACE:
-        raise AttributeError(f"module 'kubedev' has no attribute {name!r}; its names are: {', '.join(_FACE)}")
-    return getattr(import_module(f"kubedev.{_FACE[name]}"), name)
+    if name not in _EXPORTS:
+        raise AttributeError(
+            f"module 'kubedev' has no attribute {name!r}; its names are: {', '.join(_EXPORTS)}"
+        )
+    return getattr(import_module(f"kubedev.{_EXPORTS[name]}"), name)
 
 
 def __dir__() -> list[str]:
-    return sorted(__all__)
+    return sorted(_CURRENT)
+
+
+hook.install(sys.modules[__name__])

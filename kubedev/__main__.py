@@ -12,7 +12,7 @@ import importlib
 from collections.abc import Sequence
 
 from kubedev import KUBERNETES_VERSION, __version__
-from kubedev.console import Parser, flushed, has_directory, prepared, reason, told
+from kubedev.console import Parser, describe_error, flush_stdout, has_directory, report_error, setup_streams
 
 __all__ = ["main"]
 
@@ -23,11 +23,11 @@ COMMANDS = {
     "lab": ("kubedev.tools.lab", "open a lab in JupyterLab"),
     "run": ("kubedev.tools.run", "execute labs without a browser and say which of them work"),
     "kubelet": (
-        "kubedev.tools.kubelet",
+        "kubedev.tools.kubelet.command",
         "be a kubelet's device manager on a socket directory, for any plugin",
     ),
     "plugin": ("kubedev.tools.plugin", "be a device plugin, for any kubelet"),
-    "check-plugin": ("kubedev.tools.check_plugin", "say whether a device plugin keeps its duties"),
+    "check-plugin": ("kubedev.tools.check_plugin.command", "say whether a device plugin keeps its duties"),
     "devices": ("kubedev.tools.devices", "ask a kubelet who holds which devices, by NUMA node"),
     "why": (
         "kubedev.tools.why.command",
@@ -41,7 +41,7 @@ COMMANDS = {
     "reset": ("kubedev.tools.reset", "restore labs as they came, and forget what was answered"),
     "progress": ("kubedev.tools.progress", "show what was predicted and solved"),
     "course": ("kubedev.tools.course_page", "what each lab needs, how long it takes, and plans for a day"),
-    "slides": ("kubedev.tools.slides", "make slides of labs"),
+    "slides": ("kubedev.tools.slides.command", "make slides of labs"),
     "site": ("kubedev.tools.site.command", "build a site in which a browser runs all labs by itself"),
 }
 
@@ -49,14 +49,14 @@ COMMANDS = {
 def main(argv: Sequence[str] | None = None) -> int:
     """Run the command named first in `argv` (by default the process's arguments); return the exit code."""
     if argv is None:
-        prepared()
+        setup_streams()
     try:
         code = _run(argv)
     except SystemExit as end:  # of the parser: help, or what is wrong with the arguments
-        sys.exit(flushed("kubedev", end.code if isinstance(end.code, int) else 0))
+        sys.exit(flush_stdout("kubedev", end.code if isinstance(end.code, int) else 0))
     except OSError as error:
-        code = told("kubedev", reason(error) if has_directory() else LOST)
-    return flushed("kubedev", code)
+        code = report_error("kubedev", describe_error(error) if has_directory() else LOST)
+    return flush_stdout("kubedev", code)
 
 
 def _run(argv: Sequence[str] | None) -> int:

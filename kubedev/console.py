@@ -1,7 +1,8 @@
 """What all commands have in common: how they read their arguments, what they print, and how they end.
 
 A command says what is wrong in one sentence and with an exit status; a control character in a text is shown, and never
-sent to a terminal. `kubedev.__main__` prepares and leaves by `prepared` and `flushed`, before and after heavy imports.
+sent to a terminal. `kubedev.__main__` calls `setup_streams` before its heavy imports,
+and `flush_stdout` when it exits.
 """
 
 import argparse
@@ -22,18 +23,18 @@ from typing import IO, Any, NoReturn
 
 __all__ = [
     "END_SIGNALS",
-    "Ending",
     "Parser",
+    "ShutdownHandler",
+    "describe_error",
     "end_quietly",
-    "flushed",
+    "escape_control_chars",
+    "flush_stdout",
     "has_directory",
     "is_terminal",
     "json_line",
-    "prepared",
     "read_bytes",
     "read_file",
-    "reason",
-    "visible",
+    "setup_streams",
     "write",
 ]
 
@@ -53,7 +54,7 @@ def _control() -> re.Pattern[str]:
     return re.compile(_CONTROL)
 
 
-def visible(text: str) -> str:
+def escape_control_chars(text: str) -> str:
     """The text with its control characters shown, but for tabs and ends of lines: ESC as `\\x1b`."""
     return _control().sub(_shown, text)
 
@@ -71,7 +72,7 @@ def json_line(values: Any, indent: int | None = None) -> str:
     return _control().sub(lambda match: match[0] if match[0] == "\n" else f"\\u{ord(match[0]):04x}", text)
 
 
-def reason(error: Exception) -> str:
+def describe_error(error: Exception) -> str:
     """What a system error says, without Python's words: `notes.txt: Permission denied`."""
     if isinstance(error, OSError) and error.strerror:
         return f"{error.filename}: {error.strerror}" if error.filename else error.strerror
@@ -122,7 +123,7 @@ class Parser(argparse.ArgumentParser):
     """Reads arguments; what is wrong with them is said in one sentence, with exit status 2."""
 
     def error(self, message: str) -> NoReturn:
-        super().error(visible(message))
+        super().error(escape_control_chars(message))
 
     def _print_message(self, message: str, file: Any = None) -> None:
         """Print, and do not hide that it cannot be printed, as argparse does."""
@@ -137,7 +138,7 @@ class Parser(argparse.ArgumentParser):
 # Standard streams
 
 
-def prepared() -> None:
+def setup_streams() -> None:
     """Make a process fit for a command: standard streams are open, and a signal during imports ends it without a word.
 
     A stream that was closed is /dev/null: its number would be given to the first file opened otherwise.
@@ -159,7 +160,7 @@ def end_quietly() -> None:
             signal.signal(number, signal.SIG_DFL)
 
 
-def flushed(command: str, code: int) -> int:
+def flush_stdout(command: str, code: int) -> int:
     """Write out what was printed; the exit status, which is 1 where that is impossible."""
     try:
         sys.stdout.flush()
@@ -167,7 +168,7 @@ def flushed(command: str, code: int) -> int:
         _give_up(sys.stdout)
     except OSError as error:
         _give_up(sys.stdout)
-        return told(command, f"standard output: {error.strerror}", code or 1)
+        return report_error(command, f"standard output: {error.strerror}", code or 1)
     return code
 
 
@@ -179,10 +180,10 @@ def _give_up(stream: IO[str]) -> None:
         os.close(null)
 
 
-def told(command: str, sentence: str, code: int = 1) -> int:
+def report_error(command: str, sentence: str, code: int = 1) -> int:
     """Say why a command ends; the exit status."""
     with suppress(OSError):
-        print(visible(f"{command}: {sentence}"), file=sys.stderr, flush=True)
+        print(escape_control_chars(f"{command}: {sentence}"), file=sys.stderr, flush=True)
     return code
 
 
@@ -224,7 +225,7 @@ _PIPE = 4096
 # The end
 
 
-class Ending:
+class ShutdownHandler:
     """Signals that end a command: the first asks it to, and it is ended as it is where it does not follow.
 
     `of` says how: `ask` is called on the main thread, wherever that is, `at_last` on another one `PATIENCE` seconds

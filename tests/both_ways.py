@@ -13,11 +13,11 @@ import pytest
 
 from kubedev.api.objects import Pod
 from kubedev.scheduler import cycle
-from kubedev.scheduler.columns.way import OverColumns
-from kubedev.scheduler.finding import Found, OneByOne
+from kubedev.scheduler.cache.snapshot import Snapshot
+from kubedev.scheduler.filtering import FilterResult, SequentialEvaluator
 from kubedev.scheduler.framework import Framework
 from kubedev.scheduler.scoring import ScoreError, Scores
-from kubedev.scheduler.snapshot import Snapshot
+from kubedev.scheduler.vectorized.evaluator import VectorizedEvaluator
 
 
 class BothWays:
@@ -26,11 +26,11 @@ class BothWays:
     compared = 0
 
     def __init__(self, framework: Framework, pod: Pod, snapshot: Snapshot) -> None:
-        self.plain = OneByOne(framework, pod, snapshot)
-        self.columns = OverColumns(framework, pod, snapshot)
-        self.found: Found | None = None
+        self.plain = SequentialEvaluator(framework, pod, snapshot)
+        self.columns = VectorizedEvaluator(framework, pod, snapshot)
+        self.found: FilterResult | None = None
 
-    def find(self, start: int) -> tuple[Found, int]:
+    def find(self, start: int) -> tuple[FilterResult, int]:
         """Compare what the filters say."""
         BothWays.compared += 1
         plain, next_start = self.plain.find(start)
@@ -65,7 +65,7 @@ class BothWays:
         self.found = plain
         return found, next_start
 
-    def prioritize(self, found: Found) -> tuple[Scores, Sequence[str]]:
+    def prioritize(self, found: FilterResult) -> tuple[Scores, Sequence[str]]:
         """Compare what the score plugins say."""
         assert self.found is not None
         try:

@@ -10,13 +10,13 @@ RUN pip install --no-cache-dir -r binder/requirements.txt "jupyterhub==$JUPYTERH
 COPY . .
 RUN pip install --no-cache-dir --no-deps . \
  && mkdir -p /usr/local/share/jupyter/lab/settings /usr/local/etc/jupyter/jupyter_server_config.d \
- && cp kubedev/tools/overrides.json /usr/local/share/jupyter/lab/settings/overrides.json \
- && cp kubedev/tools/exported.json /usr/local/etc/jupyter/jupyter_server_config.d/kubedev.json \
+ && cp kubedev/tools/jupyter/overrides.json /usr/local/share/jupyter/lab/settings/overrides.json \
+ && cp kubedev/tools/jupyter/exported.json /usr/local/etc/jupyter/jupyter_server_config.d/kubedev.json \
  && cp binder/hub/jupyter_server_config.py /usr/local/etc/jupyter/ \
- && install -D -m 644 kubedev/tools/startup.py /usr/local/etc/ipython/startup/50-kubedev.py \
+ && install -D -m 644 kubedev/tools/jupyter/kernel_startup.py /usr/local/etc/ipython/startup/50-kubedev.py \
  && kubedev lab --help >/dev/null \
  && chown -R student /home/student
 USER student
-RUN jupyter lab workspaces import kubedev/tools/workspace.json
+RUN jupyter lab workspaces import kubedev/tools/jupyter/workspace.json
 EXPOSE 8888
 CMD ["jupyterhub-singleuser"]

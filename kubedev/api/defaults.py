@@ -7,10 +7,10 @@ devices and scheduling is here.
 from collections.abc import Iterable
 from functools import lru_cache
 
+from kubedev.api.immutable import IdentityKey, replace
 from kubedev.api.objects import Container, Node, Pod, ResourceList
-from kubedev.api.pod_groups import Namespace, PriorityClass
 from kubedev.api.quantity import MILLI
-from kubedev.api.values import Same, replace
+from kubedev.api.types.cluster_objects import Namespace, PriorityClass
 
 __all__ = [
     "SYSTEM_PRIORITY_CLASSES",
@@ -44,15 +44,15 @@ def default_pod(pod: Pod) -> Pod:
         )
     return replace(
         pod,
-        containers=default_containers(Same(pod.containers), pod.host_network),
-        init_containers=default_containers(Same(pod.init_containers), pod.host_network),
+        containers=default_containers(IdentityKey(pod.containers), pod.host_network),
+        init_containers=default_containers(IdentityKey(pod.init_containers), pod.host_network),
         overhead=round_up_list(pod.overhead) if pod.overhead else pod.overhead,
     )
 
 
 @lru_cache(maxsize=256)  # pods of one template share their containers, and go on sharing them
 def default_containers(
-    of_containers: Same[tuple[Container, ...]], host_network: bool
+    of_containers: IdentityKey[tuple[Container, ...]], host_network: bool
 ) -> tuple[Container, ...]:
     """Containers as the API server stores them."""
 

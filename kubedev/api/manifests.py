@@ -10,12 +10,12 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import TypeVar
 
-from kubedev.api.fields import FieldError
-from kubedev.api.kinds import Object, Values, flatten, is_of_devices, known_type, name_of
+from kubedev.api.field_reader import FieldError
 from kubedev.api.objects import Node, Pod
-from kubedev.api.storing import GATE_IS_OFF, RefusedError, notes_on, read, refuse_duplicates
+from kubedev.api.parsing.decode_object import GATE_IS_OFF, RefusedError, notes_on, read, refuse_duplicates
+from kubedev.api.parsing.kinds import Object, Values, flatten, is_of_devices, known_type, name_of
+from kubedev.api.parsing.yaml_reader import Document, YAMLError, documents, line_of
 from kubedev.api.switches import CLAIMS_GATE
-from kubedev.api.yaml_reader import Document, YAMLError, documents, line_of
 
 __all__ = ["CONFIGURATIONS", "ManifestError", "Manifests", "Object", "Reader", "Skipped", "load"]
 

@@ -34,7 +34,7 @@ __all__ = [
     "RegisterRequest",
     "Request",
     "RpcError",
-    "converse",
+    "run_to_completion",
 ]
 
 VERSION = "v1beta1"
@@ -204,7 +204,7 @@ R = TypeVar("R")
 Conversation = Generator[tuple[S, Call], tuple[S, Answer], tuple[S, R]]
 
 
-def converse(conversation: Conversation[S, R], answer: Callable[[Call], Answer]) -> tuple[S, R]:
+def run_to_completion(conversation: Conversation[S, R], answer: Callable[[Call], Answer]) -> tuple[S, R]:
     """Carry a conversation to its end, each call answered by `answer`, while nothing else goes on.
 
     Returns what the conversation returns: the state reached, and its result.

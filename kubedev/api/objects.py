@@ -10,10 +10,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Self
 
-from kubedev.api.fields import Fields
+from kubedev.api.field_reader import Fields
 from kubedev.api.quantity import Quantity
 from kubedev.api.selectors import Affinity, Taint, Toleration, TopologySpreadConstraint
-from kubedev.api.volumes import Volume
+from kubedev.api.types.pod_volumes import Volume
 
 __all__ = [
     "Condition",

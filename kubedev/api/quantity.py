@@ -11,8 +11,7 @@ from decimal import Decimal
 from enum import StrEnum
 from typing import Self
 
-from kubedev.api.gotext import quote
-from kubedev.api.int64 import (
+from kubedev.api.gocompat.int64 import (
     MAX_DIGITS,
     MAX_INT64,
     MIN_INT64,
@@ -25,6 +24,7 @@ from kubedev.api.int64 import (
     wrap,
     wrap_int64,
 )
+from kubedev.api.gocompat.text import quote
 
 __all__ = ["MILLI", "NANO", "Format", "Quantity", "QuantityError"]
 

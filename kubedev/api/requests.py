@@ -11,11 +11,11 @@ from enum import StrEnum
 from functools import lru_cache
 from typing import Self
 
-from kubedev.api.int64 import wrap_int64
+from kubedev.api.gocompat.int64 import wrap_int64
+from kubedev.api.immutable import IdentityKey, replace
 from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY, PODS, is_scalar_resource_name
 from kubedev.api.objects import Container, Pod, ResourceList
 from kubedev.api.quantity import MILLI, Quantity
-from kubedev.api.values import Same, replace
 
 __all__ = [
     "DEFAULT_MEMORY_REQUEST",
@@ -85,15 +85,20 @@ def pod_requests(pod: Pod) -> ResourceList:
 
 def pod_arithmetic(pod: Pod, non_missing: ResourceList | None = None) -> PodArithmetic:
     """Work out a pod's request. `non_missing` stands in wherever a container has no request of that name."""
-    return _arithmetic(Same(pod.containers), Same(pod.init_containers), Same(pod.overhead), Same(non_missing))
+    return _arithmetic(
+        IdentityKey(pod.containers),
+        IdentityKey(pod.init_containers),
+        IdentityKey(pod.overhead),
+        IdentityKey(non_missing),
+    )
 
 
 @lru_cache(maxsize=256)  # a pod is asked again and again, and pods of one template share their containers
 def _arithmetic(
-    of_containers: Same[tuple[Container, ...]],
-    of_init_containers: Same[tuple[Container, ...]],
-    of_overhead: Same[ResourceList],
-    stand_in: Same[ResourceList | None],
+    of_containers: IdentityKey[tuple[Container, ...]],
+    of_init_containers: IdentityKey[tuple[Container, ...]],
+    of_overhead: IdentityKey[ResourceList],
+    stand_in: IdentityKey[ResourceList | None],
 ) -> PodArithmetic:
     containers, init_containers = of_containers.value, of_init_containers.value
     overhead, non_missing = of_overhead.value, stand_in.value
@@ -244,18 +249,18 @@ def calculate_resource(pod: Pod) -> tuple[Resource, Resource]:
     Scoring puts 100m and 200Mi in place of each container's missing request, so that pods without any do not
     all seem to cost nothing.
     """
-    return _taken(Same(pod.containers), Same(pod.init_containers), Same(pod.overhead))
+    return _taken(IdentityKey(pod.containers), IdentityKey(pod.init_containers), IdentityKey(pod.overhead))
 
 
 @lru_cache(maxsize=4096)  # pods of one template share what this is reckoned from
 def _taken(
-    of_containers: Same[tuple[Container, ...]],
-    of_init_containers: Same[tuple[Container, ...]],
-    of_overhead: Same[ResourceList],
+    of_containers: IdentityKey[tuple[Container, ...]],
+    of_init_containers: IdentityKey[tuple[Container, ...]],
+    of_overhead: IdentityKey[ResourceList],
 ) -> tuple[Resource, Resource]:
     of_pod = of_containers, of_init_containers, of_overhead
-    non_zero = whole_numbers(_arithmetic(*of_pod, Same(NON_MISSING)).total)
-    requests = _arithmetic(*of_pod, Same(None)).total
+    non_zero = whole_numbers(_arithmetic(*of_pod, IdentityKey(NON_MISSING)).total)
+    requests = _arithmetic(*of_pod, IdentityKey(None)).total
     return whole_numbers(requests), Resource(non_zero.milli_cpu, non_zero.memory)
 
 
@@ -265,10 +270,10 @@ def compute_pod_resource_request(pod: Pod, switches: Collection[str] = ()) -> Re
     Huge quantities wrap as int64 does, and then fit; with the switch 128684 they do not.
     Go: `noderesources/fit.go: computePodResourceRequest`.
     """
-    return _asked(Same(pod_requests(pod)), "128684" in switches)
+    return _asked(IdentityKey(pod_requests(pod)), "128684" in switches)
 
 
 @lru_cache(maxsize=256)
-def _asked(requests: Same[ResourceList], plain: bool) -> Resource:
+def _asked(requests: IdentityKey[ResourceList], plain: bool) -> Resource:
     request = Resource().set_max(requests.value, plain)
     return replace(request, scalar_resources=dict(sorted(request.scalar_resources.items())))

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Self
 
-from kubedev.api.fields import Fields
+from kubedev.api.field_reader import Fields
 
 __all__ = [
     "Affinity",

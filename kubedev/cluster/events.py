@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 
 from kubedev.api.messages import Device, DevicePluginOptions
 from kubedev.api.objects import Node, Pod
-from kubedev.api.resource_slices import Device as ClaimedDevice
 from kubedev.api.selectors import Taint
+from kubedev.api.types.resource_slices import Device as ClaimedDevice
 from kubedev.cluster.controllers.effects import Effect as Wanted
 from kubedev.cluster.store import Object, WatchEvent
 from kubedev.cluster.usage import MachineUsage, Usage

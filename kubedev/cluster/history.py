@@ -11,7 +11,7 @@ from typing import Protocol, Self
 
 from kubedev import KUBERNETES_VERSION
 from kubedev.cluster.events import Event
-from kubedev.cluster.serialise import decode, encode
+from kubedev.cluster.serialize import decode, encode
 from kubedev.cluster.state import ClusterState
 from kubedev.cluster.step import step
 

@@ -18,20 +18,17 @@ from kubedev.api.messages import (
     Call,
     ContainerAllocateResponse,
     Device,
-    converse,
+    run_to_completion,
 )
 from kubedev.api.names import CPU, MEMORY
 from kubedev.api.objects import Container, Node, Pod
 from kubedev.api.quantity import Quantity
-from kubedev.deviceplugin.plugin import make_devices
-from kubedev.kubelet.config import KubeletConfig
-from kubedev.kubelet.cpu.cpu_topology import CPUTopology
-from kubedev.kubelet.devices import device_manager
-from kubedev.kubelet.devices.allocation import DevicesToAllocate
-from kubedev.kubelet.devices.capacity import list_and_watch, with_plugin
-from kubedev.kubelet.devices.checkpoint import checkpoint_text
-from kubedev.kubelet.devices.device_manager import AllocationDecision
-from kubedev.kubelet.devices.devices import (
+from kubedev.core import device_manager
+from kubedev.core.allocation import DevicesToAllocate
+from kubedev.core.capacity import list_and_watch, with_plugin
+from kubedev.core.checkpoint import checkpoint_text
+from kubedev.core.device_manager import AllocationDecision
+from kubedev.core.device_state import (
     DeviceAllocateInfo,
     Ids,
     allocated_by,
@@ -39,7 +36,10 @@ from kubedev.kubelet.devices.devices import (
     container_devices,
     insert,
 )
-from kubedev.kubelet.devices.holdings import who_holds
+from kubedev.core.holdings import who_holds
+from kubedev.core.plugin import make_devices
+from kubedev.kubelet.config import KubeletConfig
+from kubedev.kubelet.cpu.cpu_topology import CPUTopology
 from kubedev.kubelet.kubelet_state import KubeletState, new_kubelet
 from kubedev.kubelet.pods import Phase, PodRecord
 from kubedev.kubelet.topology.hints import ResourceHints
@@ -255,7 +255,7 @@ class Machine:
         """
         pod, manager = default_pod(pod), self.manager(policy, scope)
         state = _with_pod(self.kubelet, pod, "Admitting")
-        state, admission = converse(admit(manager, state, pod, PROVIDERS), _answer)
+        state, admission = run_to_completion(admit(manager, state, pod, PROVIDERS), _answer)
         return type(self)(_with_pod(state, pod, "Failed" if admission.refusal else "Running")), admission
 
     def refusal(self, pod: Pod) -> str:

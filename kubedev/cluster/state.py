@@ -4,9 +4,9 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from kubedev.api.immutable import replace, with_item
 from kubedev.api.messages import Device, DevicePluginOptions
-from kubedev.api.resource_slices import Device as ClaimedDevice
-from kubedev.api.values import replace, with_item
+from kubedev.api.types.resource_slices import Device as ClaimedDevice
 from kubedev.cluster.controllers.daemon import BackOffs
 from kubedev.cluster.events import Event, SchedulerTurn
 from kubedev.cluster.journal import Journal
@@ -24,9 +24,9 @@ __all__ = [
     "DriverState",
     "Message",
     "PluginState",
+    "enqueue",
     "passable",
     "scheduler_last",
-    "then",
     "with_container",
 ]
 
@@ -220,7 +220,7 @@ class ClusterState:
         )
 
 
-def then(state: ClusterState, events: Iterable[Event]) -> ClusterState:
+def enqueue(state: ClusterState, events: Iterable[Event]) -> ClusterState:
     """The state with events that follow from the one being applied, after all that is pending already."""
     return replace(state, pending=(*state.pending, *events))
 

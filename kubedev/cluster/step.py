@@ -10,24 +10,22 @@ step; what comes of them arrives as further events.
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kubedev.api.values import replace
-from kubedev.cluster import (
+from kubedev.api.immutable import replace
+from kubedev.cluster import events as e
+from kubedev.cluster.controllers import manager, persistent_volumes, resource_claims
+from kubedev.cluster.handlers import (
     apiserver,
-    claims,
     clock,
     containers,
-    controlling,
-    drivers,
-    figures,
+    dra_drivers,
     kubelets,
     nodes,
     plugins,
-    scheduling,
-    volumes,
+    scheduler,
+    stats,
 )
-from kubedev.cluster import events as e
-from kubedev.cluster.late import comes_too_late
-from kubedev.cluster.log import describe
+from kubedev.cluster.handlers.stale_events import comes_too_late
+from kubedev.cluster.message_log import describe
 from kubedev.cluster.state import ClusterState, scheduler_last
 
 __all__ = ["STEPS", "WATCHERS", "step"]
@@ -35,10 +33,10 @@ __all__ = ["STEPS", "WATCHERS", "step"]
 Step = Callable[[ClusterState, Any], ClusterState]
 
 WATCHERS: Mapping[str, Step] = {
-    apiserver.SCHEDULER: scheduling.watched,
-    apiserver.VOLUMES: volumes.watched,
-    apiserver.CLAIMS: claims.watched,
-    **controlling.WATCHERS,
+    apiserver.SCHEDULER: scheduler.watched,
+    apiserver.VOLUMES: persistent_volumes.watched,
+    apiserver.CLAIMS: resource_claims.watched,
+    **manager.WATCHERS,
 }
 """What becomes of a watch event, by watcher; all others are kubelets."""
 
@@ -51,7 +49,7 @@ def watched(state: ClusterState, event: e.Watched) -> ClusterState:
 FROM_OUTSIDE: Mapping[type, Step] = {
     e.NodeCreated: kubelets.node_created,
     e.ObjectApplied: apiserver.applied,
-    e.SchedulerConfigured: scheduling.configured,
+    e.SchedulerConfigured: scheduler.configured,
     e.PodCreated: apiserver.pod_created,
     e.PodDeletionAsked: apiserver.pod_deletion_asked,
     e.PodUngated: apiserver.pod_ungated,
@@ -59,7 +57,7 @@ FROM_OUTSIDE: Mapping[type, Step] = {
     e.NodeDeleted: nodes.deleted,
     e.KubeletSilenced: nodes.silenced,
     e.PluginLaunched: plugins.launched,
-    e.DriverLaunched: drivers.launched,
+    e.DriverLaunched: dra_drivers.launched,
     e.PluginServing: plugins.serving,
     e.PluginKilled: plugins.killed,
     e.PluginExited: plugins.exited,
@@ -71,8 +69,8 @@ FROM_OUTSIDE: Mapping[type, Step] = {
     e.ContainerPrinted: containers.printed,
     e.ContainerEnded: containers.ended,
     e.ContainerKilled: containers.killed,
-    e.UsageSet: figures.usage_set,
-    e.MachineUsageSet: figures.machine_usage_set,
+    e.UsageSet: stats.usage_set,
+    e.MachineUsageSet: stats.machine_usage_set,
     e.ClockAdvanced: clock.advanced,
     e.WentLive: containers.went_live,
 }
@@ -81,9 +79,9 @@ FROM_OUTSIDE: Mapping[type, Step] = {
 FROM_INSIDE: Mapping[type, Step] = {
     e.FromKubelet: kubelets.from_kubelet,
     e.Watched: watched,
-    e.SchedulerTurn: scheduling.turn,
-    e.SchedulerWants: scheduling.wants,
-    e.ControllerWants: controlling.wants,
+    e.SchedulerTurn: scheduler.turn,
+    e.SchedulerWants: scheduler.wants,
+    e.ControllerWants: manager.wants,
 }
 """What each kind of event does that follows from others; it is applied in its turn only."""
 

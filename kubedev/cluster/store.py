@@ -9,13 +9,13 @@ from dataclasses import dataclass, field
 from itertools import count
 from typing import Any, Literal
 
-from kubedev.api.claims import DeviceClass, DeviceObject, ResourceClaim, ResourceClaimTemplate
+from kubedev.api.immutable import replace, with_item, without_item
 from kubedev.api.objects import Node, Pod
-from kubedev.api.pod_groups import Namespace, PodDisruptionBudget, PriorityClass, Service, Workload
-from kubedev.api.resource_slices import ResourceSlice
-from kubedev.api.storage import StorageObject
-from kubedev.api.values import replace, with_item, without_item
-from kubedev.scheduler.storage import STORAGE_KINDS, Storage, key_of
+from kubedev.api.types.cluster_objects import Namespace, PodDisruptionBudget, PriorityClass, Service, Workload
+from kubedev.api.types.resource_claims import DeviceClass, DeviceObject, ResourceClaim, ResourceClaimTemplate
+from kubedev.api.types.resource_slices import ResourceSlice
+from kubedev.api.types.storage import StorageObject
+from kubedev.scheduler.cache.storage import STORAGE_KINDS, Storage, key_of
 
 __all__ = ["Object", "Store", "WatchEvent", "deleted", "find", "listed", "new_uid", "put"]
 

@@ -11,11 +11,11 @@ Source: `pkg/kubelet/kubelet.go: canAdmitPod`, `pkg/kubelet/lifecycle/predicate.
 
 from collections.abc import Sequence
 
+from kubedev.api.immutable import replace
 from kubedev.api.messages import Conversation
 from kubedev.api.objects import Pod
 from kubedev.api.requests import Resource
-from kubedev.api.values import replace
-from kubedev.kubelet.devices.capacity import update_plugin_resources
+from kubedev.core.capacity import update_plugin_resources
 from kubedev.kubelet.kubelet_state import KubeletState
 from kubedev.kubelet.pods import Admission
 from kubedev.kubelet.predicates import admit_by_predicates

@@ -8,11 +8,18 @@ Source: `pkg/kubelet/apis/config/types.go: KubeletConfiguration`.
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
-from kubedev.api.gonumbers import NumberError, parse_duration
+from kubedev.api.gocompat.numbers import NumberError, parse_duration
 from kubedev.api.names import CPU, MEMORY
 from kubedev.api.objects import Node, ResourceList
 from kubedev.api.quantity import Format, Quantity
 from kubedev.api.switches import CLAIMS_GATE, check_switches
+from kubedev.kubelet.cgroups.node_allocatable import (
+    NodeAllocatableConfig,
+    native,
+    native_allocatable,
+    node_allocatable_reservation,
+    over_reserved_text,
+)
 from kubedev.kubelet.cpu import cpu_manager
 from kubedev.kubelet.cpu.cpu_manager import CPUManagerState
 from kubedev.kubelet.cpu.cpu_policy import new_policy as new_cpu_policy
@@ -24,13 +31,6 @@ from kubedev.kubelet.memory.memory_manager import MemoryManagerState
 from kubedev.kubelet.memory.memory_policy import MemoryReservation, NUMAMemory
 from kubedev.kubelet.memory.memory_policy import new_policy as new_memory_policy
 from kubedev.kubelet.pressure.eviction import EvictionConfig
-from kubedev.kubelet.pressure.node_allocatable import (
-    NodeAllocatableConfig,
-    native,
-    native_allocatable,
-    node_allocatable_reservation,
-    over_reserved_text,
-)
 from kubedev.kubelet.pressure.settings import (
     DEFAULT_EVICTION_HARD,
     ENFORCE_PODS,

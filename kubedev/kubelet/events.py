@@ -6,12 +6,12 @@ over gRPC or in memory, and posts what comes of them as further events.
 
 from dataclasses import dataclass
 
-from kubedev.api.claims import ResourceClaim
 from kubedev.api.messages import Answer, Call, Device, RegisterRequest
 from kubedev.api.objects import Condition, Node, Pod, ResourceList
 from kubedev.api.podresources import PodResourcesAnswer, PodResourcesRequest
+from kubedev.api.types.resource_claims import ResourceClaim
 from kubedev.kubelet.config import KubeletConfig
-from kubedev.kubelet.pressure.usage import Summary
+from kubedev.kubelet.pressure.stats import Summary
 
 __all__ = [
     "Answered",
@@ -21,7 +21,6 @@ __all__ = [
     "ContainerExited",
     "DriverRegistered",
     "Effect",
-    "FiguresTaken",
     "KubeletEvent",
     "KubeletRestarted",
     "ListReceived",
@@ -42,6 +41,7 @@ __all__ = [
     "Reply",
     "SourcesReady",
     "StartContainer",
+    "StatsCollected",
     "StopContainer",
     "StreamEnded",
 ]
@@ -131,7 +131,7 @@ class NodeStatusDue:
 
 
 @dataclass(frozen=True, slots=True)
-class FiguresTaken:
+class StatsCollected:
     """The eviction manager looks (every ten seconds): what everybody uses, and what it would be without dead
     containers and unused images.
     """
@@ -184,7 +184,7 @@ KubeletEvent = (
     | PodRemoved
     | ContainerExited
     | NodeStatusDue
-    | FiguresTaken
+    | StatsCollected
     | NodeUpdated
     | KubeletRestarted
     | SourcesReady

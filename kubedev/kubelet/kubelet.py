@@ -11,15 +11,15 @@ admitted pods start side by side.
 
 from typing import Any
 
+from kubedev.api.immutable import replace
 from kubedev.api.messages import Answer, Call, Conversation
 from kubedev.api.objects import Pod
 from kubedev.api.switches import CLAIMS_GATE
-from kubedev.api.values import replace
+from kubedev.core import device_manager, registration
+from kubedev.core.capacity import pods_to_update
 from kubedev.kubelet import pod_resources
 from kubedev.kubelet.admission import admit
-from kubedev.kubelet.claims import FAILED, with_claims
-from kubedev.kubelet.devices import device_manager, registration
-from kubedev.kubelet.devices.capacity import pods_to_update
+from kubedev.kubelet.dra import FAILED, with_claims
 from kubedev.kubelet.events import (
     Answered,
     Ask,
@@ -27,7 +27,6 @@ from kubedev.kubelet.events import (
     CloseStream,
     ContainerExited,
     DriverRegistered,
-    FiguresTaken,
     KubeletEvent,
     KubeletRestarted,
     ListReceived,
@@ -43,11 +42,11 @@ from kubedev.kubelet.events import (
     PodTerminated,
     Reply,
     SourcesReady,
+    StatsCollected,
     StopContainer,
     StreamEnded,
 )
-from kubedev.kubelet.kubelet_state import Effects, KubeletState, Stepped, Talk, new_kubelet
-from kubedev.kubelet.looking import look
+from kubedev.kubelet.kubelet_state import Effects, KubeletState, PendingConversation, Stepped, new_kubelet
 from kubedev.kubelet.memory.memory_manager import add_container
 from kubedev.kubelet.node_status import restart, write_node_status
 from kubedev.kubelet.pod_status import evict, evicted, status, tell, with_pod
@@ -57,16 +56,17 @@ from kubedev.kubelet.pods import (
     all_have_run,
     ended,
     held_back,
-    moved,
     outcome,
     restarting,
     to_start,
     to_stop,
+    transition,
 )
-from kubedev.kubelet.starting import start_container
-from kubedev.kubelet.topology.providers import within
+from kubedev.kubelet.pressure.monitor import look
+from kubedev.kubelet.start_container import start_container
+from kubedev.kubelet.topology.providers import lift_to_kubelet_state
 
-__all__ = ["KubeletState", "Talk", "new_kubelet", "step"]
+__all__ = ["KubeletState", "PendingConversation", "new_kubelet", "step"]
 
 
 def step(state: KubeletState, event: KubeletEvent, now: float) -> Stepped:
@@ -91,7 +91,7 @@ def step(state: KubeletState, event: KubeletEvent, now: float) -> Stepped:
             return state, tuple(CloseStream(c) for c in close) + effects
         case NodeStatusDue():
             return _chain(state, now, write_node_status, _try_again)
-        case FiguresTaken():
+        case StatsCollected():
             return _chain(state, now, lambda state, now: look(state, event, now), _room_made)
         case NodeUpdated(node):
             return replace(state, node=node), ()
@@ -129,7 +129,7 @@ def _conversation(state: KubeletState, about: Any, now: float) -> Conversation[K
         case PluginRegistering(request=request):
             client = state.next_client - 1
             talk = registration.register(state.devices, request, state.socket_dir, client)
-            return within(state, talk)
+            return lift_to_kubelet_state(state, talk)
         case PodBound(pod):
             return admit(state, pod)
         case (uid, container):
@@ -141,12 +141,12 @@ def _conversation(state: KubeletState, about: Any, now: float) -> Conversation[K
                 state.active_pods(),
                 state.affinities.get_affinity(uid, container).numa_node_affinity,
             )
-            return within(state, talk_)
+            return lift_to_kubelet_state(state, talk_)
     raise TypeError(f"no conversation about {about!r}")
 
 
 def _begin(state: KubeletState, about: Any, now: float) -> Stepped:
-    return _run(state, Talk(about, state.next_call, Call("", "", ""), state), now)
+    return _run(state, PendingConversation(about, state.next_call, Call("", "", ""), state), now)
 
 
 def _go_on(state: KubeletState, call_id: int, answer: Answer, now: float) -> Stepped:
@@ -162,7 +162,7 @@ def _go_on(state: KubeletState, call_id: int, answer: Answer, now: float) -> Ste
     return state, effects
 
 
-def _run(state: KubeletState, talk: Talk, now: float) -> Stepped:
+def _run(state: KubeletState, talk: PendingConversation, now: float) -> Stepped:
     """Run a conversation again from its answers, up to its next call or its end."""
     conversation = _conversation(talk.begun, talk.about, now)
     try:
@@ -179,7 +179,7 @@ def _run(state: KubeletState, talk: Talk, now: float) -> Stepped:
     )
 
 
-def _finished(state: KubeletState, talk: Talk, result: Any, now: float) -> Stepped:
+def _finished(state: KubeletState, talk: PendingConversation, result: Any, now: float) -> Stepped:
     match talk.about:
         case PluginRegistering(register_id, request):
             client = talk.begun.next_client - 1
@@ -229,10 +229,10 @@ def _bound(state: KubeletState, event: PodBound, now: float) -> Stepped:
     if pod.phase in ("Succeeded", "Failed"):
         if not record.running:
             return state, ()
-        record = moved(record, "refused before the restart", pod.reason, pod.message)
+        record = transition(record, "refused before the restart", pod.reason, pod.message)
         record = replace(record, told=(pod.phase, pod.reason, pod.message))
         return with_pod(state, record), tuple(StopContainer(pod.uid, name) for name in to_stop(record))
-    return _begin(with_pod(state, moved(record, "its turn")), event, now)
+    return _begin(with_pod(state, transition(record, "its turn")), event, now)
 
 
 def _admitted(state: KubeletState, uid: str, admission: Admission, now: float) -> Stepped:
@@ -243,9 +243,9 @@ def _admitted(state: KubeletState, uid: str, admission: Admission, now: float) -
         return state, effects + more
     state = replace(state, making_room="")
     if admission.admit:
-        state, effects = _sync_pod(with_pod(state, moved(record, "admitted")), uid, now)
+        state, effects = _sync_pod(with_pod(state, transition(record, "admitted")), uid, now)
     else:
-        record = moved(record, "refused", admission.reason, f"Pod was rejected: {admission.message}")
+        record = transition(record, "refused", admission.reason, f"Pod was rejected: {admission.message}")
         state, effects = tell(with_pod(state, record), uid)
     stops = tuple(StopContainer(uid, name) for name in to_stop(state.pods[uid]))
     state, more = _sync_loop(state, now)
@@ -278,11 +278,11 @@ def _sync_pod(state: KubeletState, uid: str, now: float) -> Stepped:
             break
     record = state.pods[uid]
     if record.phase == "Starting" and all_have_run(record):
-        state, more = tell(with_pod(state, moved(record, "all containers run")), uid)
+        state, more = tell(with_pod(state, transition(record, "all containers run")), uid)
         record, effects = state.pods[uid], effects + more
     what = outcome(record)
     if what is not None and record.active and not record.running:
-        record = moved(record, what)
+        record = transition(record, what)
     elif not record.waiting_for and (held := held_back(record, now)):
         record = replace(record, reason="CrashLoopBackOff", message=_back_off(record.pod, *held))
     state, more = tell(with_pod(state, record), uid)
@@ -339,7 +339,7 @@ def _delete(state: KubeletState, uid: str) -> Stepped:
         return state, ()
     if not record.running:
         return _gone(state, uid)
-    after = moved(record, "deleted")
+    after = transition(record, "deleted")
     stops = tuple(StopContainer(uid, name) for name in to_stop(after) if name not in to_stop(record))
     return with_pod(state, after), stops
 

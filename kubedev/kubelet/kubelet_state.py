@@ -4,12 +4,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 
+from kubedev.api.immutable import IdentityKey, replace
 from kubedev.api.messages import Answer, Call
 from kubedev.api.objects import Node, Pod
-from kubedev.api.values import Same, replace
+from kubedev.core.device_state import DeviceManagerState
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.cpu.cpu_manager import CPUManagerState
-from kubedev.kubelet.devices.devices import DeviceManagerState
 from kubedev.kubelet.events import Effect, PluginRegistering, PodBound, PodDeleted, PodRemoved, SourcesReady
 from kubedev.kubelet.memory.memory_manager import MemoryManagerState
 from kubedev.kubelet.pods import PodRecord
@@ -17,14 +17,14 @@ from kubedev.kubelet.pressure.eviction import EvictionRound
 from kubedev.kubelet.topology.hints import TopologyHint
 from kubedev.kubelet.topology.topology import AffinityStore, TopologyManager
 
-__all__ = ["Effects", "KubeletState", "Stepped", "Talk", "new_kubelet"]
+__all__ = ["Effects", "KubeletState", "PendingConversation", "Stepped", "new_kubelet"]
 
 Effects = tuple[Effect, ...]
 Stepped = tuple["KubeletState", Effects]
 
 
 @dataclass(frozen=True, slots=True)
-class Talk:
+class PendingConversation:
     """A conversation in flight: what it is about, the state it began in, and the answers so far, each with
     the state at that moment. `call_id` is the call whose answer it waits for.
     """
@@ -61,13 +61,13 @@ class KubeletState:
     waiting: tuple[PodBound | PodDeleted | PodRemoved | SourcesReady, ...] = ()
     making_room: str = ""
     look: EvictionRound | None = None
-    talks: Mapping[int, Talk] = field(default_factory=dict)
+    talks: Mapping[int, PendingConversation] = field(default_factory=dict)
     next_call: int = 1
     next_client: int = 1
 
     def active_pods(self) -> tuple[Pod, ...]:
         """The pods that may hold devices, the one being admitted among them."""
-        return _active(Same(self.pods))
+        return _active(IdentityKey(self.pods))
 
     def with_affinity(self, pod_uid: str, container: str, hint: TopologyHint) -> "KubeletState":
         """The state with this affinity in its store."""
@@ -75,7 +75,7 @@ class KubeletState:
 
 
 @lru_cache(maxsize=16)  # in one admission every manager asks
-def _active(of_records: Same[Mapping[str, PodRecord]]) -> tuple[Pod, ...]:
+def _active(of_records: IdentityKey[Mapping[str, PodRecord]]) -> tuple[Pod, ...]:
     return tuple([record.pod for record in of_records.value.values() if record.active])
 
 

@@ -3,17 +3,13 @@
 Source: `pkg/kubelet/nodestatus/setters.go: MachineInfo`, `pkg/kubelet/kubelet_node_status.go`.
 """
 
+from kubedev.api.immutable import replace
 from kubedev.api.names import is_extended_resource_name
 from kubedev.api.objects import Node
 from kubedev.api.quantity import Quantity
-from kubedev.api.values import replace
+from kubedev.core import device_manager, registration
+from kubedev.core.capacity import CHECKPOINT_FILE, Capacity, should_reset_extended_resource_capacity
 from kubedev.kubelet.config import KubeletConfig
-from kubedev.kubelet.devices import device_manager, registration
-from kubedev.kubelet.devices.capacity import (
-    CHECKPOINT_FILE,
-    Capacity,
-    should_reset_extended_resource_capacity,
-)
 from kubedev.kubelet.events import CloseStream, NodeStatus
 from kubedev.kubelet.kubelet_state import Effects, KubeletState, Stepped
 from kubedev.kubelet.pods import found_again

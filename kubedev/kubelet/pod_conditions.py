@@ -6,8 +6,8 @@ Source: `pkg/kubelet/status/generate.go`, `pkg/kubelet/kubelet_pods.go: generate
 from collections.abc import Iterable
 from functools import lru_cache
 
-from kubedev.api.fields import FieldError, Fields
-from kubedev.api.gotext import quote
+from kubedev.api.field_reader import FieldError, Fields
+from kubedev.api.gocompat.text import quote
 from kubedev.api.objects import Condition, Pod
 from kubedev.kubelet.pods import PodRecord, api_phase
 

@@ -25,8 +25,8 @@ from kubedev.api.podresources import (
     PodResourcesAnswer,
     PodResourcesRequest,
 )
-from kubedev.kubelet.devices.device_manager import update_allocated_devices
-from kubedev.kubelet.devices.devices import DeviceManagerState, get_allocatable_devices, get_devices
+from kubedev.core.device_manager import update_allocated_devices
+from kubedev.core.device_state import DeviceManagerState, get_allocatable_devices, get_devices
 from kubedev.kubelet.memory.memory_state import Block
 from kubedev.kubelet.pods import PodRecord
 

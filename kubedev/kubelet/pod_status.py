@@ -6,12 +6,12 @@ evicted fails, for the API server, only when its containers have ended.
 
 from collections.abc import Iterable
 
-from kubedev.api.values import replace
-from kubedev.kubelet.devices.capacity import allocated_resources_status
+from kubedev.api.immutable import replace
+from kubedev.core.capacity import allocated_resources_status
 from kubedev.kubelet.events import PodStatus, StopContainer
 from kubedev.kubelet.kubelet_state import Effects, KubeletState, Stepped
 from kubedev.kubelet.pod_conditions import pod_conditions
-from kubedev.kubelet.pods import PodRecord, api_phase, moved, to_stop
+from kubedev.kubelet.pods import PodRecord, api_phase, to_stop, transition
 from kubedev.kubelet.pressure.messages import Kill
 
 __all__ = ["evict", "evicted", "status", "tell", "with_pod"]
@@ -53,7 +53,7 @@ def evict(state: KubeletState, kills: Iterable[Kill]) -> Stepped:
         before = state.pods.get(kill.uid)
         if before is None or before.phase not in ("Starting", "Running"):  # it is going already
             continue
-        record = moved(before, "evicted", kill.reason, kill.message)
+        record = transition(before, "evicted", kill.reason, kill.message)
         record = replace(record, disruption_target=kill.disruption_target, waiting_for="")
         stops = tuple(
             StopContainer(kill.uid, name) for name in to_stop(record) if name not in to_stop(before)
@@ -68,4 +68,6 @@ def evicted(state: KubeletState, uid: str) -> Stepped:
     record = state.pods[uid]
     if record.phase != "Evicting" or record.running:
         return state, ()
-    return tell(with_pod(state, moved(record, "its containers ended", record.reason, record.message)), uid)
+    return tell(
+        with_pod(state, transition(record, "its containers ended", record.reason, record.message)), uid
+    )

@@ -9,12 +9,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal
 
-from kubedev.api.claims import ResourceClaim
+from kubedev.api.immutable import replace
 from kubedev.api.objects import Condition, Container, Pod
-from kubedev.api.values import replace
+from kubedev.api.types.resource_claims import ResourceClaim
+from kubedev.core.fits import InsufficientResource
 from kubedev.kubelet.pressure.critical_preemption import Preemption
 from kubedev.kubelet.topology.topology import TopologyAdmission
-from kubedev.scheduler.plugins.fits import InsufficientResource
 
 __all__ = [
     "GONE_WITH_THE_MACHINE",
@@ -28,18 +28,18 @@ __all__ = [
     "ended",
     "found_again",
     "held_back",
-    "moved",
     "outcome",
     "restarting",
     "to_start",
     "to_stop",
+    "transition",
 ]
 
 Phase = Literal[
     "Waiting", "Admitting", "Starting", "Running", "Evicting", "Terminating", "Succeeded", "Failed"
 ]
 
-# The labs draw their diagram from this table, and `moved` allows nothing else.
+# The labs draw their diagram from this table, and `transition` allows nothing else.
 POD_PHASES: Mapping[tuple[Phase, str], Phase] = {
     ("Waiting", "its turn"): "Admitting",
     ("Waiting", "deleted"): "Terminating",
@@ -157,7 +157,7 @@ def api_phase(record: PodRecord) -> str:
     return "Running" if record.phase == "Terminating" else record.phase
 
 
-def moved(record: PodRecord, what: str, reason: str = "", message: str = "") -> PodRecord:
+def transition(record: PodRecord, what: str, reason: str = "", message: str = "") -> PodRecord:
     """The record after `what` happened; KeyError where POD_PHASES knows no such transition."""
     return replace(record, phase=POD_PHASES[record.phase, what], reason=reason, message=message)
 

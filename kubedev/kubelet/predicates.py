@@ -7,24 +7,24 @@ AdmissionCheck`.
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 
-from kubedev.api.fields import Fields
+from kubedev.api.field_reader import Fields
+from kubedev.api.immutable import replace
+from kubedev.api.matching.node_selector import required_node_affinity
 from kubedev.api.names import is_extended_resource_name
 from kubedev.api.objects import Container, Node, Pod, ResourceList
 from kubedev.api.requests import compute_pod_resource_request
-from kubedev.api.values import replace
+from kubedev.core.fits import InsufficientResource, fits
+from kubedev.core.node_info import NodeInfo
 from kubedev.kubelet.pressure.critical import is_static_pod
 from kubedev.kubelet.pressure.critical_preemption import (
     PredicateFailure,
     Preemption,
     handle_admission_failure,
 )
-from kubedev.scheduler.node_info import NodeInfo
-from kubedev.scheduler.plugins.fits import InsufficientResource, fits
 from kubedev.scheduler.plugins.node_affinity import NodeAffinity
 from kubedev.scheduler.plugins.node_name import NodeName
 from kubedev.scheduler.plugins.node_ports import NodePorts, host_ports
 from kubedev.scheduler.plugins.taint_toleration import find_matching_untolerated_taint
-from kubedev.scheduler.selectors.node_selector import required_node_affinity
 
 __all__ = ["PredicateAdmission", "admit_by_predicates"]
 

@@ -36,18 +36,20 @@ from kubedev.lab.session import KubeletConfig, Lab, manifests
 if TYPE_CHECKING:
     from kubedev.lab import pods, scheduling
     from kubedev.lab.compare import both_ends, side_by_side
-    from kubedev.lab.devices import allocate, holdings, own, registration, streams
+    from kubedev.lab.devices import allocate, holdings, registration, streams
+    from kubedev.lab.devices import custom_plugin as own
     from kubedev.lab.devices import stream_ends as ends
     from kubedev.lab.node import admin, cpus, numa, pressure
     from kubedev.lab.node.machine import Machine, on
-    from kubedev.lab.rows import listed
-    from kubedev.lab.turning import turns
+    from kubedev.lab.stepper import turns
+    from kubedev.lab.tables import listed
+    from kubedev.views.devices import device_reuse as tray
     from kubedev.views.devices import restart as restarts
-    from kubedev.views.devices import tray
-    from kubedev.views.scheduling import cycle, victims
-    from kubedev.views.scheduling import placed as placements
+    from kubedev.views.scheduling import cycle
+    from kubedev.views.scheduling import placement_cases as placements
+    from kubedev.views.scheduling import preemption as victims
     from kubedev.views.scheduling import queue as queueing
-    from kubedev.views.scheduling import shape as curve
+    from kubedev.views.scheduling import score_curve as curve
 
 __all__ = [
     "Device",
@@ -96,46 +98,46 @@ __all__ = [
     "victims",
 ]
 
-_LATER = {
+_LAZY_NAMES = {
     "both_ends": "compare",
     "side_by_side": "compare",
-    "listed": "rows",
+    "listed": "tables",
     "Machine": "node.machine",
     "on": "node.machine",
-    "turns": "turning",
+    "turns": "stepper",
 }
-_ROOMS = {
+_LAZY_MODULES = {
     "admin": "node.admin",
     "allocate": "devices.allocate",
     "cpus": "node.cpus",
     "ends": "devices.stream_ends",
     "holdings": "devices.holdings",
     "numa": "node.numa",
-    "own": "devices.own",
+    "own": "devices.custom_plugin",
     "pods": "pods",
     "pressure": "node.pressure",
     "registration": "devices.registration",
     "scheduling": "scheduling",
     "streams": "devices.streams",
 }
-_PICTURES = {
-    "curve": "scheduling.shape",
+_LAZY_VIEWS = {
+    "curve": "scheduling.score_curve",
     "cycle": "scheduling.cycle",
-    "placements": "scheduling.placed",
+    "placements": "scheduling.placement_cases",
     "queueing": "scheduling.queue",
     "restarts": "devices.restart",
-    "tray": "devices.tray",
-    "victims": "scheduling.victims",
+    "tray": "devices.device_reuse",
+    "victims": "scheduling.preemption",
 }
 
 
 def __getattr__(name: str) -> Any:
-    if name in _LATER:
-        return getattr(import_module(f"kubedev.lab.{_LATER[name]}"), name)
-    if name in _ROOMS:
-        return import_module(f"kubedev.lab.{_ROOMS[name]}")
-    if name in _PICTURES:
-        return import_module(f"kubedev.views.{_PICTURES[name]}")
+    if name in _LAZY_NAMES:
+        return getattr(import_module(f"kubedev.lab.{_LAZY_NAMES[name]}"), name)
+    if name in _LAZY_MODULES:
+        return import_module(f"kubedev.lab.{_LAZY_MODULES[name]}")
+    if name in _LAZY_VIEWS:
+        return import_module(f"kubedev.views.{_LAZY_VIEWS[name]}")
     raise AttributeError(f"module 'kubedev.lab' has no attribute {name!r}")
 
 

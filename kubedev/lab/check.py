@@ -10,10 +10,10 @@ from kubedev.api.objects import Pod
 from kubedev.api.quantity import Quantity
 from kubedev.api.requests import pod_requests
 from kubedev.cluster.state import ClusterState
-from kubedev.kubelet.devices.holdings import who_holds
-from kubedev.lab import record
-from kubedev.lab.helping import folded
-from kubedev.views.catalogue import say
+from kubedev.core.holdings import who_holds
+from kubedev.lab import progress_file
+from kubedev.lab.exercise_help import folded
+from kubedev.views.texts import ui_text
 
 __all__ = [
     "Checked",
@@ -72,9 +72,9 @@ def tried(function: Callable[[T], object], cases: Mapping[str, tuple[T, object]]
         try:
             said = function(argument)
         except Exception as error:  # whatever a reader's function does
-            broken.append(say("check.error", what=name, error=repr(error)))
+            broken.append(ui_text("check.error", what=name, error=repr(error)))
         else:
-            broken += [say("check.tried", what=name, said=said, right=right)] if said != right else []
+            broken += [ui_text("check.tried", what=name, said=said, right=right)] if said != right else []
     return Checked(broken)
 
 
@@ -83,8 +83,8 @@ class Checked:
 
     def __init__(self, broken: list[str], lab: str = "") -> None:
         self.broken, self._lab = broken, lab
-        self._cell = record.cell()
-        record.checked(self._cell, not broken)
+        self._cell = progress_file.cell()
+        progress_file.checked(self._cell, not broken)
 
     def __bool__(self) -> bool:
         return not self.broken
@@ -93,15 +93,19 @@ class Checked:
     def _told(self) -> list[str]:
         """As many sentences as are read, and how many there are beyond them."""
         more = len(self.broken) - _TOLD
-        return [*self.broken[:_TOLD], say("check.more", count=more)] if more > 1 else self.broken
+        return [*self.broken[:_TOLD], ui_text("check.more", count=more)] if more > 1 else self.broken
 
     def __repr__(self) -> str:
-        return say("check.good") if self else "\n".join([say("check.bad"), *(f"- {b}" for b in self._told)])
+        return (
+            ui_text("check.good")
+            if self
+            else "\n".join([ui_text("check.bad"), *(f"- {b}" for b in self._told)])
+        )
 
     def _repr_html_(self) -> str:
         items = "".join(f"<li>{escape(sentence)}</li>" for sentence in self._told)
-        said = f"✗ {say('check.bad')}" if self.broken else f"✓ {say('check.good')}"
-        scene = f"<p>{escape(say('check.scene', lab=self._lab))}</p>" if self.broken and self._lab else ""
+        said = f"✗ {ui_text('check.bad')}" if self.broken else f"✓ {ui_text('check.good')}"
+        scene = f"<p>{escape(ui_text('check.scene', lab=self._lab))}</p>" if self.broken and self._lab else ""
         return (  # the keys are the folds': JupyterLab would take Enter for its own
             f'<div class="kubedev-check{" kubedev-good" * bool(self)}" data-lm-suppress-shortcuts="true">'
             f"<strong>{escape(said)}</strong>{f'<ul>{items}</ul>' * bool(items)}{scene}"
@@ -115,7 +119,7 @@ def invariant(key: str, rows: Callable[[S], Iterable[Row]]) -> Callable[[S], Ite
     def broken(state: S) -> Iterator[str]:
         for row in rows(state):
             values = dict(row)
-            yield say(f"check.{values.pop('key', key)}", **values).strip()
+            yield ui_text(f"check.{values.pop('key', key)}", **values).strip()
 
     return broken
 
@@ -191,7 +195,7 @@ def only_healthy_devices() -> Invariant:
 
 def accepted(answer: str) -> Invariant:
     """The API server took what was applied; `answer` is what it said."""
-    taken = answer.endswith(say("apply.created", what=""))
+    taken = answer.endswith(ui_text("apply.created", what=""))
     return invariant("refused", lambda _: [] if taken else [{"error": " ".join(answer.split("\n  * ")[:2])}])
 
 
@@ -274,7 +278,7 @@ def _refusal(state: ClusterState, resource: str) -> str:
     for message in reversed(state.messages):
         values = dict(message.values)
         if message.key in ("registered", "refused") and values.get("resource") == resource:
-            return say("check.refused-last", error=values["error"]) if values["error"] else ""
+            return ui_text("check.refused-last", error=values["error"]) if values["error"] else ""
     return ""
 
 

@@ -4,12 +4,12 @@ from kubedev.cluster.history import History
 from kubedev.cluster.state import ClusterState, Message
 from kubedev.lab.run.lookup import devices_of, find_pod
 from kubedev.lab.session import Lab
-from kubedev.views.catalogue import say
 from kubedev.views.parts.cells import Device
-from kubedev.views.path.devices import device_state, device_words, numa_text
+from kubedev.views.path.cluster_comparison import ClusterView, multiples_picture
+from kubedev.views.path.device_labels import device_state, device_words, numa_text
 from kubedev.views.path.fork import End, Event, fork_picture
-from kubedev.views.path.multiples import ClusterView, multiples_picture
 from kubedev.views.path.scene import path_state
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
 
 __all__ = ["both_ends", "side_by_side"]
@@ -49,8 +49,8 @@ def _cluster(state: ClusterState, pod: str, resource: str, devices: int, unhealt
     why = f"Insufficient {resource}" if f"Insufficient {resource}" in message else message
     key = "none" if not devices else "unhealthy" if unhealthy else "all"
     return ClusterView(
-        say(f"clusters.{key}.title", count=devices, unhealthy=unhealthy),
-        say(f"clusters.{key}.note", count=devices, unhealthy=unhealthy),
+        ui_text(f"clusters.{key}.title", count=devices, unhealthy=unhealthy),
+        ui_text(f"clusters.{key}.note", count=devices, unhealthy=unhealthy),
         seen.devices if seen else (),
         seen.allocatable if seen else None,
         found.phase or "Pending",
@@ -62,11 +62,11 @@ def _cluster(state: ClusterState, pod: str, resource: str, devices: int, unhealt
 def both_ends(lab: Lab, pod: str) -> LivePicture:
     """The fork that the lab shows beside the run that it left. Raises ValueError where there is no fork."""
     if lab.forked_at is None:
-        raise ValueError(say("fork.no-fork"))
+        raise ValueError(ui_text("fork.no-fork"))
     at = lab.forked_at
     shared = len(lab.history[at].state.messages)
-    run = _end(say("fork.run"), say("fork.run.about"), lab.left, shared, pod)
-    fork = _end(say("fork.fork"), say("fork.fork.about", at=shared), lab.history, shared, pod)
+    run = _end(ui_text("fork.run"), ui_text("fork.run.about"), lab.left, shared, pod)
+    fork = _end(ui_text("fork.fork"), ui_text("fork.fork.about", at=shared), lab.history, shared, pod)
     return LivePicture(fork_picture(shared, run, fork))
 
 
@@ -80,14 +80,17 @@ def _end(name: str, about: str, history: History, shared: int, pod: str) -> End:
     prefers = next((m for m in reversed(state.messages) if m.key == "answer-preferred"), None)
     stations = (
         (
-            say("path.store"),
-            say("fork.bound", pod=pod) if found and found.node_name else say("fork.pending", pod=pod),
+            ui_text("path.store"),
+            ui_text("fork.bound", pod=pod) if found and found.node_name else ui_text("fork.pending", pod=pod),
         ),
-        (say("path.plugin"), _words(prefers) if prefers else ""),
-        (say("path.container"), say("fork.holds", devices=held) if held else say("path.container.none")),
+        (ui_text("path.plugin"), _words(prefers) if prefers else ""),
+        (
+            ui_text("path.container"),
+            ui_text("fork.holds", devices=held) if held else ui_text("path.container.none"),
+        ),
     )
     numbers = [pair for r in resources for pair in _numbers(r.capacity, r.allocatable)]
-    numbers.append((say("fork.pod-holds", pod=pod), held or "–"))
+    numbers.append((ui_text("fork.pod-holds", pod=pod), held or "–"))
     devices = tuple(
         Device(d.id, device_state(d), f"{name}/{d.id}", numa_text(d.numa), d.owner, tooltip=device_words(d))
         for r in resources
@@ -101,4 +104,4 @@ def _numbers(capacity: int | None, allocatable: int | None) -> list[tuple[str, s
 
 
 def _words(message: Message) -> str:
-    return say(f"label.{message.key}", **dict(message.values))
+    return ui_text(f"label.{message.key}", **dict(message.values))

@@ -9,11 +9,11 @@ from typing import Any
 import ipywidgets as widgets
 from traitlets import TraitError
 
-from kubedev.lab.knobs.controls import FIT, ROW, control
-from kubedev.lab.knobs.links import Links
-from kubedev.lab.knobs.pictured import Pictured
-from kubedev.views.catalogue import say
+from kubedev.lab.controls.inputs import FIT, ROW, control
+from kubedev.lab.controls.links import Links
+from kubedev.lab.controls.picture_box import Pictured
 from kubedev.views.picture import Picture
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import frames_html
 from kubedev.views.widgets.stage import Frame, Stage
 
@@ -120,7 +120,7 @@ class Explorer(Pictured):
         settings += [{}] if settings[-1] else []
         turned = [", ".join(_set_to(self._knobs[name], to) for name, to in each.items()) for each in settings]
         return [
-            replace(picture, sentence=say("frame.with", turned=said, sentence=picture.sentence))
+            replace(picture, sentence=ui_text("frame.with", turned=said, sentence=picture.sentence))
             if said
             else picture
             for said, picture in zip(turned, self._pictures(settings), strict=True)

@@ -9,20 +9,20 @@ from typing import Any, Self
 from IPython.display import display
 
 from kubedev.api.manifests import ManifestError
+from kubedev.cluster.event_loop import Loop
 from kubedev.cluster.history import History
-from kubedev.cluster.loop import Loop
 from kubedev.cluster.state import ClusterState
-from kubedev.lab.knobs.links import Links
+from kubedev.lab.controls.links import Links
 from kubedev.lab.run import idle
-from kubedev.lab.run.actions import carry_out, line_of_code
+from kubedev.lab.run.actions import line_of_code, perform_action
 from kubedev.lab.run.player import Player
-from kubedev.lab.run.watched import Watched
-from kubedev.views.catalogue import say
+from kubedev.lab.run.queries import Watched
 from kubedev.views.path.path import path_picture
 from kubedev.views.path.scene import path_state, tick
 from kubedev.views.path.state import PathControls
 from kubedev.views.picture import Picture
 from kubedev.views.style import WIDTH
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.stage import Frame, Mode, Stage
 
 __all__ = ["Draw", "Panel", "draw_path"]
@@ -48,7 +48,7 @@ def draw_path(lab: Watched, step: int, width: int = WIDE, node: str = "", status
     count = len(state.messages)
     samples = lab.samples
     controls = PathControls(samples, samples[0] if samples else "", True) if CONTROLS else None
-    title = say("path.title")
+    title = ui_text("path.title")
     drawn = path_state(
         state,
         title=title,
@@ -93,8 +93,8 @@ class Panel(Stage):
             play=paced,
             forms=forms(),
             bar=[
-                *((say("panel.clock", seconds=s), {"do": "advance", "seconds": s}) for s in (10, 301)),
-                (say("frame.start-over"), {"do": "start_over"}),
+                *((ui_text("panel.clock", seconds=s), {"do": "advance", "seconds": s}) for s in (10, 301)),
+                (ui_text("frame.start-over"), {"do": "start_over"}),
             ],
             on_action=self._acted,
             on_seek=self._went,
@@ -162,7 +162,7 @@ class Panel(Stage):
         how: dict[str, Any] = {"width": self._width, "node": self._node}
         picture = self._drawing(self.lab, step, **{name: how[name] for name in self._takes})
         picture = replace(picture, title=self._title or picture.title)
-        clock = say("frame.clock", now=f"{state.now:g}")
+        clock = ui_text("frame.clock", now=f"{state.now:g}")
         if not new or new[-1].source != "you" or new[-1].key in _BY_ITSELF:
             return Frame(picture, clock=clock)
         return Frame(picture, "health" if new[-1].key == "health-set" else "you", tick(new[-1]), clock)
@@ -246,7 +246,7 @@ class Panel(Stage):
 
     def _acted(self, action: Mapping[str, Any], at: int, control: str) -> None:
         if self._player.stopped:
-            self.report(say("panel.asleep"), control)
+            self.report(ui_text("panel.asleep"), control)
             return
         # At the end the reader is at the newest state, whatever comes before the action is done.
         state = self._states[at] if at < len(self._states) - 1 else None
@@ -264,26 +264,26 @@ class Panel(Stage):
             if action.get("do") not in ("back_to_live", "go_live", "reset"):
                 self._look_at(state)
             before = self.lab.forked_at, self.lab.history
-            note = self._note(carry_out(self.lab, self._meant(action)))
+            note = self._note(perform_action(self.lab, self._meant(action)))
             note = f"{self._forked(*before)} {note}".strip()
             self.report(note or self._refused(action), control, error=not note)
         except Exception as error:
             said = str(error.args[0]) if isinstance(error, KeyError) else str(error) or repr(error)
-            mend = f" {say('frame.mend')}" if isinstance(error, ManifestError) else ""
+            mend = f" {ui_text('frame.mend')}" if isinstance(error, ManifestError) else ""
             self.report(said + mend, control)
 
     def start_over(self) -> None:
         """Begin the lab anew, and do again what had been done before the picture stood there."""
         self.lab.reset()
         for action in self._setting:
-            carry_out(self.lab, action)
+            perform_action(self.lab, action)
 
     def _forked(self, forked_at: int | None, history: History) -> str:
         """What is to be said where acting has begun a fork."""
         lab = self.lab
         if lab.forked_at is None or (lab.forked_at == forked_at and lab.history is history):
             return ""
-        return say("frame.forked", at=sum(step <= lab.forked_at for step in self._steps()) - 1)
+        return ui_text("frame.forked", at=sum(step <= lab.forked_at for step in self._steps()) - 1)
 
     def _look_at(self, state: ClusterState | None) -> None:
         history = self.lab.history
@@ -304,23 +304,23 @@ class Panel(Stage):
                     healthy = found.health != "Healthy"
                     about = {"device": device, "healthy": healthy, "resource": resource, "node": plugin.node}
                     return {"do": "set_health", **about}
-        raise ValueError(say("panel.no-plugin", resource=resource))
+        raise ValueError(ui_text("panel.no-plugin", resource=resource))
 
     def _note(self, loaded: Any) -> str:
         """What was skipped of a manifest, and what its pods lack."""
         if not hasattr(loaded, "skipped"):
             return ""
-        skipped = [say("panel.skipped", kind=s.kind, name=s.name) for s in loaded.skipped]
+        skipped = [ui_text("panel.skipped", kind=s.kind, name=s.name) for s in loaded.skipped]
         missing = self.lab.missing_resources(loaded.pods)
         if missing:
-            skipped.append(say("panel.offer", resources=", ".join(missing)))
+            skipped.append(ui_text("panel.offer", resources=", ".join(missing)))
         return " ".join([*skipped, *loaded.notes])
 
     def _refused(self, action: Mapping[str, Any]) -> str:
         """A plugin that was started may be refused by the kubelet."""
         plugins = self.lab.state.plugins.values() if action.get("do") == "plugin" else ()
         refused = (p.error for p in plugins if p.phase == "refused" and p.resource == action.get("resource"))
-        return next((say("panel.refused", error=error) for error in refused), "")
+        return next((ui_text("panel.refused", error=error) for error in refused), "")
 
     def _went(self, at: int) -> None:
         if not self._player.stopped and at < len(self._states):
@@ -359,13 +359,19 @@ def forms() -> dict[str, Any]:
     """What is asked before an action that needs more than a press, by the name of the form."""
 
     def field(name: str, kind: str, value: Any, options: tuple[str, ...] = ()) -> dict[str, Any]:
-        return {"name": name, "label": say(f"form.{name}"), "kind": kind, "value": value, "options": options}
+        return {
+            "name": name,
+            "label": ui_text(f"form.{name}"),
+            "kind": kind,
+            "value": value,
+            "options": options,
+        }
 
     resources = ("nvidia.com/gpu", "example.com/dongle")
     return {
         "start_plugin": {
             "action": {"do": "plugin"},
-            "press": say("form.start_plugin.press"),
+            "press": ui_text("form.start_plugin.press"),
             "fields": [
                 field("resource", "text", resources[0], resources),
                 field("devices", "number", 8),
@@ -373,8 +379,8 @@ def forms() -> dict[str, Any]:
             ],
         },
         "paste": {
-            "action": {"do": "apply", "source": say("panel.yaml.source")},
-            "press": say("form.paste.press"),
+            "action": {"do": "apply", "source": ui_text("panel.yaml.source")},
+            "press": ui_text("form.paste.press"),
             "fields": [field("manifest", "area", "")],
         },
     }

@@ -13,18 +13,16 @@ from kubedev.api.quantity import Quantity as Quantity
 from kubedev.api.quantity import QuantityError
 from kubedev.api.requests import pod_arithmetic
 from kubedev.api.requests import pod_requests as pod_requests
-from kubedev.api.storage import PersistentVolume, PersistentVolumeClaim
-from kubedev.api.validation import validate_pod
-from kubedev.kubelet.pressure.two_limits import PERIOD
-from kubedev.kubelet.pressure.two_limits import Wants as Wants
-from kubedev.kubelet.pressure.two_limits import against_limits as against_limits
+from kubedev.api.types.storage import PersistentVolume, PersistentVolumeClaim
+from kubedev.api.validators.pods_and_nodes import validate_pod
+from kubedev.kubelet.cgroups.limit_enforcement import PERIOD, Wants, against_limits
 from kubedev.lab.node.admin import pod_yaml as pod_yaml
-from kubedev.lab.rows import Rows
 from kubedev.lab.session import Lab
-from kubedev.views.catalogue import say
-from kubedev.views.node.arithmetic import arithmetic_picture, lives_picture, refused_picture
+from kubedev.lab.tables import Rows
 from kubedev.views.node.limits import limits_picture
+from kubedev.views.node.pod_requests import arithmetic_picture, lives_picture, refused_picture
 from kubedev.views.picture import Picture
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
 
 __all__ = [
@@ -135,20 +133,20 @@ def manifest(*containers: Container, init: Sequence[Container] = (), name: str =
 def apply(lab: Lab, manifest: str) -> str:
     """Create what a manifest says, in place of older pods of its names; what the API server says to it."""
     try:
-        loaded = load(manifest, say("apply.source"))
+        loaded = load(manifest, ui_text("apply.source"))
     except ManifestError as error:
         return str(error)
     there = {each.name for each in lab.state.store.pods.values()}
     for name in sorted(there & {each.name for each in loaded.pods}):
         lab.delete(name)
     lab.apply(manifest)
-    return "\n".join(say("apply.created", what=f"pod/{each.name}") for each in loaded.pods)
+    return "\n".join(ui_text("apply.created", what=f"pod/{each.name}") for each in loaded.pods)
 
 
 def quantities(*texts: str) -> Rows:
     """How each text is read: the number in full, in thousandths, in whole units rounded up, and printed back."""
     heads = ("written", "number", "milli", "whole", "printed", "format")
-    return Rows([say(f"quantities.{head}") for head in heads], map(_quantity_row, texts))
+    return Rows([ui_text(f"quantities.{head}") for head in heads], map(_quantity_row, texts))
 
 
 def _quantity_row(text: str) -> tuple[str, ...]:

@@ -8,8 +8,8 @@ from collections.abc import Collection, Iterable, Mapping
 from html import escape
 from typing import Any
 
-from kubedev.lab import record
-from kubedev.views.catalogue import say
+from kubedev.lab import progress_file
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.question import Question
 
 __all__ = ["Gap", "Prediction", "predict"]
@@ -38,7 +38,7 @@ class Prediction:
             )
         self.key, self.question, self.fields = key, question, fields
         self.answers: dict[str, Value] = {
-            name: value for name, value in record.answers(key).items() if value in fields.get(name, ())
+            name: value for name, value in progress_file.answers(key).items() if value in fields.get(name, ())
         }
         self.locked = False
         self._gap: Gap | None = None
@@ -56,7 +56,7 @@ class Prediction:
                 offer = ", ".join(map(str, self.fields.get(name, self.fields)))
                 raise ValueError(f"expected {name} among {offer}; got {value!r}")
         self.answers |= answers
-        record.answered(self.key, self.answers)
+        progress_file.answered(self.key, self.answers)
         self._show()
 
     def lock(self) -> None:
@@ -80,12 +80,12 @@ class Prediction:
         self._gap = Gap(self, facts)
         self.locked = self.locked or self.complete
         if self.complete:
-            record.predicted(self.key, bool(self._gap))
+            progress_file.predicted(self.key, bool(self._gap))
         self._show()
         return self._gap
 
     def _repr_mimebundle_(self, **options: Any) -> Any:
-        html = _html("predict", say("predict.title"), f"<p>{escape(self.question)}</p>{self._offer()}")
+        html = _html("predict", ui_text("predict.title"), f"<p>{escape(self.question)}</p>{self._offer()}")
         return self._shown().bundle(html, self.question, **options)
 
     def _shown(self) -> Question:
@@ -162,11 +162,11 @@ class Gap:
     def sentence(self) -> str:
         """The gap in a sentence or two."""
         gaps = [
-            say(f"predict.gap.{self._kind(said)}", what=_head(name), said=said, right=_shown(right))
+            ui_text(f"predict.gap.{self._kind(said)}", what=_head(name), said=said, right=_shown(right))
             for name, said, right, _ in self.rows
             if said is not None and said not in right
         ]
-        return " ".join(gaps) or say("predict.gap.none")
+        return " ".join(gaps) or ui_text("predict.gap.none")
 
     def _kind(self, said: Value) -> str:
         """How a gap is said: of one field its name is not needed, as the question has said it."""
@@ -177,30 +177,35 @@ class Gap:
 
     def _repr_html_(self) -> str:
         if not (self._prediction.locked or REVEAL):
-            return _html("gap", say("predict.gap"), f"<p>{escape(say('predict.hidden'))}</p>")
-        head = "".join(f"<th>{escape(say(f'predict.{h}'))}</th>" for h in ("what", "said", "is", "verdict"))
+            return _html("gap", ui_text("predict.gap"), f"<p>{escape(ui_text('predict.hidden'))}</p>")
+        head = "".join(
+            f"<th>{escape(ui_text(f'predict.{h}'))}</th>" for h in ("what", "said", "is", "verdict")
+        )
         rows = "".join(
             f"<tr><td>{escape(_words(name))}</td><td>{'–' if said is None else escape(str(said))}</td>"
             f"<td><b>{escape(_shown(right))}</b></td><td>{escape(_verdict(said, right))}</td></tr>"
             for name, said, right, _ in self.rows
         )
         return _html(
-            "gap", say("predict.gap"), f"<table><thead><tr>{head}</tr></thead><tbody>{rows}</tbody></table>"
+            "gap",
+            ui_text("predict.gap"),
+            f"<table><thead><tr>{head}</tr></thead><tbody>{rows}</tbody></table>",
         )
 
     def __repr__(self) -> str:
         if not (self._prediction.locked or REVEAL):
-            return say("predict.hidden")
+            return ui_text("predict.hidden")
+        said_label, right_label = ui_text("predict.said"), ui_text("predict.is")
         return "; ".join(
-            f"{name}: {say('predict.said')} {'–' if said is None else said}, {say('predict.is')} {_shown(right)}"
+            f"{name}: {said_label} {'–' if said is None else said}, {right_label} {_shown(right)}"
             for name, said, right, _ in self.rows
         )
 
 
 def _verdict(said: Value | None, right: Collection[Value]) -> str:
     if said is None:
-        return say("predict.none")
-    return say("predict.right") if said in right else say("predict.wrong")
+        return ui_text("predict.none")
+    return ui_text("predict.right") if said in right else ui_text("predict.wrong")
 
 
 def _words(name: str) -> str:
@@ -219,7 +224,7 @@ def _right(fact: Value | Collection[Value]) -> tuple[Value, ...]:
 
 
 def _shown(right: tuple[Value, ...]) -> str:
-    return say("predict.or").join(map(str, right))
+    return ui_text("predict.or").join(map(str, right))
 
 
 def _html(kind: str, title: str, body: str) -> str:

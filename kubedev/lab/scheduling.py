@@ -9,37 +9,37 @@ from typing import Any
 from kubedev.api.defaults import default_pod
 from kubedev.api.manifests import load
 from kubedev.api.objects import ContainerImage, Node, Pod
-from kubedev.api.pod_groups import PodDisruptionBudget
 from kubedev.api.quantity import Quantity
 from kubedev.api.requests import compute_pod_resource_request
-from kubedev.api.storage import StorageObject
+from kubedev.api.types.cluster_objects import PodDisruptionBudget
+from kubedev.api.types.storage import StorageObject
 from kubedev.cluster.events import SchedulerConfigured
+from kubedev.core.node_info import NodeInfo
 from kubedev.kubelet.predicates import PredicateAdmission, admit_by_predicates
 from kubedev.lab.pods import Amounts, container, pod
 from kubedev.lab.run.lookup import read_taint
 from kubedev.lab.run.scheduler_config import SchedulerConfig
 from kubedev.lab.session import Lab
-from kubedev.lab.turning import Turns
+from kubedev.lab.stepper import Turns
+from kubedev.scheduler.cache.snapshot import Snapshot
+from kubedev.scheduler.cache.storage import Storage
 from kubedev.scheduler.context import Context
 from kubedev.scheduler.cycle import Decision, schedule_one
 from kubedev.scheduler.extension_points import EXTENSION_POINTS as EXTENSION_POINTS
 from kubedev.scheduler.framework import Framework
 from kubedev.scheduler.framework import num_feasible_nodes_to_find as enough
-from kubedev.scheduler.node_info import NodeInfo
 from kubedev.scheduler.plugins.default_plugins import default_framework
 from kubedev.scheduler.plugins.node_resources_fit import NodeResourcesFit
 from kubedev.scheduler.plugins.resource_scores import ResourceSpec, Strategy, UtilizationPoint
 from kubedev.scheduler.scheduler_state import snapshot_of
-from kubedev.scheduler.snapshot import Snapshot
 from kubedev.scheduler.status import SUCCESS
-from kubedev.scheduler.storage import Storage
-from kubedev.views.catalogue import say
-from kubedev.views.controls import Button, act
+from kubedev.views.controls import Button, make_action
 from kubedev.views.part import Knob
 from kubedev.views.picture import Picture
 from kubedev.views.scheduling.fits import NAMED, Asked, asked_picture, fits_picture, fits_pictures
-from kubedev.views.scheduling.placed import draw as placed_picture
+from kubedev.views.scheduling.placement_cases import draw as placed_picture
 from kubedev.views.style import WIDTH
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
 from kubedev.views.widgets.stage import Frame, Stage
 
@@ -133,7 +133,7 @@ def decide(
     """
     pod, profile = default_pod(pod), profile or default_framework()
     if not (gate := profile.pre_enqueue(pod)).is_success:
-        raise ValueError(say("cycle.gated", pod=pod.name, why=gate.message))
+        raise ValueError(ui_text("cycle.gated", pod=pod.name, why=gate.message))
     stored = reduce(Storage.with_object, storage, Storage())
     snapshot = Snapshot.of(Context(tuple(nodes), storage=stored), budgets=budgets)
     return schedule_one(profile, pod, snapshot, start)
@@ -169,7 +169,7 @@ def verdicts(
     decision = decide(pod, nodes, profile, storage)
     said = {info.name: decision.status(info.name) for info in nodes}
     return {
-        name: say(f"fits.{'fits' if s.is_success else 'refuses'}")
+        name: ui_text(f"fits.{'fits' if s.is_success else 'refuses'}")
         for name, s in said.items()
         if s is not None
     }
@@ -203,7 +203,9 @@ def side_by_side(title: str, cases: Mapping[str, tuple[Any, ...]], kubelets: boo
         words = ""
         if kubelets:
             admission = kubelet(one, at)
-            words = say("fits.admitted") if admission.admit else f"{admission.reason}: {admission.message}"
+            words = (
+                ui_text("fits.admitted") if admission.admit else f"{admission.reason}: {admission.message}"
+            )
         asked.append(Asked(name, at, compute_pod_resource_request(default_pod(one)), refused, words))
     return LivePicture(asked_picture(title, asked))
 
@@ -231,31 +233,33 @@ def play(queue: Sequence[Pod], nodes: Sequence[NodeInfo], resource: str) -> Turn
 
     def draw(chosen: tuple[str, ...]) -> Picture:
         if len(chosen) < len(queue):
-            leave = Knob(Button(say("play.skip"), act("skip")))
+            leave = Knob(Button(ui_text("play.skip"), make_action("skip")))
             shown = fits_picture(
                 decide(queue[len(chosen)], there(chosen)), there(chosen), None, WIDTH, "bind", leave
             )
-            then = ", ".join(pod.name for pod in queue[len(chosen) + 1 :]) or say("set.none")
-            sentence = say("play.next", pod=queue[len(chosen)].name, then=then)
-            return replace(shown, title=say("play.title"), sentence=sentence)
+            then = ", ".join(pod.name for pod in queue[len(chosen) + 1 :]) or ui_text("set.none")
+            sentence = ui_text("play.next", pod=queue[len(chosen)].name, then=then)
+            return replace(shown, title=ui_text("play.title"), sentence=sentence)
         cases = {
-            say("play.yours"): place(queue, nodes, chosen=chosen),
-            say("play.scheduler"): place(queue, nodes),
+            ui_text("play.yours"): place(queue, nodes, chosen=chosen),
+            ui_text("play.scheduler"): place(queue, nodes),
         }
-        return placed_picture(say("play.title"), cases, resource)
+        return placed_picture(ui_text("play.title"), cases, resource)
 
     def bind(chosen: tuple[str, ...], node: str) -> tuple[str, ...]:
         if len(chosen) == len(queue):
-            raise ValueError(say("play.over"))
+            raise ValueError(ui_text("play.over"))
         pod = queue[len(chosen)]
         if node not in names:
             raise ValueError(f"expected one of the nodes {', '.join(names)}, got {node!r}")
         decision = decide(pod, there(chosen))
         if (status := decision.status(node)) is None or not status.is_success:
-            raise ValueError(say("play.refused", node=node, pod=pod.name, why=(status or decision).message))
+            raise ValueError(
+                ui_text("play.refused", node=node, pod=pod.name, why=(status or decision).message)
+            )
         return (*chosen, node)
 
     def skip(chosen: tuple[str, ...]) -> tuple[str, ...]:
         return (*chosen, "")
 
-    return Turns((), draw, {"bind": bind, "skip": skip}, {"skip": say("play.skip")})
+    return Turns((), draw, {"bind": bind, "skip": skip}, {"skip": ui_text("play.skip")})

@@ -14,16 +14,16 @@ from typing import TYPE_CHECKING, Literal, Self
 from kubedev.api.manifests import Manifests
 from kubedev.api.messages import HEALTHY, UNHEALTHY, Device, DevicePluginOptions
 from kubedev.api.objects import Node, Pod
-from kubedev.api.pod_groups import Workload
-from kubedev.api.workloads import pod_from_template
+from kubedev.api.types.cluster_objects import Workload
+from kubedev.api.types.workloads import pod_from_template
 from kubedev.cluster import events as e
-from kubedev.deviceplugin.plugin import make_devices
+from kubedev.core.plugin import make_devices
 from kubedev.kubelet.config import KubeletConfig
+from kubedev.kubelet.config_file import KubeletConfiguration
 from kubedev.kubelet.kubelet import new_kubelet
-from kubedev.kubelet.kubelet_configuration import KubeletConfiguration
 from kubedev.lab.run import idle
 from kubedev.lab.run.actions import action, allow
-from kubedev.lab.run.applying import (
+from kubedev.lab.run.apply_manifest import (
     MAX_DEVICES,
     admitted,
     changed_pods,
@@ -36,12 +36,12 @@ from kubedev.lab.run.applying import (
 )
 from kubedev.lab.run.kubelet_config import kubelet_config, kubelet_readers, restarted
 from kubedev.lab.run.lookup import node_name, plugin_key, read_devices
+from kubedev.lab.run.queries import Watched
 from kubedev.lab.run.scheduler_config import SchedulerConfig, configured, unhandled
-from kubedev.lab.run.watched import Watched
 from kubedev.scheduler.configuration.loading import Configuration
-from kubedev.views.catalogue import say
+from kubedev.views.texts import ui_text
 from kubedev.wire.backends import world
-from kubedev.wire.sockets import have_grpc, remove_private_directories
+from kubedev.wire.socket_dir import have_grpc, remove_private_directories
 
 if TYPE_CHECKING:
     from kubedev.lab.panel import Draw, Panel
@@ -67,7 +67,7 @@ class Lab(Watched):
     policies, its machine, and switches such as `KubeletConfig(switches=frozenset({"121994"}))`, or a
     KubeletConfiguration, a path or YAML text, of which `notes` say what counts for nothing. `scheduler` is
     the scheduler's configuration, a path or YAML text; `scheduler_plugins` are classes that it can name
-    (`kubedev.scheduler.configuration.own_plugins` says what they look like).
+    (`kubedev.scheduler.configuration.custom_plugins` says what they look like).
     """
 
     def __init__(
@@ -83,7 +83,7 @@ class Lab(Watched):
         most = MAX_REAL_NODES if transport == "grpc" else MAX_NODES
         count = nodes if isinstance(nodes, int) else len(nodes)
         if not 1 <= count <= most:
-            more = say("lab.more-nodes", most=MAX_NODES) if transport == "grpc" else ""
+            more = ui_text("lab.more-nodes", most=MAX_NODES) if transport == "grpc" else ""
             raise ValueError(f"expected 1 to {most} nodes, got {count}{more}")
         configuration = kubelet_config(config)
         self._config = configuration.config
@@ -123,7 +123,7 @@ class Lab(Watched):
     def wake(self) -> None:
         """Start the processes again that were ended when nobody looked, and say so where a cell asks for them."""
         if self.resting and threading.current_thread() is threading.main_thread():
-            print(say("lab.woken", name=self.name, minutes=round(idle.AFTER / 60)))
+            print(ui_text("lab.woken", name=self.name, minutes=round(idle.AFTER / 60)))
         super().wake()
 
     # What you do

@@ -3,9 +3,9 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
-from kubedev.api.pod_groups import Service, Workload
-from kubedev.scheduler.node_info import NodeInfo
-from kubedev.scheduler.storage import Storage
+from kubedev.api.types.cluster_objects import Service, Workload
+from kubedev.core.node_info import NodeInfo
+from kubedev.scheduler.cache.storage import Storage
 
 __all__ = ["Context"]
 

@@ -10,14 +10,14 @@ from dataclasses import dataclass, field
 from enum import Enum
 from functools import lru_cache
 
+from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
-from kubedev.api.values import replace
+from kubedev.scheduler.cache.snapshot import Snapshot
 from kubedev.scheduler.diagnosis import NO_NODES_AVAILABLE, fit_error
-from kubedev.scheduler.finding import Found, OneByOne, Way
+from kubedev.scheduler.filtering import Evaluator, FilterResult, SequentialEvaluator
 from kubedev.scheduler.framework import Framework
 from kubedev.scheduler.preemption.post_filter import FailedCycle, PostFilterResult, run_post_filters
 from kubedev.scheduler.scoring import ScoreError, Scores
-from kubedev.scheduler.snapshot import Snapshot
 from kubedev.scheduler.status import Code, Status
 
 __all__ = ["Decision", "Outcome", "PluginAnswer", "first_by_name", "schedule_one"]
@@ -53,7 +53,7 @@ class Decision:
     node_name: str = ""
     message: str = ""
     num_all_nodes: int = 0
-    found: Found | None = None
+    found: FilterResult | None = None
     scores: Scores | None = None
     post_filter: PostFilterResult | None = None
     nominated_node_name: str | None = None
@@ -130,21 +130,21 @@ MANY_NODES = 16
 """From so many nodes on, columns are quicker."""
 
 
-def way_of(framework: Framework, pod: Pod, snapshot: Snapshot) -> Way:
+def way_of(framework: Framework, pod: Pod, snapshot: Snapshot) -> Evaluator:
     """The one place where the way is chosen: over columns where there are many nodes, and numpy is there."""
     if len(snapshot.node_infos) >= MANY_NODES and (over_columns := columns()) is not None:
         return over_columns(framework, pod, snapshot)
-    return OneByOne(framework, pod, snapshot)
+    return SequentialEvaluator(framework, pod, snapshot)
 
 
 @lru_cache(maxsize=1)
-def columns() -> Callable[[Framework, Pod, Snapshot], Way] | None:
+def columns() -> Callable[[Framework, Pod, Snapshot], Evaluator] | None:
     """The way over columns, which needs numpy: loaded when it is used, None without."""
     try:
-        from kubedev.scheduler.columns.way import OverColumns
+        from kubedev.scheduler.vectorized.evaluator import VectorizedEvaluator
     except ImportError:
         return None
-    return OverColumns
+    return VectorizedEvaluator
 
 
 def failed(decision: Decision, message: str) -> Decision:
@@ -152,7 +152,7 @@ def failed(decision: Decision, message: str) -> Decision:
     return replace(decision, outcome=Outcome.ERROR, message=message, nominated_node_name="")
 
 
-def no_fit(decision: Decision, framework: Framework, found: Found, snapshot: Snapshot) -> Decision:
+def no_fit(decision: Decision, framework: Framework, found: FilterResult, snapshot: Snapshot) -> Decision:
     """No node fits: ask the PostFilter plugins (preemption) what can be done."""
     pre_filtered, pod = found.pre_filtered, decision.pod
     cycle = FailedCycle(framework, pod, snapshot, pre_filtered.state, found.statuses)

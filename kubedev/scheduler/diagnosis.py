@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from kubedev.scheduler.node_info import NodeInfo
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.status import Code, Status
 
 __all__ = ["NO_NODES_AVAILABLE", "NodeToStatus", "fit_error"]

@@ -7,9 +7,9 @@ out.
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from kubedev.api.claims import AllocationResult, ResourceClaim
 from kubedev.api.objects import Pod
-from kubedev.api.storage import PersistentVolume, PersistentVolumeClaim
+from kubedev.api.types.resource_claims import AllocationResult, ResourceClaim
+from kubedev.api.types.storage import PersistentVolume, PersistentVolumeClaim
 
 __all__ = [
     "Bind",

@@ -28,14 +28,14 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any, Protocol
 
+from kubedev.api.immutable import IdentityKey, replace
 from kubedev.api.objects import Pod
-from kubedev.api.values import Same, replace
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.context import Context
 from kubedev.scheduler.extension_points import EXTENSION_POINTS, PART_OF, POINT_OF
-from kubedev.scheduler.node_info import NodeInfo
 from kubedev.scheduler.queue.default_hints import DEFAULT_EVENTS
 from kubedev.scheduler.queue.queueing_hints import EVERY_EVENT, HintMap, RegisteredEvent, hint_map
-from kubedev.scheduler.scores import DEFAULT_WEIGHTS
+from kubedev.scheduler.score_helpers import DEFAULT_WEIGHTS
 from kubedev.scheduler.status import SUCCESS, Code, Status
 
 __all__ = [
@@ -166,7 +166,7 @@ class Framework:
 
     def at(self, method: str) -> tuple[Any, ...]:
         """The plugins that are asked at an extension point, given by its method."""
-        return asked_at(Same(self), method)
+        return asked_at(IdentityKey(self), method)
 
     def stands_at(self, name: str, method: str) -> bool:
         """Whether a plugin is asked at a point, as far as the profile's order says."""
@@ -177,7 +177,7 @@ class Framework:
 
         Go: `fillEnqueueExtensions`.
         """
-        return hints_of(Same(self))
+        return hints_of(IdentityKey(self))
 
     # The queue
 
@@ -282,7 +282,7 @@ class Framework:
 
 
 @lru_cache(maxsize=512)
-def asked_at(profile: Same[Framework], method: str) -> tuple[Any, ...]:
+def asked_at(profile: IdentityKey[Framework], method: str) -> tuple[Any, ...]:
     """The plugins of a profile at a point: those that it names there, or else all that have the method."""
     framework = profile.value
     plugins: Iterable[Any] = framework.plugins
@@ -293,7 +293,7 @@ def asked_at(profile: Same[Framework], method: str) -> tuple[Any, ...]:
 
 
 @lru_cache(maxsize=64)
-def hints_of(profile: Same[Framework]) -> HintMap:
+def hints_of(profile: IdentityKey[Framework]) -> HintMap:
     """The hints of a profile's plugins: asked for once, as in Go."""
     plugins = profile.value.plugins
     return hint_map((plugin.name, events_of(plugin)) for plugin in plugins if may_refuse(plugin))

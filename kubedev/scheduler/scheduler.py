@@ -13,14 +13,19 @@ out.
 Go: `pkg/scheduler/scheduler.go`, `schedule_one.go`, `eventhandlers.go`.
 """
 
-from kubedev.api.claims import ResourceClaim
-from kubedev.api.gotext import quote
+from kubedev.api.gocompat.text import quote
+from kubedev.api.immutable import replace
 from kubedev.api.objects import Node, Pod
-from kubedev.api.values import replace
+from kubedev.api.types.resource_claims import ResourceClaim
+from kubedev.core.node_info import NodeInfo
+from kubedev.scheduler.binding.reservations import claims_under_way, without_binding, without_claims
+from kubedev.scheduler.binding.resource_claims import claims_of
+from kubedev.scheduler.binding.volumes import check_bindings, volumes_of
 from kubedev.scheduler.cache.cache import CacheError
-from kubedev.scheduler.claim_steps import claims_of
 from kubedev.scheduler.cycle import Choose, Decision, Outcome, first_by_name, schedule_one
 from kubedev.scheduler.diagnosis import NodeToStatus, fit_error
+from kubedev.scheduler.event_handlers import in_cache, moved
+from kubedev.scheduler.event_handlers import observe as take_note
 from kubedev.scheduler.events import (
     Bind,
     BindClaims,
@@ -33,7 +38,6 @@ from kubedev.scheduler.events import (
     Message,
     PatchPodStatus,
 )
-from kubedev.scheduler.node_info import NodeInfo
 from kubedev.scheduler.plugins.dynamic_resources import NAME, Deallocation
 from kubedev.scheduler.plugins.volumes.pod_claims import not_found
 from kubedev.scheduler.preemption.preemption import Preemption
@@ -41,10 +45,6 @@ from kubedev.scheduler.queue.cluster_events import ASSIGNED_POD_DELETE
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.scheduler.scheduler_state import SchedulerState, snapshot_of
 from kubedev.scheduler.status import Code, Status
-from kubedev.scheduler.under_way import claims_under_way, without_binding, without_claims
-from kubedev.scheduler.volume_steps import check_bindings, volumes_of
-from kubedev.scheduler.watch_loop import in_cache, moved
-from kubedev.scheduler.watch_loop import observe as take_note
 
 __all__ = [
     "SchedulerState",

@@ -2,20 +2,20 @@
 
 from dataclasses import dataclass, field
 
+from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
-from kubedev.api.pod_groups import Namespace, PodDisruptionBudget, Service, Workload
-from kubedev.api.values import replace
+from kubedev.api.types.cluster_objects import Namespace, PodDisruptionBudget, Service, Workload
+from kubedev.scheduler.binding.resource_claims import ClaimBinding, seeing
+from kubedev.scheduler.binding.volumes import PodBinding
 from kubedev.scheduler.cache.cache import Cache
-from kubedev.scheduler.claim_steps import ClaimBinding, seeing
-from kubedev.scheduler.claims.tracker import Claims
+from kubedev.scheduler.cache.snapshot import Snapshot
+from kubedev.scheduler.cache.storage import Storage
 from kubedev.scheduler.context import Context
+from kubedev.scheduler.dra.tracker import Claims
 from kubedev.scheduler.framework import Framework
 from kubedev.scheduler.plugins.default_plugins import default_framework
 from kubedev.scheduler.queue.queue import SchedulingQueue
 from kubedev.scheduler.queue.queue_state import Durations
-from kubedev.scheduler.snapshot import Snapshot
-from kubedev.scheduler.storage import Storage
-from kubedev.scheduler.volume_steps import PodBinding
 
 __all__ = ["Listers", "SchedulerState", "snapshot_of"]
 

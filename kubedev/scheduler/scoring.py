@@ -9,10 +9,10 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from kubedev.api.objects import Pod
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.context import Context
 from kubedev.scheduler.framework import Framework
-from kubedev.scheduler.node_info import NodeInfo
-from kubedev.scheduler.scores import MAX_NODE_SCORE, Score
+from kubedev.scheduler.score_helpers import MAX_NODE_SCORE, Score
 from kubedev.scheduler.status import Status
 
 __all__ = ["PluginScores", "ScoreError", "Scores", "prioritize_nodes"]

@@ -11,10 +11,10 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from kubedev.api.kinds import TYPES
-from kubedev.console import Parser, json_line, told
-from kubedev.tools.why.documents import entries
-from kubedev.tools.why.sources import DumpError, read_source
+from kubedev.api.parsing.kinds import TYPES
+from kubedev.console import Parser, json_line, report_error
+from kubedev.tools.dump.documents import entries
+from kubedev.tools.dump.sources import DumpError, read_source
 
 __all__ = ["Anonymizer", "anonymized", "main"]
 
@@ -241,10 +241,10 @@ def main(argv: Sequence[str] | None = None) -> int:
                 f"{', '.join(files)}: expected pods and nodes (`kubectl get nodes,pods -A -o json`), and there are none"
             )
     except DumpError as error:
-        return told(NAME, str(error), 2)
+        return report_error(NAME, str(error), 2)
     print(json_line(found, indent=1))
     for sentence in left_out(files):
-        told(NAME, sentence)
+        report_error(NAME, sentence)
     return 0
 
 

@@ -5,7 +5,7 @@ import sys
 from collections.abc import Sequence
 
 from kubedev.console import Parser
-from kubedev.tools.course import course
+from kubedev.tools.course_outline import course
 from kubedev.tools.course_page import written
 from kubedev.tools.repository import ROOT, badge, page
 

@@ -6,10 +6,10 @@ from rich.console import Console
 from rich.table import Table
 
 from kubedev.console import Parser
-from kubedev.tools.course import Outline, course
-from kubedev.tools.notebooks import UnknownLabError, find, shipped
+from kubedev.tools.course_outline import Outline, course
+from kubedev.tools.notebooks import UnknownLabError, find, packaged_labs_dir
 from kubedev.tools.repository import badge, repository
-from kubedev.views.catalogue import say
+from kubedev.views.texts import ui_text
 
 __all__ = ["main", "plans", "written"]
 
@@ -31,14 +31,14 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser.add_argument("lab", nargs="?", metavar="LAB", help="the sections of this lab, with their minutes")
     parser.add_argument("--write", action="store_true", help="write the tables of labs/README.md anew")
     options = parser.parse_args(argv)
-    labs = course(shipped())
+    labs = course(packaged_labs_dir())
     if options.write:
-        page = shipped() / "README.md"
+        page = packaged_labs_dir() / "README.md"
         page.write_text(written(page.read_text("utf-8"), labs, repository()), "utf-8")
         return 0
     if options.lab:
         try:
-            name = find(options.lab, shipped()).stem
+            name = find(options.lab, packaged_labs_dir()).stem
         except UnknownLabError as error:
             parser.error(str(error))
         labs = [lab for lab in labs if lab.name == name]
@@ -68,14 +68,16 @@ def _shared(labs: Sequence[Outline], parts: int) -> list[list[Outline]]:
 def _course(labs: Sequence[Outline]) -> Iterator[Table | str]:
     table = Table(box=None)
     for column in ("lab", "led", "alone", "needs"):
-        table.add_column(say(f"course.{column}"), justify="right" if column in ("led", "alone") else "left")
+        table.add_column(
+            ui_text(f"course.{column}"), justify="right" if column in ("led", "alone") else "left"
+        )
     for lab in labs:
         table.add_row(lab.title, str(lab.minutes), str(lab.alone), lab.needs)
     yield table
     for name, parts in plans(labs).items():
-        yield f"\n{say(f'course.plan.{name}')}"
+        yield f"\n{ui_text(f'course.plan.{name}')}"
         yield from (f"  {line}" for line in _lines(name, parts))
-    yield f"\n{say('course.more')}"
+    yield f"\n{ui_text('course.more')}"
 
 
 def _lines(plan: str, parts: Sequence[Sequence[Outline]]) -> Iterator[str]:
@@ -83,14 +85,14 @@ def _lines(plan: str, parts: Sequence[Sequence[Outline]]) -> Iterator[str]:
     for number, part in enumerate(parts, 1):
         names = "; ".join(lab.title for lab in part)
         first = f"{number}. " if len(parts) > 1 else ""
-        yield first + say("course.part", names=names, minutes=sum(lab.minutes + more for lab in part))
+        yield first + ui_text("course.part", names=names, minutes=sum(lab.minutes + more for lab in part))
 
 
 def _sections(lab: Outline) -> Iterator[Table]:
     table = Table(title=lab.title, title_justify="left", box=None)
-    table.add_column(say("course.section"))
-    table.add_column(say("course.minutes"), justify="right")
-    table.add_column(say("course.opens"))
+    table.add_column(ui_text("course.section"))
+    table.add_column(ui_text("course.minutes"), justify="right")
+    table.add_column(ui_text("course.opens"))
     for section in lab.sections:
         opens = f"kubedev lab {lab.number}#{section.cell}"
         table.add_row(section.title, str(max(1, round(section.minutes))), opens)
@@ -105,17 +107,17 @@ def written(page: str, labs: Sequence[Outline], address: str) -> str:
 
 def markdown(labs: Sequence[Outline], address: str) -> str:
     """Return the tables of labs and plans as labs/README.md has them; with an address each lab has its badge."""
-    rows = [[say(f"course.{column}") for column in ("lab", "led", "alone", "needs")]]
+    rows = [[ui_text(f"course.{column}") for column in ("lab", "led", "alone", "needs")]]
     rows += [["---"] * 4]
     rows += [
         [f"[{lab.title}]({lab.name}.ipynb)", str(lab.minutes), str(lab.alone), lab.needs] for lab in labs
     ]
     if address:
-        badges = (say("course.badge"), "---", *(badge(address, lab.name) for lab in labs))
+        badges = (ui_text("course.badge"), "---", *(badge(address, lab.name) for lab in labs))
         rows = [[*row, last] for row, last in zip(rows, badges, strict=True)]
     lines = ["\n".join(f"| {' | '.join(row)} |" for row in rows)]
     for name, parts in plans(labs).items():
-        lines.append(f"**{say(f'course.plan.{name}')}**")
+        lines.append(f"**{ui_text(f'course.plan.{name}')}**")
         lines.append("\n".join(_clock(parts[0]) if name == "half" else _lines(name, parts)))
     return "\n\n".join(lines)
 
@@ -123,9 +125,9 @@ def markdown(labs: Sequence[Outline], address: str) -> str:
 def _clock(labs: Sequence[Outline]) -> Iterator[str]:
     """Half a day as a table by the clock: its labs with the sections to show, a break in the middle, questions."""
     rows = [(lab.minutes, f"{lab.title}: {'; '.join(_shown(lab))}") for lab in labs]
-    rows.insert((len(rows) + 1) // 2, (BREAK, say("course.break")))
-    rows.append((QUESTIONS, say("course.questions")))
-    yield f"| {say('course.from')} | {say('course.for')} | {say('course.what')} |"
+    rows.insert((len(rows) + 1) // 2, (BREAK, ui_text("course.break")))
+    rows.append((QUESTIONS, ui_text("course.questions")))
+    yield f"| {ui_text('course.from')} | {ui_text('course.for')} | {ui_text('course.what')} |"
     yield "| --- | --- | --- |"
     at = 0
     for minutes, what in rows:

@@ -17,10 +17,10 @@ from kubedev.api.podresources import (
     ListPodResourcesRequest,
     ListPodResourcesResponse,
 )
-from kubedev.console import Parser, json_line, told, visible
+from kubedev.console import Parser, escape_control_chars, json_line, report_error
 from kubedev.kubelet.cpu.cpuset import format_cpus
-from kubedev.wire.pod_resources import ask_pod_resources
-from kubedev.wire.sockets import SocketDirectoryError, require_unix_sockets
+from kubedev.wire.rpc.pod_resources import ask_pod_resources
+from kubedev.wire.socket_dir import SocketDirectoryError, require_unix_sockets
 
 __all__ = ["ask", "by_numa_node", "main", "table"]
 
@@ -195,8 +195,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         require_unix_sockets()
         found = by_numa_node(*ask(options.socket))
     except (AgentError, SocketDirectoryError) as error:
-        return told("kubedev devices", str(error))
-    print(json_line(found, indent=2) if options.json else visible(table(found)))
+        return report_error("kubedev devices", str(error))
+    print(json_line(found, indent=2) if options.json else escape_control_chars(table(found)))
     return 0
 
 

@@ -20,8 +20,8 @@ from urllib.parse import quote
 
 import nbformat
 
-from kubedev.console import END_SIGNALS, Parser, reason
-from kubedev.tools.kernels import end_at_signals, private_folder, transport
+from kubedev.console import END_SIGNALS, Parser, describe_error
+from kubedev.tools.jupyter.kernels import end_at_signals, private_folder, transport
 from kubedev.tools.notebooks import (
     BadNotebookError,
     UnknownLabError,
@@ -31,19 +31,19 @@ from kubedev.tools.notebooks import (
     is_installed,
     is_note,
     original,
+    packaged_labs_dir,
     parsed,
     read_notebook,
     regular,
     section_cell,
-    shipped,
 )
-from kubedev.views.catalogue import say
+from kubedev.views.texts import ui_text
 
 __all__ = ["FOLDER", "main", "own_labs", "student_labs"]
 
 FOLDER = Path("kubedev-labs")
 STUDENT = Path("kubedev-student")
-_HERE = Path(__file__).parent
+_SETTINGS = Path(__file__).with_name("jupyter")
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -76,20 +76,20 @@ def main(argv: Sequence[str] | None = None) -> int:
         notebook = regular(find(lab, labs), lab, labs)
         cell = section_cell(notebook, where) if where else ""
     except (UnknownLabError, BadNotebookError, OSError) as error:
-        parser.error(reason(error))
+        parser.error(describe_error(error))
     _serve(notebook, cell, options.port, browser=not options.no_browser and _has_browser())
-    print(say("lab.stopped"))
+    print(ui_text("lab.stopped"))
     return 0
 
 
 def own_labs() -> Path:
     """Return the folder in which the user works: `labs/` of the source, or a copy here that stays."""
     if not is_installed():
-        return shipped()
+        return packaged_labs_dir()
     folder = FOLDER.resolve()
-    copied = copy_missing(shipped(), folder)
+    copied = copy_missing(packaged_labs_dir(), folder)
     if copied:
-        print(say("lab.copied", count=copied, folder=folder))
+        print(ui_text("lab.copied", count=copied, folder=folder))
     return folder
 
 
@@ -101,15 +101,15 @@ def student_labs(folder: Path) -> Path:
     folder = folder.resolve()
     with tempfile.TemporaryDirectory(prefix="kubedev-") as place:
         plain = Path(place) / "labs"
-        shutil.copytree(shipped(), plain, ignore=shutil.ignore_patterns(*FOR_INSTRUCTORS))
+        shutil.copytree(packaged_labs_dir(), plain, ignore=shutil.ignore_patterns(*FOR_INSTRUCTORS))
         for notebook in all_labs(plain):
-            came = original(shipped() / notebook.name)
+            came = original(packaged_labs_dir() / notebook.name)
             document = read_notebook(notebook) if came is None else parsed(came)
             document.cells = [cell for cell in document.cells if not is_note(cell)]
             notebook.write_text(nbformat.writes(document) + "\n", "utf-8")
         copied = copy_missing(plain, folder)
     if copied:
-        print(say("lab.copied", count=copied, folder=folder))
+        print(ui_text("lab.copied", count=copied, folder=folder))
     return folder
 
 
@@ -123,7 +123,7 @@ def _has_browser() -> bool:
 
 def _exported() -> dict[str, object]:
     """The settings with which pictures step in exported HTML, for the command line of a server."""
-    settings = json.loads((_HERE / "exported.json").read_text("utf-8"))
+    settings = json.loads((_SETTINGS / "exported.json").read_text("utf-8"))
     return {f"{name}.{trait}": value for name, traits in settings.items() for trait, value in traits.items()}
 
 
@@ -135,7 +135,7 @@ def _without_page_kernels(_handler: object, page: dict[str, Any]) -> dict[str, A
 
 
 def _serve(notebook: Path, cell: str, port: int, *, browser: bool) -> None:
-    print(say("lab.starting"), flush=True)
+    print(ui_text("lab.starting"), flush=True)
     from jupyterlab.commands import get_user_settings_dir  # takes seconds
 
     own = get_user_settings_dir()  # the theme and the keys that one is used to
@@ -145,11 +145,11 @@ def _serve(notebook: Path, cell: str, port: int, *, browser: bool) -> None:
 
         workspaces, settings_dir = private / "workspaces", private / "settings"
         settings_dir.mkdir()
-        shutil.copyfile(_HERE / "overrides.json", settings_dir / "overrides.json")
+        shutil.copyfile(_SETTINGS / "overrides.json", settings_dir / "overrides.json")
         startup = Path(os.environ["IPYTHONDIR"], "profile_default", "startup")
         startup.mkdir(parents=True)
-        shutil.copyfile(_HERE / "startup.py", startup / "50-kubedev.py")
-        WorkspacesManager(str(workspaces)).save("default", (_HERE / "workspace.json").read_text("utf-8"))
+        shutil.copyfile(_SETTINGS / "kernel_startup.py", startup / "50-kubedev.py")
+        WorkspacesManager(str(workspaces)).save("default", (_SETTINGS / "workspace.json").read_text("utf-8"))
         token, page = secrets.token_hex(24), f"/lab/tree/{quote(notebook.name)}"
         where = f"#cell-id={quote(cell)}" if cell else ""
         settings = {
@@ -188,7 +188,7 @@ def _serve(notebook: Path, cell: str, port: int, *, browser: bool) -> None:
         server.web_app.settings["page_config_hook"] = _without_page_kernels
 
         def stop(*_: object) -> None:
-            end_at_signals(say("lab.stopped"))  # a second one does not wait
+            end_at_signals(ui_text("lab.stopped"))  # a second one does not wait
             server.stop(from_signal=True)
 
         for number in END_SIGNALS:
@@ -196,7 +196,7 @@ def _serve(notebook: Path, cell: str, port: int, *, browser: bool) -> None:
 
         def ready() -> None:
             url = f"{server.connection_url.rstrip('/')}{page}?token={token}{where}"
-            print(say("lab.open", lab=notebook.stem, folder=notebook.parent, url=url), flush=True)
+            print(ui_text("lab.open", lab=notebook.stem, folder=notebook.parent, url=url), flush=True)
 
         server.io_loop.add_callback(ready)  # it listens by then, and has its port
         server.start()

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import nbformat
 
-from kubedev.console import read_file, reason
+from kubedev.console import describe_error, read_file
 
 __all__ = [
     "PARTS",
@@ -23,11 +23,11 @@ __all__ = [
     "is_installed",
     "is_note",
     "original",
+    "packaged_labs_dir",
     "parsed",
     "read_notebook",
     "regular",
     "section_cell",
-    "shipped",
     "slug",
     "whole",
 ]
@@ -50,7 +50,7 @@ def is_installed() -> bool:
     return (_PACKAGE / "labs").is_dir()
 
 
-def shipped() -> Path:
+def packaged_labs_dir() -> Path:
     """Return the folder with the labs as they came: inside the installed package, or beside it in the source."""
     return _PACKAGE / "labs" if is_installed() else _PACKAGE.parent / "labs"
 
@@ -60,14 +60,14 @@ def original(notebook: Path) -> str | None:
 
     An installed package holds it; in the source tree it is what the last commit has, and where that is not known, None.
     """
-    if not any(notebook.name == lab.name for lab in all_labs(shipped())):
+    if not any(notebook.name == lab.name for lab in all_labs(packaged_labs_dir())):
         return None
     if is_installed():
-        return read_file(shipped() / notebook.name)
-    if notebook.resolve().parent != shipped():
+        return read_file(packaged_labs_dir() / notebook.name)
+    if notebook.resolve().parent != packaged_labs_dir():
         return None
     try:
-        command = ["git", "-C", str(shipped()), "show", f"HEAD:./{notebook.name}"]
+        command = ["git", "-C", str(packaged_labs_dir()), "show", f"HEAD:./{notebook.name}"]
         return subprocess.run(command, capture_output=True, check=True, text=True, encoding="utf-8").stdout
     except (OSError, subprocess.CalledProcessError, UnicodeDecodeError):
         return None
@@ -138,7 +138,7 @@ def read_notebook(path: Path) -> nbformat.NotebookNode:
     except OSError as error:
         raise BadNotebookError(f"cannot be read: {error.strerror}") from error
     except UnicodeDecodeError as error:
-        raise BadNotebookError(f"is not a notebook: {reason(error)}") from error
+        raise BadNotebookError(f"is not a notebook: {describe_error(error)}") from error
 
 
 def parsed(text: str) -> nbformat.NotebookNode:

@@ -7,17 +7,17 @@ from collections.abc import Sequence
 from typing import Any
 
 from kubedev import KUBERNETES_VERSION
-from kubedev.api.fields import FieldError
-from kubedev.console import Parser, is_terminal, json_line, told, visible
+from kubedev.api.field_reader import FieldError
+from kubedev.console import Parser, escape_control_chars, is_terminal, json_line, report_error
 from kubedev.scheduler.preemption.preemption import Preemption
+from kubedev.tools.dump.dump import read_dump
+from kubedev.tools.dump.scheduler_view import world_of
+from kubedev.tools.dump.select_pods import pods_in_manifest
+from kubedev.tools.dump.sources import DumpError, Progress
 from kubedev.tools.why.amounts import amount
-from kubedev.tools.why.answer import victims_of
-from kubedev.tools.why.asking import pods_in_manifest
-from kubedev.tools.why.dump import read_dump
-from kubedev.tools.why.placing import Placement, place
-from kubedev.tools.why.sources import DumpError, Progress
-from kubedev.tools.why.words import evicted, some
-from kubedev.tools.why.world import world_of
+from kubedev.tools.why.placement import Placement, place
+from kubedev.tools.why.report import victims_of
+from kubedev.tools.why.wording import abbreviate, evicted
 
 __all__ = ["as_json", "main", "table"]
 
@@ -58,9 +58,11 @@ def main(argv: Sequence[str] | None = None) -> int:
         found = place(world_of(dump, pods), pods)
     except (DumpError, FieldError) as error:
         progress.clear()
-        return told(NAME, str(error), 2)
+        return report_error(NAME, str(error), 2)
     progress.clear()
-    print(json_line(as_json(found), indent=2) if options.json else visible("\n".join(table(found))))
+    print(
+        json_line(as_json(found), indent=2) if options.json else escape_control_chars("\n".join(table(found)))
+    )
     gc.freeze()
     return 1 if found.left else 0
 
@@ -119,14 +121,14 @@ def table(found: Placement) -> list[str]:
     if len(nodes) > MOST_ROWS:
         lines.append(f"and {len(nodes) - MOST_ROWS} nodes more (--json has all)")
     for message, pods in found.reasons.items():
-        lines += ["", f"left over: {len(pods)} ({some(pods, 4)})", f"  {message}"]
+        lines += ["", f"left over: {len(pods)} ({abbreviate(pods, 4)})", f"  {message}"]
         helped = next((found.evictions[pod] for pod in pods if pod in found.evictions), None)
         if helped is not None:
             who = evicted(of_eviction(helped[0]), helped[1])
             lines.append(f"  preemption would help the first of them: it would evict {who}")
     if found.twins:
         same = [f"{pod} (on {node})" for pod, node in found.twins.items()]
-        lines += ["", f"running already under the same name, and counted beside: {some(same, 4)}"]
+        lines += ["", f"running already under the same name, and counted beside: {abbreviate(same, 4)}"]
     return lines
 
 

@@ -9,15 +9,15 @@ import threading
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from kubedev.api.problems import told
-from kubedev.console import Ending, Parser, is_terminal, json_line, visible, write
-from kubedev.deviceplugin.own import OwnPlugin
-from kubedev.deviceplugin.plugin import Plugin, make_devices, own_plugin
-from kubedev.wire.lines import read_lines
+from kubedev.api.field_errors import told
+from kubedev.console import Parser, ShutdownHandler, escape_control_chars, is_terminal, json_line, write
+from kubedev.core.custom_plugin import OwnPlugin
+from kubedev.core.plugin import Plugin, make_devices, own_plugin
+from kubedev.wire.stdin import read_lines
 from kubedev.wire.transport import PluginEvent
 
 if TYPE_CHECKING:
-    from kubedev.wire.plugin_runner import PluginRunner
+    from kubedev.wire.processes.plugin_runner import PluginRunner
 
 __all__ = ["main"]
 
@@ -45,9 +45,9 @@ def main(argv: Sequence[str] | None = None) -> int:
             plugin = Plugin(options.resource, devices, numa=options.numa)
     except ValueError as error:
         parser.error(str(error))
-    from kubedev.wire.plugin_runner import PluginRunner
+    from kubedev.wire.processes.plugin_runner import PluginRunner
 
-    ending = Ending()
+    ending = ShutdownHandler()
     say = _sentence if is_terminal(1) else _line
     runner = PluginRunner(
         plugin,
@@ -114,7 +114,7 @@ def _sentence(event: PluginEvent) -> str:
             text = f"waits for a kubelet ({event.error})"
         case _:
             text = " ".join(part for part in (event.event, event.socket, event.error) if part)
-    return visible(text)
+    return escape_control_chars(text)
 
 
 if __name__ == "__main__":

@@ -8,10 +8,10 @@ from pathlib import Path
 from rich.console import Console
 from rich.table import Table
 
-from kubedev.console import Parser, read_file, visible
-from kubedev.lab.record import FILE, PROGRESS
+from kubedev.console import Parser, escape_control_chars, read_file
+from kubedev.lab.progress_file import FILE, PROGRESS
 from kubedev.tools.lab import own_labs
-from kubedev.views.catalogue import say
+from kubedev.views.texts import ui_text
 
 __all__ = ["main", "summary"]
 
@@ -36,7 +36,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     found = {str(folder): read for folder in folders if (read := _read(folder)) is not None}
     for folder in folders:
         if str(folder) not in found:
-            print(say("progress.none", folder=visible(str(folder)), file=FILE))
+            print(ui_text("progress.none", folder=escape_control_chars(str(folder)), file=FILE))
     if found:
         Console(highlight=False).print(_room(found) if options.folders else _labs(*found.values()))
     return 0 if found else 1
@@ -60,14 +60,16 @@ def _read(folder: Path) -> dict[str, bool] | None:
 
 
 def _table(first: str) -> Table:
-    table = Table(say(first), box=None)
+    table = Table(ui_text(first), box=None)
     for column in ("predictions", "checks"):
-        table.add_column(say(f"progress.{column}"), justify="right")
+        table.add_column(ui_text(f"progress.{column}"), justify="right")
     return table
 
 
 def _row(table: Table, name: str, count: Count) -> None:
-    table.add_row(visible(name), *(f"{count[f'{k} good']} of {count[k]}" for k in ("prediction", "check")))
+    table.add_row(
+        escape_control_chars(name), *(f"{count[f'{k} good']} of {count[k]}" for k in ("prediction", "check"))
+    )
 
 
 def _labs(progress: Mapping[str, bool]) -> Table:

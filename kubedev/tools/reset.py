@@ -5,11 +5,11 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from kubedev.console import Parser, read_file, reason
-from kubedev.lab.record import FILE, PROGRESS
+from kubedev.console import Parser, describe_error, read_file
+from kubedev.lab.progress_file import FILE, PROGRESS
 from kubedev.tools.lab import own_labs
 from kubedev.tools.notebooks import UnknownLabError, all_labs, find, original, whole
-from kubedev.views.catalogue import say
+from kubedev.views.texts import ui_text
 
 __all__ = ["forget", "main"]
 
@@ -27,25 +27,25 @@ def main(argv: Sequence[str] | None = None) -> int:
         notebooks = [find(lab, folder) for lab in options.labs] or all_labs(folder)
         texts = {notebook: original(notebook) for notebook in notebooks}
         if lost := [notebook.name for notebook, text in texts.items() if text is None]:
-            parser.error(say("reset.unknown", names=", ".join(lost)))
+            parser.error(ui_text("reset.unknown", names=", ".join(lost)))
         names = ", ".join(notebook.stem for notebook in notebooks)
-        if not (options.yes or _agreed(say("reset.ask", names=names, folder=folder))):
-            print(say("reset.kept"))
+        if not (options.yes or _agreed(ui_text("reset.ask", names=names, folder=folder))):
+            print(ui_text("reset.kept"))
             return 1
         for notebook, text in texts.items():
             with whole(notebook) as part:
                 part.write_text(text or "", "utf-8")
         forget(folder / FILE, [notebook.name[:2] for notebook in notebooks])
     except (UnknownLabError, OSError) as error:
-        parser.error(reason(error))
-    print(say("reset.done", count=len(notebooks)))
+        parser.error(describe_error(error))
+    print(ui_text("reset.done", count=len(notebooks)))
     return 0
 
 
 def _agreed(question: str) -> bool:
     """Whether somebody at a terminal says yes; nobody is there to say it elsewhere."""
     if not sys.stdin.isatty():
-        print(say("reset.nobody"), file=sys.stderr)
+        print(ui_text("reset.nobody"), file=sys.stderr)
         return False
     return input(question).strip().lower() in ("y", "yes")
 

@@ -18,10 +18,23 @@ from rich.console import Console
 from rich.markup import escape
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn
 
-from kubedev.console import Parser, reason, visible
-from kubedev.tools.kernels import STARTING, end_at_signals, kernel_settings, private_folder, private_variables
-from kubedev.tools.notebooks import BadNotebookError, UnknownLabError, all_labs, find, read_notebook, shipped
-from kubedev.views.catalogue import say
+from kubedev.console import Parser, describe_error, escape_control_chars
+from kubedev.tools.jupyter.kernels import (
+    STARTING,
+    end_at_signals,
+    kernel_settings,
+    private_folder,
+    private_variables,
+)
+from kubedev.tools.notebooks import (
+    BadNotebookError,
+    UnknownLabError,
+    all_labs,
+    find,
+    packaged_labs_dir,
+    read_notebook,
+)
+from kubedev.views.texts import ui_text
 
 __all__ = ["CELL_SECONDS", "Outcome", "execute", "main", "own_kernel"]
 
@@ -40,7 +53,7 @@ class Outcome:
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Execute the labs named, or all; 1 where one failed, 2 where one is unknown, 130 where the user stopped it."""
-    end_at_signals(say("run.stopped"))
+    end_at_signals(ui_text("run.stopped"))
     parser = Parser("kubedev run", description="Execute labs; no notebook is written over.")
     parser.add_argument(
         "labs", nargs="*", metavar="LAB", help="a number, a name or a path (default: all labs)"
@@ -49,13 +62,13 @@ def main(argv: Sequence[str] | None = None) -> int:
     options = parser.parse_args(argv)
     if options.jobs < 1:
         parser.error(f"--jobs: expected 1 or more, got {options.jobs}")
-    folder = shipped()
+    folder = packaged_labs_dir()
     try:
         notebooks = [find(lab, folder) for lab in options.labs] or all_labs(folder)
     except UnknownLabError as error:
         parser.error(str(error))
     if not notebooks:
-        parser.error(say("run.none", folder=folder))
+        parser.error(ui_text("run.none", folder=folder))
     console = Console(highlight=False, soft_wrap=True)
     columns = TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeElapsedColumn()
     failed = False
@@ -80,7 +93,7 @@ def _run_all(notebooks: Sequence[Path], jobs: int, progress: Progress) -> Iterat
 
 
 def _run_one(notebook: Path, progress: Progress) -> Outcome:
-    task = progress.add_task(escape(visible(notebook.stem)), total=None)
+    task = progress.add_task(escape(escape_control_chars(notebook.stem)), total=None)
     outcome = execute(notebook, lambda cell, cells: progress.update(task, completed=cell, total=cells))
     progress.remove_task(task)
     return outcome
@@ -132,21 +145,25 @@ def _first_failure(notebook: Path, on_cell: Callable[[int, int], None], timeout:
     except CellExecutionError as error:
         return cell_id, f"{error.ename}: {error.evalue}"
     except CellTimeoutError:
-        return cell_id, say("run.timeout", seconds=timeout)
+        return cell_id, ui_text("run.timeout", seconds=timeout)
     except DeadKernelError:
-        return cell_id, say("run.died")
+        return cell_id, ui_text("run.died")
     except BadNotebookError as error:
         return "", str(error)
     except (OSError, NoSuchKernel, RuntimeError) as error:
-        return "", say("run.no_kernel", reason=reason(error))
+        return "", ui_text("run.no_kernel", reason=describe_error(error))
     return "", ""
 
 
 def _line(outcome: Outcome) -> str:
     if not outcome.error:
-        return say("run.ok", lab=escape(visible(outcome.lab)), seconds=outcome.seconds)
-    where = say("run.cell", cell=escape(visible(outcome.cell))) if outcome.cell else ""
-    error = escape(visible(outcome.error.splitlines()[0]))
-    return say(
-        "run.failed", lab=escape(visible(outcome.lab)), seconds=outcome.seconds, where=where, error=error
+        return ui_text("run.ok", lab=escape(escape_control_chars(outcome.lab)), seconds=outcome.seconds)
+    where = ui_text("run.cell", cell=escape(escape_control_chars(outcome.cell))) if outcome.cell else ""
+    error = escape(escape_control_chars(outcome.error.splitlines()[0]))
+    return ui_text(
+        "run.failed",
+        lab=escape(escape_control_chars(outcome.lab)),
+        seconds=outcome.seconds,
+        where=where,
+        error=error,
     )

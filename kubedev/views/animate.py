@@ -9,7 +9,7 @@ import re
 from collections.abc import Sequence
 from html import escape
 
-from kubedev.views.document import document
+from kubedev.views.patches import document
 from kubedev.views.picture import Picture, Pill
 from kubedev.views.style import PALETTE
 from kubedev.views.svg import place, style_sheet

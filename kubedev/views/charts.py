@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 
 from kubedev.kubelet.topology.hints import ResourceHints
 from kubedev.scheduler.plugins.resource_scores import UtilizationPoint, broken_linear
-from kubedev.views.catalogue import say
 from kubedev.views.devices.timeline import Timeline
-from kubedev.views.masks import mask_words
+from kubedev.views.formatting import mask_words
 from kubedev.views.style import FONT, WIDTH, Theme, colour
+from kubedev.views.texts import ui_text
 
 if TYPE_CHECKING:
     from plotly.graph_objects import Figure
@@ -25,18 +25,18 @@ _VERDICTS = ("too few", "reusable left out", "not preferred", "preferred")
 
 def timeline_figure(timeline: Timeline, theme: Theme = "light") -> "Figure":
     """Return capacity and allocatable as stepped lines, the grace shaded, the messages as marks."""
-    figure = _figure(say("timeline.title", resource=timeline.resource), theme, 420)
+    figure = _figure(ui_text("timeline.title", resource=timeline.resource), theme, 420)
     times = [*(sample.at for sample in timeline.samples), timeline.now]
     for name, tone, dash in (("capacity", "muted", "dot"), ("allocatable", "accent", "solid")):
         values = [getattr(sample, name) for sample in timeline.samples]
         line = {"shape": "hv", "color": colour(tone, theme), "dash": dash, "width": 2.5}
         figure.add_scatter(
-            x=times, y=[*values, *values[-1:]], name=say(f"timeline.{name}"), mode="lines", line=line
+            x=times, y=[*values, *values[-1:]], name=ui_text(f"timeline.{name}"), mode="lines", line=line
         )
     at = [message[0] for message in timeline.messages]
     marker = {"symbol": "circle", "size": 9, "color": colour("ink", theme)}
     texts = [message[1] for message in timeline.messages]
-    words = say("timeline.messages.row")
+    words = ui_text("timeline.messages.row")
     figure.add_scatter(
         x=at, y=[0] * len(at), name=words, mode="markers", marker=marker, text=texts, cliponaxis=False
     )
@@ -47,22 +47,22 @@ def timeline_figure(timeline: Timeline, theme: Theme = "light") -> "Figure":
             fillcolor=colour("wash", theme),
             layer="below",
             line_width=0,
-            annotation_text=say("timeline.grace"),
+            annotation_text=ui_text("timeline.grace"),
             annotation_position="inside bottom right",
         )
     figure.update_xaxes(
-        title=say("timeline.axis"),
+        title=ui_text("timeline.axis"),
         range=[0, 1.04 * max(1, timeline.now, *(end for _, end in timeline.graces()))],
     )
     most = max((sample.capacity or 0 for sample in timeline.samples), default=0)
-    figure.update_yaxes(title=say("timeline.count"), rangemode="tozero", dtick=max(1, round(most / 8)))
+    figure.update_yaxes(title=ui_text("timeline.count"), rangemode="tozero", dtick=max(1, round(most / 8)))
     return figure
 
 
 def hints_figure(resources: Sequence[ResourceHints], theme: Theme = "light") -> "Figure":
     """Return every mask of every resource as a heat map; for machines whose matrix is too wide to draw."""
     row = min(60, 420 / max(1, len(resources)))
-    figure = _figure(say("hints.title"), theme, round(180 + row * len(resources)))
+    figure = _figure(ui_text("hints.title"), theme, round(180 + row * len(resources)))
     shown = [resource for resource in resources if resource.masks]
     masks = [mask_words(verdict.counts.mask) for verdict in shown[0].masks] if shown else []
     steps = ("line", "line", "edge", "preferred")
@@ -82,8 +82,8 @@ def hints_figure(resources: Sequence[ResourceHints], theme: Theme = "light") -> 
     )
     for words, step in (("hints.preferred", 3), ("hints.not preferred", 2), ("hints.no-hint", 0)):
         marker = {"symbol": "square", "size": 14, "color": colour(steps[step], theme)}
-        figure.add_scatter(x=[None], y=[None], mode="markers", name=say(words), marker=marker)
-    figure.update_xaxes(title=say("hints.masks"), nticks=8, tickangle=0)
+        figure.add_scatter(x=[None], y=[None], mode="markers", name=ui_text(words), marker=marker)
+    figure.update_xaxes(title=ui_text("hints.masks"), nticks=8, tickangle=0)
     figure.update_yaxes(autorange="reversed")
     below = {"orientation": "h", "x": 1, "xanchor": "right", "y": 1.01, "yanchor": "bottom"}
     figure.update_layout(legend=below, margin={"t": 90})
@@ -108,30 +108,32 @@ def explosion_figure(
     every: Sequence[MergeTime], at_once: Sequence[MergeTime], theme: Theme = "light"
 ) -> "Figure":
     """Return seconds over permutations, both on log scales: trying every one, and all at once."""
-    figure = _figure(say("explosion.title"), theme, 440)
+    figure = _figure(ui_text("explosion.title"), theme, 440)
     for name, times, tone, symbol in (
         ("explosion.every", every, "unhealthy", "diamond"),
         ("explosion.once", at_once, "accent", "circle"),
     ):
         points = sorted(times, key=lambda time: time.permutations)
         words = [
-            say("explosion.point", nodes=p.nodes, resources=p.resources, permutations=f"{p.permutations:,}")
+            ui_text(
+                "explosion.point", nodes=p.nodes, resources=p.resources, permutations=f"{p.permutations:,}"
+            )
             for p in points
         ]
         figure.add_scatter(
             x=[p.permutations for p in points],
             y=[p.seconds for p in points],
             text=words,
-            name=say(name),
+            name=ui_text(name),
             mode="lines+markers",
             marker={"symbol": symbol, "size": 11, "color": colour(tone, theme)},
             line={"color": colour(tone, theme), "width": 2},
             hovertemplate="%{text}<br>%{y:.3s} s<extra></extra>",
         )
-    figure.update_xaxes(title=say("explosion.permutations"), type="log", dtick=1, exponentformat="power")
+    figure.update_xaxes(title=ui_text("explosion.permutations"), type="log", dtick=1, exponentformat="power")
     seconds = [1e-5, 1e-3, 1, 60, 3600]
     figure.update_yaxes(
-        title=say("explosion.time"),
+        title=ui_text("explosion.time"),
         type="log",
         tickvals=seconds,
         ticktext=["10 µs", "1 ms", "1 s", "1 min", "1 h"],
@@ -143,17 +145,17 @@ def explosion_figure(
 def shape_figure(shape: Sequence[tuple[int, int]], theme: Theme = "light") -> "Figure":
     """Return the scores of three strategies by how full a node would be: least, most, and a shape of one's own."""
     points = [UtilizationPoint(*point) for point in shape]
-    figure = _figure(say("shape.figure"), theme, 380)
+    figure = _figure(ui_text("shape.figure"), theme, 380)
     across = list(range(101))
     for name, tone, dash, scores in (
         ("LeastAllocated", "muted", "dot", [100 - u for u in across]),
         ("MostAllocated", "unhealthy", "dash", across),
-        (say("shape.own"), "accent", "solid", [broken_linear(points, u) for u in across]),
+        (ui_text("shape.own"), "accent", "solid", [broken_linear(points, u) for u in across]),
     ):
         line = {"color": colour(tone, theme), "dash": dash, "width": 3}
         figure.add_scatter(x=across, y=scores, name=name, line=line)
-    figure.update_xaxes(title=say("shape.across"), range=[0, 101])
-    figure.update_yaxes(title=say("shape.up"), range=[-3, 104])
+    figure.update_xaxes(title=ui_text("shape.across"), range=[0, 101])
+    figure.update_yaxes(title=ui_text("shape.up"), range=[-3, 104])
     return figure
 
 

@@ -20,9 +20,9 @@ __all__ = [
     "Slider",
     "Value",
     "What",
-    "act",
     "as_json",
     "control_size",
+    "make_action",
 ]
 
 Value = str | int | float | bool | None
@@ -35,7 +35,7 @@ _SLIDER = 130.0
 _ENTRY = 150.0
 
 
-def act(do: str, **about: Value) -> Action:
+def make_action(do: str, **about: Value) -> Action:
     """Return the action `do`, about what the names say: a device, a pod, a node."""
     return (("do", do), *about.items())
 

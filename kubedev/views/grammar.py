@@ -16,11 +16,11 @@ from functools import cached_property
 from itertools import accumulate
 from typing import Literal
 
-from kubedev.views.catalogue import say
 from kubedev.views.controls import Action
 from kubedev.views.part import Around, Block, Facts, Kept, Knob, Part, Space, Words, line_height, stacked
 from kubedev.views.picture import Box, Look, Mark, Panel, Picture, Table
 from kubedev.views.style import WIDTH
+from kubedev.views.texts import ui_text
 
 __all__ = [
     "GAP",
@@ -51,7 +51,7 @@ def picture(title: str, sentence: str, body: Part, width: float = WIDTH) -> Pict
     """Lay out a tree for `width` and return its picture."""
     block = body.lay(width, "at")
     shown = body.about()
-    alt = say("grammar.alt", sentence=sentence.removesuffix("."), shown=shown) if shown else sentence
+    alt = ui_text("grammar.alt", sentence=sentence.removesuffix("."), shown=shown) if shown else sentence
     marks = tuple(block.draw(0, 0, block.height))
     return Picture(title, sentence, block.height + 1, marks, body.tables(), alt, width)
 
@@ -199,7 +199,7 @@ class Grid(Part):
         rows = tuple(
             (title, *(row.get(head, "") for head in heads)) for title, row in zip(titles, fields, strict=True)
         )
-        return (Table(self.caption, (say("table.what"), *heads), rows),)
+        return (Table(self.caption, (ui_text("table.what"), *heads), rows),)
 
 
 def _beside(blocks: Sequence[Block], pitch: float) -> Block:
@@ -344,4 +344,6 @@ class Card(Kept):
 
     def about(self) -> str:
         held = Part.about(self)
-        return say("grammar.card", title=self.name, held=held) if held and self.name else self.name or held
+        return (
+            ui_text("grammar.card", title=self.name, held=held) if held and self.name else self.name or held
+        )

@@ -5,12 +5,12 @@ from itertools import accumulate
 from statistics import fmean
 from typing import TYPE_CHECKING, Any
 
-from kubedev.views.catalogue import say
+from kubedev.views.formatting import natural_sort_key
 from kubedev.views.grammar import Block, Card, Facts, Part, picture
 from kubedev.views.graphs import layered
-from kubedev.views.masks import natural
 from kubedev.views.picture import Box, Line, Look, Mark, Picture, Table, Text
 from kubedev.views.style import WIDTH, text_width
+from kubedev.views.texts import ui_text
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -28,12 +28,17 @@ def graph_picture(graph: "nx.DiGraph", width: float = WIDTH) -> Picture:
     have all.
     """
     columns = _columns(graph)
-    counts = ", ".join(say("graph.count", count=len(nodes), kind=kind) for kind, nodes in columns.items())
-    nodes = Table(say("graph.nodes"), (say("table.what"), say("graph.about")), tuple(_rows(graph)))
+    counts = ", ".join(ui_text("graph.count", count=len(nodes), kind=kind) for kind, nodes in columns.items())
+    nodes = Table(
+        ui_text("graph.nodes"), (ui_text("table.what"), ui_text("graph.about")), tuple(_rows(graph))
+    )
     edges = tuple((str(source), str(target)) for source, target in graph.edges())
-    facts = Facts(nodes), Facts(Table(say("graph.edges"), (say("table.from"), say("table.to")), edges))
+    facts = (
+        Facts(nodes),
+        Facts(Table(ui_text("graph.edges"), (ui_text("table.from"), ui_text("table.to")), edges)),
+    )
     body = Card("", _Columns(graph, columns), *facts)
-    return picture(say("graph.title"), say("graph.sentence", counts=counts), body, width)
+    return picture(ui_text("graph.title"), ui_text("graph.sentence", counts=counts), body, width)
 
 
 def _rows(graph: "nx.DiGraph") -> Iterator[tuple[str, str]]:
@@ -46,8 +51,8 @@ def _columns(graph: "nx.DiGraph") -> dict[str, list[Hashable]]:
     layers, kinds = layered(graph), dict(graph.nodes(data="kind"))
     furthest: dict[str, int] = {}
     columns: dict[str, list[Hashable]] = {}
-    for node in sorted(graph, key=lambda node: natural(str(node))):
-        kind = str(kinds[node] or say("graph.layer", number=layers[node])).replace("numa", "NUMA")
+    for node in sorted(graph, key=lambda node: natural_sort_key(str(node))):
+        kind = str(kinds[node] or ui_text("graph.layer", number=layers[node])).replace("numa", "NUMA")
         columns.setdefault(kind, []).append(node)
         furthest[kind] = max(furthest.get(kind, 0), layers[node])
     ordered = [columns[kind] for kind in sorted(columns, key=lambda kind: furthest[kind])]
@@ -112,7 +117,10 @@ class _Columns(Part):
             for (kind, nodes), left in zip(self.columns.items(), lefts, strict=False):
                 yield Text(f"{key}/head/{kind}", x + left, y + 14, kind, tone="muted", bold=True)
                 if self.left_out[kind]:
-                    words, at = say("frame.more", count=self.left_out[kind]), tops[kind] + _PITCH * len(nodes)
+                    words, at = (
+                        ui_text("frame.more", count=self.left_out[kind]),
+                        tops[kind] + _PITCH * len(nodes),
+                    )
                     yield Text(f"{key}/more/{kind}", x + left, y + at + 17, words, tone="muted")
             for node, (left, top, wide) in places.items():
                 place = (left, top, wide, _HIGH)

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any
 
 from kubedev.api.objects import Pod
 from kubedev.cluster.state import ClusterState
+from kubedev.core.allocation import DevicesToAllocate
+from kubedev.core.device_state import DeviceManagerState
+from kubedev.core.holdings import condition_of, who_holds
 from kubedev.kubelet.config import KubeletConfig
-from kubedev.kubelet.devices.allocation import DevicesToAllocate
-from kubedev.kubelet.devices.devices import DeviceManagerState
-from kubedev.kubelet.devices.holdings import condition_of, who_holds
 
 if TYPE_CHECKING:
     import networkx as nx

@@ -9,9 +9,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Literal
 
-from kubedev.views.catalogue import say
 from kubedev.views.controls import Action, Control
 from kubedev.views.style import SIZE_TEXT, WIDTH, DeviceState, text_width
+from kubedev.views.texts import ui_text
 
 __all__ = [
     "Band",
@@ -212,8 +212,8 @@ class Picture:
 
 def table(name: str, columns: str, rows: Iterable[tuple[str, ...]]) -> Table:
     """Return a table with caption and columns from the catalogue; `columns` are words of its keys."""
-    heads = tuple(say(f"table.{column}") for column in columns.split())
-    return Table(say(f"table.{name}"), heads, tuple(rows))
+    heads = tuple(ui_text(f"table.{column}") for column in columns.split())
+    return Table(ui_text(f"table.{name}"), heads, tuple(rows))
 
 
 def legend(
@@ -227,5 +227,5 @@ def legend(
         x += 23 + text_width(state.word) + 20
     if preferred:
         marks.append(Cell(f"{key}/preferred", x, y - 13, 16, "", DeviceState.FREE, starred=True))
-        marks.append(Text(f"{key}/preferred/word", x + 27, y, say("state.preferred"), tone="muted"))
+        marks.append(Text(f"{key}/preferred/word", x + 27, y, ui_text("state.preferred"), tone="muted"))
     return marks

@@ -2,7 +2,7 @@
 
 A state is never told by colour alone: each has its own shape (outlined, filled, hatched, dashed, starred) and
 a word beside it. Every colour is given twice, for light and dark grounds, and text colours have a contrast of
-at least 4.5:1 on every ground they are drawn on (tests/unit/test_views_style.py computes it).
+at least 4.5:1 on every ground they are drawn on (tests/unit/views/test_style.py computes it).
 """
 
 from collections.abc import Sequence
@@ -10,7 +10,7 @@ from enum import Enum
 from functools import lru_cache
 from typing import Literal
 
-from kubedev.views.catalogue import say
+from kubedev.views.texts import ui_text
 
 __all__ = [
     "FONT",
@@ -86,7 +86,7 @@ class DeviceState(Enum):
     @property
     def word(self) -> str:
         """The word that stands beside the mark."""
-        return say(f"state.{self.value}")
+        return ui_text(f"state.{self.value}")
 
 
 ON_A_NODE = (DeviceState.FREE, DeviceState.ALLOCATED, DeviceState.UNHEALTHY, DeviceState.UNHEALTHY_IN_USE)

@@ -7,13 +7,14 @@ from collections.abc import Callable, Collection
 from typing import Literal
 
 from kubedev.api.messages import RegisterRequest
-from kubedev.deviceplugin.plugin import Plugin
+from kubedev.core.plugin import Plugin
+from kubedev.wire.effect_runner import World
 from kubedev.wire.memory import MemoryServer, MemoryTransport
 from kubedev.wire.memory_plugin import MemoryPlugin, MemoryRegistration
 from kubedev.wire.node import Backend
-from kubedev.wire.plugin_process import PluginProcess, started
-from kubedev.wire.runtime import MemoryRuntime, ProcessRuntime, Runtime
-from kubedev.wire.sockets import KUBELET_SOCKET, have_grpc, private_directory
+from kubedev.wire.processes.container_runtime import MemoryRuntime, ProcessRuntime, Runtime
+from kubedev.wire.processes.plugin_process import PluginProcess, started
+from kubedev.wire.socket_dir import KUBELET_SOCKET, have_grpc, private_directory
 from kubedev.wire.transport import (
     OnPluginEvent,
     OnRegistered,
@@ -23,7 +24,6 @@ from kubedev.wire.transport import (
     Server,
     Transport,
 )
-from kubedev.wire.world import World
 
 __all__ = ["MemoryBackend", "RealBackend", "backend", "world"]
 
@@ -80,7 +80,7 @@ class RealBackend:
         self._early = started() if plugins == "process" else None
 
     def transport(self, node: str) -> Transport:
-        from kubedev.wire.grpc_transport import GrpcTransport
+        from kubedev.wire.rpc.transport import GrpcTransport
 
         self._directories.append(private_directory())
         return GrpcTransport(self._directories[-1])
@@ -89,7 +89,7 @@ class RealBackend:
         return ProcessRuntime()
 
     def plugin(self, transport: Transport, plugin: Plugin, on_event: OnPluginEvent) -> PluginHandle:
-        from kubedev.wire.plugin_thread import PluginThread
+        from kubedev.wire.processes.plugin_thread import PluginThread
 
         if self._plugins == "thread" or plugin.own is not None:
             return PluginThread(plugin, transport.directory, on_event)
@@ -99,12 +99,12 @@ class RealBackend:
     def server(
         self, transport: Transport, name: str, state: Callable[[], Plugin], methods: Collection[str]
     ) -> Server:
-        from kubedev.wire.plugin_server import PluginServer
+        from kubedev.wire.rpc.plugin_server import PluginServer
 
         return PluginServer(os.path.join(transport.directory, name), state, methods)
 
     def register(self, transport: Transport, request: RegisterRequest, on_done: OnRegistered) -> Registering:
-        from kubedev.wire.plugin_server import Registration
+        from kubedev.wire.rpc.plugin_server import Registration
 
         return Registration(os.path.join(transport.directory, KUBELET_SOCKET), request, on_done)
 

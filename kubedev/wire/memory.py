@@ -10,13 +10,13 @@ import posixpath
 from collections.abc import Callable, Collection
 from typing import Protocol
 
+from kubedev.api.gocompat.protobuf import list_size
 from kubedev.api.messages import Answer, Call, Device, Empty, RpcError
 from kubedev.api.podresources import PodResourcesAnswer, PodResourcesRequest
-from kubedev.api.protowire import list_size
-from kubedev.deviceplugin.own import unimplemented
-from kubedev.deviceplugin.plugin import Plugin, answer, unlisted
-from kubedev.wire.go_errors import CLOSING, DEADLINE, MAX_MESSAGE, not_connected, too_large
-from kubedev.wire.sockets import KUBELET_SOCKET
+from kubedev.core.custom_plugin import unimplemented
+from kubedev.core.plugin import Plugin, answer, list_error
+from kubedev.wire.rpc.go_errors import CLOSING, DEADLINE, MAX_MESSAGE, not_connected, too_large
+from kubedev.wire.socket_dir import KUBELET_SOCKET
 from kubedev.wire.transport import OnAnswer, OnEnd, OnList, OnPodResources, OnRegister
 
 __all__ = ["MemoryClient", "MemoryListener", "MemoryPodResources", "MemoryServer", "MemoryTransport"]
@@ -142,7 +142,7 @@ class MemoryClient:
             on_end(str(_CLOSED if self._closed else self._unreachable()))
         elif not server.implements("ListAndWatch"):
             on_end(str(unimplemented("ListAndWatch")))
-        elif error := unlisted(server.state()):
+        elif error := list_error(server.state()):
             on_end(str(error))
         else:
             self._on_list, self._on_end = on_list, on_end

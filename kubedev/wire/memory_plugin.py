@@ -3,9 +3,9 @@
 from collections.abc import Callable
 
 from kubedev.api.messages import VERSION, RegisterRequest, RpcError
-from kubedev.deviceplugin.plugin import Plugin, set_count, set_health, set_listed
+from kubedev.core.plugin import Plugin, set_count, set_health, set_listed
 from kubedev.wire.memory import MemoryServer, MemoryTransport
-from kubedev.wire.sockets import KUBELET_SOCKET
+from kubedev.wire.socket_dir import KUBELET_SOCKET
 from kubedev.wire.transport import OnPluginEvent, PluginEvent, endpoint_name
 
 __all__ = ["MemoryPlugin", "MemoryRegistration"]

@@ -6,12 +6,12 @@ from typing import Protocol
 
 from kubedev.api.messages import RegisterRequest
 from kubedev.cluster import events as e
-from kubedev.cluster.kubelets import SOCKET_DIR
+from kubedev.cluster.handlers.kubelets import SOCKET_DIR
 from kubedev.cluster.state import PluginState
-from kubedev.deviceplugin.own import OwnPlugin
-from kubedev.deviceplugin.plugin import Plugin
-from kubedev.wire.kubelet_wire import KubeletWire
-from kubedev.wire.runtime import Runtime
+from kubedev.core.custom_plugin import OwnPlugin
+from kubedev.core.plugin import Plugin
+from kubedev.wire.kubelet_io import KubeletWire
+from kubedev.wire.processes.container_runtime import Runtime
 from kubedev.wire.transport import (
     OnPluginEvent,
     OnRegistered,

@@ -14,10 +14,10 @@ from pytest_benchmark.fixture import BenchmarkFixture
 from kubedev.api.objects import Container, Node, Pod
 from kubedev.api.quantity import Quantity
 from kubedev.api.requests import Resource, compute_pod_resource_request
-from kubedev.scheduler.columns.filters import free, wanted
-from kubedev.scheduler.columns.table import Bools, Table, table_of
-from kubedev.scheduler.node_info import NodeInfo, PodInfo
-from kubedev.scheduler.plugins.fits import fits
+from kubedev.core.fits import fits
+from kubedev.core.node_info import NodeInfo, PodInfo
+from kubedev.scheduler.vectorized.filters import free, wanted
+from kubedev.scheduler.vectorized.table import Bools, Table, table_of
 
 GPU = "nvidia.com/gpu"
 NODES, PODS = 5000, 10

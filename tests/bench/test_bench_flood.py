@@ -16,7 +16,7 @@ import psutil
 import pytest
 from pytest_benchmark.fixture import BenchmarkFixture
 
-from kubedev.wire.sockets import private_directory
+from kubedev.wire.socket_dir import private_directory
 from tests.bench.test_bench_wire import tell
 from tests.contract.flood import Flood
 

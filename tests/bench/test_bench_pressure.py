@@ -8,7 +8,7 @@ from kubedev.api.objects import Container, Pod
 from kubedev.api.quantity import Quantity
 from kubedev.kubelet.pressure.eviction import EvictionConfig, Outcome, new_eviction_manager, synchronize
 from kubedev.kubelet.pressure.settings import parse_threshold_config
-from kubedev.kubelet.pressure.usage import ContainerStats, MemoryStats, PodStats, Summary
+from kubedev.kubelet.pressure.stats import ContainerStats, MemoryStats, PodStats, Summary
 from tests.bench.test_bench_fits import best
 
 PODS, MI = 500, 1 << 20

@@ -16,8 +16,8 @@ import pytest
 import traitlets
 
 from kubedev.views.devices.timeline import Sample, Timeline, timeline_picture
-from kubedev.views.document import document, to_json
 from kubedev.views.images import samples
+from kubedev.views.patches import document, to_json
 from kubedev.views.path.path import path_picture
 from kubedev.views.path.state import DeviceView, MessageView, ResourceView
 from kubedev.views.picture import Picture

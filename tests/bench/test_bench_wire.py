@@ -17,13 +17,13 @@ import pytest
 from pytest_benchmark.fixture import BenchmarkFixture
 
 from kubedev.api.messages import Call, Device, Empty
-from kubedev.deviceplugin.plugin import Plugin, make_devices
-from kubedev.tools.kubelet_tool import KubeletTool
-from kubedev.wire.client import PluginClient
-from kubedev.wire.codec import METHODS
-from kubedev.wire.plugin_server import PluginServer
-from kubedev.wire.plugin_thread import PluginThread
-from kubedev.wire.sockets import private_directory
+from kubedev.core.plugin import Plugin, make_devices
+from kubedev.tools.kubelet.runner import KubeletTool
+from kubedev.wire.processes.plugin_thread import PluginThread
+from kubedev.wire.rpc.client import PluginClient
+from kubedev.wire.rpc.codec import METHODS
+from kubedev.wire.rpc.plugin_server import PluginServer
+from kubedev.wire.socket_dir import private_directory
 
 GPU = "example.com/gpu"
 

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from kubedev.api.messages import Device
-from kubedev.kubelet.topology import wide
+from kubedev.kubelet.topology import implicit_hints
 from kubedev.kubelet.topology.bitmask import iterate_bit_masks
 from kubedev.kubelet.topology.hints import TopologyHint, count_at_once, count_mask_by_mask, device_hints
 from kubedev.kubelet.topology.merge import (
@@ -86,7 +86,7 @@ def test_merge_of_four_providers_on_a_wide_machine(
     """Four resources with devices on every node; hints and merge, beside 16 nodes, which can just be listed."""
 
     def answer(count: int) -> Any:
-        for cached in (wide._first, wide._count, wide._reach):
+        for cached in (implicit_hints._first, implicit_hints._count, implicit_hints._reach):
             cached.cache_clear()
         devices = {f"d{i:03}": Device(f"d{i:03}", numa_nodes=(i % count,)) for i in range(4 * count)}
         hints = [

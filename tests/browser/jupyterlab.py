@@ -19,7 +19,7 @@ SHOWN = ".jp-NotebookPanel:not(.lm-mod-hidden)"
 CELL = f"""{{ queryAll: (root, n) => [...root.querySelectorAll("{SHOWN} .jp-CodeCell")].slice(n, Number(n) + 1) }}"""
 
 # What `kubedev lab` begins with: no notebook of an earlier test is opened again.
-WORKSPACE = json.loads((ROOT / "kubedev/tools/workspace.json").read_text("utf-8"))
+WORKSPACE = json.loads((ROOT / "kubedev/tools/jupyter/workspace.json").read_text("utf-8"))
 
 # Said by JupyterLab itself, with any notebook; and by anywidget where a busy page takes more than 2 s for a model. It
 # is there all the same: what is not there fails the test that looks for it.

@@ -7,7 +7,7 @@ import nbformat
 import pytest
 from playwright.sync_api import Browser, expect
 
-from kubedev.views.catalogue import say
+from kubedev.views.texts import ui_text
 from tests.browser.jupyterlab import SHOWN
 from tests.browser.panel import SECONDS, CellPage
 from tests.browser.site_page import SitePage, alone, built, served
@@ -17,8 +17,8 @@ from tests.notebooks.exercises import answers
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 LABS = sorted((ROOT / "labs").glob("*.ipynb"))
-GOOD = say("check.good")
-MISSING = say("needs-wire", what="|").partition("|")
+GOOD = ui_text("check.good")
+MISSING = ui_text("needs-wire", what="|").partition("|")
 
 
 @pytest.fixture(scope="module")
@@ -143,11 +143,13 @@ def test_a_check_leaves_the_notebook_as_it_was_saved_and_a_reload_says_what_to_d
         cells.run(cell_id)
     site.page.evaluate("window.jupyterapp.shell.currentWidget.context.save()")
     saved = site.page.evaluate(WRITTEN, LABS[0].name)
-    expect(cells.run("exercise-check")).to_contain_text(say("help.answer"))
+    expect(cells.run("exercise-check")).to_contain_text(ui_text("help.answer"))
     assert site.page.evaluate(WRITTEN, LABS[0].name) == saved, "the next save would be a conflict"
     site.start()
     waiting = cells.output("imports-see").get_by_text("Loading widget")
-    assert say("site.waits") in waiting.evaluate("(widget) => getComputedStyle(widget, '::after').content")
+    assert ui_text("site.waits") in waiting.evaluate(
+        "(widget) => getComputedStyle(widget, '::after').content"
+    )
 
 
 WRITTEN = "async (path) => (await window.jupyterapp.serviceManager.contents.get(path)).last_modified"

@@ -12,7 +12,7 @@ from nbclient import NotebookClient
 from nbconvert import HTMLExporter
 from playwright.sync_api import Browser, BrowserContext, Page, expect
 
-from kubedev.tools.slides import make
+from kubedev.tools.slides.command import make
 from tests.browser.looks import CHECK, FINE, PALE
 from tests.conftest import ROOT
 

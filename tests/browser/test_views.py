@@ -13,7 +13,7 @@ from kubedev.views.svg import inline
 from kubedev.views.widgets.live import frames_html
 from kubedev.views.widgets.page import made_of
 from tests.browser.looks import CUT
-from tests.unit.test_views_path import path_states
+from tests.unit.views.test_path import path_states
 
 
 def moment(number: int) -> PathState:

@@ -9,10 +9,10 @@ from typing import Any
 
 import grpc
 
-from kubedev.wire.client import CHANNEL_OPTIONS, PluginClient, rpc_error
-from kubedev.wire.codec import METHODS
-from kubedev.wire.server import SocketServer, target
-from kubedev.wire.sockets import private_directory
+from kubedev.wire.rpc.client import CHANNEL_OPTIONS, PluginClient, rpc_error
+from kubedev.wire.rpc.codec import METHODS
+from kubedev.wire.rpc.server import SocketServer, target
+from kubedev.wire.socket_dir import private_directory
 from tests.contract.harness import nothing_left_behind
 
 Unary = Callable[[bytes, Any], bytes]

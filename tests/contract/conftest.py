@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kubedev.wire.sockets import private_directory
+from kubedev.wire.socket_dir import private_directory
 from tests.contract.program import STARTED
 
 

@@ -18,7 +18,7 @@ os.environ.setdefault("GRPC_VERBOSITY", "NONE")
 
 import grpc
 
-from kubedev.wire import v1beta1_pb2 as pb
+from kubedev.wire.proto import v1beta1_pb2 as pb
 
 RESOURCE = "example.com/gpu"
 SERVICE = "v1beta1.DevicePlugin"

@@ -7,9 +7,9 @@ from typing import Any
 import grpc
 
 from kubedev.api.messages import Device, ListAndWatchResponse, RegisterRequest
-from kubedev.deviceplugin.plugin import make_devices
-from kubedev.wire.codec import METHODS, REGISTER
-from kubedev.wire.server import SocketServer
+from kubedev.core.plugin import make_devices
+from kubedev.wire.rpc.codec import METHODS, REGISTER
+from kubedev.wire.rpc.server import SocketServer
 from tests.contract.bad_peers import raw_call
 
 __all__ = ["Flood"]

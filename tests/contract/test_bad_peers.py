@@ -22,14 +22,14 @@ from kubedev.api.messages import (
     RegisterRequest,
     RpcError,
 )
-from kubedev.deviceplugin.plugin import Plugin, make_devices
-from kubedev.wire import v1beta1_pb2 as pb
-from kubedev.wire.client import PluginClient
-from kubedev.wire.codec import METHODS, REGISTER
-from kubedev.wire.grpc_transport import GrpcTransport
-from kubedev.wire.plugin_process import PluginProcess
-from kubedev.wire.server import RegistrationServer, SocketServer
-from kubedev.wire.sockets import private_directory
+from kubedev.core.plugin import Plugin, make_devices
+from kubedev.wire.processes.plugin_process import PluginProcess
+from kubedev.wire.proto import v1beta1_pb2 as pb
+from kubedev.wire.rpc.client import PluginClient
+from kubedev.wire.rpc.codec import METHODS, REGISTER
+from kubedev.wire.rpc.server import RegistrationServer, SocketServer
+from kubedev.wire.rpc.transport import GrpcTransport
+from kubedev.wire.socket_dir import private_directory
 from kubedev.wire.transport import Reply
 from tests.contract.bad_peers import Never, bad_plugin, raw_call
 from tests.contract.harness import Kubelet, Notes, allocate, ask, code_of, ids, nothing_left_behind

@@ -14,14 +14,14 @@ import grpc
 import pytest
 
 from kubedev.api.messages import Device, ListAndWatchResponse, RegisterRequest
-from kubedev.deviceplugin.plugin import Plugin, make_devices
-from kubedev.kubelet.devices.capacity import get_capacity
-from kubedev.tools.kubelet_tool import KubeletTool
-from kubedev.wire import v1beta1_pb2 as pb
-from kubedev.wire.codec import METHODS, REGISTER
-from kubedev.wire.plugin_process import PluginProcess
-from kubedev.wire.server import SocketServer
-from kubedev.wire.sockets import private_directory
+from kubedev.core.capacity import get_capacity
+from kubedev.core.plugin import Plugin, make_devices
+from kubedev.tools.kubelet.runner import KubeletTool
+from kubedev.wire.processes.plugin_process import PluginProcess
+from kubedev.wire.proto import v1beta1_pb2 as pb
+from kubedev.wire.rpc.codec import METHODS, REGISTER
+from kubedev.wire.rpc.server import SocketServer
+from kubedev.wire.socket_dir import private_directory
 from tests.contract.bad_peers import Never, raw_call
 from tests.contract.harness import Notes, nothing_left_behind
 

@@ -15,10 +15,10 @@ from xml.etree import ElementTree
 import psutil
 import pytest
 
-from kubedev.deviceplugin.duties import DUTIES, Limits, Verdict, judged
-from kubedev.kubelet.devices import registration
-from kubedev.tools.check_run import PluginCheck
-from kubedev.wire.sockets import private_directory
+from kubedev.core import registration
+from kubedev.deviceplugin.checks import DUTIES, Limits, Verdict, judged
+from kubedev.tools.check_plugin.stages import PluginCheck
+from kubedev.wire.socket_dir import private_directory
 from tests.conftest import ROOT
 from tests.contract import duty_plugins
 from tests.contract.harness import PATIENCE

@@ -17,8 +17,8 @@ from pathlib import Path
 
 import pytest
 
-from kubedev.wire.owned import owned_folder, sweep
-from kubedev.wire.sockets import CHECKPOINT, private_directory
+from kubedev.wire.socket_dir import CHECKPOINT, private_directory
+from kubedev.wire.temp_dirs import owned_folder, sweep
 from tests.contract.harness import PATIENCE
 from tests.contract.program import STARTED
 from tests.lab_server import MARK, left_over

@@ -23,15 +23,15 @@ from kubedev.api.messages import (
     PreStartContainerRequest,
     RpcError,
 )
-from kubedev.deviceplugin.plugin import Plugin, make_devices
-from kubedev.wire.client import PluginClient
-from kubedev.wire.codec import METHODS, REGISTER
-from kubedev.wire.grpc_transport import GrpcTransport
+from kubedev.core.plugin import Plugin, make_devices
 from kubedev.wire.memory import MemoryTransport
 from kubedev.wire.memory_plugin import MemoryPlugin
-from kubedev.wire.plugin_process import PluginProcess
-from kubedev.wire.plugin_server import PluginServer
-from kubedev.wire.server import RegistrationServer, SocketServer
+from kubedev.wire.processes.plugin_process import PluginProcess
+from kubedev.wire.rpc.client import PluginClient
+from kubedev.wire.rpc.codec import METHODS, REGISTER
+from kubedev.wire.rpc.plugin_server import PluginServer
+from kubedev.wire.rpc.server import RegistrationServer, SocketServer
+from kubedev.wire.rpc.transport import GrpcTransport
 from tests.contract.bad_peers import Never, bad_plugin, raw_call
 from tests.contract.harness import Kubelet, Notes, allocate, ask
 from tests.contract.raw_peer import DATA, GOAWAY, RST_STREAM, frame, headers, raw_peer

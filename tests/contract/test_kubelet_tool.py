@@ -22,14 +22,14 @@ from rich.console import Console
 
 from kubedev.api.messages import Device
 from kubedev.console import json_line
-from kubedev.deviceplugin.plugin import Plugin, make_devices
-from kubedev.tools.kubelet import main
-from kubedev.tools.kubelet_lines import device_lines
-from kubedev.tools.kubelet_tool import USAGE, CommandError, KubeletTool, parse_requests
-from kubedev.tools.kubelet_view import typed, view
-from kubedev.wire.plugin_process import PluginProcess
-from kubedev.wire.plugin_thread import PluginThread
-from kubedev.wire.sockets import CHECKPOINT
+from kubedev.core.plugin import Plugin, make_devices
+from kubedev.tools.kubelet.command import main
+from kubedev.tools.kubelet.json_lines import device_lines
+from kubedev.tools.kubelet.runner import USAGE, CommandError, KubeletTool, parse_requests
+from kubedev.tools.kubelet.terminal_view import typed, view
+from kubedev.wire.processes.plugin_process import PluginProcess
+from kubedev.wire.processes.plugin_thread import PluginThread
+from kubedev.wire.socket_dir import CHECKPOINT
 from tests.contract.flood import Flood
 from tests.contract.harness import PATIENCE, nothing_left_behind
 from tests.contract.program import Program

@@ -19,10 +19,10 @@ import pytest
 from kubedev.api.manifests import load
 from kubedev.cluster import events as e
 from kubedev.cluster.state import ClusterState
-from kubedev.deviceplugin.plugin import Plugin, make_devices
+from kubedev.core.plugin import Plugin, make_devices
 from kubedev.lab.session import Lab
-from kubedev.wire.plugin_process import PluginProcess
-from kubedev.wire.runtime import Follower, ProcessRuntime
+from kubedev.wire.processes.container_runtime import Follower, ProcessRuntime
+from kubedev.wire.processes.plugin_process import PluginProcess
 from tests.contract.harness import PATIENCE, Notes, nothing_left_behind
 
 GPU = "nvidia.com/gpu"

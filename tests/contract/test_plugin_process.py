@@ -17,11 +17,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kubedev.deviceplugin.plugin import Plugin, make_devices, variable_name
+from kubedev.core.plugin import Plugin, make_devices, variable_name
 from kubedev.wire.backends import RealBackend
-from kubedev.wire.grpc_transport import GrpcTransport
-from kubedev.wire.plugin_process import PluginProcess
-from kubedev.wire.plugin_server import PluginServer
+from kubedev.wire.processes.plugin_process import PluginProcess
+from kubedev.wire.rpc.plugin_server import PluginServer
+from kubedev.wire.rpc.transport import GrpcTransport
 from kubedev.wire.transport import PluginEvent, endpoint_name
 from tests.contract.harness import PATIENCE, Kubelet, Notes, ids, nothing_left_behind
 from tests.contract.program import Program
@@ -157,8 +157,8 @@ def test_a_child_ends_with_its_parent(directory: Path) -> None:
     """The parent is killed and cannot clean up: its plugin sees the end of its standard input."""
     parent = textwrap.dedent(f"""
         import time
-        from kubedev.deviceplugin.plugin import Plugin, make_devices, variable_name
-        from kubedev.wire.plugin_process import PluginProcess
+        from kubedev.core.plugin import Plugin, make_devices, variable_name
+        from kubedev.wire.processes.plugin_process import PluginProcess
         plugin = PluginProcess(Plugin("a.b/c", make_devices(1)), {str(directory)!r})
         plugin.start()
         print(plugin.pid, flush=True)
@@ -318,7 +318,7 @@ def test_p2_a_plugin_that_begins_with_one_device_knows_its_nodes_too(directory: 
 AS_NOBODY = """
 import os, sys
 import google.protobuf.message, grpc, watchfiles  # while they may be read
-import kubedev.tools.plugin, kubedev.wire.plugin_runner
+import kubedev.tools.plugin, kubedev.wire.processes.plugin_runner
 if os.getuid() == 0:  # root is refused nothing
     os.setgroups([])
     os.setgid(65534)

@@ -29,20 +29,20 @@ from kubedev.api.podresources import (
     PodResourcesRequest,
 )
 from kubedev.api.quantity import Quantity
-from kubedev.deviceplugin.plugin import Plugin, make_devices
+from kubedev.core.plugin import Plugin, make_devices
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.events import ContainerExited, KubeletEvent, PodBound, PodDeleted, StopContainer
 from kubedev.kubelet.kubelet import new_kubelet, step
 from kubedev.lab.session import Lab
 from kubedev.tools import devices as command
-from kubedev.tools.kubelet import main as kubelet_main
-from kubedev.wire.grpc_transport import GrpcTransport
-from kubedev.wire.kubelet_wire import KubeletWire
+from kubedev.tools.kubelet.command import main as kubelet_main
+from kubedev.wire.kubelet_io import KubeletWire
 from kubedev.wire.memory import MemoryTransport
 from kubedev.wire.memory_plugin import MemoryPlugin
-from kubedev.wire.plugin_thread import PluginThread
-from kubedev.wire.pod_resources import ask_pod_resources, pod_resources_path
-from kubedev.wire.sockets import SocketDirectoryError
+from kubedev.wire.processes.plugin_thread import PluginThread
+from kubedev.wire.rpc.pod_resources import ask_pod_resources, pod_resources_path
+from kubedev.wire.rpc.transport import GrpcTransport
+from kubedev.wire.socket_dir import SocketDirectoryError
 from kubedev.wire.transport import PluginHandle
 from tests.contract.harness import PATIENCE, nothing_left_behind
 

@@ -23,13 +23,13 @@ from kubedev.api.messages import (
     PreStartContainerRequest,
     RpcError,
 )
-from kubedev.deviceplugin.plugin import OPTIONS, Plugin, PluginError, make_devices, set_count, set_health
-from kubedev.wire.grpc_transport import GrpcTransport
+from kubedev.core.plugin import OPTIONS, Plugin, PluginError, make_devices, set_count, set_health
 from kubedev.wire.memory import MemoryTransport
 from kubedev.wire.memory_plugin import MemoryPlugin
-from kubedev.wire.plugin_process import PluginProcess
-from kubedev.wire.plugin_thread import PluginThread
-from kubedev.wire.sockets import is_socket, private_directory
+from kubedev.wire.processes.plugin_process import PluginProcess
+from kubedev.wire.processes.plugin_thread import PluginThread
+from kubedev.wire.rpc.transport import GrpcTransport
+from kubedev.wire.socket_dir import is_socket, private_directory
 from kubedev.wire.transport import PluginHandle, Transport
 from tests.contract.harness import Kubelet, Notes, allocate, ask, code_of, event_notes, nothing_left_behind
 

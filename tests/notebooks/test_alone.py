@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from kubedev.views.catalogue import say
+from kubedev.views.texts import ui_text
 from tests.notebooks.kernel import Kernel, kernel_of
 from tests.notebooks.test_notebooks import code, each_lab
 
-MISSING = say("needs-wire", what="|").partition("|")
+MISSING = ui_text("needs-wire", what="|").partition("|")
 
 ALONE = """import os, subprocess, threading
 

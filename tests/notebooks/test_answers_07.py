@@ -10,7 +10,7 @@ from kubedev.lab import Lab, Machine, numa, on, pods, tray
 from kubedev.views.picture import Text
 from tests.conftest import ROOT
 from tests.notebooks.exercises import Notebook, answers, check_with, facts
-from tests.unit.picture_checks import problems
+from tests.support.picture_checks import problems
 
 NAME = "07-init-and-sidecars"
 GPU = "example.com/gpu"

@@ -7,8 +7,8 @@ import pytest
 
 from kubedev.api.objects import Pod
 from kubedev.api.requests import compute_pod_resource_request
+from kubedev.core.fits import fits
 from kubedev.lab import Lab, admin, pods, scheduling
-from kubedev.scheduler.plugins.fits import fits
 from tests.notebooks.exercises import Notebook, facts, read_before
 
 NAME = "09-fits"

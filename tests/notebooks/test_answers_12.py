@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 
 from kubedev.api.objects import Pod
+from kubedev.kubelet.cgroups.oom import container_oom_score_adjust
 from kubedev.kubelet.pressure.critical import is_critical_pod
-from kubedev.kubelet.pressure.oom import container_oom_score_adjust
-from kubedev.kubelet.pressure.usage import request_quantity
+from kubedev.kubelet.pressure.stats import request_quantity
 from kubedev.lab import Lab, pods, pressure
 from tests.notebooks.exercises import Notebook, facts, read_before
 

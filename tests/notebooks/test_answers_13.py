@@ -6,13 +6,13 @@ from typing import Any
 import pytest
 
 from kubedev.api.podresources import ListPodResourcesRequest, ListPodResourcesResponse
-from kubedev.kubelet.devices import device_manager
+from kubedev.core import device_manager
 from kubedev.kubelet.pod_resources import answer
 from kubedev.lab import Machine, cpus, numa
 from kubedev.views.node.cpus import came
 from tests.conftest import ROOT
 from tests.notebooks.exercises import Notebook, answers, facts, read_before, text
-from tests.unit.picture_checks import problems
+from tests.support.picture_checks import problems
 
 NAME = "13-cpus-are-not-devices"
 RIGHT = answers(NAME)

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from kubedev.tools.notebooks import all_labs, read_notebook
-from kubedev.views.catalogue import TEXTS
+from kubedev.views.texts import TEXTS
 from tests.conftest import ROOT
 
 LABS = ROOT / "labs"

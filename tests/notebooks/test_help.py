@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kubedev.lab import helping, record
+from kubedev.lab import exercise_help, progress_file
 from kubedev.lab.check import Checked
 from kubedev.tools.lab import student_labs
 from kubedev.tools.notebooks import all_labs, read_notebook
@@ -26,12 +26,12 @@ def checks(lab: Path) -> list[str]:
 @each_lab
 def test_every_exercise_has_three_steps_of_help(lab: Path) -> None:
     number, wanted = lab.name[:2], checks(lab)
-    lacking = [cell for cell in wanted if len(helping.steps(cell)) < 3]
+    lacking = [cell for cell in wanted if len(exercise_help.steps(cell)) < 3]
     assert not lacking, (
         f"lab {number}: write help.CELL.1 (where to look), .2 (the rule), .3 (what to change): {lacking}"
     )
-    assert helping.exercises(number) == wanted, "in the order of the exercises, and none too many"
-    texts = [text for cell in wanted for text in helping.steps(cell)]
+    assert exercise_help.exercises(number) == wanted, "in the order of the exercises, and none too many"
+    texts = [text for cell in wanted for text in exercise_help.steps(cell)]
     assert len(set(texts)) == 3 * len(wanted), "each of them says something else"
     assert all(30 < len(text) < 400 for text in texts)
 
@@ -43,9 +43,9 @@ def test_every_exercise_has_an_answer_and_no_help_gives_it_away(lab: Path) -> No
     )
     assert len(sections) - 1 == len(checks(lab)), "a part with stars for each exercise, in the same order"
     for cell in checks(lab):
-        code = re.findall(r"```python\n(.*?)```", helping.answer(cell, lab.parent / "answers"), re.S)
+        code = re.findall(r"```python\n(.*?)```", exercise_help.answer(cell, lab.parent / "answers"), re.S)
         assert code, f"{cell}: no code in its answer"
-        first, *later = helping.steps(cell)
+        first, *later = exercise_help.steps(cell)
         for line in (line.strip() for block in code for line in block.splitlines()):
             assert len(line) < 9 or line not in first, cell
         assert not any("".join(block.split()) in "".join(text.split()) for block in code for text in later), (
@@ -59,8 +59,8 @@ def in_cell(monkeypatch: pytest.MonkeyPatch) -> Any:
 
     def be(cell: str, folder: Path) -> None:
         monkeypatch.chdir(folder)
-        monkeypatch.setattr(record, "cell", lambda: cell)
-        monkeypatch.setattr(record, "checked", lambda *_: None)
+        monkeypatch.setattr(progress_file, "cell", lambda: cell)
+        monkeypatch.setattr(progress_file, "checked", lambda *_: None)
 
     return be
 
@@ -92,4 +92,4 @@ def test_a_students_copy_has_the_help_and_no_answer(in_cell: Any, tmp_path: Path
 def test_a_readers_own_check_has_no_help(in_cell: Any) -> None:
     in_cell("02-my-own", ROOT / "labs")
     assert "<details" not in Checked(["no"])._repr_html_()
-    assert helping.answer("77-exercise-1-check", ROOT / "labs/answers") == ""
+    assert exercise_help.answer("77-exercise-1-check", ROOT / "labs/answers") == ""

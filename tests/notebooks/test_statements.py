@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from kubedev.api.messages import PreferredAllocationResponse
-from kubedev.kubelet.devices.allocation import devices_to_allocate
+from kubedev.core.allocation import devices_to_allocate
 from kubedev.lab import Lab, allocate
 from tests.notebooks.exercises import Notebook
 

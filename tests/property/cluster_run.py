@@ -10,8 +10,8 @@ from kubedev.cluster.history import History
 from kubedev.cluster.state import ClusterState
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.wire.backends import MemoryBackend
-from kubedev.wire.runtime import MemoryRuntime
-from kubedev.wire.world import World
+from kubedev.wire.effect_runner import World
+from kubedev.wire.processes.container_runtime import MemoryRuntime
 
 TOO_MANY = 3000  # steps without an end: something goes round in circles
 

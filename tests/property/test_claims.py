@@ -3,9 +3,15 @@
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kubedev.api.claims import ClaimSpec, DeviceClass, DeviceConstraint, DeviceRequest, ResourceClaim
 from kubedev.api.objects import Node
-from kubedev.api.resource_slices import (
+from kubedev.api.types.resource_claims import (
+    ClaimSpec,
+    DeviceClass,
+    DeviceConstraint,
+    DeviceRequest,
+    ResourceClaim,
+)
+from kubedev.api.types.resource_slices import (
     BasicDevice,
     Device,
     DeviceAttribute,
@@ -13,9 +19,9 @@ from kubedev.api.resource_slices import (
     ResourcePool,
     ResourceSlice,
 )
-from kubedev.scheduler.claims.allocator import Allocator, Search
-from kubedev.scheduler.claims.pools import gather_pools
-from kubedev.scheduler.claims.steps import AllocationError
+from kubedev.scheduler.dra.allocator import Allocator, Search
+from kubedev.scheduler.dra.pools import gather_pools
+from kubedev.scheduler.dra.steps import AllocationError
 
 GPU = 'device.attributes["g"]'
 EXPRESSIONS = ("true", f"{GPU}.m == 0", f"{GPU}.s > 0", f"{GPU}.rare == 1")

@@ -6,27 +6,18 @@ from functools import cache
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kubedev.api.claims import ResourceClaim
 from kubedev.api.manifests import Manifests, load
 from kubedev.api.messages import HEALTHY, UNHEALTHY, DevicePluginOptions
 from kubedev.api.objects import Pod
 from kubedev.api.switches import CLAIMS_GATE
+from kubedev.api.types.resource_claims import ResourceClaim
 from kubedev.cluster import events as e
-from kubedev.deviceplugin.driver import described
-from kubedev.deviceplugin.plugin import make_devices
+from kubedev.core.plugin import make_devices
+from kubedev.deviceplugin.dra_driver import described
 from kubedev.scheduler.configuration.loading import load_configuration
 from kubedev.scheduler.context import Context
 from kubedev.scheduler.plugins.dynamic_resources import DynamicResources
-from tests.unit.claims_world import (
-    CONFIG,
-    GPU,
-    a_claim,
-    a_class,
-    a_pod,
-    a_template,
-    claimed,
-    written,
-)
+from tests.support.claims_world import CONFIG, GPU, a_claim, a_class, a_pod, a_template, claimed, written
 
 from .cluster_run import Run, a_run
 

@@ -18,17 +18,17 @@ from kubedev.api.selectors import Taint
 from kubedev.cluster import events as e
 from kubedev.cluster.controllers.tainteviction import seconds_tolerated
 from kubedev.cluster.history import History
-from kubedev.cluster.serialise import encode
+from kubedev.cluster.serialize import encode
 from kubedev.cluster.state import ClusterState
 from kubedev.cluster.usage import MachineUsage, Usage
-from kubedev.deviceplugin.plugin import make_devices
+from kubedev.core.fits import fits
+from kubedev.core.node_info import NodeInfo, PodInfo
+from kubedev.core.plugin import make_devices
 from kubedev.kubelet import events as k
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.pods import api_phase
 from kubedev.kubelet.pressure.critical import is_critical_pod
 from kubedev.kubelet.pressure.eviction import Outcome
-from kubedev.scheduler.node_info import NodeInfo, PodInfo
-from kubedev.scheduler.plugins.fits import fits
 from kubedev.scheduler.plugins.taint_toleration import (
     DO_NOT_SCHEDULE_EFFECTS,
     find_matching_untolerated_taint,
@@ -450,7 +450,7 @@ def wrongly_evicted(history: History) -> Iterator[str]:
     """Looks that took a pod before one that ranks ahead of it, or more than one where no local limit broke."""
     for entry in history:
         match entry.event:
-            case e.OnKubelet(node, k.FiguresTaken()):
+            case e.OnKubelet(node, k.StatsCollected()):
                 look = entry.state.kubelets[node].look
             case _:
                 continue

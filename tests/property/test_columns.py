@@ -13,16 +13,15 @@ from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
 from kubedev.api.objects import Node, Pod
-from kubedev.api.pod_groups import Namespace, Service
 from kubedev.api.selectors import NodeAffinity as NodeAffinityRules
 from kubedev.api.selectors import NodeSelectorRequirement, NodeSelectorTerm
-from kubedev.cluster.serialise import decode, encode
-from kubedev.scheduler.columns.scores import SCORES
-from kubedev.scheduler.columns.table import Table
+from kubedev.api.types.cluster_objects import Namespace, Service
+from kubedev.cluster.serialize import decode, encode
+from kubedev.core.node_info import NodeInfo
+from kubedev.scheduler.cache.snapshot import Snapshot
 from kubedev.scheduler.context import Context
 from kubedev.scheduler.cycle import schedule_one
 from kubedev.scheduler.framework import Framework
-from kubedev.scheduler.node_info import NodeInfo
 from kubedev.scheduler.plugins.default_plugins import DEFAULT_PLUGINS, default_framework
 from kubedev.scheduler.plugins.node_affinity import NodeAffinity
 from kubedev.scheduler.plugins.node_resources_balanced_allocation import NodeResourcesBalancedAllocation
@@ -32,13 +31,14 @@ from kubedev.scheduler.plugins.topology.inter_pod_affinity import InterPodAffini
 from kubedev.scheduler.plugins.topology.pod_topology_spread import PodTopologySpread
 from kubedev.scheduler.queue.queue import SchedulingQueue
 from kubedev.scheduler.scheduler import SchedulerState
-from kubedev.scheduler.scores import Score
+from kubedev.scheduler.score_helpers import Score
 from kubedev.scheduler.scoring import ScoreError
-from kubedev.scheduler.snapshot import Snapshot
 from kubedev.scheduler.status import SUCCESS, Code, Status
+from kubedev.scheduler.vectorized.scores import SCORES
+from kubedev.scheduler.vectorized.table import Table
 from tests.both_ways import BothWays, both_ways
 from tests.property.test_scheduler_machine import SchedulerMachine
-from tests.unit.scheduler_world import World, make_node, make_pod
+from tests.support.scheduler_world import World, make_node, make_pod
 from tests.vectors import runner
 from tests.vectors.families import _plugins, score_resources
 

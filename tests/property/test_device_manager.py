@@ -23,15 +23,15 @@ from kubedev.api.messages import (
     RpcError,
 )
 from kubedev.api.objects import Container, Pod
+from kubedev.core.capacity import get_capacity
+from kubedev.core.checkpoint import checkpoint_text
+from kubedev.core.device_manager import restart
+from kubedev.core.device_state import DeviceManagerState, Ids, allocated_by, write_checkpoint
 from kubedev.kubelet import events as k
-from kubedev.kubelet.devices.capacity import get_capacity
-from kubedev.kubelet.devices.checkpoint import checkpoint_text
-from kubedev.kubelet.devices.device_manager import restart
-from kubedev.kubelet.devices.devices import DeviceManagerState, Ids, allocated_by, write_checkpoint
 from kubedev.kubelet.kubelet import step
 from kubedev.kubelet.topology.merge import NUMAInfo
 from kubedev.kubelet.topology.topology import TopologyManager
-from tests.unit.node_world import World, container, pod
+from tests.support.node_world import World, container, pod
 
 RESOURCES = ("example.com/gpu", "example.com/nic")
 ENDPOINTS = ("a.sock", "b.sock")

@@ -8,7 +8,7 @@ from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 
 from kubedev.api.manifests import ManifestError, load
-from kubedev.api.strict import TYPES
+from kubedev.api.parsing.unknown_fields import TYPES
 
 FIELDS = sorted({field.partition(":")[0] for fields in TYPES.values() for field in fields.split()})
 SPEC_FIELDS = {field.partition(":")[0] for field in TYPES["PodSpec"].split()} - {"containers"}

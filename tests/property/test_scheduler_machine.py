@@ -14,12 +14,12 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, pr
 from kubedev.api.objects import Condition, Node, Pod
 from kubedev.api.requests import Resource
 from kubedev.api.selectors import Taint
+from kubedev.core.node_info import PodInfo
 from kubedev.scheduler.cache.cache import Cache
 from kubedev.scheduler.events import Bind, ClearNomination, DeleteVictim, Effect, PatchPodStatus, WatchEvent
-from kubedev.scheduler.node_info import PodInfo
 from kubedev.scheduler.queue.queue_transitions import Place
 from kubedev.scheduler.scheduler import SchedulerState, bind_finished, observe, schedule_next, tick
-from tests.unit.scheduler_world import make_node, make_pod
+from tests.support.scheduler_world import make_node, make_pod
 
 BY_SCHEDULER = Condition("DisruptionTarget", "True", "PreemptionByScheduler")
 TAINT = Taint("maintenance", "", "NoSchedule")

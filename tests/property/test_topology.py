@@ -25,6 +25,7 @@ from kubedev.kubelet.topology.hints import (
     wide_topology_hints,
     written_out,
 )
+from kubedev.kubelet.topology.implicit_hints import Cover, WideHints, holds, smallest_size
 from kubedev.kubelet.topology.merge import (
     FilteredHints,
     Merge,
@@ -36,7 +37,6 @@ from kubedev.kubelet.topology.merge import (
     permutation_count,
     permutations,
 )
-from kubedev.kubelet.topology.wide import Cover, WideHints, holds, smallest_size
 
 # Machines whose NUMA node ids need not be 0, 1, 2: a node may be off line.
 

@@ -10,9 +10,9 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from kubedev.__main__ import main
-from kubedev.tools.why import documents
+from kubedev.tools.dump import documents
 from tests.bench import dump as large
-from tests.unit.why_world import node, pod
+from tests.support.why_world import node, pod
 
 TERM = {"labelSelector": {"matchLabels": {"app": "x"}}, "topologyKey": "kubernetes.io/hostname"}
 SPEC = {
@@ -77,7 +77,7 @@ def test_every_dump_is_answered_or_refused_in_one_line(
     file.write_text(json.dumps(dump)[:cut])
     with pytest.MonkeyPatch.context() as patch:
         if plain:
-            patch.setattr(documents, "typed", None)
+            patch.setattr(documents, "fast_json", None)
         for arguments in (
             ["why", str(file), "default/p"],
             ["why", "--json", str(file)],

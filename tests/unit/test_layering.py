@@ -1,4 +1,4 @@
-"""Imports go one way through the rooms, and only two rooms know of gRPC, pictures and widgets."""
+"""Imports go one way through the packages, and only a few of them use gRPC or widget libraries."""
 
 import ast
 import subprocess
@@ -17,18 +17,22 @@ from tests.conftest import ROOT
 
 PACKAGE = ROOT / "kubedev"
 MODULES = sorted(path for path in PACKAGE.rglob("*.py") if "labs" not in path.relative_to(PACKAGE).parts)
-CORE = ("api", "deviceplugin", "scheduler", "kubelet", "cluster")
+LOGIC = ("api", "core", "deviceplugin", "scheduler", "kubelet", "cluster")
 MAY_IMPORT = {
     "api": set(),
-    "deviceplugin": {"api"},
-    "scheduler": {"api"},
-    "kubelet": {"api", "deviceplugin", "scheduler"},
-    "cluster": {"api", "deviceplugin", "scheduler", "kubelet"},
-    "wire": {"api", "deviceplugin", "kubelet", "cluster"},
-    "views": {"api", "deviceplugin", "scheduler", "kubelet", "cluster"},
-    "lab": {"api", "deviceplugin", "scheduler", "kubelet", "cluster", "views", "wire"},
-    "tools": {"api", "deviceplugin", "scheduler", "kubelet", "cluster", "views", "wire", "lab"},
-    "": set(),  # kubedev itself and its command line: rooms are imported by name when they are asked for
+    "core": {"api"},
+    "deviceplugin": {"api", "core"},
+    "scheduler": {"api", "core"},
+    "kubelet": {"api", "core", "deviceplugin", "scheduler"},
+    "cluster": {*LOGIC},
+    "wire": {*LOGIC} - {"scheduler"},
+    "kubectl": {*LOGIC},
+    "views": {*LOGIC, "kubectl"},
+    "lab": {*LOGIC, "wire", "kubectl", "views"},
+    "course": {*LOGIC, "wire", "kubectl", "views", "lab"},
+    "tools": {*LOGIC, "wire", "kubectl", "views", "lab", "course"},
+    "compat": {*LOGIC, "wire", "kubectl", "views", "lab", "course", "tools"},
+    "": {"compat"},  # kubedev itself and its command line import the other packages by name, on first use
 }
 JUPYTER = {
     "IPython",
@@ -41,10 +45,13 @@ JUPYTER = {
 }
 PICTURES = {"anywidget", "ipywidgets", "networkx", "numpy", "plotly", "traitlets"}
 PACKAGES = {
-    **{room: {"yaml"} for room in CORE},
+    **{layer: {"yaml"} for layer in LOGIC},
     "wire": {"google", "grpc", "watchfiles"},
     "views": PICTURES,
     "lab": PICTURES | {"IPython", "yaml"},
+    "kubectl": {"yaml"},
+    "course": PICTURES | {"IPython", "yaml"},
+    "compat": PICTURES | {"IPython", "yaml"},
     "tools": JUPYTER | {"msgspec", "plotly", "rich", "traitlets", "yaml"},
     "": set(),
 }
@@ -59,7 +66,7 @@ def name_of(path: Path) -> str:
     return ".".join(parts[:-1] if parts[-1] == "__init__" else parts)
 
 
-def room_of(module: str) -> str:
+def package_of(module: str) -> str:
     parts = module.split(".")
     return parts[1] if len(parts) > 1 and parts[1] in MAY_IMPORT else ""
 
@@ -93,18 +100,18 @@ def loaded_by(*modules: str) -> set[str]:
     script = f"import sys, {', '.join(modules)}; print(*sys.modules)"
     run = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True)
     loaded = run.stdout.split()
-    return {name.partition(".")[0] for name in loaded} | {name for name in loaded if room_of(name)}
+    return {name.partition(".")[0] for name in loaded} | {name for name in loaded if package_of(name)}
 
 
 @pytest.mark.parametrize("path", MODULES, ids=name_of)
-def test_a_module_imports_only_what_its_room_may(path: Path) -> None:
-    room = room_of(name_of(path))
+def test_a_module_imports_only_what_its_package_may(path: Path) -> None:
+    layer = package_of(name_of(path))
     for imported in imports(path):
         top = imported.partition(".")[0]
         if top == "kubedev":
-            assert room_of(imported) in MAY_IMPORT[room] | {room, ""}, imported
+            assert package_of(imported) in MAY_IMPORT[layer] | {layer, ""}, imported
         elif top not in sys.stdlib_module_names:
-            assert top in PACKAGES[room] | alone_in(path), imported
+            assert top in PACKAGES[layer] | alone_in(path), imported
 
 
 def alone_in(path: Path) -> set[str]:
@@ -113,7 +120,7 @@ def alone_in(path: Path) -> set[str]:
         return {"grpc_tools"}
     if path.parent == PACKAGE / "tools" / "site":
         return SITE | BROWSER
-    return {"numpy"} if path.parent == PACKAGE / "scheduler" / "columns" else set()
+    return {"numpy"} if path.parent == PACKAGE / "scheduler" / "vectorized" else set()
 
 
 def test_every_package_that_is_imported_is_declared() -> None:
@@ -141,8 +148,8 @@ def test_a_circle_is_seen_that_only_types_or_a_function_make(tmp_path: Path) -> 
     assert list(imports(path)) == ["kubedev.wire"]
 
 
-def test_the_core_rooms_load_nothing_heavy() -> None:
-    core = [name_of(path) for path in MODULES if room_of(name_of(path)) in CORE and not alone_in(path)]
+def test_the_logic_packages_load_nothing_heavy() -> None:
+    core = [name_of(path) for path in MODULES if package_of(name_of(path)) in LOGIC and not alone_in(path)]
     assert loaded_by(*core).isdisjoint(HEAVY)
 
 
@@ -151,13 +158,13 @@ def test_u21_import_kubedev_loads_no_grpc_nor_pictures() -> None:
 
 
 @pytest.mark.parametrize(
-    "module", ["kubedev.__main__", "kubedev.tools.plugin", "kubedev.wire.plugin_process"]
+    "module", ["kubedev.__main__", "kubedev.tools.plugin", "kubedev.wire.processes.plugin_process"]
 )
 def test_the_command_line_and_a_plugin_start_light(module: str) -> None:
     assert loaded_by(module).isdisjoint(HEAVY)
 
 
 def test_a_kubelet_starts_without_a_cluster_and_its_scheduler() -> None:
-    loaded = loaded_by("kubedev.tools.kubelet")
+    loaded = loaded_by("kubedev.tools.kubelet.command")
     assert "kubedev.kubelet.kubelet" in loaded
     assert loaded.isdisjoint({"kubedev.cluster.state", "kubedev.scheduler.scheduler"})

@@ -16,10 +16,10 @@ from kubedev.api.messages import (
     PreferredAllocationResponse,
     RegisterRequest,
     RpcError,
-    converse,
+    run_to_completion,
 )
-from kubedev.kubelet.devices.devices import DeviceManagerState
-from kubedev.kubelet.devices.registration import register
+from kubedev.core.device_state import DeviceManagerState
+from kubedev.core.registration import register
 from kubedev.kubelet.topology.bitmask import mask_of
 
 
@@ -46,7 +46,7 @@ def connect(
     """The state after a plugin registered and told its options."""
     options = DevicePluginOptions(get_preferred_allocation_available=preferred)
     request = RegisterRequest(endpoint="plugin.sock", resource_name=resource)
-    state, error = converse(
+    state, error = run_to_completion(
         register(state, request, "/plugins", client),
         lambda call: Empty() if call.method == "Dial" else options,
     )

@@ -31,7 +31,7 @@ from kubedev.api.cel.types import (
     map_of,
     type_of,
 )
-from kubedev.api.int64 import MAX_INT64, fits_int64
+from kubedev.api.gocompat.int64 import MAX_INT64, fits_int64
 from kubedev.api.quantity import Quantity
 
 __all__ = [

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from kubedev.api.int64 import fits_int64
+from kubedev.api.gocompat.int64 import fits_int64
 
 __all__ = ["CompileError", "Token", "UInt", "tokens"]
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from kubedev.api.cel.lexer import CompileError, Token, tokens
-from kubedev.api.int64 import fits_int64
+from kubedev.api.gocompat.int64 import fits_int64
 
 __all__ = [
     "Bind",

@@ -10,13 +10,13 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import TypeAlias
 
-from kubedev.api.admission import admit_pod
 from kubedev.api.defaults import PriorityError, default_pod
 from kubedev.api.objects import Node, Pod
-from kubedev.api.pod_groups import PriorityClass, Workload
-from kubedev.api.workloads import daemon_pod
+from kubedev.api.types.cluster_objects import PriorityClass, Workload
+from kubedev.api.types.workloads import daemon_pod
+from kubedev.api.validators.admission import admit_pod
+from kubedev.cluster.controllers.daemon_placement import may_stay, should_run
 from kubedev.cluster.controllers.effects import CreatePod, DeletePod
-from kubedev.cluster.daemon_sets import may_stay, should_run
 
 __all__ = ["BackOff", "BackOffs", "manage", "next_retry"]
 

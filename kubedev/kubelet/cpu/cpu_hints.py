@@ -11,10 +11,10 @@ from kubedev.api.objects import Container, Pod
 from kubedev.kubelet.cpu.cpu_manager import CPUManagerState, guaranteed_cpus
 from kubedev.kubelet.cpu.cpu_policy import NO_CPUS, StaticPolicy
 from kubedev.kubelet.cpu.cpuset import CPUSet
-from kubedev.kubelet.devices.device_hints import pod_request
 from kubedev.kubelet.topology.bitmask import mask_of, nodes_of
+from kubedev.kubelet.topology.device_provider import pod_request
 from kubedev.kubelet.topology.hints import MaskVerdict, ResourceHints, TopologyHint, generate_topology_hints
-from kubedev.kubelet.topology.wide import WideHints
+from kubedev.kubelet.topology.implicit_hints import WideHints
 
 __all__ = ["get_pod_topology_hints", "get_topology_hints"]
 

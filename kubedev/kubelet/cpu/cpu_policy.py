@@ -6,7 +6,7 @@ Source: `pkg/kubelet/cm/cpumanager/{cpu_manager,policy_static,policy_none,policy
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from kubedev.api.gotext import quote
+from kubedev.api.gocompat.text import quote
 from kubedev.api.quantity import Quantity
 from kubedev.kubelet.cpu.cpu_assignment import CPUAssignment, Strategy, take_by_topology_numa_packed
 from kubedev.kubelet.cpu.cpu_distribution import take_by_topology_numa_distributed

@@ -9,9 +9,9 @@ Source: `pkg/kubelet/cm/cpumanager/state/{checkpoint,state_checkpoint}.go`.
 from collections.abc import Mapping
 from typing import Any
 
-from kubedev.api.gojson import JSONError, Reader, map_of, struct, text, uint64, unmarshal
-from kubedev.api.gojson import quote as json_quote
-from kubedev.api.gotext import fnv_32a, quote
+from kubedev.api.gocompat.json import JSONError, Reader, map_of, struct, text, uint64, unmarshal
+from kubedev.api.gocompat.json import quote as json_quote
+from kubedev.api.gocompat.text import fnv_32a, quote
 from kubedev.kubelet.cpu.cpuset import CPUSet, CPUSetError, format_cpus, parse_cpus
 
 __all__ = ["CPU_MANAGER_STATE_PATH", "Assignments", "CPUManagerError", "read_state", "write_state"]

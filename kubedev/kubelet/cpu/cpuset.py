@@ -6,7 +6,7 @@ A set of CPUs is a plain frozenset of ints. Source: `k8s.io/utils/cpuset/cpuset.
 import re
 from itertools import groupby
 
-from kubedev.api.gotext import quote
+from kubedev.api.gocompat.text import quote
 
 __all__ = ["CPUSet", "CPUSetError", "format_cpus", "parse_cpus"]
 

@@ -11,11 +11,11 @@ from dataclasses import replace
 
 from kubedev.api.names import MEMORY, is_huge_page_resource_name
 from kubedev.api.objects import Container, Pod
-from kubedev.kubelet.devices.device_hints import pod_request
 from kubedev.kubelet.memory.memory_state import Block, MachineState, MemoryManagerError
 from kubedev.kubelet.topology.bitmask import MAX_NUMA_NODES, iterate_bit_masks, mask_of, nodes_of
+from kubedev.kubelet.topology.device_provider import pod_request
 from kubedev.kubelet.topology.hint import TopologyHint
-from kubedev.kubelet.topology.wide import Cover, WideHints, holds, smallest_size
+from kubedev.kubelet.topology.implicit_hints import Cover, WideHints, holds, smallest_size
 
 __all__ = [
     "Reusable",

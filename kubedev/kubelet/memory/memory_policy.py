@@ -6,7 +6,7 @@ Source: `pkg/kubelet/cm/memorymanager/{memory_manager,policy_static}.go`.
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
-from kubedev.api.gotext import quote
+from kubedev.api.gocompat.text import quote
 from kubedev.api.names import MEMORY, is_huge_page_resource_name
 from kubedev.api.quantity import Format, Quantity
 from kubedev.kubelet.memory.memory_state import (

@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from kubedev.api.gojson import (
+from kubedev.api.gocompat.json import (
     JSONError,
     int64,
     int_key,
@@ -22,8 +22,8 @@ from kubedev.api.gojson import (
     uint64,
     unmarshal,
 )
-from kubedev.api.gojson import quote as json_quote
-from kubedev.api.gotext import fnv_32a, quote
+from kubedev.api.gocompat.json import quote as json_quote
+from kubedev.api.gocompat.text import fnv_32a, quote
 
 __all__ = [
     "MEMORY_MANAGER_STATE_PATH",

@@ -9,14 +9,14 @@ then the later one.
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
-from kubedev.api.int64 import wrap_int64
+from kubedev.api.gocompat.int64 import wrap_int64
 from kubedev.api.names import CPU, MEMORY, PODS
 from kubedev.api.objects import Pod
 from kubedev.api.qos import BEST_EFFORT, BURSTABLE, GUARANTEED, get_pod_qos
+from kubedev.core.fits import InsufficientResource
 from kubedev.kubelet.pressure.critical import is_critical_pod, preemptable
 from kubedev.kubelet.pressure.messages import Kill
-from kubedev.kubelet.pressure.usage import request_quantity
-from kubedev.scheduler.plugins.fits import InsufficientResource
+from kubedev.kubelet.pressure.stats import request_quantity
 
 __all__ = [
     "PREEMPTED",

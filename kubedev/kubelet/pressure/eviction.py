@@ -8,16 +8,16 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
 
-from kubedev.api.fields import Fields
+from kubedev.api.field_reader import Fields
 from kubedev.api.objects import Pod
 from kubedev.api.qos import BEST_EFFORT, get_pod_qos
 from kubedev.api.selectors import Taint
 from kubedev.kubelet.pressure import thresholds as t
 from kubedev.kubelet.pressure.critical import is_critical_pod
-from kubedev.kubelet.pressure.local_limits import broken_limit
+from kubedev.kubelet.pressure.local_storage import broken_limit
 from kubedev.kubelet.pressure.messages import EVICTED, EvictionEvent, Kill, eviction_message
 from kubedev.kubelet.pressure.ranking import Ranking, rank, rank_by_signal
-from kubedev.kubelet.pressure.usage import PodStats, Summary, observe
+from kubedev.kubelet.pressure.stats import PodStats, Summary, observe
 from kubedev.scheduler.plugins.taint_toleration import tolerates
 
 __all__ = [

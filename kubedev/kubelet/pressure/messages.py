@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from kubedev.api.names import EPHEMERAL_STORAGE, MEMORY
 from kubedev.api.objects import Pod
 from kubedev.api.quantity import Format, Quantity
+from kubedev.kubelet.pressure.stats import ContainerStats, PodStats
 from kubedev.kubelet.pressure.thresholds import SIGNALS, Observations, Threshold
-from kubedev.kubelet.pressure.usage import ContainerStats, PodStats
 
 __all__ = ["EVICTED", "TERMINATION_BY_KUBELET", "EvictionEvent", "Kill", "eviction_message"]
 

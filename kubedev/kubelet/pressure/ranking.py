@@ -11,8 +11,7 @@ from dataclasses import dataclass
 from kubedev.api.names import EPHEMERAL_STORAGE, MEMORY
 from kubedev.api.objects import Pod
 from kubedev.api.quantity import NANO, Quantity
-from kubedev.kubelet.pressure.thresholds import INODES, PIDS
-from kubedev.kubelet.pressure.usage import (
+from kubedev.kubelet.pressure.stats import (
     IMAGES,
     LOCAL_VOLUMES,
     LOGS,
@@ -21,6 +20,7 @@ from kubedev.kubelet.pressure.usage import (
     disk_usage,
     request_quantity,
 )
+from kubedev.kubelet.pressure.thresholds import INODES, PIDS
 
 __all__ = ["Comparison", "RankBy", "Ranked", "Ranking", "rank", "rank_by_signal"]
 

@@ -9,8 +9,8 @@ from collections.abc import Collection, Mapping
 from dataclasses import replace
 from functools import lru_cache
 
-from kubedev.api.gonumbers import NumberError, divide_float32, parse_duration, parse_float32
-from kubedev.api.gotext import quote
+from kubedev.api.gocompat.numbers import NumberError, divide_float32, parse_duration, parse_float32
+from kubedev.api.gocompat.text import quote
 from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY
 from kubedev.api.objects import ResourceList
 from kubedev.api.quantity import Quantity, QuantityError

@@ -6,7 +6,7 @@ Go source: `pkg/kubelet/eviction/helpers.go`, `pkg/kubelet/eviction/api/types.go
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from kubedev.api.gonumbers import float_to_int64
+from kubedev.api.gocompat.numbers import float_to_int64
 from kubedev.api.names import EPHEMERAL_STORAGE, MEMORY
 from kubedev.api.quantity import Format, Quantity
 

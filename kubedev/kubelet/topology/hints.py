@@ -23,7 +23,7 @@ from typing import Literal, Protocol, TypeVar
 from kubedev.api.messages import Device
 from kubedev.kubelet.topology.bitmask import MAX_NUMA_NODES, iterate_bit_masks, mask_of, superset_sums
 from kubedev.kubelet.topology.hint import TopologyHint
-from kubedev.kubelet.topology.wide import Cover, WideHints, holds, smallest_size
+from kubedev.kubelet.topology.implicit_hints import Cover, WideHints, holds, smallest_size
 
 __all__ = [
     "Counting",

@@ -30,8 +30,8 @@ from kubedev.kubelet.topology.bitmask import (
     superset_sums,
 )
 from kubedev.kubelet.topology.hints import Hints, TopologyHint, hint_count, written_out
-from kubedev.kubelet.topology.wide import WideHints
-from kubedev.kubelet.topology.wide_merge import Resource, WideMerge
+from kubedev.kubelet.topology.implicit_hints import WideHints
+from kubedev.kubelet.topology.merge_by_search import Resource, WideMerge
 
 __all__ = [
     "Candidate",

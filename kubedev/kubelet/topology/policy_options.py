@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal, Self
 
-from kubedev.api.gotext import quote
+from kubedev.api.gocompat.text import quote
 
 __all__ = ["Gates", "PolicyOptionError", "StaticPolicyOptions", "TopologyPolicyOptions"]
 

@@ -4,23 +4,24 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TypeVar
 
+from kubedev.api.immutable import replace
 from kubedev.api.messages import Conversation
 from kubedev.api.objects import Container, Pod
-from kubedev.api.values import replace
+from kubedev.core import device_manager
+from kubedev.core.device_state import DeviceManagerState
 from kubedev.kubelet.cpu import cpu_hints, cpu_manager
-from kubedev.kubelet.devices import device_hints, device_manager
-from kubedev.kubelet.devices.devices import DeviceManagerState
 from kubedev.kubelet.kubelet_state import KubeletState
 from kubedev.kubelet.memory import memory_hints, memory_manager
+from kubedev.kubelet.topology import device_provider
 from kubedev.kubelet.topology.hints import ResourceHints, TopologyHint
 from kubedev.kubelet.topology.topology import Allocated, HintProvider, Refusal
 
-__all__ = ["PROVIDERS", "CPUProvider", "DeviceProvider", "MemoryProvider", "within"]
+__all__ = ["PROVIDERS", "CPUProvider", "DeviceProvider", "MemoryProvider", "lift_to_kubelet_state"]
 
 R = TypeVar("R")
 
 
-def within(
+def lift_to_kubelet_state(
     state: KubeletState, conversation: Conversation[DeviceManagerState, R]
 ) -> Conversation[KubeletState, R]:
     """Carry on a conversation of the device manager as one of the whole kubelet."""
@@ -44,7 +45,7 @@ class DeviceProvider:
         self, state: KubeletState, pod: Pod, container: Container
     ) -> tuple[KubeletState, Mapping[str, ResourceHints]]:
         """Where could this container's devices come from?"""
-        devices, hints = device_hints.get_topology_hints(
+        devices, hints = device_provider.get_topology_hints(
             state.devices, pod, container, state.active_pods(), state.topology.numa.nodes
         )
         return replace(state, devices=devices), hints
@@ -53,7 +54,7 @@ class DeviceProvider:
         self, state: KubeletState, pod: Pod
     ) -> tuple[KubeletState, Mapping[str, ResourceHints]]:
         """Where could the whole pod's devices come from?"""
-        devices, hints = device_hints.get_pod_topology_hints(
+        devices, hints = device_provider.get_pod_topology_hints(
             state.devices, pod, state.active_pods(), state.topology.numa.nodes
         )
         return replace(state, devices=devices), hints
@@ -65,7 +66,7 @@ class DeviceProvider:
         conversation = device_manager.allocate(
             state.devices, pod, container, state.active_pods(), affinity.numa_node_affinity
         )
-        state, decision = yield from within(state, conversation)
+        state, decision = yield from lift_to_kubelet_state(state, conversation)
         return state, Allocated(decision, Refusal.unexpected(decision.error) if decision.error else None)
 
 

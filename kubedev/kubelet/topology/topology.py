@@ -17,6 +17,7 @@ from kubedev.api.messages import Conversation
 from kubedev.api.objects import Container, Pod
 from kubedev.kubelet.topology.bitmask import MAX_NUMA_NODES
 from kubedev.kubelet.topology.hints import ResourceHints, TopologyHint
+from kubedev.kubelet.topology.implicit_hints import WideHints
 from kubedev.kubelet.topology.merge import (
     FilteredHints,
     Merge,
@@ -27,7 +28,6 @@ from kubedev.kubelet.topology.merge import (
     merge_at_once,
 )
 from kubedev.kubelet.topology.policy_options import Gates, TopologyPolicyOptions
-from kubedev.kubelet.topology.wide import WideHints
 
 __all__ = [
     "ANYWHERE",

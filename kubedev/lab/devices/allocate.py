@@ -1,5 +1,15 @@
 """What lab 04 explores: the kubelet's choice of devices, what the plugin says to it, and what a container gets."""
 
+from kubedev.lab.devices.allocate_response import allocate_requests as requests
+from kubedev.lab.devices.allocate_response import allocate_with as answered
+from kubedev.lab.devices.allocate_response import (
+    flat_and_per_container,
+    freeze,
+    handover,
+    post_pods,
+    thaw,
+    waits,
+)
 from kubedev.lab.devices.allocation_scene import FRAMES as FRAMES
 from kubedev.lab.devices.allocation_scene import KNOBS as KNOBS
 from kubedev.lab.devices.allocation_scene import MOMENTS as MOMENTS
@@ -14,14 +24,6 @@ from kubedev.lab.devices.device_checks import PARTNERS as PARTNERS
 from kubedev.lab.devices.device_checks import check_last as check_last
 from kubedev.lab.devices.device_checks import check_preference as check_preference
 from kubedev.lab.devices.device_checks import no_conflict as no_conflict
-from kubedev.lab.devices.handover import allocate_requests as requests
-from kubedev.lab.devices.handover import allocate_with as answered
-from kubedev.lab.devices.handover import flat_and_per_container as flat_and_per_container
-from kubedev.lab.devices.handover import freeze as freeze
-from kubedev.lab.devices.handover import handover as handover
-from kubedev.lab.devices.handover import post_pods as post_pods
-from kubedev.lab.devices.handover import thaw as thaw
-from kubedev.lab.devices.handover import waits as waits
 from kubedev.lab.node.admin import pod_yaml as pod_yaml
 from kubedev.views.graphs import allocation_graph as graph
 

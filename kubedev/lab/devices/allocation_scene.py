@@ -19,18 +19,18 @@ from kubedev.api.messages import (
     PreferredAllocationRequest,
     PreferredAllocationResponse,
     RpcError,
-    converse,
+    run_to_completion,
 )
-from kubedev.deviceplugin.preference import preferred_allocation
-from kubedev.kubelet.devices.allocation import DeviceRequest, DevicesToAllocate, devices_to_allocate
-from kubedev.kubelet.devices.capacity import with_plugin
-from kubedev.kubelet.devices.devices import DeviceAllocateInfo, DeviceManagerState
-from kubedev.lab.rows import Rows
-from kubedev.views.catalogue import say
-from kubedev.views.devices.allocation_multiples import allocation_multiples
+from kubedev.core.allocation import DeviceRequest, DevicesToAllocate, devices_to_allocate
+from kubedev.core.capacity import with_plugin
+from kubedev.core.device_state import DeviceAllocateInfo, DeviceManagerState
+from kubedev.core.preferred_allocation import preferred_allocation
+from kubedev.lab.tables import Rows
+from kubedev.views.devices.allocation_comparison import allocation_multiples
 from kubedev.views.devices.allocation_sets import allocation_picture
-from kubedev.views.masks import natural_list
+from kubedev.views.formatting import natural_list
 from kubedev.views.picture import Picture
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
 
 __all__ = [
@@ -172,7 +172,7 @@ def decide(
             return RpcError("Unknown", str(error))
         return PreferredAllocationResponse(wishes)
 
-    return converse(devices_to_allocate(state, scene.request, scene.reusable, mask), answer)[1]
+    return run_to_completion(devices_to_allocate(state, scene.request, scene.reusable, mask), answer)[1]
 
 
 def first_question(scene: AllocationScene, mask: int | None = None) -> Rows:
@@ -187,7 +187,7 @@ def first_question(scene: AllocationScene, mask: int | None = None) -> Rows:
 
 def steps(decision: DevicesToAllocate) -> Rows:
     """Which rule took what, among which devices, and why."""
-    heads = [say(f"table.{head}") for head in ("rule", "among", "taken", "why")]
+    heads = [ui_text(f"table.{head}") for head in ("rule", "among", "taken", "why")]
     rows = [(s.rule, natural_list(s.offered), natural_list(s.taken), s.why) for s in decision.steps]
     return Rows(heads, rows)
 
@@ -223,9 +223,9 @@ def edge_of_alignment(mask: int = 0b01, in_use: int = 1) -> LivePicture:
     cases = []
     for more in (-1, 0, 1):
         scene = allocation_scene(aligned + more, in_use)
-        heading = say("multiples.edge", needed=aligned + more, aligned=aligned)
+        heading = ui_text("multiples.edge", needed=aligned + more, aligned=aligned)
         cases.append((heading, decide(scene, mask, _last_ones), scene.devices))
-    return LivePicture(allocation_multiples(say("multiples.edge.title"), cases))
+    return LivePicture(allocation_multiples(ui_text("multiples.edge.title"), cases))
 
 
 def _last_ones(request: ContainerPreferredAllocationRequest) -> Iterable[str]:
@@ -238,21 +238,21 @@ def _last_ones(request: ContainerPreferredAllocationRequest) -> Iterable[str]:
 def plugins_side_by_side(*plugins: str, needed: int = 3, in_use: int = 3) -> LivePicture:
     """The same request to plugins that answer differently."""
     scene = allocation_scene(needed, in_use)
-    cases = [(say(f"plugin.{plugin}"), decide(scene, None, plugin), scene.devices) for plugin in plugins]
-    return LivePicture(allocation_multiples(say("multiples.plugins.title"), cases))
+    cases = [(ui_text(f"plugin.{plugin}"), decide(scene, None, plugin), scene.devices) for plugin in plugins]
+    return LivePicture(allocation_multiples(ui_text("multiples.plugins.title"), cases))
 
 
 # Knobs
 
 
-MASKS = {say("knob.no-mask"): 0, "{0}": 0b01, "{1}": 0b10, "{0,1}": 0b11}
+MASKS = {ui_text("knob.no-mask"): 0, "{0}": 0b01, "{1}": 0b10, "{0,1}": 0b11}
 """The topology manager's masks; 0 stands for none."""
 
-PLUGINS = {say(f"plugin.{name}"): name for name in ("honest", *_PREFER, "not asked")}
+PLUGINS = {ui_text(f"plugin.{name}"): name for name in ("honest", *_PREFER, "not asked")}
 """How the plugin answers GetPreferredAllocation."""
 
 MOMENTS = {
-    say(f"moment.{name}"): name
+    ui_text(f"moment.{name}"): name
     for name in ("first", "held", "held more", "held unhealthy", "runs", "not registered", "all unhealthy")
 }
 """What the kubelet knows of the container when it is asked."""
@@ -265,7 +265,7 @@ KNOBS = {
     "reusable": range(3),
     "plugin": {words: kind for words, kind in PLUGINS.items() if kind not in ("not on offer", "unknown")},
     "moment": MOMENTS,
-    "follow": {say("knob.nobody"): "", **{id_: id_ for id_ in _IDS}},
+    "follow": {ui_text("knob.nobody"): "", **{id_: id_ for id_ in _IDS}},
 }
 """The knobs of `draw_allocation`, for `explore`; what comes of wrong ids is left to be predicted."""
 

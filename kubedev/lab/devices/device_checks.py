@@ -5,13 +5,13 @@ from itertools import combinations
 from typing import TYPE_CHECKING
 
 from kubedev.cluster.state import ClusterState
-from kubedev.kubelet.devices.devices import DeviceAllocateInfo, PodDevices
-from kubedev.kubelet.devices.run_options import device_run_container_options
+from kubedev.core.device_state import DeviceAllocateInfo, PodDevices
+from kubedev.core.run_options import device_run_container_options
 from kubedev.lab.check import Checked, Invariant, tried
 from kubedev.lab.devices.allocation_scene import Prefer, allocation_scene, decide
-from kubedev.views.catalogue import say
+from kubedev.views.formatting import natural_list
 from kubedev.views.graphs import allocation_graph
-from kubedev.views.masks import natural_list
+from kubedev.views.texts import ui_text
 
 if TYPE_CHECKING:
     from networkx import DiGraph
@@ -33,10 +33,10 @@ def check_preference(prefer: Prefer) -> Checked:
         free = decision.sets.available
         pairs = [pair for pair in combinations(sorted(free), 2) if PARTNERS[pair[0]] == pair[1]]
         if decision.error is not None:
-            broken.append(say("check.no-answer", free=natural_list(free), error=decision.error))
+            broken.append(ui_text("check.no-answer", free=natural_list(free), error=decision.error))
         elif pairs and tuple(sorted(decision.sets.taken)) not in pairs:
             values = {"free": natural_list(free), "taken": natural_list(decision.sets.taken)}
-            broken.append(say("check.torn", pair=natural_list(pairs[0]), **values))
+            broken.append(ui_text("check.torn", pair=natural_list(pairs[0]), **values))
     return Checked(broken[:1])
 
 
@@ -47,7 +47,7 @@ def check_last(last: "Callable[[DiGraph, str], object]") -> Checked:
         decision = decide(allocation_scene(needed, in_use, unhealthy), mask)
         for device in sorted(decision.sets.all):
             right = [name for name in _INWARDS if device in getattr(decision.sets, name)][-1]
-            what = say("check.last", device=device, needed=needed, in_use=in_use, unhealthy=unhealthy)
+            what = ui_text("check.last", device=device, needed=needed, in_use=in_use, unhealthy=unhealthy)
             cases[what] = (allocation_graph(decision), device), right
     return tried(lambda case: last(*case), cases)
 
@@ -63,9 +63,9 @@ def no_conflict() -> Invariant:
                 name = state.store.pods[uid].name
                 for c in options.conflicts if options else ():
                     values = {"kept": c.kept, "dropped": c.dropped, "resource": c.resource}
-                    yield say("check.conflict", pod=name, kind=c.kind, name=c.key, **values)
+                    yield ui_text("check.conflict", pod=name, kind=c.kind, name=c.key, **values)
                 for key, value, resources in _shared(pods[uid][container]):
-                    yield say("check.shared", pod=name, name=key, value=value, resources=resources)
+                    yield ui_text("check.shared", pod=name, name=key, value=value, resources=resources)
 
     return broken
 

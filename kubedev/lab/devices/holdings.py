@@ -12,15 +12,15 @@ from kubedev.api.podresources import (
     PodResourcesAnswer,
 )
 from kubedev.cluster.state import ClusterState
-from kubedev.kubelet.devices.holdings import condition_of
+from kubedev.core.holdings import condition_of
 from kubedev.kubelet.kubelet_state import KubeletState
 from kubedev.kubelet.pod_resources import answer
 from kubedev.lab.check import Checked, Invariant, Row, devices_of, invariant, tried
-from kubedev.lab.needs_wire import NeedsWireError
-from kubedev.lab.run.watched import Watched
-from kubedev.views.catalogue import say
+from kubedev.lab.needs_grpc import NeedsWireError
+from kubedev.lab.run.queries import Watched
 from kubedev.views.graphs import holdings_graph
-from kubedev.wire.sockets import have_grpc
+from kubedev.views.texts import ui_text
+from kubedev.wire.socket_dir import have_grpc
 
 if TYPE_CHECKING:
     from networkx import DiGraph
@@ -50,8 +50,8 @@ def agent(state: ClusterState, directory: str = "") -> str:
         assert isinstance(there, AllocatableResourcesResponse)
         for pod in pods.pod_resources:
             held = [device for c in pod.containers for device in c.devices]
-            told.append(say("agent.pod", name=pod.name, devices=_told(held)))
-        told.append(say("agent.allocatable", devices=_told(there.devices)))
+            told.append(ui_text("agent.pod", name=pod.name, devices=_told(held)))
+        told.append(ui_text("agent.allocatable", devices=_told(there.devices)))
     return " | ".join(told)
 
 
@@ -60,8 +60,8 @@ def _asked(kubelet: KubeletState, directory: str) -> list[PodResourcesAnswer]:
     if not directory:
         return [answer(kubelet, request)[1] for request in requests]
     if not have_grpc():
-        raise NeedsWireError(say("agent.socket"))
-    from kubedev.wire.pod_resources import ask_pod_resources, pod_resources_path  # grpc is waited for
+        raise NeedsWireError(ui_text("agent.socket"))
+    from kubedev.wire.rpc.pod_resources import ask_pod_resources, pod_resources_path  # grpc is waited for
 
     return ask_pod_resources(pod_resources_path(directory), *requests)
 
@@ -69,10 +69,10 @@ def _asked(kubelet: KubeletState, directory: str) -> list[PodResourcesAnswer]:
 def _told(devices: Iterable[ContainerDevices]) -> str:
     """Ids with their NUMA nodes, if they have any."""
     told = (
-        (d, say("agent.numa", nodes=", ".join(map(str, d.numa_nodes))) if d.numa_nodes else "")
+        (d, ui_text("agent.numa", nodes=", ".join(map(str, d.numa_nodes))) if d.numa_nodes else "")
         for d in devices
     )
-    return ", ".join(f"{id_}{on}" for device, on in told for id_ in device.device_ids) or say("set.none")
+    return ", ".join(f"{id_}{on}" for device, on in told for id_ in device.device_ids) or ui_text("set.none")
 
 
 def container_holds(pod: str, container: str, resource: str, count: int | None, role: str = "") -> Invariant:
@@ -112,7 +112,7 @@ def check_at_risk(function: "Callable[[DiGraph], Collection[str]]", lab: Watched
         state = lab.history[step].state
         right = {pod for pod, node, of, id_ in devices_of(state)
                  if condition_of(state.kubelets[node].devices, of, id_) != "healthy"}  # fmt: skip
-        cases[say("check.at-message", number=len(state.messages))] = holdings_graph(state), right
+        cases[ui_text("check.at-message", number=len(state.messages))] = holdings_graph(state), right
     return tried(lambda graph: set(function(graph)), cases)
 
 

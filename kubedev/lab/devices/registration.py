@@ -4,17 +4,16 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from kubedev.api.messages import DevicePluginOptions as DevicePluginOptions
-from kubedev.kubelet.devices.endpoint import PLUGIN_PHASES
+from kubedev.core.endpoint import PLUGIN_PHASES
 from kubedev.lab.check import Checked
-from kubedev.lab.devices.hand_made import RegistrationLab as RegistrationLab
-from kubedev.lab.devices.register_then import PLUGINS as PLUGINS
-from kubedev.lab.devices.register_then import draw_register as draw_register
+from kubedev.lab.devices.manual_plugin import RegistrationLab
+from kubedev.lab.devices.register_steps import PLUGINS, draw_register
 from kubedev.lab.devices.registration_scene import draw_registration as draw
-from kubedev.views.catalogue import say
 from kubedev.views.devices.registration import Attempt, attempts_picture
 from kubedev.views.graphs import life_cycle_graph
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
-from kubedev.wire.codec import METHODS
+from kubedev.wire.rpc.codec import METHODS
 
 if TYPE_CHECKING:
     from networkx import MultiDiGraph
@@ -54,16 +53,18 @@ def check_way(way_back: "Callable[[MultiDiGraph, str], Iterable[str]]") -> Check
         try:
             events = list(map(str, way_back(life(), state)))
         except Exception as error:  # whatever a reader's function does
-            broken.append(say("check.error", what=state, error=repr(error)))
+            broken.append(ui_text("check.error", what=state, error=repr(error)))
             continue
         at = state
         for event in events:
             at = _LIFE.get((at, event), "")
-        said = ", ".join(events) or say("set.none")
+        said = ", ".join(events) or ui_text("set.none")
         if at != "connected":
-            broken.append(say("check.way", state=state, events=said, to=at or say("check.way.nowhere")))
+            broken.append(
+                ui_text("check.way", state=state, events=said, to=at or ui_text("check.way.nowhere"))
+            )
         elif len(events) > fewest:
-            broken.append(say("check.way.long", state=state, events=said, fewest=fewest))
+            broken.append(ui_text("check.way.long", state=state, events=said, fewest=fewest))
     return Checked(broken)
 
 

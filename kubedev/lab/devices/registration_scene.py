@@ -9,14 +9,14 @@ from kubedev.api.names import is_extended_resource_name
 from kubedev.cluster import events as e
 from kubedev.cluster.history import History
 from kubedev.cluster.state import ClusterState
+from kubedev.core.endpoint import PLUGIN_PHASES, Endpoint, Phase
+from kubedev.core.registration import clients
 from kubedev.kubelet import events as k
-from kubedev.kubelet.devices.endpoint import PLUGIN_PHASES, Endpoint, Phase
-from kubedev.kubelet.devices.registration import clients
 from kubedev.lab.session import Lab
-from kubedev.views.catalogue import say
 from kubedev.views.devices.registration import RegistrationState, SequenceCall, registration_picture
 from kubedev.views.picture import Picture
 from kubedev.views.style import WIDTH
+from kubedev.views.texts import ui_text
 
 __all__ = ["draw_registration", "files", "registration_state", "short"]
 
@@ -73,7 +73,7 @@ def _state(run: _Run, state: ClusterState, node: str) -> RegistrationState:
         calls = [replace(c, source=_one(c.source), target=_one(c.target)) for c in calls]
     before, event, phase = run.moves.get(run.focus or 0, ("absent", "", "absent"))
     there, dead = files(state, node)
-    there += tuple(say("registration.hung-up", file=name) for name in sorted(run.hung_up - set(there)))
+    there += tuple(ui_text("registration.hung-up", file=name) for name in sorted(run.hung_up - set(there)))
     who = short(run.sockets.get(run.focus or 0, "")) if event and len(alive) > 1 else ""
     note = run.note or _allocatable(state, node)
     return RegistrationState(
@@ -86,7 +86,7 @@ def _allocatable(state: ClusterState, node: str) -> str:
     counts = ", ".join(
         f"{count} {name}" for name, count in amounts.items() if is_extended_resource_name(name)
     )
-    return say("registration.allocatable", counts=counts) if counts else ""
+    return ui_text("registration.allocatable", counts=counts) if counts else ""
 
 
 def _one(party: str) -> str:
@@ -184,10 +184,10 @@ def _heard(run: _Run, state: ClusterState, event: k.KubeletEvent, node: str) -> 
         case k.ListReceived(client, devices) if client in agent.devices.connections:
             words = list_words(devices)
             name = short(agent.devices.connections[client].socket)
-            yield SequenceCall(name, KUBELET, say("registration.call.list"), words, answer=True)
+            yield SequenceCall(name, KUBELET, ui_text("registration.call.list"), words, answer=True)
         case k.StreamEnded(client, error) if client in agent.devices.connections:
             name = short(agent.devices.connections[client].socket)
-            words = say("registration.call.stream-ended")
+            words = ui_text("registration.call.stream-ended")
             yield SequenceCall(name, KUBELET, words, error, answer=True)
 
 
@@ -202,12 +202,12 @@ def _said(run: _Run, effect: k.Effect) -> Iterator[SequenceCall]:
             yield SequenceCall(KUBELET, short(socket), "ListAndWatch")
         case k.Reply(number, _, error):
             name = run.endpoints.get(number, "plugin")
-            run.note = say("registration.refused", error=error) if error else ""
-            words = error or say("registration.call.ok")
+            run.note = ui_text("registration.refused", error=error) if error else ""
+            words = error or ui_text("registration.call.ok")
             yield SequenceCall(KUBELET, name, words, answer=True, error=error is not None)
         case k.CloseStream(client) if client in run.sockets:
             run.hung_up.add(posixpath.basename(run.sockets[client]))
-            words = say("registration.call.closed")
+            words = ui_text("registration.call.closed")
             yield SequenceCall(KUBELET, short(run.sockets[client]), words, error=True)
 
 
@@ -218,8 +218,8 @@ def asked(call: Call, plugin: str) -> SequenceCall:
 
 def options_words(options: DevicePluginOptions) -> str:
     """The options in short."""
-    flags = {True: say("table.yes"), False: say("table.no")}
-    return say(
+    flags = {True: ui_text("table.yes"), False: ui_text("table.no")}
+    return ui_text(
         "registration.options",
         pre_start=flags[options.pre_start_required],
         preferred=flags[options.get_preferred_allocation_available],
@@ -230,4 +230,4 @@ def list_words(devices: tuple[Device, ...]) -> str:
     """A list of devices in short."""
     names = ", ".join(device.id for device in devices)
     one = ".one" if len(devices) == 1 else ""
-    return say(f"registration.call.devices{one}", count=len(devices), devices=names)
+    return ui_text(f"registration.call.devices{one}", count=len(devices), devices=names)

@@ -9,18 +9,18 @@ from collections.abc import Callable, Collection, Sequence
 from kubedev.api.messages import Device, ListAndWatchResponse
 from kubedev.cluster.events import OnKubelet
 from kubedev.cluster.state import ClusterState
-from kubedev.deviceplugin.plugin import make_devices
+from kubedev.core.plugin import make_devices
 from kubedev.kubelet.events import StreamEnded
 from kubedev.lab.check import Checked
-from kubedev.lab.devices.hand_made import HandMade, RegistrationLab
+from kubedev.lab.devices.manual_plugin import HandMade, RegistrationLab
 from kubedev.lab.devices.streams import sample_of
 from kubedev.lab.run.lookup import plugin_key
 from kubedev.lab.session import Lab
-from kubedev.views.catalogue import say
 from kubedev.views.devices.stream_ends import StreamEnd, stream_ends_picture
 from kubedev.views.devices.timeline import Sample
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
-from kubedev.wire.codec import METHODS
+from kubedev.wire.rpc.codec import METHODS
 
 __all__ = ["WAYS", "check_list", "end_stream", "show_ends"]
 
@@ -116,14 +116,14 @@ def show_ends(*ends: StreamEnd) -> LivePicture:
 
 def check_list(devices: Sequence[Device], count: int) -> Checked:
     """Send a plugin's list over a real wire: all devices must arrive, and be different."""
-    broken = [say("check.list-short", count=len(devices), wanted=count)] if len(devices) != count else []
+    broken = [ui_text("check.list-short", count=len(devices), wanted=count)] if len(devices) != count else []
     twice = [device for device, times in Counter(d.id for d in devices).items() if times > 1]
-    broken += [say("check.list-twice", device=twice[0])] if twice else []
+    broken += [ui_text("check.list-twice", device=twice[0])] if twice else []
     with RegistrationLab("a list comes") as lab:
         lab.by_hand(RESOURCE, devices).start()
         here = _sample(lab.state).capacity or 0
         size = len(METHODS["ListAndWatch"].encode_response(ListAndWatchResponse(tuple(devices))))
         for error in _errors(lab, 1)[:1]:
             about = {"size": size, "error": error, "resource": RESOURCE, "count": here, "wanted": count}
-            broken.append(say("check.list-too-long", **about))
+            broken.append(ui_text("check.list-too-long", **about))
     return Checked(broken)

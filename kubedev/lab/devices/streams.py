@@ -10,15 +10,15 @@ from kubedev.api.objects import Node
 from kubedev.cluster.state import ClusterState, Message
 from kubedev.lab.check import Invariant, Row, invariant
 from kubedev.lab.panel import Draw
-from kubedev.lab.run.applying import asked_resources
-from kubedev.lab.run.watched import Watched
+from kubedev.lab.run.apply_manifest import asked_resources
+from kubedev.lab.run.queries import Watched
 from kubedev.lab.session import Lab
-from kubedev.views.catalogue import say
 from kubedev.views.devices.timeline import Sample, Timeline, timeline_picture
 from kubedev.views.path.scene import Log, path_state
 from kubedev.views.path.state import DeviceView
 from kubedev.views.picture import Picture
 from kubedev.views.style import WIDTH, Theme
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
 
 if TYPE_CHECKING:
@@ -44,10 +44,10 @@ def timeline(resource: str) -> Draw:
     def draw(lab: Watched, step: int, width: int = WIDTH) -> Picture:
         state = lab.history[step].state
         news = "".join(
-            say(
+            ui_text(
                 "timeline.news",
-                source=say(f"party.{m.source}"),
-                target=say(f"party.{m.target}"),
+                source=ui_text(f"party.{m.source}"),
+                target=ui_text(f"party.{m.target}"),
                 what=m.label,
             )
             for m in Log(state, 1).messages
@@ -79,7 +79,7 @@ def timeline_of(lab: Watched, resource: str, step: int | None = None) -> Timelin
             if name in state.store.nodes
         ),
         tuple(
-            (m.at, say(f"log.{m.key}", **dict(m.values)))
+            (m.at, ui_text(f"log.{m.key}", **dict(m.values)))
             for m in told
             if m.key in ("list", "list-changed") and m.source == plugin
         ),
@@ -129,7 +129,7 @@ def draw_absence(away: int = 180, unhealthy: int = 0) -> Picture:
 
 def entry_fields() -> list[str]:
     """The fields that an entry of the list can have, as the message's definition names them."""
-    from kubedev.wire.v1beta1_pb2 import Device
+    from kubedev.wire.proto.v1beta1_pb2 import Device
 
     return [field.name for field in Device.DESCRIPTOR.fields]
 

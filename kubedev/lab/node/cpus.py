@@ -5,20 +5,20 @@ from typing import Any
 
 from kubedev.api.names import MEMORY
 from kubedev.api.quantity import Quantity
+from kubedev.kubelet.cgroups.conversions import cgroup_v2_files
+from kubedev.kubelet.cgroups.pod_cgroup import CgroupSettings, container_resources
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.cpu.cpu_topology import CPUTopology
 from kubedev.kubelet.cpu.cpuset import format_cpus, parse_cpus
 from kubedev.kubelet.memory.memory_policy import MemoryReservation, NUMAMemory
-from kubedev.kubelet.pressure.cgroups import cgroup_v2_files
-from kubedev.kubelet.pressure.pod_cgroup import CgroupSettings, container_resources
 from kubedev.kubelet.topology.merge import NUMAInfo
 from kubedev.lab.node.machine import Machine
-from kubedev.views.catalogue import say
 from kubedev.views.node.cpus import (
     draw,
     show,
     side_by_side,
 )
+from kubedev.views.texts import ui_text
 
 __all__ = [
     "OPTIONS",
@@ -95,9 +95,9 @@ def of(machine: Machine, pod: str, container: str = "main") -> str:
             f"expected one of the containers there are ({', '.join(there)}), got {pod}/{container}"
         )
     if not records[pod].active:
-        return say("cpus.refused")
+        return ui_text("cpus.refused")
     own = machine.kubelet.cpus.assigned(pod, container)
-    return format_cpus(own) if own else say("cpus.none")
+    return format_cpus(own) if own else ui_text("cpus.none")
 
 
 def cgroup(machine: Machine, pod: str) -> dict[str, dict[str, str]]:

@@ -4,7 +4,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from kubedev.cluster import machine
 from kubedev.cluster.machine import POLICIES, full_name, on, pod_asking
-from kubedev.views.catalogue import say
+from kubedev.views.texts import ui_text
 
 if TYPE_CHECKING:
     from networkx import DiGraph
@@ -51,5 +51,5 @@ class Machine(machine.Machine):
 def _place(nodes: tuple[int, ...] | None) -> str:
     """A device's place in words."""
     if not nodes:
-        return say("turn.no topology" if nodes is None else "turn.topology without nodes")
+        return ui_text("turn.no topology" if nodes is None else "turn.topology without nodes")
     return "NUMA " + ",".join(map(str, nodes))

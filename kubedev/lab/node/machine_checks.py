@@ -9,8 +9,8 @@ from kubedev.kubelet.topology.topology import decide
 from kubedev.lab.check import Checked, tried
 from kubedev.lab.explore import Explorer
 from kubedev.lab.node.machine import POLICIES, Machine, on
-from kubedev.views.catalogue import say
-from kubedev.views.masks import mask_words
+from kubedev.views.formatting import mask_words
+from kubedev.views.texts import ui_text
 
 __all__ = [
     "MachineInvariant",
@@ -47,7 +47,7 @@ def check_enough(enough: "Callable[[DiGraph, int], Iterable[int]]") -> Checked:
             masks = next(iter(machine.hints(gpu=count))).masks
             right = {each.counts.mask.bit_length() - 1 for each in masks
                      if each.counts.mask.bit_count() == 1 and each.counts.all >= count}  # fmt: skip
-            cases[say("check.enough", machine=name, count=count)] = (machine.graph(), count), right
+            cases[ui_text("check.enough", machine=name, count=count)] = (machine.graph(), count), right
     return tried(lambda case: set(enough(*case)), cases)
 
 
@@ -59,13 +59,13 @@ def admits(*policies: str, pod: str = "new", **asked: int) -> MachineInvariant:
             decision = machine.decide(policy, **asked)
             if decision.admit:
                 continue
-            yield say(
+            yield ui_text(
                 "check.numa.refused",
                 policy=policy,
                 pod=pod,
                 reason="TopologyAffinityError",
                 mask=mask_words(decision.hint.numa_node_affinity),
-                preferred=say("merge.is.preferred" if decision.hint.preferred else "merge.not.preferred"),
+                preferred=ui_text("merge.is.preferred" if decision.hint.preferred else "merge.not.preferred"),
             )
             for hints in machine.hints(**asked):
                 yield from _why(machine, hints, pod)
@@ -79,8 +79,8 @@ def _why(machine: Machine, hints: ResourceHints, pod: str) -> Iterator[str]:
     if hints.hints == ():
         placed = _on_mask(machine, hints.resource, -1)
         devices = sorted(machine.kubelet.devices.free(hints.resource) & set(placed))
-        listed = ", ".join(devices) or say("set.none")
-        yield say(
+        listed = ", ".join(devices) or ui_text("set.none")
+        yield ui_text(
             "check.numa.cannot", resource=hints.resource, pod=pod, devices=listed, request=hints.request
         )
     for mask in hints.masks:
@@ -90,7 +90,7 @@ def _why(machine: Machine, hints: ResourceHints, pod: str) -> Iterator[str]:
 
 def _not_preferred(machine: Machine, hints: ResourceHints, mask: MaskVerdict, pod: str) -> str:
     smaller = next(m.counts for m in hints.masks if m.counts.all >= hints.request)
-    return say(
+    return ui_text(
         "check.numa.not-preferred",
         mask=mask_words(mask.counts.mask),
         pod=pod,
@@ -113,9 +113,11 @@ def only_preferred(mask: int, pod: str = "new", **asked: int) -> MachineInvarian
                     set(_on_mask(machine, hints.resource, counts.mask))
                     & machine.kubelet.devices.free(hints.resource)
                 )
-                yield say("check.numa.preferred-too", mask=mask_words(counts.mask), devices=", ".join(there))
+                yield ui_text(
+                    "check.numa.preferred-too", mask=mask_words(counts.mask), devices=", ".join(there)
+                )
             if counts.mask == mask and verdict.verdict == "too few":
-                yield say(
+                yield ui_text(
                     "check.numa.no-hint",
                     mask=mask_words(mask),
                     pod=pod,
@@ -136,7 +138,7 @@ def pods_run(policy: str, *pods: str) -> MachineInvariant:
         for name in pods:
             record = machine.kubelet.pods.get(name)
             if record is None:
-                yield say("check.no-pod", pod=name)
+                yield ui_text("check.no-pod", pod=name)
             elif not record.active:
                 requests = record.pod.containers[0].requests
                 asked = {full.rpartition("/")[2]: amount.value() for full, amount in requests.items()}
@@ -163,14 +165,14 @@ def passes(provider: Provider, pods: Mapping[str, int], admit: bool = True) -> M
                 made = [decide(machine.manager(policy), [said]).admit for policy in policies]
                 silent = bool(hints) and not any((said or {}).values())
             except Exception as error:  # whatever a reader's function does
-                yield say("check.error", what=f"pod {pod}", error=repr(error))
+                yield ui_text("check.error", what=f"pod {pod}", error=repr(error))
                 continue
             if admit not in made or not all(each == admit for each in made):
                 policy = policies[made.index(not admit)]
                 key = "check.merge.refused" if admit else "check.merge.admitted"
-                yield say(key, pod=pod, count=count, policy=policy, said=repr(said))
+                yield ui_text(key, pod=pod, count=count, policy=policy, said=repr(said))
             elif silent:
-                yield say("check.merge.silent", pod=pod, said=repr(said))
+                yield ui_text("check.merge.silent", pod=pod, said=repr(said))
 
     return broken
 
@@ -186,7 +188,7 @@ def tries(
             try:
                 tried = set(choose(devices, everywhere))
             except Exception as error:  # whatever a reader's function does
-                yield say("check.error", what=f"machine {name}", error=repr(error))
+                yield ui_text("check.error", what=f"machine {name}", error=repr(error))
             else:
                 yield from _tried(name, devices, tried, everywhere)
 
@@ -196,13 +198,13 @@ def tries(
 def _tried(name: str, devices: Sequence[Device], tried: set[int], everywhere: Sequence[int]) -> Iterator[str]:
     enough = {node for device in devices for node in device.numa_nodes or ()}
     for node in sorted(tried - set(everywhere)):
-        yield say("check.merge.stranger", machine=name, node=node)
+        yield ui_text("check.merge.stranger", machine=name, node=node)
     for device in devices:
         for node in sorted(set(device.numa_nodes or ()) - tried):
-            yield say("check.merge.left-out", machine=name, device=device.id, node=node)
+            yield ui_text("check.merge.left-out", machine=name, device=device.id, node=node)
     if len(tried) > len(enough):
         masks = f"{2 ** len(tried) - 1:,}"
-        yield say("check.merge.many", machine=name, count=len(tried), masks=masks, enough=len(enough))
+        yield ui_text("check.merge.many", machine=name, count=len(tried), masks=masks, enough=len(enough))
 
 
 def one_change(explorer: Explorer) -> MachineInvariant:
@@ -212,7 +214,7 @@ def one_change(explorer: Explorer) -> MachineInvariant:
         start: Mapping[str, Any] = explorer.history[0]
         changed = [name for name, value in explorer.values.items() if value != start[name]]
         if len(changed) > 1:
-            yield say("check.numa.changes", count=len(changed), devices=", ".join(changed))
+            yield ui_text("check.numa.changes", count=len(changed), devices=", ".join(changed))
 
     return broken
 
@@ -222,6 +224,6 @@ def two_holders(explorer: Explorer) -> MachineInvariant:
 
     def broken(_: Machine) -> Iterator[str]:
         if explorer.values["one"] == explorer.values["two"]:
-            yield say("check.numa.same", first="one", second="two", device=explorer.values["one"])
+            yield ui_text("check.numa.same", first="one", second="two", device=explorer.values["one"])
 
     return broken

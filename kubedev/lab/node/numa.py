@@ -8,18 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from kubedev.kubelet.topology.hints import MaskVerdict, ResourceHints
 from kubedev.lab.explore import Explorer, explore
-from kubedev.lab.node.machine import POLICIES, Machine, full_name, pod_asking
-from kubedev.lab.node.machine_checks import (
-    admits,
-    check_enough,
-    one_change,
-    only_preferred,
-    passes,
-    pods_run,
-    tries,
-    two_holders,
-)
-from kubedev.lab.node.merging import (
+from kubedev.lab.node.hint_merge import (
     LISTS,
     admitted,
     compare_policies,
@@ -32,13 +21,24 @@ from kubedev.lab.node.merging import (
     merge,
     merge_times,
 )
-from kubedev.views.catalogue import say
+from kubedev.lab.node.machine import POLICIES, Machine, full_name, pod_asking
+from kubedev.lab.node.machine_checks import (
+    admits,
+    check_enough,
+    one_change,
+    only_preferred,
+    passes,
+    pods_run,
+    tries,
+    two_holders,
+)
 from kubedev.views.charts import hints_figure
+from kubedev.views.formatting import mask_words
 from kubedev.views.grammar import Column, picture
-from kubedev.views.masks import mask_words
 from kubedev.views.node.hints import hint_sentence, hints_part
 from kubedev.views.node.machine_scene import machine_part
 from kubedev.views.picture import Picture
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
 
 if TYPE_CHECKING:
@@ -117,32 +117,32 @@ def draw_hints(machine: Machine, clicks: Mapping[str, str] | None = None, **aske
     body = Column(
         machine_part(machine.kubelet, clicks=clicks), hints_part(hints, machine.kubelet.config.numa.nodes)
     )
-    return picture(say("scene.hints"), "; ".join(map(hint_sentence, hints)) + ".", body)
+    return picture(ui_text("scene.hints"), "; ".join(map(hint_sentence, hints)) + ".", body)
 
 
 def draw_count(machine: Machine, step: int, **asked: int) -> Picture:
     """One mask after the other as it is judged, laid over the machine: `step` of them so far. One resource only."""
     (hints,) = machine.hints(**asked)
     last = hints.masks[step - 1]
-    sentence = say("scene.count", step=step, total=len(hints.masks), why=_why(last, hints.request))
+    sentence = ui_text("scene.count", step=step, total=len(hints.masks), why=_why(last, hints.request))
     masks = hints_part([hints], machine.kubelet.config.numa.nodes, judged=step)
     return picture(
-        say("scene.count.title"), sentence, Column(machine_part(machine.kubelet, last.counts.mask), masks)
+        ui_text("scene.count.title"), sentence, Column(machine_part(machine.kubelet, last.counts.mask), masks)
     )
 
 
 def _why(verdict: MaskVerdict, request: int) -> str:
     """The arithmetic of one mask in words."""
-    return say(f"scene.why.{verdict.verdict}", free=verdict.counts.available, request=request)
+    return ui_text(f"scene.why.{verdict.verdict}", free=verdict.counts.available, request=request)
 
 
 def side_by_side(machines: Mapping[str, Machine], **asked: int) -> LivePicture:
     """What one resource answers on several machines, as rows."""
     rows = [replace(hints, resource=name) for name, m in machines.items() for hints in m.hints(**asked)]
     words = ", ".join(f"{full_name(short)} x {count}" for short, count in asked.items())
-    sentence = say("scene.answers.sentence", asked=words)
+    sentence = ui_text("scene.answers.sentence", asked=words)
     nodes = next(iter(machines.values())).kubelet.config.numa.nodes
-    return LivePicture(picture(say("scene.answers"), sentence, hints_part(rows, nodes)))
+    return LivePicture(picture(ui_text("scene.answers"), sentence, hints_part(rows, nodes)))
 
 
 def hints_map(machine: Machine, requests: Iterable[int], short: str = "gpu") -> "Figure":
@@ -153,7 +153,7 @@ def hints_map(machine: Machine, requests: Iterable[int], short: str = "gpu") -> 
 def _named(machine: Machine, short: str, request: int) -> ResourceHints:
     """What a resource answers to a request, under the request's name."""
     (hints,) = machine.hints(**{short: request})
-    return replace(hints, resource=say("scene.asks", request=request))
+    return replace(hints, resource=ui_text("scene.asks", request=request))
 
 
 # Devices with knobs
@@ -203,7 +203,7 @@ def turn_devices(
         return draw_hints(turned(machine, settings), clicks, **amounts)
 
     ranges = {short: amount for short, amount in asked.items() if isinstance(amount, range)}
-    words = {say(f"turn.{word}"): word for word in choices}
+    words = {ui_text(f"turn.{word}"): word for word in choices}
     start = {**_places(machine, ids, choices), **(start or {})}
     return explore(draw, frames=frames, start=start, **ranges, **dict.fromkeys(ids.split(), words))
 

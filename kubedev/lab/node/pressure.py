@@ -10,18 +10,18 @@ from kubedev.api.objects import Node, Pod
 from kubedev.api.quantity import Quantity
 from kubedev.cluster import events as e
 from kubedev.kubelet.config import KubeletConfig
+from kubedev.kubelet.initial_node import registered_node
 from kubedev.kubelet.pressure.eviction import admit_under_pressure
 from kubedev.kubelet.pressure.settings import DEFAULT_EVICTION_HARD, SettingsError
-from kubedev.kubelet.registered_node import registered_node
 from kubedev.lab.pods import Amounts, from_spec
 from kubedev.lab.session import Lab
+from kubedev.views.node.eviction_ranking import draw_order, order, side_by_side
 from kubedev.views.node.pressure import (
     draw,
     evictions,
     looks,
     show,
 )
-from kubedev.views.node.ranking import draw_order, order, side_by_side
 
 __all__ = [
     "DEFAULT_EVICTION_HARD",

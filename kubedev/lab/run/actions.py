@@ -1,7 +1,7 @@
 """What a reader can do to a lab, as data: `{"do": "set_health", "device": "d0", "healthy": False}`.
 
 A click in a picture, a button, a line of code and a recording are the same thing: methods marked with `@action` are
-what can be done, `carry_out` does one, `line_of_code` writes it down as Python.
+what can be done, `perform_action` does one, `line_of_code` writes it down as Python.
 """
 
 import inspect
@@ -11,9 +11,18 @@ from functools import wraps
 from pathlib import Path
 from typing import Any, Concatenate, ParamSpec, Protocol, TypeVar, cast
 
-from kubedev.views.catalogue import say
+from kubedev.views.texts import ui_text
 
-__all__ = ["ACTIONS", "Action", "Actor", "Done", "action", "allow", "carry_out", "line_of_code"]
+__all__ = [
+    "ACTIONS",
+    "Action",
+    "Actor",
+    "RecordedAction",
+    "action",
+    "allow",
+    "line_of_code",
+    "perform_action",
+]
 
 Action = Mapping[str, Any]
 P = ParamSpec("P")
@@ -32,7 +41,7 @@ class Actor(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class Done:
+class RecordedAction:
     """An action, and how long the history was when it was done."""
 
     step: int
@@ -76,19 +85,19 @@ def _is_default(signature: inspect.Signature, name: str, value: Any) -> bool:
     return default is not inspect.Parameter.empty and bool(default == value)
 
 
-def carry_out(actor: object, action: Action) -> Any:
+def perform_action(actor: object, action: Action) -> Any:
     """Do what an action says. Raises ValueError for one that nobody can do, and whatever the doing raises."""
     name = action.get("do")
     signature = ACTIONS.get(str(name))
     if signature is None or not hasattr(actor, str(name)):
         there = ", ".join(known for known in sorted(ACTIONS) if hasattr(actor, known))
-        raise ValueError(say("action.unknown", there=there, got=name))
+        raise ValueError(ui_text("action.unknown", there=there, got=name))
     given = {key: _as_asked(signature, key, value) for key, value in action.items() if key != "do"}
     try:
         signature.bind(actor, **given)
     except TypeError as error:
         raise ValueError(
-            say("action.arguments", name=name, signature=_words(signature), error=error)
+            ui_text("action.arguments", name=name, signature=_words(signature), error=error)
         ) from None
     return getattr(actor, str(name))(**given)
 

@@ -10,14 +10,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
 from kubedev.cluster import events as e
-from kubedev.cluster.clock import next_due
-from kubedev.cluster.cluster import Cluster, ClusterError
+from kubedev.cluster.handlers.clock import next_due
 from kubedev.cluster.history import History, HistoryError, Run
+from kubedev.cluster.simulation import ClusterError, Simulation
 from kubedev.cluster.state import ClusterState
-from kubedev.console import read_file, reason
-from kubedev.views.catalogue import say
+from kubedev.console import describe_error, read_file
+from kubedev.views.texts import ui_text
 from kubedev.wire.backends import world
-from kubedev.wire.world import World
+from kubedev.wire.effect_runner import World
 
 __all__ = ["Branches", "Mode"]
 
@@ -36,13 +36,13 @@ class Branches:
         self._make_world, self._beginning = make_world, beginning
         self._listeners: list[Callable[[], None]] = []
         self._looking: int | None = None
-        self._fork: Cluster | None = None
+        self._fork: Simulation | None = None
         self._forked_at: int | None = None
         self._rests, self._resting = threading.RLock(), False
         self._live = self._start()
 
     @property
-    def cluster(self) -> Cluster:
+    def cluster(self) -> Simulation:
         """The cluster that is driven: the fork where there is one, the live one else."""
         return self._fork or self._live
 
@@ -99,7 +99,7 @@ class Branches:
         moment follows after it. ClusterError where the lab is closed.
         """
         if self.closed:
-            raise ClusterError(say("lab.closed"))
+            raise ClusterError(ui_text("lab.closed"))
         looking, self._looking = self._looking, None
         if looking is not None and looking < len(self.history) - 1:
             self._start_fork(looking, events)
@@ -180,7 +180,7 @@ class Branches:
         What is under way there is finished in memory first.
         """
         if self.closed:
-            raise ClusterError(say("lab.closed"))
+            raise ClusterError(ui_text("lab.closed"))
         if not self.state.idle:
             self._start_fork(self.position)
             self._looking = None
@@ -235,10 +235,10 @@ class Branches:
         try:
             text = read_file(path)
         except (OSError, UnicodeDecodeError) as error:
-            raise HistoryError(f"expected the path of a history: {reason(error)}") from None
+            raise HistoryError(f"expected the path of a history: {describe_error(error)}") from None
         history = History.from_json(text)
         self.back_to_live()
-        self._fork = self._with(Cluster(world("memory"), history))
+        self._fork = self._with(Simulation(world("memory"), history))
         self._forked_at = len(history) - 1
         self._changed()
 
@@ -261,9 +261,9 @@ class Branches:
 
     # Inside
 
-    def _start(self) -> Cluster:
+    def _start(self) -> Simulation:
         self._world = self._make_world()
-        cluster = self._with(Cluster(self._world, History()))
+        cluster = self._with(Simulation(self._world, History()))
         for event in self._beginning:
             cluster.post(event)
         cluster.wait()
@@ -273,11 +273,11 @@ class Branches:
         """Go on from the end of a history with real plugins and containers."""
         history.append(e.WentLive())
         self._world = self._make_world()
-        self._live, self._resting = self._with(Cluster(self._world, history)), False
+        self._live, self._resting = self._with(Simulation(self._world, history)), False
         self._live.wait()
         self._changed()
 
-    def _with(self, cluster: Cluster) -> Cluster:
+    def _with(self, cluster: Simulation) -> Simulation:
         cluster.listen(lambda _: self._changed())
         return cluster
 
@@ -287,7 +287,7 @@ class Branches:
 
     def _start_fork(self, step: int, changes: Sequence[e.Event] = ()) -> None:
         history = self.history
-        fork = Cluster(world("memory"), history.fork(step), history.events_after(step), changes)
+        fork = Simulation(world("memory"), history.fork(step), history.events_after(step), changes)
         if self._fork is not None:
             self._fork.close()
         self._fork, self._forked_at = self._with(fork), step

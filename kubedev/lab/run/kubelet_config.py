@@ -6,14 +6,14 @@ from kubedev.api.manifests import Reader
 from kubedev.cluster import events as e
 from kubedev.cluster.state import ClusterState
 from kubedev.kubelet.config import KubeletConfig
-from kubedev.kubelet.kubelet_configuration import (
+from kubedev.kubelet.config_file import (
     CONFIGURATION,
     KubeletConfiguration,
     kubelet_configuration_reader,
     load_kubelet_configuration,
 )
 from kubedev.kubelet.node_status import restart
-from kubedev.lab.run.applying import read_text
+from kubedev.lab.run.apply_manifest import read_text
 
 __all__ = ["kubelet_config", "kubelet_readers", "restarted"]
 

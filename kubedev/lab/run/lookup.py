@@ -6,7 +6,7 @@ from kubedev.api.messages import Device
 from kubedev.api.objects import Node, Pod
 from kubedev.api.selectors import Taint
 from kubedev.cluster.state import ClusterState
-from kubedev.kubelet.devices.holdings import who_holds
+from kubedev.core.holdings import who_holds
 
 __all__ = [
     "devices_of",

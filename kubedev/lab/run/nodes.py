@@ -4,7 +4,7 @@ from kubedev.cluster import events as e
 from kubedev.cluster.controllers import podgc
 from kubedev.lab.run.actions import action
 from kubedev.lab.run.lookup import find_pod, known_node, matching_taints, node_name, plugin_key, read_taint
-from kubedev.lab.run.usages import Usages
+from kubedev.lab.run.resource_usage import Usages
 
 __all__ = ["Nodes"]
 

@@ -7,8 +7,8 @@ import threading
 import time
 from collections.abc import Callable
 
-from kubedev.cluster.loop import Loop
-from kubedev.lab.run.watched import Watched
+from kubedev.cluster.event_loop import Loop
+from kubedev.lab.run.queries import Watched
 
 __all__ = ["Player"]
 

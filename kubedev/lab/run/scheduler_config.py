@@ -7,15 +7,15 @@ from kubedev.api.manifests import Reader
 from kubedev.api.objects import Pod
 from kubedev.api.switches import CLAIMS_GATE
 from kubedev.cluster import events as e
-from kubedev.lab.run.applying import read_text
+from kubedev.lab.run.apply_manifest import read_text
+from kubedev.scheduler.configuration.custom_plugins import own_plugins
 from kubedev.scheduler.configuration.loading import (
     CONFIGURATION,
     Configuration,
     configuration_reader,
     load_configuration,
 )
-from kubedev.scheduler.configuration.own_plugins import own_plugins
-from kubedev.views.catalogue import say
+from kubedev.views.texts import ui_text
 
 __all__ = ["SchedulerConfig"]
 
@@ -63,4 +63,4 @@ def unhandled(pods: Iterable[Pod], profiles: Sequence[str]) -> Iterator[str]:
     for pod in pods:
         if not pod.node_name and pod.scheduler_name not in profiles:
             known = ", ".join(profiles)
-            yield say("scheduler.no-profile", pod=pod.name, name=pod.scheduler_name, known=known)
+            yield ui_text("scheduler.no-profile", pod=pod.name, name=pod.scheduler_name, known=known)

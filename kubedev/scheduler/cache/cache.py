@@ -12,11 +12,11 @@ Go: `pkg/scheduler/backend/cache/cache.go`.
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
+from kubedev.api.immutable import SharedMap, replace, with_item, without_item
 from kubedev.api.objects import Node, Pod
-from kubedev.api.values import SharedMap, replace, with_item, without_item
+from kubedev.core.node_info import NO_NODE, NodeInfo, PodInfo
+from kubedev.scheduler.cache.node_list import NodesInOrder
 from kubedev.scheduler.cache.node_tree import NodeTree, zone_key
-from kubedev.scheduler.cache.ordered import NodesInOrder
-from kubedev.scheduler.node_info import NO_NODE, NodeInfo, PodInfo
 from kubedev.scheduler.queue.queued_pod import key_of
 
 __all__ = ["AssumedPod", "Cache", "CacheError"]

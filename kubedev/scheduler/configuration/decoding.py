@@ -10,9 +10,9 @@ Go: `cmd/kube-scheduler/app/options/configfile.go: loadConfig`,
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kubedev.api.gonumbers import format_duration, parse_duration
-from kubedev.api.gotext import quote
-from kubedev.api.yaml_reader import YAMLError, read
+from kubedev.api.gocompat.numbers import format_duration, parse_duration
+from kubedev.api.gocompat.text import quote
+from kubedev.api.parsing.yaml_reader import YAMLError, read
 from kubedev.scheduler.configuration.errors import ConfigurationError
 from kubedev.scheduler.configuration.schema import ARGS_KINDS, FIELDS, GROUP, KIND, VERSION, zero_of
 

@@ -6,13 +6,21 @@ Go: `pkg/scheduler/apis/config/validation/validation_pluginargs.go`.
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
-from kubedev.api.fields import Fields
+from kubedev.api.field_errors import (
+    Problem,
+    duplicate,
+    forbidden,
+    invalid,
+    invalid_each,
+    required,
+    unsupported,
+)
+from kubedev.api.field_reader import Fields
+from kubedev.api.matching.label_selector import SelectorError
+from kubedev.api.matching.node_selector import parse_preferred_terms, parse_required_terms
 from kubedev.api.names import qualified_name_problems
-from kubedev.api.problems import Problem, duplicate, forbidden, invalid, invalids, required, unsupported
 from kubedev.api.selectors import PREFERRED, REQUIRED
 from kubedev.api.selectors import NodeAffinity as NodeAffinityRules
-from kubedev.scheduler.selectors.labels import SelectorError
-from kubedev.scheduler.selectors.node_selector import parse_preferred_terms, parse_required_terms
 
 __all__ = ["validate_args"]
 
@@ -67,7 +75,7 @@ def pod_topology_spread(args: Values, at: str) -> Iterator[Problem]:
         if not key:
             yield required(f"{where}.topologyKey", "can not be empty")
         else:
-            yield from invalids(f"{where}.topologyKey", key, qualified_name_problems(key))
+            yield from invalid_each(f"{where}.topologyKey", key, qualified_name_problems(key))
         if not action:
             yield required(f"{where}.whenUnsatisfiable", "can not be empty")
         elif action not in ("DoNotSchedule", "ScheduleAnyway"):
@@ -123,11 +131,11 @@ def volume_binding(args: Values, at: str) -> Iterator[Problem | str]:
 def node_resources_fit(args: Values, at: str) -> Iterator[Problem]:
     """Go: `ValidateNodeResourcesFitArgs`."""
     for i, name in enumerate(args.get("ignoredResources", ())):
-        yield from invalids(f"{at}ignoredResources[{i}]", name, qualified_name_problems(name))
+        yield from invalid_each(f"{at}ignoredResources[{i}]", name, qualified_name_problems(name))
     for i, group in enumerate(args.get("ignoredResourceGroups", ())):
         if "/" in group:
             yield invalid(f"{at}ignoredResourceGroups[{i}]", group, "resource group name can't contain '/'")
-        yield from invalids(f"{at}ignoredResourceGroups[{i}]", group, qualified_name_problems(group))
+        yield from invalid_each(f"{at}ignoredResourceGroups[{i}]", group, qualified_name_problems(group))
     strategy, where = args["scoringStrategy"], f"{at}scoringStrategy"
     if strategy.get("type", "") not in STRATEGIES:
         yield unsupported(f"{where}.type", strategy.get("type", ""), STRATEGIES)

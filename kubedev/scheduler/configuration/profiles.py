@@ -7,13 +7,13 @@ Go: `pkg/scheduler/framework/runtime/framework.go: NewFramework, expandMultiPoin
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kubedev.api.gotext import quote
-from kubedev.api.int64 import wrap_int64
+from kubedev.api.gocompat.int64 import wrap_int64
+from kubedev.api.gocompat.text import quote
 from kubedev.scheduler.configuration.errors import ConfigurationError
 from kubedev.scheduler.configuration.registry import Entry, Registry
 from kubedev.scheduler.extension_points import EXTENSION_POINTS
 from kubedev.scheduler.framework import Framework, Plugin
-from kubedev.scheduler.scores import MAX_NODE_SCORE
+from kubedev.scheduler.score_helpers import MAX_NODE_SCORE
 
 __all__ = ["BUILD_ORDER", "METHOD_OF", "make_profiles"]
 

@@ -7,15 +7,15 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from kubedev.api.fields import Fields
+from kubedev.api.field_reader import Fields
 from kubedev.api.objects import Pod
 from kubedev.api.selectors import NodeAffinity as NodeAffinityRules
 from kubedev.api.selectors import TopologySpreadConstraint
 from kubedev.api.switches import CLAIMS_GATE
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.configuration.plugin_args import validate_args
 from kubedev.scheduler.context import Context
 from kubedev.scheduler.framework import Plugin
-from kubedev.scheduler.node_info import NodeInfo
 from kubedev.scheduler.plugins.dynamic_resources import DynamicResources
 from kubedev.scheduler.plugins.image_locality import ImageLocality
 from kubedev.scheduler.plugins.node_affinity import NodeAffinity

@@ -7,10 +7,10 @@ import json
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from kubedev.api.gonumbers import parse_duration
-from kubedev.api.gotext import quote
+from kubedev.api.field_errors import duplicate, invalid, required
+from kubedev.api.gocompat.numbers import parse_duration
+from kubedev.api.gocompat.text import quote
 from kubedev.api.names import is_extended_resource_name, qualified_name_problems
-from kubedev.api.problems import duplicate, invalid, required
 from kubedev.scheduler.configuration.defaults import POINTS
 from kubedev.scheduler.configuration.plugin_args import validate_args
 from kubedev.scheduler.configuration.schema import VERSION

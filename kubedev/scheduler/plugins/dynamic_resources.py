@@ -9,19 +9,19 @@ Go: `pkg/scheduler/framework/plugins/dynamicresources/dynamicresources.go`.
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from kubedev.api.claims import ResourceClaim
+from kubedev.api.matching.label_selector import SelectorError
+from kubedev.api.matching.node_selector import Term, parse_node_selector
 from kubedev.api.objects import Pod
-from kubedev.api.resource_slices import ResourceSlice
-from kubedev.scheduler.claims.allocator import Allocator
-from kubedev.scheduler.claims.steps import AllocationError
-from kubedev.scheduler.claims.tracker import Claims, pod_resource_claims
+from kubedev.api.types.resource_claims import ResourceClaim
+from kubedev.api.types.resource_slices import ResourceSlice
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.context import Context
-from kubedev.scheduler.node_info import NodeInfo
+from kubedev.scheduler.dra.allocator import Allocator
+from kubedev.scheduler.dra.steps import AllocationError
+from kubedev.scheduler.dra.tracker import Claims, pod_resource_claims
 from kubedev.scheduler.preemption.post_filter import FailedCycle, PostFilterResult
 from kubedev.scheduler.queue.cluster_events import ActionType, ClusterEvent
 from kubedev.scheduler.queue.queueing_hints import Hint, RegisteredEvent
-from kubedev.scheduler.selectors.labels import SelectorError
-from kubedev.scheduler.selectors.node_selector import Term, parse_node_selector
 from kubedev.scheduler.status import SUCCESS, Code, Status
 
 __all__ = ["NAME", "Deallocation", "DynamicResources", "PodClaims", "UnavailableClaims"]

@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from kubedev.api.objects import Node, Pod
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.context import Context
-from kubedev.scheduler.node_info import NodeInfo
-from kubedev.scheduler.scores import MAX_NODE_SCORE, NO_SCORE, Score
+from kubedev.scheduler.score_helpers import MAX_NODE_SCORE, NO_SCORE, Score
 from kubedev.scheduler.status import SUCCESS, Status
 
 __all__ = ["ImageLocality", "ImageShare", "normalized_image_name"]

@@ -6,14 +6,8 @@ Go: `pkg/scheduler/framework/plugins/nodeaffinity/node_affinity.go`.
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from kubedev.api.objects import Pod
-from kubedev.api.selectors import NodeAffinity as NodeAffinityRules
-from kubedev.api.selectors import NodeSelectorTerm
-from kubedev.scheduler.context import Context
-from kubedev.scheduler.node_info import NodeInfo
-from kubedev.scheduler.scores import Score, default_normalize
-from kubedev.scheduler.selectors.labels import SelectorError
-from kubedev.scheduler.selectors.node_selector import (
+from kubedev.api.matching.label_selector import SelectorError
+from kubedev.api.matching.node_selector import (
     PreferredTerm,
     RequiredNodeAffinity,
     Term,
@@ -21,6 +15,12 @@ from kubedev.scheduler.selectors.node_selector import (
     parse_required_terms,
     required_node_affinity,
 )
+from kubedev.api.objects import Pod
+from kubedev.api.selectors import NodeAffinity as NodeAffinityRules
+from kubedev.api.selectors import NodeSelectorTerm
+from kubedev.core.node_info import NodeInfo
+from kubedev.scheduler.context import Context
+from kubedev.scheduler.score_helpers import Score, default_normalize
 from kubedev.scheduler.status import SUCCESS, Code, Status
 
 __all__ = ["NodeAffinity"]

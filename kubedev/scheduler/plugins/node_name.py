@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from kubedev.api.objects import Pod
-from kubedev.scheduler.node_info import NodeInfo
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.status import SUCCESS, Code, Status
 
 __all__ = ["NodeName"]

@@ -4,9 +4,9 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from kubedev.api.objects import Pod
+from kubedev.core.node_info import ANY_ADDRESS, HostPort, NodeInfo
+from kubedev.core.node_info import host_ports as host_ports_of
 from kubedev.scheduler.context import Context
-from kubedev.scheduler.node_info import ANY_ADDRESS, HostPort, NodeInfo
-from kubedev.scheduler.node_info import host_ports as host_ports_of
 from kubedev.scheduler.status import SUCCESS, Code, Status
 
 __all__ = ["NodePorts", "conflicting_port", "host_ports", "ports_conflict"]

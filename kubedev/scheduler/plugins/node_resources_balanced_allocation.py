@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from kubedev.api.objects import Pod
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.context import Context
-from kubedev.scheduler.node_info import NodeInfo
 from kubedev.scheduler.plugins.resource_scores import (
     CPU_AND_MEMORY,
     ResourceSpec,
@@ -18,7 +18,7 @@ from kubedev.scheduler.plugins.resource_scores import (
     requests_of,
     usage,
 )
-from kubedev.scheduler.scores import MAX_NODE_SCORE, Score
+from kubedev.scheduler.score_helpers import MAX_NODE_SCORE, Score
 from kubedev.scheduler.status import SUCCESS, Status
 
 __all__ = ["Fraction", "NodeResourcesBalancedAllocation"]

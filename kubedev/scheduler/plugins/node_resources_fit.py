@@ -6,12 +6,12 @@ Go: `pkg/scheduler/framework/plugins/noderesources/fit.go`.
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from kubedev.api.int64 import wrap_int64
+from kubedev.api.gocompat.int64 import wrap_int64
 from kubedev.api.objects import Pod
 from kubedev.api.requests import NON_MISSING, Resource, compute_pod_resource_request
+from kubedev.core.fits import fits
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.context import Context
-from kubedev.scheduler.node_info import NodeInfo
-from kubedev.scheduler.plugins.fits import fits
 from kubedev.scheduler.plugins.resource_scores import (
     CPU_AND_MEMORY,
     ResourceScore,
@@ -24,7 +24,7 @@ from kubedev.scheduler.plugins.resource_scores import (
     requests_of,
     usage,
 )
-from kubedev.scheduler.scores import MAX_NODE_SCORE, Score, quotient, round_half_away
+from kubedev.scheduler.score_helpers import MAX_NODE_SCORE, Score, quotient, round_half_away
 from kubedev.scheduler.status import SUCCESS, Code, Status
 
 __all__ = ["NodeResourcesFit"]

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from kubedev.api.objects import Pod
 from kubedev.api.selectors import Taint
-from kubedev.scheduler.node_info import NodeInfo
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.plugins.taint_toleration import tolerates
 from kubedev.scheduler.status import SUCCESS, Code, Status
 

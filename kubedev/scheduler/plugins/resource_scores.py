@@ -8,12 +8,12 @@ from enum import Enum
 from itertools import pairwise
 from typing import NamedTuple
 
-from kubedev.api.int64 import wrap_int64
+from kubedev.api.gocompat.int64 import wrap_int64
 from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY, is_scalar_resource_name
 from kubedev.api.objects import Pod, ResourceList
 from kubedev.api.requests import Resource, pod_arithmetic
-from kubedev.scheduler.node_info import NodeInfo
-from kubedev.scheduler.scores import MAX_NODE_SCORE, quotient
+from kubedev.core.node_info import NodeInfo
+from kubedev.scheduler.score_helpers import MAX_NODE_SCORE, quotient
 
 __all__ = [
     "CPU_AND_MEMORY",

@@ -9,9 +9,9 @@ from dataclasses import dataclass
 
 from kubedev.api.objects import Pod
 from kubedev.api.selectors import Taint, Toleration
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.context import Context
-from kubedev.scheduler.node_info import NodeInfo
-from kubedev.scheduler.scores import NO_SCORE, Score, default_normalize
+from kubedev.scheduler.score_helpers import NO_SCORE, Score, default_normalize
 from kubedev.scheduler.status import SUCCESS, Code, Status
 
 __all__ = [

@@ -5,11 +5,11 @@ Go: `pkg/scheduler/framework/runtime/framework.go: RunPostFilterPlugins`.
 
 from dataclasses import dataclass
 
+from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
-from kubedev.api.values import replace
+from kubedev.scheduler.cache.snapshot import Snapshot
 from kubedev.scheduler.diagnosis import NodeToStatus
 from kubedev.scheduler.framework import CycleState, Framework
-from kubedev.scheduler.snapshot import Snapshot
 from kubedev.scheduler.status import SUCCESS, Code, Status
 
 __all__ = ["FailedCycle", "PostFilterResult", "run_post_filters"]

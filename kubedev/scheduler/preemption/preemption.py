@@ -8,12 +8,12 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 from kubedev.api.objects import Pod
+from kubedev.core.node_info import NodeInfo
+from kubedev.scheduler.cache.snapshot import NodeChecker, priority_of
 from kubedev.scheduler.diagnosis import NodeToStatus, fit_error
-from kubedev.scheduler.node_info import NodeInfo
-from kubedev.scheduler.preemption.by_room import try_node
 from kubedev.scheduler.preemption.post_filter import FailedCycle, PostFilterResult
 from kubedev.scheduler.preemption.victims import NodeTrial, start_time_of
-from kubedev.scheduler.snapshot import NodeChecker, priority_of
+from kubedev.scheduler.preemption.victims_fast import try_node
 from kubedev.scheduler.status import SUCCESS, Code, Status
 
 __all__ = [

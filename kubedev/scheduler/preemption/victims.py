@@ -10,11 +10,11 @@ import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
+from kubedev.api.matching.label_selector import SelectorError, from_label_selector
 from kubedev.api.objects import Pod
-from kubedev.api.pod_groups import PodDisruptionBudget
-from kubedev.scheduler.node_info import NodeInfo, PodInfo
-from kubedev.scheduler.selectors.labels import SelectorError, from_label_selector
-from kubedev.scheduler.snapshot import NodeChecker, priority_of
+from kubedev.api.types.cluster_objects import PodDisruptionBudget
+from kubedev.core.node_info import NodeInfo, PodInfo
+from kubedev.scheduler.cache.snapshot import NodeChecker, priority_of
 from kubedev.scheduler.status import Code, Status
 
 __all__ = [

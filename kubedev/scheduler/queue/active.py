@@ -7,7 +7,7 @@ a change. A pod that leaves from the middle stays in the heap until it is the fi
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple, Union
 
-from kubedev.api.values import SharedMap
+from kubedev.api.immutable import SharedMap
 from kubedev.scheduler.queue.queued_pod import QueuedPod, sort_key
 
 __all__ = ["ActiveQueue"]

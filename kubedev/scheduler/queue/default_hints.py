@@ -5,10 +5,12 @@ Go: the methods `EventsToRegister` and `isSchedulableAfter...` in `pkg/scheduler
 
 from collections.abc import Mapping
 
+from kubedev.api.matching.node_selector import required_node_affinity
+from kubedev.api.matching.pod_affinity_terms import matches_all, parse_affinity_terms
 from kubedev.api.objects import Node, Pod
 from kubedev.api.requests import compute_pod_resource_request
-from kubedev.scheduler.node_info import NodeInfo
-from kubedev.scheduler.plugins.fits import fits
+from kubedev.core.fits import fits
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.plugins.node_ports import host_ports, ports_conflict
 from kubedev.scheduler.plugins.node_unschedulable import UNSCHEDULABLE_TAINT
 from kubedev.scheduler.plugins.taint_toleration import (
@@ -16,11 +18,9 @@ from kubedev.scheduler.plugins.taint_toleration import (
     find_matching_untolerated_taint,
     tolerates,
 )
-from kubedev.scheduler.plugins.topology.pod_affinity_terms import matches_all, parse_affinity_terms
 from kubedev.scheduler.plugins.topology.spread_constraints import hard_constraints, has_all_keys
 from kubedev.scheduler.queue.cluster_events import ActionType, ClusterEvent
 from kubedev.scheduler.queue.queueing_hints import Hint, RegisteredEvent
-from kubedev.scheduler.selectors.node_selector import required_node_affinity
 
 __all__ = ["DEFAULT_EVENTS"]
 

@@ -9,17 +9,17 @@ Go: `pkg/scheduler/backend/queue/scheduling_queue.go`, `active_queue.go`.
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
+from kubedev.api.immutable import replace
 from kubedev.api.objects import Node, Pod
-from kubedev.api.values import replace
 from kubedev.scheduler.queue.cluster_events import (
     FORCE_ACTIVATE,
     UNSCHEDULABLE_TIMEOUT,
     ClusterEvent,
     pod_scheduling_properties_change,
 )
+from kubedev.scheduler.queue.queue_operation import Work
 from kubedev.scheduler.queue.queue_state import QueueState
 from kubedev.scheduler.queue.queue_transitions import WAITING, Place, Trigger
-from kubedev.scheduler.queue.queue_work import Work
 from kubedev.scheduler.queue.queued_pod import (
     InFlight,
     QueuedPod,

@@ -5,8 +5,8 @@ Go: `pkg/scheduler/backend/queue/scheduling_queue.go`.
 
 from dataclasses import dataclass, field
 
+from kubedev.api.immutable import SharedMap
 from kubedev.api.objects import Pod
-from kubedev.api.values import SharedMap
 from kubedev.scheduler.framework import Framework
 from kubedev.scheduler.preemption.nominator import Nominator
 from kubedev.scheduler.queue.active import ActiveQueue
@@ -18,7 +18,7 @@ from kubedev.scheduler.queue.queued_pod import (
     is_pod,
     sort_key,
 )
-from kubedev.scheduler.queue.queueing_hints import Asked
+from kubedev.scheduler.queue.queueing_hints import HintResult
 
 __all__ = ["Durations", "QueueState"]
 
@@ -51,7 +51,7 @@ class QueueState:
     nominator: Nominator = field(default_factory=Nominator)
     moves: tuple[Move, ...] = ()
     """What moved since the last `without_moves`."""
-    asked: tuple[Asked, ...] = ()
+    asked: tuple[HintResult, ...] = ()
     """What the events since then were worth to the pods that wait for one, whether they moved or not."""
     more_profiles: tuple[Framework, ...] = ()
 

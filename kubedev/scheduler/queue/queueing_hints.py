@@ -15,17 +15,17 @@ from enum import IntEnum
 from functools import lru_cache
 from typing import Any, NamedTuple
 
+from kubedev.api.immutable import IdentityKey
 from kubedev.api.objects import Node, Pod
-from kubedev.api.values import Same
 from kubedev.scheduler.queue.cluster_events import ActionType, ClusterEvent
 from kubedev.scheduler.queue.queued_pod import QueuedPod
 
 __all__ = [
     "EVERY_EVENT",
-    "Asked",
     "Hint",
     "HintFunction",
     "HintMap",
+    "HintResult",
     "RegisteredEvent",
     "Strategy",
     "Worth",
@@ -110,11 +110,11 @@ def hint_map(registered: Iterable[tuple[str, Iterable[RegisteredEvent]]]) -> Hin
 
 def is_of_interest(hints: HintMap, event: ClusterEvent) -> bool:
     """Whether any plugin wants to hear of such events. Go: `PriorityQueue.isEventOfInterest`."""
-    return _is_of_interest(Same(hints), event)
+    return _is_of_interest(IdentityKey(hints), event)
 
 
 @lru_cache(maxsize=1024)  # asked at every event, of a few kinds of them
-def _is_of_interest(of_hints: Same[HintMap], event: ClusterEvent) -> bool:
+def _is_of_interest(of_hints: IdentityKey[HintMap], event: ClusterEvent) -> bool:
     hints = of_hints.value
     return event.is_wild_card or any(one.event.match(event) for one in hints)
 
@@ -137,7 +137,7 @@ class Worth(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
+class HintResult:
     """What an event, by its label, was worth to a waiting pod (`namespace/name`), and what the `plugin` said to it.
 
     Without a plugin nobody who refused the pod waits for such an event, or it is for every pod.
@@ -150,7 +150,7 @@ class Asked:
     why: str
 
     @classmethod
-    def of(cls, queued: QueuedPod, event: ClusterEvent, worth: Worth) -> "Asked":
+    def of(cls, queued: QueuedPod, event: ClusterEvent, worth: Worth) -> "HintResult":
         """What `is_worth_requeuing` answered."""
         return cls(queued.key, event.label, worth.strategy, worth.plugin, worth.answer or worth.why)
 

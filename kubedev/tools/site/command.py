@@ -13,10 +13,10 @@ from html import escape
 from pathlib import Path
 from typing import Any
 
-from kubedev.console import Parser, reason
-from kubedev.tools.course import course
-from kubedev.tools.kernels import end_at_signals
-from kubedev.tools.notebooks import all_labs, read_notebook, shipped
+from kubedev.console import Parser, describe_error
+from kubedev.tools.course_outline import course
+from kubedev.tools.jupyter.kernels import end_at_signals
+from kubedev.tools.notebooks import all_labs, packaged_labs_dir, read_notebook
 from kubedev.tools.site.pyodide import (
     NotPyodideError,
     copy_core,
@@ -27,7 +27,7 @@ from kubedev.tools.site.pyodide import (
     write_lock,
 )
 from kubedev.tools.site.wheels import OWN, MissingPackageError, Wheel, from_file, made, reachable
-from kubedev.views.catalogue import say
+from kubedev.views.texts import ui_text
 
 __all__ = ["main"]
 
@@ -67,10 +67,10 @@ def main(argv: Sequence[str] | None = None) -> int:
     try:
         build(options.out.resolve(), options.pyodide and options.pyodide.resolve(), node)
     except (MissingPackageError, NotPyodideError, SiteError, OSError) as error:
-        parser.error(reason(error))
-    print(say("site.built", folder=options.out))
+        parser.error(describe_error(error))
+    print(ui_text("site.built", folder=options.out))
     if not (options.pyodide and node):
-        print(say("site.slower"))
+        print(ui_text("site.slower"))
     return 0
 
 
@@ -96,7 +96,7 @@ def build(out: Path, pyodide: Path | None, node: str | None = None) -> None:
         path.unlink()
     (out / "index.html").write_text(_INDEX, "utf-8")
     _say_what_waits(out / "lab" / "index.html")
-    words = {name: say(f"site.reset.{name}") for name in ("title", "what", "press", "done", "labs")}
+    words = {name: ui_text(f"site.reset.{name}") for name in ("title", "what", "press", "done", "labs")}
     page = (_HERE / "reset.html").read_text("utf-8")
     (out / "reset.html").write_text(page.format_map({n: escape(w) for n, w in words.items()}), "utf-8")
 
@@ -104,7 +104,7 @@ def build(out: Path, pyodide: Path | None, node: str | None = None) -> None:
 def _say_what_waits(page: Path) -> None:
     """A widget of an earlier visit is loading for ever, since JupyterLite answers no comm_info_request: say so."""
     waits = ".lm-Panel.jp-OutputArea-output:not(.jupyter-widgets,:empty,:has(>*))::after"
-    style = f"<style>{waits}{{content:{json.dumps(say('site.waits'), ensure_ascii=False)}}}</style>"
+    style = f"<style>{waits}{{content:{json.dumps(ui_text('site.waits'), ensure_ascii=False)}}}</style>"
     page.write_text(page.read_text("utf-8").replace("</head>", f"{style}</head>"), "utf-8")
 
 
@@ -142,7 +142,7 @@ def _lite(lite: Path, out: Path, kernel: dict[str, object]) -> None:
     contents = lite / "contents"
     _contents(contents)
     workspace = lite / "default.jupyterlab-workspace"
-    workspace.write_text(json.dumps(_workspace(all_labs(shipped())[0].name)))
+    workspace.write_text(json.dumps(_workspace(all_labs(packaged_labs_dir())[0].name)))
     config = {
         "LiteBuildConfig": {
             "contents": [str(contents)],
@@ -178,12 +178,12 @@ def _lite(lite: Path, out: Path, kernel: dict[str, object]) -> None:
 
 def _contents(folder: Path) -> None:
     """The labs for a reader on their own: each says where it runs, and a page lists them all."""
-    shutil.copytree(shipped(), folder, ignore=shutil.ignore_patterns(".*", "hub.md", "teaching.md"))
+    shutil.copytree(packaged_labs_dir(), folder, ignore=shutil.ignore_patterns(".*", "hub.md", "teaching.md"))
     rows = [f"| [{lab.title}]({lab.name}.ipynb) | {lab.alone} | {lab.needs} |" for lab in course(folder)]
-    (folder / "README.md").write_text(say("site.overview", rows="\n".join(rows)), "utf-8")
+    (folder / "README.md").write_text(ui_text("site.overview", rows="\n".join(rows)), "utf-8")
     for path in all_labs(folder):
         notebook = read_notebook(path)
-        notebook.cells[0].source += f"\n\n{say('site.here')}"
+        notebook.cells[0].source += f"\n\n{ui_text('site.here')}"
         path.write_text(json.dumps(notebook), "utf-8")
 
 

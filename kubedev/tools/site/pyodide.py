@@ -85,7 +85,7 @@ def write_lock(target: Path, wheels: Sequence[Wheel]) -> None:
 
 def precompile(target: Path, wheels: Sequence[Wheel], node: str) -> None:
     """Add the bytecode that a page starts with; `node` is the path of Node.js. Raises NotPyodideError."""
-    command = [node, str(Path(__file__).with_name("rehearsal.mjs")), str(target), *_first(wheels)]
+    command = [node, str(Path(__file__).with_name("precompile.mjs")), str(target), *_first(wheels)]
     done = subprocess.run(command, capture_output=True, text=True)
     if done.returncode:
         raise NotPyodideError(

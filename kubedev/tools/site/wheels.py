@@ -13,7 +13,7 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
 from kubedev import __version__
-from kubedev.tools.notebooks import is_installed, shipped
+from kubedev.tools.notebooks import is_installed, packaged_labs_dir
 
 __all__ = ["OWN", "MissingPackageError", "Wheel", "from_file", "made", "reachable"]
 
@@ -110,7 +110,7 @@ def _files(name: str, package: Distribution) -> Iterator[tuple[str, Path]]:
     if name == OWN:
         yield from _under(_PACKAGE, "kubedev")
         if not is_installed():
-            yield from _under(shipped(), "kubedev/labs")
+            yield from _under(packaged_labs_dir(), "kubedev/labs")
         return
     for file in package.files or ():
         parts = file.parts

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY, PODS
 from kubedev.api.quantity import MILLI, Quantity
 from kubedev.api.requests import Resource
-from kubedev.scheduler.plugins.fits import InsufficientResource
+from kubedev.core.fits import InsufficientResource
 
 __all__ = ["amount", "amounts", "quantity", "requested", "sum_that_does_not_work_out"]
 

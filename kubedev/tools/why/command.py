@@ -7,14 +7,14 @@ import sys
 from collections.abc import Sequence
 from typing import Any
 
-from kubedev.api.fields import FieldError
-from kubedev.console import Parser, is_terminal, json_line, told, visible
-from kubedev.tools.why.answer import answer
-from kubedev.tools.why.asking import Asked, all_waiting, asked_by_name, asked_in_manifest
-from kubedev.tools.why.dump import Dump, read_dump
-from kubedev.tools.why.lines import lines_of
-from kubedev.tools.why.sources import STANDARD_INPUT, DumpError, Progress
-from kubedev.tools.why.world import world_of
+from kubedev.api.field_reader import FieldError
+from kubedev.console import Parser, escape_control_chars, is_terminal, json_line, report_error
+from kubedev.tools.dump.dump import Dump, read_dump
+from kubedev.tools.dump.scheduler_view import world_of
+from kubedev.tools.dump.select_pods import Asked, all_waiting, asked_by_name, asked_in_manifest
+from kubedev.tools.dump.sources import STANDARD_INPUT, DumpError, Progress
+from kubedev.tools.why.report import answer
+from kubedev.tools.why.text_report import lines_of
 
 __all__ = ["main"]
 
@@ -52,7 +52,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         found = answer(dump, world, asked, options.explain, brief, progress.says)
     except (DumpError, FieldError) as error:
         progress.clear()
-        return told(NAME, str(error), 2)
+        return report_error(NAME, str(error), 2)
     progress.clear()
     _print(found, options.json, brief, options.explain)
     gc.freeze()  # what is left is not looked through once more at the end of the process
@@ -107,7 +107,7 @@ def _print(found: dict[str, Any], as_json: bool, listed: bool, explain: bool) ->
         return
     coloured = is_terminal(1) and not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb"
     for line in lines_of(found, coloured, listed, explain):
-        print(line if coloured else visible(line))
+        print(line if coloured else escape_control_chars(line))
 
 
 if __name__ == "__main__":

@@ -8,16 +8,16 @@ from dataclasses import dataclass
 from typing import Literal
 
 from kubedev.api.messages import Device
-from kubedev.kubelet.devices.allocation import DevicesToAllocate
-from kubedev.views.catalogue import say
+from kubedev.core.allocation import DevicesToAllocate
+from kubedev.views.formatting import mask_words, natural_list, natural_sort_key
 from kubedev.views.grammar import Card, Column, Facts, picture
-from kubedev.views.masks import mask_words, natural, natural_list
 from kubedev.views.parts.board import Board, BoardRow, Decision, Decisions, Head
 from kubedev.views.parts.cells import Device as Shown
 from kubedev.views.parts.cells import Legend
-from kubedev.views.path.devices import numa_text, short_names
+from kubedev.views.path.device_labels import numa_text, short_names
 from kubedev.views.picture import Picture, Table, table
 from kubedev.views.style import WIDTH, DeviceState, text_width
+from kubedev.views.texts import ui_text
 
 __all__ = ["COLUMNS", "allocation_picture", "state_before"]
 
@@ -58,7 +58,7 @@ def allocation_picture(
     """Draw a decision; `devices` are all of the resource, `follow` is the id of a device to light up."""
     rows = _rows(decision, devices, follow)
     size = 30.0 if len(rows) <= 6 else 25.0
-    names = short_names(sorted(devices, key=natural))
+    names = short_names(sorted(devices, key=natural_sort_key))
     board = Board(
         [_head(decision, name) for name in COLUMNS],
         [_board_row(row, names, size, followed=follow in row.ids) for row in rows],
@@ -66,18 +66,18 @@ def allocation_picture(
     )
     sentence = _sentence(decision, affinity)
     if follow in devices:
-        followed = say("sets.followed", device=follow, path=_path(rows, follow))
+        followed = ui_text("sets.followed", device=follow, path=_path(rows, follow))
         sentence = f"{sentence.removesuffix('.')}. {followed}"
-    steps = Card(say("sets.steps"), Decisions(*_steps(decision), caption=say("table.steps")))
+    steps = Card(ui_text("sets.steps"), Decisions(*_steps(decision), caption=ui_text("table.steps")))
     legend = Legend(*_LEGEND, preferred=True)
     body = Column(Facts(_sets(decision)), Card("", board), steps, legend)
-    return picture(say("sets.title", container=decision.request.container), sentence, body, width)
+    return picture(ui_text("sets.title", container=decision.request.container), sentence, body, width)
 
 
 def _rows(decision: DevicesToAllocate, devices: Mapping[str, Device], follow: str) -> list[_Row]:
     sets = [getattr(decision.sets, column) for column in COLUMNS]
     known = sorted(
-        {*devices, *decision.sets.all}, key=lambda d: (_numa(devices, d) or (1 << 30,), natural(d))
+        {*devices, *decision.sets.all}, key=lambda d: (_numa(devices, d) or (1 << 30,), natural_sort_key(d))
     )
     fates: dict[object, list[str]] = {}
     for device in known:
@@ -96,7 +96,7 @@ def _numa(devices: Mapping[str, Device], device: str) -> tuple[int, ...]:
 
 def _head(decision: DevicesToAllocate, name: str) -> Head:
     count = str(len(getattr(decision.sets, name)))
-    return Head(say(f"sets.{name}"), count, say(f"sets.about.{name}"))
+    return Head(ui_text(f"sets.{name}"), count, ui_text(f"sets.about.{name}"))
 
 
 def _board_row(row: _Row, names: Mapping[str, str], size: float, *, followed: bool) -> BoardRow:
@@ -108,7 +108,7 @@ def _board_row(row: _Row, names: Mapping[str, str], size: float, *, followed: bo
             _state(row, name),
             key=f"row/{row.ids[0]}/{name}",
             starred=name == "preferred",
-            tooltip=f"{listed}: {say(f'sets.{name}')}",
+            tooltip=f"{listed}: {ui_text(f'sets.{name}')}",
             action=f"follow:{row.ids[0]}",
         )
         if member
@@ -124,9 +124,9 @@ def _label(row: _Row, names: Mapping[str, str], size: float) -> str:
     """Where the row's devices are; and which, or how many, where the cells do not say it."""
     numa = numa_text(row.numa)
     if len(row.ids) > 1:
-        return say("sets.label", numa=numa, what=say("sets.many", count=len(row.ids)))
+        return ui_text("sets.label", numa=numa, what=ui_text("sets.many", count=len(row.ids)))
     name = names.get(row.ids[0], row.ids[0])
-    return numa if text_width(name, bold=True) <= size - 4 else say("sets.label", numa=numa, what=name)
+    return numa if text_width(name, bold=True) <= size - 4 else ui_text("sets.label", numa=numa, what=name)
 
 
 def _state(row: _Row, column: str) -> DeviceState:
@@ -147,19 +147,21 @@ def state_before(*, healthy: bool, in_use: bool) -> DeviceState:
 
 def _path(rows: list[_Row], device: str) -> str:
     row = next(row for row in rows if device in row.ids)
-    return " → ".join(say(f"sets.{name}") for name, member in zip(COLUMNS, row.member, strict=True) if member)
+    return " → ".join(
+        ui_text(f"sets.{name}") for name, member in zip(COLUMNS, row.member, strict=True) if member
+    )
 
 
 def _sentence(decision: DevicesToAllocate, affinity: int | None) -> str:
     if decision.error is not None:
         outcome = decision.error
     elif decision.devices is None:
-        outcome = say("sets.outcome.nothing")
+        outcome = ui_text("sets.outcome.nothing")
     else:
-        outcome = say("sets.outcome.taken", devices=natural_list(decision.devices))
-    mask = say("sets.mask.none") if affinity is None else say("sets.mask", mask=mask_words(affinity))
+        outcome = ui_text("sets.outcome.taken", devices=natural_list(decision.devices))
+    mask = ui_text("sets.mask.none") if affinity is None else ui_text("sets.mask", mask=mask_words(affinity))
     request = decision.request
-    return say(
+    return ui_text(
         "sets.sentence",
         container=request.container,
         required=request.required,
@@ -174,9 +176,9 @@ def _steps(decision: DevicesToAllocate) -> list[Decision]:
     for number, step in enumerate(decision.steps, 1):
         refused = decision.error is not None and number == len(decision.steps)
         if step.taken:
-            does = say("sets.step.taken", devices=natural_list(step.taken))
+            does = ui_text("sets.step.taken", devices=natural_list(step.taken))
         else:
-            does = say("sets.step.refused" if refused else "sets.step.none")
+            does = ui_text("sets.step.refused" if refused else "sets.step.none")
         steps.append(Decision(step.rule, does, step.why, failed=refused))
     return steps
 
@@ -186,6 +188,11 @@ def _sets(decision: DevicesToAllocate) -> Table:
     for column in COLUMNS:
         members = getattr(decision.sets, column)
         rows.append(
-            (say(f"sets.{column}"), str(len(members)), natural_list(members), say(f"sets.about.{column}"))
+            (
+                ui_text(f"sets.{column}"),
+                str(len(members)),
+                natural_list(members),
+                ui_text(f"sets.about.{column}"),
+            )
         )
     return table("sets", "set count devices.list why", rows)

@@ -6,11 +6,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from kubedev.kubelet.devices import device_manager
-from kubedev.kubelet.devices.devices import DeviceManagerState
-from kubedev.views.catalogue import say
+from kubedev.core import device_manager
+from kubedev.core.device_state import DeviceManagerState
 from kubedev.views.grammar import Card, Grid, picture
 from kubedev.views.parts.tree import Leaf, Tree
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
 
 __all__ = ["file_leaves", "files"]
@@ -24,13 +24,13 @@ def file_leaves(
     """
     error = (read and read.read_error) or ""
     if not text:
-        return [Leaf(0, say("checkpoint.none"))]
+        return [Leaf(0, ui_text("checkpoint.none"))]
     try:
         leaves = list(_leaves(json.loads(text), read))
     except (ValueError, KeyError, TypeError, AttributeError):
         return [Leaf(0, text, error, "dim")]
     known = {leaf.text for leaf in file_leaves(written)} if written else {leaf.text for leaf in leaves}
-    changed = say("checkpoint.changed")
+    changed = ui_text("checkpoint.changed")
     return [
         leaf
         if leaf.text in known
@@ -45,7 +45,7 @@ def _leaves(file: Any, read: DeviceManagerState | None) -> Iterator[Leaf]:
     def leaf(depth: int, text: str, there: bool) -> Leaf:
         key = "lit" if there else "dim"
         return (
-            Leaf(depth, text, say(f"checkpoint.{key}"), "lit" if there else "dim")
+            Leaf(depth, text, ui_text(f"checkpoint.{key}"), "lit" if there else "dim")
             if read
             else Leaf(depth, text)
         )
@@ -55,13 +55,13 @@ def _leaves(file: Any, read: DeviceManagerState | None) -> Iterator[Leaf]:
         uid, name, resource = (entry[key] for key in ("PodUID", "ContainerName", "ResourceName"))
         there = bool(read and resource in read.pod_devices.get(uid, {}).get(name, {}))
         yield leaf(1, f"{uid} {name} {resource}", there)
-        answer = say("checkpoint.answer", count=len(base64.b64decode(entry["AllocResp"] or "")))
+        answer = ui_text("checkpoint.answer", count=len(base64.b64decode(entry["AllocResp"] or "")))
         yield leaf(2, f"DeviceIDs {_plain(entry['DeviceIDs'])}, {answer}", there)
     yield Leaf(0, "RegisteredDevices")
     for resource, ids in (file["Data"]["RegisteredDevices"] or {}).items():
         yield leaf(1, resource, bool(read and resource in read.healthy_devices))
         yield leaf(2, _plain(ids), bool(read and resource in read.all_devices))
-    checked = (read.read_error or say("checkpoint.checked")) if read else ""
+    checked = (read.read_error or ui_text("checkpoint.checked")) if read else ""
     yield Leaf(0, f"Checksum {file['Checksum']}", checked)
 
 
@@ -77,6 +77,6 @@ def files(texts: Mapping[str, str], written: str = "") -> LivePicture:
         Card(title, Tree(*file_leaves(texts[title], read, written or texts[title]), caption=title))
         for title, read in reads.items()
     ]
-    said = {title: read.read_error or say("checkpoint.lit") for title, read in reads.items()}
-    told = " ".join(say("restart.case", title=title, said=words) for title, words in said.items())
-    return LivePicture(picture(say("restart.files"), told, Grid(*cards, across=2)))
+    said = {title: read.read_error or ui_text("checkpoint.lit") for title, read in reads.items()}
+    told = " ".join(ui_text("restart.case", title=title, said=words) for title, words in said.items())
+    return LivePicture(picture(ui_text("restart.files"), told, Grid(*cards, across=2)))

@@ -3,13 +3,13 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from kubedev.kubelet.devices.endpoint import PLUGIN_PHASES, Phase
-from kubedev.views.catalogue import say
-from kubedev.views.controls import Button, act
+from kubedev.core.endpoint import PLUGIN_PHASES, Phase
+from kubedev.views.controls import Button, make_action
 from kubedev.views.grammar import Card, Column, Facts, Grid, Knob, Part, Row, Words, picture
-from kubedev.views.parts.calls import Calls, Said, StateDiagram, Transition
+from kubedev.views.parts.sequence_diagram import Calls, Said, StateDiagram, Transition
 from kubedev.views.picture import Picture, table
 from kubedev.views.style import WIDTH
+from kubedev.views.texts import ui_text
 
 __all__ = ["Attempt", "RegistrationState", "SequenceCall", "attempts_picture", "registration_picture"]
 
@@ -60,22 +60,22 @@ class RegistrationState:
 def registration_picture(state: RegistrationState, width: float = WIDTH) -> Picture:
     """Draw the life cycle with the current phase lit, and the files and the newest calls below it."""
     if state.event:
-        sentence = say("registration.sentence", event=state.event, before=state.before, after=state.phase)
+        sentence = ui_text("registration.sentence", event=state.event, before=state.before, after=state.phase)
     else:
-        sentence = say("registration.sentence.start", phase=state.phase)
-    sentence = say("registration.who", name=state.who, what=sentence) if state.who else sentence
-    caption = say("table.transitions")
+        sentence = ui_text("registration.sentence.start", phase=state.phase)
+    sentence = ui_text("registration.who", name=state.who, what=sentence) if state.who else sentence
+    caption = ui_text("table.transitions")
     life = StateDiagram(_LIFE, state.phase, before=state.before, event=state.event, caption=caption)
     calls = [(call.source, call.target, call.text, call.payload) for call in state.calls]
-    files = [(name, say("table.no" if name in state.dead else "table.yes")) for name in state.files]
+    files = [(name, ui_text("table.no" if name in state.dead else "table.yes")) for name in state.files]
     facts = (
         Facts(table("calls", "from to call payload", calls)),
         Facts(table("sockets", "file served", files)),
     )
-    left = Column(*_places(state), Card(say("registration.files"), *_files(state), corner=_knobs(state)))
+    left = Column(*_places(state), Card(ui_text("registration.files"), *_files(state), corner=_knobs(state)))
     below = Row(left, _calls(state), shares=(1, 2.6))
     body = Column(*facts, Card("", life), below)
-    return picture(say("registration.title"), f"{sentence} {state.note}".strip(), body, width)
+    return picture(ui_text("registration.title"), f"{sentence} {state.note}".strip(), body, width)
 
 
 def _knobs(state: RegistrationState) -> list[Knob]:
@@ -83,24 +83,27 @@ def _knobs(state: RegistrationState) -> list[Knob]:
     if not state.node:
         return []
     if state.plugin:
-        kill = act("kill_plugin", resource=state.plugin, node=state.node)
-        return [Knob(Button(say("path.kill"), kill), "control/kill")]
+        kill = make_action("kill_plugin", resource=state.plugin, node=state.node)
+        return [Knob(Button(ui_text("path.kill"), kill), "control/kill")]
     return [
-        Knob(Button(say("path.start-plugin"), act("start_plugin", node=state.node)), "control/start_plugin")
+        Knob(
+            Button(ui_text("path.start-plugin"), make_action("start_plugin", node=state.node)),
+            "control/start_plugin",
+        )
     ]
 
 
 def _places(state: RegistrationState) -> list[Part]:
     """Where each plugin is, if there are several."""
-    said = [Words(say("registration.place", name=name, phase=phase)) for name, phase in state.places]
-    return [Card(say("registration.places"), *said)] if said else []
+    said = [Words(ui_text("registration.place", name=name, phase=phase)) for name, phase in state.places]
+    return [Card(ui_text("registration.places"), *said)] if said else []
 
 
 def _files(state: RegistrationState) -> list[Part]:
     """The socket directory; a file that nobody serves any more says so."""
     if not state.files:
-        return [Words(say("registration.files.none"), "muted")]
-    dead = say("registration.files.dead")
+        return [Words(ui_text("registration.files.none"), "muted")]
+    dead = ui_text("registration.files.dead")
     return [
         Words(
             f"{name} ({dead})" if name in state.dead else name,
@@ -117,9 +120,9 @@ def _calls(state: RegistrationState) -> Card:
     most = _CALLS - (len(state.parties) > 2)  # between three parties the words take more lines
     shown = [call.said(lit=n == last) for n, call in enumerate(state.calls)][-most:]
     before = len(state.calls) - len(shown)
-    corner = [Words(say("registration.calls.before", count=before), "muted")] if before else []
-    none = [] if state.calls else [Words(say("registration.calls.none"), "muted")]
-    return Card(say("registration.calls"), Calls(state.parties, shown), *none, corner=corner)
+    corner = [Words(ui_text("registration.calls.before", count=before), "muted")] if before else []
+    none = [] if state.calls else [Words(ui_text("registration.calls.none"), "muted")]
+    return Card(ui_text("registration.calls"), Calls(state.parties, shown), *none, corner=corner)
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,21 +143,21 @@ def attempts_picture(attempts: Sequence[Attempt], width: float = WIDTH) -> Pictu
     """Draw a card for each attempt to register: its calls, and the answer that came back."""
     good = sum(1 for attempt in attempts if not attempt.error)
     rows = [
-        (each.title, each.error or say("attempts.good"), "; ".join(filter(None, (each.note, each.pod))))
+        (each.title, each.error or ui_text("attempts.good"), "; ".join(filter(None, (each.note, each.pod))))
         for each in attempts
     ]
     facts = Facts(table("attempts", "plugin answer note", rows))
-    sentence = say("attempts.sentence", good=good, bad=len(attempts) - good)
+    sentence = ui_text("attempts.sentence", good=good, bad=len(attempts) - good)
     if any(each.pod for each in attempts):
-        sentence += " " + say("attempts.running", count=sum(each.pod == "Running" for each in attempts))
+        sentence += " " + ui_text("attempts.running", count=sum(each.pod == "Running" for each in attempts))
     body = Column(facts, Grid(*map(_attempt, attempts), across=3))
-    return picture(say("attempts.title", count=len(attempts)), sentence, body, width)
+    return picture(ui_text("attempts.title", count=len(attempts)), sentence, body, width)
 
 
 def _attempt(attempt: Attempt) -> Card:
     bad = attempt.error or attempt.pod not in ("", "Running")
     tone, verdict = ("unhealthy", "✕ {}") if bad else ("free", "✓ {}")
-    words = verdict.format(attempt.pod or say("attempts.bad" if attempt.error else "attempts.good"))
+    words = verdict.format(attempt.pod or ui_text("attempts.bad" if attempt.error else "attempts.good"))
     return Card(
         attempt.title,
         Calls(("plugin", "kubelet"), [call.said(payload=False) for call in attempt.calls]),

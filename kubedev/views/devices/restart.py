@@ -9,14 +9,13 @@ from kubedev.api.objects import Pod
 from kubedev.cluster.history import HasHistory
 from kubedev.cluster.machine import GPU, Machine
 from kubedev.cluster.state import ClusterState, PluginState
-from kubedev.kubelet.devices.allocation import DevicesToAllocate
-from kubedev.kubelet.devices.checkpoint import checkpoint_text
-from kubedev.kubelet.devices.devices import DeviceManagerState
-from kubedev.views.catalogue import say
-from kubedev.views.controls import Button, act
+from kubedev.core.allocation import DevicesToAllocate
+from kubedev.core.checkpoint import checkpoint_text
+from kubedev.core.device_state import DeviceManagerState
+from kubedev.views.controls import Button, make_action
 from kubedev.views.devices.checkpoint import file_leaves, files
+from kubedev.views.formatting import natural_list, natural_sort_key
 from kubedev.views.grammar import Card, Column, Grid, Knob, Row, Words, picture
-from kubedev.views.masks import natural, natural_list
 from kubedev.views.part import Part
 from kubedev.views.parts.board import Decision, Decisions
 from kubedev.views.parts.cells import Cells, Device
@@ -24,6 +23,7 @@ from kubedev.views.parts.lanes import Lanes, Life
 from kubedev.views.parts.tree import Tree
 from kubedev.views.picture import Look, Picture
 from kubedev.views.style import WIDTH, DeviceState
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
 
 __all__ = ["draw", "draw_again", "files", "restart_picture", "side_by_side", "watch"]
@@ -52,8 +52,8 @@ def side_by_side(labs: Mapping[str, HasHistory]) -> LivePicture:
         cards.append(Card(title, _lives(states[running.index(max(running)) :], _resource(lab), most=5)))
         pods = (f"{pod.name} {pod.phase or 'Pending'}" for pod in states[-1].store.pods.values())
         said = ", ".join([_moment(states[-1], _resource(lab))["status"][0], *pods])
-        told.append(say("restart.case", title=title, said=said))
-    return LivePicture(picture(say("restart.multiples"), " ".join(told), Grid(*cards, across=2)))
+        told.append(ui_text("restart.case", title=title, said=said))
+    return LivePicture(picture(ui_text("restart.multiples"), " ".join(told), Grid(*cards, across=2)))
 
 
 def _resource(lab: HasHistory) -> str:
@@ -71,17 +71,19 @@ def restart_picture(
     """Draw the lives up to the last state, with what ends them (`knobs`), and what its kubelet has read of the file."""
     states = [state for state in states if state.kubelets and state.store.nodes]
     if not states:
-        return picture(say("restart.title"), say("path.no-node"), Words(say("path.no-node"), "muted"), width)
+        return picture(
+            ui_text("restart.title"), ui_text("path.no-node"), Words(ui_text("path.no-node"), "muted"), width
+        )
     known = [next(iter(state.kubelets.values())).devices for state in states]
     starts = [n for n in range(1, len(states)) if _kubelets(states[n]) > _kubelets(states[n - 1])]
     read, before = (known[starts[-1]], known[starts[-1] - 1]) if starts else (None, known[-1])
     leaves = file_leaves(checkpoint_text(read or before), read, checkpoint_text(before))
-    after: Part = Card(say("restart.next"), Words(say("restart.next.words"), "muted"))
+    after: Part = Card(ui_text("restart.next"), Words(ui_text("restart.next.words"), "muted"))
     body = Column(
         Card("", _lives(states, resource, 8 if width > 900 else 4, knobs)),
         Row(
             _memory_card("before" if read else "now", before, resource),
-            Card("kubelet_internal_checkpoint", Tree(*leaves, caption=say("table.checkpoint"))),
+            Card("kubelet_internal_checkpoint", Tree(*leaves, caption=ui_text("table.checkpoint"))),
             _memory_card("after", known[-1], resource) if read else after,
             shares=(1, 2.2, 1),
         ),
@@ -90,7 +92,7 @@ def restart_picture(
     said = "; ".join(
         f"{_title(name)}: {words}" for name, (words, *_) in _moment(states[-1], resource).items()
     )
-    return picture(say("restart.title"), f"{said[:1].upper()}{said[1:]}.", body, width)
+    return picture(ui_text("restart.title"), f"{said[:1].upper()}{said[1:]}.", body, width)
 
 
 def _lives(states: Sequence[ClusterState], resource: str, most: int = 8, knobs: bool = False) -> Lanes:
@@ -104,13 +106,13 @@ def _lives(states: Sequence[ClusterState], resource: str, most: int = 8, knobs: 
         Life(_title(name), tuple(moment.get(name, absent) for _, moment in shown), acts.get(name, ()))
         for name in dict.fromkeys(name for _, moment in shown for name in moment)
     ]
-    corner = say("restart.earlier", count=more) if more > 0 else ""
-    heads = [say("timeline.seconds", seconds=time) for time, _ in shown]
-    return Lanes(heads, *lanes, columns=most, corner=corner, caption=say("table.moments"))
+    corner = ui_text("restart.earlier", count=more) if more > 0 else ""
+    heads = [ui_text("timeline.seconds", seconds=time) for time, _ in shown]
+    return Lanes(heads, *lanes, columns=most, corner=corner, caption=ui_text("table.moments"))
 
 
 def _title(name: str) -> str:
-    return say(f"restart.{name}") if name in _LIVES else name.removeprefix("pod/")
+    return ui_text(f"restart.{name}") if name in _LIVES else name.removeprefix("pod/")
 
 
 def _kubelets(state: ClusterState) -> int:
@@ -135,11 +137,15 @@ def _moment(state: ClusterState, resource: str) -> dict[str, Was]:
     counts = [amounts.get(resource) for amounts in (node.capacity, node.allocatable)]
     numbers = " / ".join("–" if c is None else str(c.value()) for c in counts)
     there = any(count and count.value() for count in counts)
-    runs = say("restart.machine.runs", pods=names or say("restart.nothing"))
+    runs = ui_text("restart.machine.runs", pods=names or ui_text("restart.nothing"))
     pods = {f"pod/{p.name}": (p.phase or "Pending", _look(p.phase != "Failed"), 0) for p in known.values()}
     return {
-        "plugin": (say(f"restart.plugin.{phase}", count=count), look, launch),
-        "kubelet": (say("restart.kubelet.number", number=_kubelets(state) + 1), "plain", _kubelets(state)),
+        "plugin": (ui_text(f"restart.plugin.{phase}", count=count), look, launch),
+        "kubelet": (
+            ui_text("restart.kubelet.number", number=_kubelets(state) + 1),
+            "plain",
+            _kubelets(state),
+        ),
         "machine": (runs, _look(bool(names)), boots),
         "status": (numbers, _look(there), 0),
         **pods,
@@ -160,14 +166,14 @@ def _knobs(state: ClusterState, resource: str) -> dict[str, tuple[Part, ...]]:
     node, plugin = next(iter(state.kubelets)), _plugin(state, resource)
     devices = len(plugin.devices) if plugin else 4
     acts = {
-        "plugin": ("start", act("plugin", resource=resource, devices=devices, numa=1, node=node)),
-        "kubelet": ("restart", act("restart_kubelet", node=node)),
-        "machine": ("reboot", act("restart_kubelet", node=node, reboot=True)),
+        "plugin": ("start", make_action("plugin", resource=resource, devices=devices, numa=1, node=node)),
+        "kubelet": ("restart", make_action("restart_kubelet", node=node)),
+        "machine": ("reboot", make_action("restart_kubelet", node=node, reboot=True)),
     }
     if plugin and plugin.alive:
-        acts["plugin"] = ("kill", act("kill_plugin", resource=resource, node=node))
+        acts["plugin"] = ("kill", make_action("kill_plugin", resource=resource, node=node))
     return {
-        name: (Knob(Button(say(f"restart.{label}"), action), f"control/{name}"),)
+        name: (Knob(Button(ui_text(f"restart.{label}"), action), f"control/{name}"),)
         for name, (label, action) in acts.items()
     }
 
@@ -179,19 +185,19 @@ def _memory_card(title: str, devices: DeviceManagerState, resource: str) -> Card
         for uid, containers in devices.pod_devices.items()
         for name, resources in containers.items()
         if resource in resources
-    } or {say("restart.nobody"): frozenset()}
+    } or {ui_text("restart.nobody"): frozenset()}
     endpoint = devices.endpoint(resource)
-    rows = [(say("restart.held", name=name), ids, DeviceState.ALLOCATED) for name, ids in held.items()]
+    rows = [(ui_text("restart.held", name=name), ids, DeviceState.ALLOCATED) for name, ids in held.items()]
     rows.append(
-        (say("restart.healthy"), devices.healthy_devices.get(resource, frozenset()), DeviceState.FREE)
+        (ui_text("restart.healthy"), devices.healthy_devices.get(resource, frozenset()), DeviceState.FREE)
     )
-    plugin = Words(say("restart.endpoint", phase=endpoint.phase if endpoint else "–"), "muted")
-    return Card(say(f"restart.{title}"), *(_cells(title, *row) for row in rows), plugin)
+    plugin = Words(ui_text("restart.endpoint", phase=endpoint.phase if endpoint else "–"), "muted")
+    return Card(ui_text(f"restart.{title}"), *(_cells(title, *row) for row in rows), plugin)
 
 
 def _cells(where: str, title: str, ids: frozenset[str], state: DeviceState) -> Part:
-    shown = [Device(i, state, f"{where}/{title}/{i}") for i in sorted(ids, key=natural)]
-    cells = Cells(*shown, high=28.0) if shown else Words(say("set.none"), "unhealthy", bold=True)
+    shown = [Device(i, state, f"{where}/{title}/{i}") for i in sorted(ids, key=natural_sort_key)]
+    cells = Cells(*shown, high=28.0) if shown else Words(ui_text("set.none"), "unhealthy", bold=True)
     return Column(Words(title, "muted"), cells, gap=2)
 
 
@@ -201,12 +207,12 @@ def draw_again(machine: Machine, pod: Pod, width: float = WIDTH) -> Picture:
     cards = [Card(name, Decisions(*_asked(one), caption=name)) for name, one in found.items()]
     calls = sum(one.devices is not None and one.error is None for one in found.values())
     told = (
-        say("again.refused", pod=pod.name, error=refusal)
+        ui_text("again.refused", pod=pod.name, error=refusal)
         if refusal
-        else say("again.goes-on", pod=pod.name, calls=calls)
+        else ui_text("again.goes-on", pod=pod.name, calls=calls)
     )
     body = Row(_memory_card("memory", machine.kubelet.devices, GPU), Column(*cards), shares=(1, 3))
-    return picture(say("again.title", pod=pod.name), told, body, width)
+    return picture(ui_text("again.title", pod=pod.name), told, body, width)
 
 
 def _asked(one: DevicesToAllocate) -> list[Decision]:
@@ -214,13 +220,13 @@ def _asked(one: DevicesToAllocate) -> list[Decision]:
     shown = []
     for rule in _QUESTIONS:
         here, failed = rule == settled, rule == settled and one.error is not None
-        answer = say("again.yes" if here == (rule == "running") else "again.no")
-        why = one.steps[-1].why if here else say("again.passed")
-        shown.append(Decision(say(f"again.{rule}"), answer, why, failed))
+        answer = ui_text("again.yes" if here == (rule == "running") else "again.no")
+        why = one.steps[-1].why if here else ui_text("again.passed")
+        shown.append(Decision(ui_text(f"again.{rule}"), answer, why, failed))
         if here:
             return shown
     taken = natural_list(one.devices or frozenset())
     return [
         *shown,
-        Decision(say("again.takes"), taken, one.error or one.steps[-1].why, one.error is not None),
+        Decision(ui_text("again.takes"), taken, one.error or one.steps[-1].why, one.error is not None),
     ]

@@ -3,16 +3,16 @@
 from dataclasses import dataclass
 from itertools import groupby
 
-from kubedev.kubelet.devices.endpoint import STOP_GRACE_PERIOD
-from kubedev.views.catalogue import say
-from kubedev.views.controls import Action, Button, act
+from kubedev.core.endpoint import STOP_GRACE_PERIOD
+from kubedev.views.controls import Action, Button, make_action
 from kubedev.views.grammar import Card, Column, Facts, Knob, Row, Words, picture
 from kubedev.views.parts.cells import Cells, Device, Legend
-from kubedev.views.parts.course import Course, Dotted, Shade, Track
-from kubedev.views.path.devices import device_state, device_words, numa_text, short_names
+from kubedev.views.parts.time_series import Course, Dotted, Shade, Track
+from kubedev.views.path.device_labels import device_state, device_words, numa_text, short_names
 from kubedev.views.path.state import DeviceView
 from kubedev.views.picture import Picture, table
 from kubedev.views.style import ON_A_NODE, WIDTH
+from kubedev.views.texts import ui_text
 
 __all__ = ["Sample", "Timeline", "timeline_picture"]
 
@@ -58,7 +58,7 @@ class Timeline:
 def timeline_picture(timeline: Timeline, width: float = WIDTH) -> Picture:
     """Draw the devices above, the lines and dots below; the five minutes after a stop are shaded."""
     resource = timeline.resource
-    none = say("timeline.forgotten" if timeline.stops else "path.no-devices")
+    none = ui_text("timeline.forgotten" if timeline.stops else "path.no-devices")
     devices = Cells(*_devices(timeline), high=56) if timeline.devices else Words(none, "muted")
     beside = Row(devices, Legend(*ON_A_NODE, upright=True), shares=(1, 0), gap=24)
     samples = [(f"{s.at:g}", _number(s.capacity), _number(s.allocatable)) for s in timeline.samples]
@@ -67,12 +67,14 @@ def timeline_picture(timeline: Timeline, width: float = WIDTH) -> Picture:
         Facts(table("samples", "time capacity allocatable", samples)),
         Facts(table("messages", "time text", messages)),
         Card(
-            say("timeline.devices", resource=resource), beside, corner=[*_pods(timeline), *_knobs(timeline)]
+            ui_text("timeline.devices", resource=resource),
+            beside,
+            corner=[*_pods(timeline), *_knobs(timeline)],
         ),
         Card("", _course(timeline)),
     )
     return picture(
-        say("timeline.title", resource=resource),
+        ui_text("timeline.title", resource=resource),
         f"{_sentence(timeline)} {timeline.news}".strip(),
         body,
         width,
@@ -90,8 +92,8 @@ def _knobs(timeline: Timeline) -> list[Knob]:
         return []
     about = {"resource": timeline.resource, "node": timeline.node}
     alive = len(timeline.returns) == len(timeline.stops) and timeline.devices and None not in timeline.returns
-    kill = Button(say("path.kill"), act("kill_plugin", **about))
-    start = Button(say("path.start-plugin"), act("start_plugin", node=timeline.node))
+    kill = Button(ui_text("path.kill"), make_action("kill_plugin", **about))
+    start = Button(ui_text("path.start-plugin"), make_action("start_plugin", node=timeline.node))
     return [Knob(kill, "control/kill")] if alive else [Knob(start, "control/start_plugin")]
 
 
@@ -99,7 +101,7 @@ def _set_health(timeline: Timeline, device: DeviceView) -> Action | str:
     if not timeline.node:
         return ""
     about = {"node": timeline.node, "resource": timeline.resource, "device": device.id}
-    return act("set_health", **about, healthy=not device.healthy)
+    return make_action("set_health", **about, healthy=not device.healthy)
 
 
 def _devices(timeline: Timeline) -> list[Device]:
@@ -124,8 +126,8 @@ def _course(timeline: Timeline) -> Course:
     capacity = tuple((sample.at, sample.capacity) for sample in timeline.samples)
     allocatable = tuple((sample.at, sample.allocatable) for sample in timeline.samples)
     tracks = [
-        Track(say("timeline.capacity"), capacity, "quiet"),
-        Track(say("timeline.allocatable"), allocatable),
+        Track(ui_text("timeline.capacity"), capacity, "quiet"),
+        Track(ui_text("timeline.allocatable"), allocatable),
     ]
     numbers = [n for sample in timeline.samples for n in (sample.capacity, sample.allocatable) if n]
     times = tuple(at for at, _ in timeline.messages)
@@ -135,8 +137,8 @@ def _course(timeline: Timeline) -> Course:
         timeline.now,
         _until(timeline),
         max([len(timeline.devices), *numbers, 1]),
-        shades=[Shade(start, end, say("timeline.grace")) for start, end in timeline.graces()],
-        dotted=Dotted(say("timeline.messages.row"), times, last),
+        shades=[Shade(start, end, ui_text("timeline.grace")) for start, end in timeline.graces()],
+        dotted=Dotted(ui_text("timeline.messages.row"), times, last),
     )
 
 
@@ -148,14 +150,14 @@ def _until(timeline: Timeline) -> float:
 
 
 def _number(count: int | None) -> str:
-    return say("timeline.absent") if count is None else str(count)
+    return ui_text("timeline.absent") if count is None else str(count)
 
 
 def _sentence(timeline: Timeline) -> str:
     count = len(timeline.messages)
-    messages = say("timeline.messages.one") if count == 1 else say("timeline.messages", count=count)
+    messages = ui_text("timeline.messages.one") if count == 1 else ui_text("timeline.messages", count=count)
     last = timeline.samples[-1] if timeline.samples else Sample(0, None, None)
-    return say(
+    return ui_text(
         "timeline.sentence",
         now=f"{timeline.now:g}",
         capacity=_number(last.capacity),

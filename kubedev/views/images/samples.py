@@ -2,19 +2,13 @@
 
 from dataclasses import replace
 
-from kubedev.api.messages import (
-    HEALTHY,
-    UNHEALTHY,
-    Device,
-    PreferredAllocationResponse,
-    converse,
-)
+from kubedev.api.messages import HEALTHY, UNHEALTHY, Device, PreferredAllocationResponse, run_to_completion
 from kubedev.api.objects import Pod
 from kubedev.api.qos import compute_pod_qos
 from kubedev.api.requests import pod_arithmetic as work_out
-from kubedev.kubelet.devices.allocation import DeviceRequest, DevicesToAllocate, devices_to_allocate
-from kubedev.kubelet.devices.capacity import with_plugin
-from kubedev.kubelet.devices.devices import DeviceManagerState
+from kubedev.core.allocation import DeviceRequest, DevicesToAllocate, devices_to_allocate
+from kubedev.core.capacity import with_plugin
+from kubedev.core.device_state import DeviceManagerState
 from kubedev.kubelet.topology.hints import ResourceHints, device_hints
 from kubedev.kubelet.topology.merge import NUMAInfo
 from kubedev.kubelet.topology.topology import (
@@ -28,10 +22,10 @@ from kubedev.kubelet.topology.topology import (
 from kubedev.views.devices.allocation_sets import allocation_picture
 from kubedev.views.devices.registration import RegistrationState, SequenceCall, registration_picture
 from kubedev.views.devices.timeline import Sample, Timeline, timeline_picture
-from kubedev.views.node.arithmetic import arithmetic_picture
 from kubedev.views.node.hints import hints_picture
 from kubedev.views.node.merge import merge_picture
 from kubedev.views.node.numa import CpuView, NumaBoard, NumaNodeView, numa_picture
+from kubedev.views.node.pod_requests import arithmetic_picture
 from kubedev.views.path.path import path_picture
 from kubedev.views.path.state import (
     ContainerView,
@@ -181,7 +175,7 @@ def _answered(
 ) -> DevicesToAllocate:
     """Carry the conversation: the plugin prefers what is given."""
     asked = devices_to_allocate(state, request, affinity=0b01)
-    return converse(asked, lambda _: PreferredAllocationResponse((preferred,)))[1]
+    return run_to_completion(asked, lambda _: PreferredAllocationResponse((preferred,)))[1]
 
 
 def numa_board() -> Picture:

@@ -2,20 +2,20 @@
 
 from dataclasses import replace
 
-from kubedev.api.messages import Device, PreferredAllocationResponse, converse
+from kubedev.api.messages import Device, PreferredAllocationResponse, run_to_completion
 from kubedev.api.objects import Container, Pod
 from kubedev.api.quantity import Quantity
 from kubedev.cluster.machine import Machine
-from kubedev.kubelet.devices.allocation import DeviceRequest, DevicesToAllocate, devices_to_allocate
-from kubedev.kubelet.devices.capacity import with_plugin
-from kubedev.kubelet.devices.devices import DeviceManagerState
-from kubedev.views.catalogue import say
-from kubedev.views.devices.allocation_multiples import allocation_multiples
+from kubedev.core.allocation import DeviceRequest, DevicesToAllocate, devices_to_allocate
+from kubedev.core.capacity import with_plugin
+from kubedev.core.device_state import DeviceManagerState
+from kubedev.views.devices.allocation_comparison import allocation_multiples
+from kubedev.views.devices.device_reuse import draw
 from kubedev.views.devices.stream_ends import StreamEnd, stream_ends_picture
 from kubedev.views.devices.timeline import Sample
-from kubedev.views.devices.tray import draw
 from kubedev.views.picture import Picture
 from kubedev.views.style import WIDTH
+from kubedev.views.texts import ui_text
 
 __all__ = ["edge_of_alignment", "stream_ends", "tray"]
 
@@ -43,8 +43,10 @@ def stream_ends(width: float = WIDTH) -> Picture:
 def edge_of_alignment(width: float = WIDTH) -> Picture:
     """Lab 04: one device fewer than are aligned, just as many, one more."""
     devices = {f"d{i}": Device(f"d{i}", numa_nodes=(i // 4,)) for i in range(8)}
-    cases = [(say("multiples.edge", needed=n, aligned=3), _decide(n, devices), devices) for n in (2, 3, 4)]
-    return allocation_multiples(say("multiples.edge.title"), cases, width)
+    cases = [
+        (ui_text("multiples.edge", needed=n, aligned=3), _decide(n, devices), devices) for n in (2, 3, 4)
+    ]
+    return allocation_multiples(ui_text("multiples.edge.title"), cases, width)
 
 
 def _decide(needed: int, devices: dict[str, Device]) -> DevicesToAllocate:
@@ -53,7 +55,7 @@ def _decide(needed: int, devices: dict[str, Device]) -> DevicesToAllocate:
     state = replace(state, allocated_devices={_GPU: frozenset({"d1"})})
     wish = {2: ("d2", "d3"), 4: ("d0", "d2", "d3", "d7")}
     asked = devices_to_allocate(state, DeviceRequest("web", "main", _GPU, needed), affinity=0b01)
-    return converse(asked, lambda _: PreferredAllocationResponse((wish[needed],)))[1]
+    return run_to_completion(asked, lambda _: PreferredAllocationResponse((wish[needed],)))[1]
 
 
 def tray(width: float = WIDTH) -> Picture:

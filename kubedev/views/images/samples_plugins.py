@@ -3,11 +3,11 @@
 from kubedev.api.messages import VERSION
 from kubedev.api.objects import Pod
 from kubedev.api.requests import pod_arithmetic
-from kubedev.kubelet.devices.registration import validate
-from kubedev.kubelet.pressure.two_limits import Wants, against_limits
+from kubedev.core.registration import validate
+from kubedev.kubelet.cgroups.limit_enforcement import Wants, against_limits
 from kubedev.views.devices.registration import Attempt, SequenceCall, attempts_picture
-from kubedev.views.node.arithmetic import lives_picture
 from kubedev.views.node.limits import limits_picture
+from kubedev.views.node.pod_requests import lives_picture
 from kubedev.views.picture import Picture
 
 __all__ = ["limits", "pods_side_by_side", "refusals"]

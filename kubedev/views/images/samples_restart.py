@@ -9,8 +9,8 @@ from kubedev.cluster.journal import Journal
 from kubedev.cluster.machine import Machine
 from kubedev.cluster.state import ClusterState, ContainerState, Message, PluginState
 from kubedev.cluster.store import Store
-from kubedev.kubelet.devices import device_manager
-from kubedev.kubelet.devices.checkpoint import checkpoint_text
+from kubedev.core import device_manager
+from kubedev.core.checkpoint import checkpoint_text
 from kubedev.views.devices.restart import restart_picture
 from kubedev.views.picture import Picture
 from kubedev.views.style import WIDTH

@@ -11,12 +11,12 @@ from itertools import accumulate, pairwise
 from kubedev.kubelet.cpu.cpu_policy import NO_CPUS
 from kubedev.kubelet.cpu.cpu_topology import CPUTopology, Level
 from kubedev.kubelet.cpu.cpuset import CPUSet, format_cpus
-from kubedev.views.catalogue import say
 from kubedev.views.grammar import Block, Part, stacked
 from kubedev.views.part import word
 from kubedev.views.parts.cells import Device
 from kubedev.views.picture import Band, Line, Mark
 from kubedev.views.style import DeviceState, flow, text_width
+from kubedev.views.texts import ui_text
 
 __all__ = ["CPUBoard", "May"]
 
@@ -48,7 +48,7 @@ class May:
 
     def says(self) -> str:
         """Its CPUs in words."""
-        how = say("cpus.own" if self.own else "cpus.shared")
+        how = ui_text("cpus.own" if self.own else "cpus.shared")
         return self.instead if self.cpus is None else f"{format_cpus(self.cpus)} {how}"
 
     @property
@@ -179,12 +179,12 @@ class CPUBoard(Part):
     def _head(self, node: int, cpus: Sequence[int], wide: float) -> str:
         """What a NUMA node is called, as long as there is room."""
         about = {"node": node, "socket": self.infos[cpus[0]].socket, "cpus": format_cpus(frozenset(cpus))}
-        names = [say(f"cpus.head.{n}", **about) for n in range(1 - self.stacked, 3)]
+        names = [ui_text(f"cpus.head.{n}", **about) for n in range(1 - self.stacked, 3)]
         return next((name for name in names if text_width(name) <= wide), names[-1])
 
     def _cpu(self, cpu: int, x: float, y: float, size: float, key: str, *, labelled: bool) -> Iterator[Mark]:
         label, info = str(cpu) * labelled, self.infos[cpu]
-        tip = say("cpus.cpu", cpu=cpu, core=info.core, node=info.numa_node, socket=info.socket)
+        tip = ui_text("cpus.cpu", cpu=cpu, core=info.core, node=info.numa_node, socket=info.socket)
         state = self._state(cpu, own=cpu in self.taken)
         yield Device(label, state, key, lit=cpu in self.lit, tooltip=tip).cell("", x, y, size)
 
@@ -205,4 +205,6 @@ class CPUBoard(Part):
         return "; ".join(f"{row.name}: {row.says()}" for row in self.rows)
 
     def about(self) -> str:
-        return say("cpus.about", count=len(self.infos), taken=format_cpus(self.taken) or say("set.none"))
+        return ui_text(
+            "cpus.about", count=len(self.infos), taken=format_cpus(self.taken) or ui_text("set.none")
+        )

@@ -12,12 +12,12 @@ from kubedev.kubelet.cpu.cpu_assignment import CPUStep
 from kubedev.kubelet.cpu.cpu_manager import CPUDecision
 from kubedev.kubelet.cpu.cpu_policy import NO_CPUS
 from kubedev.kubelet.cpu.cpuset import CPUSet, format_cpus
-from kubedev.views.catalogue import say
 from kubedev.views.grammar import Card, Column, Facts, Field, Grid, Part, Words, picture
 from kubedev.views.node.cpu_board import CPUBoard, May
 from kubedev.views.parts.cells import Legend
 from kubedev.views.picture import Picture, table
 from kubedev.views.style import WIDTH, DeviceState
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
 from kubedev.views.widgets.stage import Frame, Stage
 
@@ -28,18 +28,18 @@ def draw(machine: Machine, new: Pod | None = None, piece: int = 99) -> Picture:
     """A machine's CPUs and its containers, after the pod `new` has come; `piece` pieces of its CPUs are taken."""
     if new is None:
         board = _board(machine, rows=True)
-        return cpus_picture(say("cpus.title"), board.says() or say("cpus.nobody"), board)
+        return cpus_picture(ui_text("cpus.title"), board.says() or ui_text("cpus.nobody"), board)
     after, made, refused = came(machine, new)
     if refused:
         return cpus_picture(
-            say("cpus.title"), say("cpus.told", name=new.name, why=refused), _board(after, rows=True)
+            ui_text("cpus.title"), ui_text("cpus.told", name=new.name, why=refused), _board(after, rows=True)
         )
     pieces = [step.cpus for step in steps(made[-1])]
     lit = NO_CPUS.union(*pieces[:piece])
     after = _without(after, new.uid, made[-1].container, NO_CPUS.union(*pieces[piece:]))
     names = {each.container: _name(new, each.container) for each in made}
-    told = "; ".join(say("cpus.told", name=names[each.container], why=why(each, piece)) for each in made)
-    return cpus_picture(say("cpus.title"), told, _board(after, lit, rows=True))
+    told = "; ".join(ui_text("cpus.told", name=names[each.container], why=why(each, piece)) for each in made)
+    return cpus_picture(ui_text("cpus.title"), told, _board(after, lit, rows=True))
 
 
 def came(machine: Machine, pod: Pod) -> tuple[Machine, list[CPUDecision], str]:
@@ -49,7 +49,7 @@ def came(machine: Machine, pod: Pod) -> tuple[Machine, list[CPUDecision], str]:
     if admission.refusal is None:
         return after, made, ""
     error = next((each.error for each in made if each.error), admission.refusal.message)
-    return after, made, say("cpus.why.refused", error=error)
+    return after, made, ui_text("cpus.why.refused", error=error)
 
 
 def _without(machine: Machine, pod: str, container: str, later: CPUSet) -> Machine:
@@ -79,7 +79,7 @@ def side_by_side(title: str, cases: Mapping[str, tuple[Machine, Pod]]) -> LivePi
         after, made, refused = came(machine, pod)
         said, own = (refused, None) if refused else (why(made[-1]), made[-1].cpus)
         shown[name] = (_board(after, own or NO_CPUS), [*_rows(after)][-1], said)
-    return LivePicture(requests_picture(title, say("cpus.cases", count=len(cases)), shown))
+    return LivePicture(requests_picture(title, ui_text("cpus.cases", count=len(cases)), shown))
 
 
 def _board(machine: Machine, lit: frozenset[int] = NO_CPUS, rows: bool = False) -> CPUBoard:
@@ -104,10 +104,14 @@ def _rows(machine: Machine) -> Iterator[May]:
             get_pod_qos(record.pod).qos_class,
         )
         for c in containers:
-            about = say("cpus.asks", qos=qos, cpu=c.requests[CPU]) if CPU in c.requests else qos
+            about = ui_text("cpus.asks", qos=qos, cpu=c.requests[CPU]) if CPU in c.requests else qos
             its = (cpus.cpus_of(uid, c.name) if cpus.policy else every) if record.active else None
             yield May(
-                _name(record.pod, c.name), about, its, bool(cpus.assigned(uid, c.name)), say("cpus.refused")
+                _name(record.pod, c.name),
+                about,
+                its,
+                bool(cpus.assigned(uid, c.name)),
+                ui_text("cpus.refused"),
             )
 
 
@@ -122,7 +126,7 @@ def why(decision: CPUDecision, piece: int = 99) -> str:
     for step in steps(decision)[:piece]:
         kinds.setdefault(step.what, []).append(step.cpus)
     taken = [
-        say(
+        ui_text(
             f"cpus.{'step' if len(pieces) == 1 else 'steps'}.{what}",
             count=len(pieces),
             cpus=format_cpus(NO_CPUS.union(*pieces)),
@@ -130,10 +134,10 @@ def why(decision: CPUDecision, piece: int = 99) -> str:
         for what, pieces in kinds.items()
     ]
     still = sum(len(step.cpus) for step in steps(decision)[piece:])
-    said = [say("cpus.gets", pieces=", ".join(taken))] * bool(taken)
-    said += [say("cpus.needed", count=still)] * bool(still)
+    said = [ui_text("cpus.gets", pieces=", ".join(taken))] * bool(taken)
+    said += [ui_text("cpus.needed", count=still)] * bool(still)
     about = {"steps": "; ".join(said), "because": decision.qos.because}
-    return say(f"cpus.why.{decision.reason}", qos=decision.qos.qos_class, **about)
+    return ui_text(f"cpus.why.{decision.reason}", qos=decision.qos.qos_class, **about)
 
 
 def cpus_picture(title: str, sentence: str, board: CPUBoard, *more: Part, width: float = WIDTH) -> Picture:
@@ -167,4 +171,6 @@ def _legend(*boards: CPUBoard) -> Legend:
         states["reserved"] = DeviceState.RESERVED
     if any(board.withheld for board in boards):
         states["withheld"] = DeviceState.WITHHELD
-    return Legend(tones=[(say(f"cpus.is.{name}"), state, True) for name, state in states.items()], inset=2.0)
+    return Legend(
+        tones=[(ui_text(f"cpus.is.{name}"), state, True) for name, state in states.items()], inset=2.0
+    )

@@ -7,12 +7,12 @@ Up to four NUMA nodes every mask has its place; on larger machines masks of one 
 from collections.abc import Iterator, Sequence
 
 from kubedev.kubelet.topology.hints import MaskVerdict, ResourceHints, hint_count, written_out
-from kubedev.kubelet.topology.wide import WideHints
-from kubedev.views.catalogue import say
+from kubedev.kubelet.topology.implicit_hints import WideHints
+from kubedev.views.formatting import mask_words
 from kubedev.views.grammar import Card, Column, Facts, Grid, Part, Row, Words, picture
-from kubedev.views.masks import mask_words
 from kubedev.views.picture import Look, Picture, Table, table
 from kubedev.views.style import WIDTH
+from kubedev.views.texts import ui_text
 
 __all__ = ["hint_sentence", "hints_part", "hints_picture"]
 
@@ -32,7 +32,7 @@ def hints_picture(
 ) -> Picture:
     """Draw the hints of all resources that one container (or pod) asks for."""
     sentence = "; ".join(hint_sentence(resource) for resource in resources) + "."
-    return picture(say("hints.title"), sentence, hints_part(resources, numa_nodes), width)
+    return picture(ui_text("hints.title"), sentence, hints_part(resources, numa_nodes), width)
 
 
 def hints_part(
@@ -47,23 +47,25 @@ def hints_part(
 def hint_sentence(resource: ResourceHints) -> str:
     """Say what a resource answers."""
     if resource.hints is None:
-        return say("hints.sentence.null", resource=resource.resource)
+        return ui_text("hints.sentence.null", resource=resource.resource)
     if not resource.hints:
-        return say("hints.sentence.empty", resource=resource.resource, request=resource.request)
+        return ui_text("hints.sentence.empty", resource=resource.resource, request=resource.request)
     preferred = [
         mask_words(hint.numa_node_affinity) for hint in written_out(resource.hints) if hint.preferred
     ]
-    listed = " ".join(preferred[:4]) + " …" * (len(preferred) > 4) or say("hints.none")
+    listed = " ".join(preferred[:4]) + " …" * (len(preferred) > 4) or ui_text("hints.none")
     if isinstance(resource.hints, WideHints):
-        return say(
+        return ui_text(
             "hints.sentence.wide",
-            count=f"{hint_count(resource.hints):,}" if hint_count(resource.hints) else say("hints.uncounted"),
+            count=f"{hint_count(resource.hints):,}"
+            if hint_count(resource.hints)
+            else ui_text("hints.uncounted"),
             nodes=len(resource.hints.nodes),
             resource=resource.resource,
             request=resource.request,
             preferred=listed,
         )
-    return say(
+    return ui_text(
         "hints.sentence",
         count=hint_count(resource.hints),
         total=len(resource.masks),
@@ -76,14 +78,14 @@ def hint_sentence(resource: ResourceHints) -> str:
 def _label(resource: ResourceHints) -> Part:
     least = ""
     if resource.min_affinity_size is not None:
-        least = say("hints.smallest", request=resource.request, size=resource.min_affinity_size)
-    asks = Words(say("hints.request", request=resource.request), "muted", tooltip=least)
+        least = ui_text("hints.smallest", request=resource.request, size=resource.min_affinity_size)
+    asks = Words(ui_text("hints.request", request=resource.request), "muted", tooltip=least)
     return Column(Words(resource.resource, bold=True), asks, gap=2)
 
 
 def _masks(resource: ResourceHints, judged: int | None, by_mask: bool) -> Part:
     if not resource.masks:
-        return Words(say(f"hints.reason.{resource.reason}"), "muted")
+        return Words(ui_text(f"hints.reason.{resource.reason}"), "muted")
     if not by_mask:
         return Grid(*_sizes(resource), across=8, gap=8)
     shown = len(resource.masks) if judged is None else judged
@@ -92,8 +94,8 @@ def _masks(resource: ResourceHints, judged: int | None, by_mask: bool) -> Part:
 
 
 def _mask(resource: ResourceHints, verdict: MaskVerdict, *, seen: bool) -> Card:
-    counts, words = verdict.counts, say(f"hints.{verdict.verdict}", count=verdict.counts.left_out)
-    why = say(
+    counts, words = verdict.counts, ui_text(f"hints.{verdict.verdict}", count=verdict.counts.left_out)
+    why = ui_text(
         "hints.why",
         mask=mask_words(counts.mask),
         all=counts.all,
@@ -102,7 +104,7 @@ def _mask(resource: ResourceHints, verdict: MaskVerdict, *, seen: bool) -> Card:
         request=resource.request,
         verdict=verdict.verdict,
     )
-    free = say("hints.counts", available=counts.available, all=counts.all)
+    free = ui_text("hints.counts", available=counts.available, all=counts.all)
     return Card(
         mask_words(counts.mask),
         Words(words if seen else _NOT_YET, bold=seen and verdict.verdict == "preferred"),
@@ -123,9 +125,11 @@ def _sizes(resource: ResourceHints) -> Iterator[Card]:
         look: Look = "preferred" if preferred else "plain" if possible else "impossible"
         verdict = "preferred" if preferred else "not preferred" if possible else "too few"
         yield Card(
-            say("hints.size", size=size),
-            Words(say(f"hints.{verdict}"), bold=bool(preferred)),
-            Words(say("hints.of", some=preferred or possible or len(verdicts), count=len(verdicts)), "muted"),
+            ui_text("hints.size", size=size),
+            Words(ui_text(f"hints.{verdict}"), bold=bool(preferred)),
+            Words(
+                ui_text("hints.of", some=preferred or possible or len(verdicts), count=len(verdicts)), "muted"
+            ),
             look=look,
             key=f"hint/{resource.resource}/size/{size}",
         )
@@ -147,6 +151,6 @@ def _table(resources: Sequence[ResourceHints]) -> Table:
                 )
             )
         if not resource.masks:
-            reason = say(f"hints.reason.{resource.reason}")
+            reason = ui_text(f"hints.reason.{resource.reason}")
             rows.append((resource.resource, str(resource.request), "", "", "", "", reason))
     return table("hints", "resource request mask all available reusable verdict", rows)

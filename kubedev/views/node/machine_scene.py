@@ -3,13 +3,13 @@
 from collections.abc import Mapping
 
 from kubedev.api.names import MEMORY
-from kubedev.kubelet.devices.holdings import who_holds
+from kubedev.core.holdings import who_holds
 from kubedev.kubelet.kubelet_state import KubeletState
-from kubedev.views.catalogue import say
 from kubedev.views.node.numa import CpuView, NumaBoard, NumaNodeView, numa_part
 from kubedev.views.part import Part
 from kubedev.views.path.state import DeviceView, ResourceView
 from kubedev.views.style import DeviceState
+from kubedev.views.texts import ui_text
 
 __all__ = ["device_views", "machine_board", "machine_part"]
 
@@ -32,7 +32,7 @@ def machine_board(kubelet: KubeletState, mask: int | None = None) -> NumaBoard:
         cpu: DeviceState.RESERVED if cpu in cpus.default else DeviceState.WITHHELD
         for cpu in (cpus.policy.reserved if cpus.policy else ())
     }
-    owners |= dict.fromkeys(reserved, say("board.system"))
+    owners |= dict.fromkeys(reserved, ui_text("board.system"))
     memory = {node: at.memory_map[MEMORY] for node, at in kubelet.memory.machine.items()}
     nodes = tuple(
         NumaNodeView(

@@ -7,12 +7,12 @@ from itertools import islice
 from kubedev.kubelet.topology.hints import TopologyHint, hint_count
 from kubedev.kubelet.topology.merge import Candidate, Merge, Permutation, permutation_count, permutations
 from kubedev.kubelet.topology.topology import PolicyDecision
-from kubedev.views.catalogue import say
+from kubedev.views.formatting import mask_words
 from kubedev.views.grammar import Card, Column, Facts, Part, Row, Words, picture
-from kubedev.views.masks import mask_words
 from kubedev.views.parts.listing import Entry, Listing
 from kubedev.views.picture import Look, Picture, Table, table
 from kubedev.views.style import SIZE_TITLE, WIDTH
+from kubedev.views.texts import ui_text
 
 __all__ = [
     "MOST_PERMUTATIONS",
@@ -48,18 +48,18 @@ def try_permutations(merge: Merge, most: int = MOST_PERMUTATIONS) -> tuple[Tried
     for number, permutation in enumerate(islice(permutations(merge.filtered, merge.numa), most), 1):
         hint = permutation.merged
         if not hint.numa_node_affinity:
-            tried.append(Tried(number, permutation, False, say("merge.no-nodes")))
+            tried.append(Tried(number, permutation, False, ui_text("merge.no-nodes")))
             continue
         candidate = Candidate(hint, 1, merge.rank(hint.numa_node_affinity, hint.preferred))
         if best is None:
-            because, wins = say("merge.first"), True
+            because, wins = ui_text("merge.first"), True
         elif field := best.loses_by(candidate):
-            because, wins = say(f"merge.because.{field}"), True
+            because, wins = ui_text(f"merge.because.{field}"), True
         else:
             behind = candidate.loses_by(best)
-            because, wins = say(f"merge.behind.{behind}" if behind else "merge.not better"), False
+            because, wins = ui_text(f"merge.behind.{behind}" if behind else "merge.not better"), False
         if not hint.preferred and all(each.preferred for each in permutation.hints):
-            because = say("merge.differ", because=because)
+            because = ui_text("merge.differ", because=because)
         best = candidate if wins else best
         tried.append(Tried(number, permutation, wins, because))
     return tuple(tried)
@@ -78,23 +78,23 @@ def merge_picture(
     """
     shown = others or (decision,)
     cards = [policy_card(each, chosen=each.policy == decision.policy) for each in shown]
-    policies = Card(say("merge.policies"), *cards)
+    policies = Card(ui_text("merge.policies"), *cards)
     body: Part = policies
     if decision.merge is not None:
         body = Column(_count(decision.merge), Row(_merge(decision.merge, step), policies, shares=(2, 1)))
-    sentence = say(
+    sentence = ui_text(
         "merge.sentence",
         policy=decision.policy,
         mask=mask_words(decision.hint.numa_node_affinity),
         preferred=preferred_words(decision.hint),
         outcome=_outcome(decision),
     )
-    return picture(say("merge.title"), sentence, Column(body, Facts(_policy_table(shown))), width)
+    return picture(ui_text("merge.title"), sentence, Column(body, Facts(_policy_table(shown))), width)
 
 
 def preferred_words(hint: TopologyHint) -> str:
     """Return whether a hint is preferred, in words."""
-    return say("merge.is.preferred" if hint.preferred else "merge.not.preferred")
+    return ui_text("merge.is.preferred" if hint.preferred else "merge.not.preferred")
 
 
 def hint_words(hint: TopologyHint) -> str:
@@ -103,14 +103,14 @@ def hint_words(hint: TopologyHint) -> str:
 
 
 def _outcome(decision: PolicyDecision) -> str:
-    return say("merge.admitted" if decision.admit else "merge.refused")
+    return ui_text("merge.admitted" if decision.admit else "merge.refused")
 
 
 def policy_card(decision: PolicyDecision, *more: str, chosen: bool = False, error: str = "") -> Card:
     """What a policy decides, and what else is to be said of it; an `error` of the allocation refuses the pod, too."""
     mask = mask_words(decision.hint.numa_node_affinity)
-    why = say("merge.policies.why", mask=mask, preferred=preferred_words(decision.hint))
-    why = say("merge.policies.none") if decision.merge is None else why
+    why = ui_text("merge.policies.why", mask=mask, preferred=preferred_words(decision.hint))
+    why = ui_text("merge.policies.none") if decision.merge is None else why
     admit = decision.admit and not error
     look: Look = "lit" if chosen else "plain" if admit else "impossible"
     outcome = Words(("✓ " if admit else "✕ ") + (error or _outcome(decision)))
@@ -120,21 +120,27 @@ def policy_card(decision: PolicyDecision, *more: str, chosen: bool = False, erro
 
 def _count(merge: Merge) -> Card:
     total = permutation_count(merge.filtered)
-    words = say("merge.count", count=f"{total:,}") if total != 1 else say("merge.count.one")
+    words = ui_text("merge.count", count=f"{total:,}") if total != 1 else ui_text("merge.count.one")
     factors = [
-        say("merge.factor", count=hint_count(r.hints) or say("hints.uncounted"), resource=r.resource or "-")
+        ui_text(
+            "merge.factor",
+            count=hint_count(r.hints) or ui_text("hints.uncounted"),
+            resource=r.resource or "-",
+        )
         for r in merge.filtered
         if r.resource
     ]
-    product = say("merge.product", product=" × ".join(factors)) if factors else ""
+    product = ui_text("merge.product", product=" × ".join(factors)) if factors else ""
     if total <= MOST_PERMUTATIONS:
-        remark = say("merge.few")
+        remark = ui_text("merge.few")
     elif merge.searched:
-        remark = say("merge.searched")
+        remark = ui_text("merge.searched")
     else:
         seconds = total / _PER_SECOND
         unit = "hours" if seconds > 7200 else "minutes" if seconds > 120 else "seconds"
-        remark = say("merge.many", time=say(f"merge.{unit}")) if seconds >= 1 else say("merge.quick")
+        remark = (
+            ui_text("merge.many", time=ui_text(f"merge.{unit}")) if seconds >= 1 else ui_text("merge.quick")
+        )
     number = Words(words, bold=True, size=SIZE_TITLE)
     return Card(
         "", Row(number, Words(product, "muted"), shares=(0, 1), middle=True, gap=18), Words(remark, "muted")
@@ -154,16 +160,16 @@ def _permutations(tried: Sequence[Tried], step: int) -> Part:
     best = max((t.number for t in tried[:step] if t.best), default=0)
     window = ""
     if len(tried) > _ROWS:
-        window = say("merge.window", first=start + 1, last=start + _ROWS, total=f"{len(tried):,}")
+        window = ui_text("merge.window", first=start + 1, last=start + _ROWS, total=f"{len(tried):,}")
         if best and not start < best <= start + _ROWS:
-            window = say("merge.window.best", best=f"{best:,}", window=window)
+            window = ui_text("merge.window.best", best=f"{best:,}", window=window)
     entries = [
         _tried(item, done=item.number <= step, best=item.number == best)
         for item in tried[start : start + _ROWS]
     ]
     corner = [Words(window, "muted")] if window else []
     listing = Listing(*entries, mono=(1, 2))
-    return Card(say("merge.permutations"), listing, Facts(_permutation_table(tried)), corner=corner)
+    return Card(ui_text("merge.permutations"), listing, Facts(_permutation_table(tried)), corner=corner)
 
 
 def _tried(item: Tried, *, done: bool, best: bool) -> Entry:
@@ -181,14 +187,14 @@ def _candidates(merge: Merge, rows: int) -> Part:
     entries = []
     for n, candidate in enumerate(shown):
         behind = candidate.loses_by(shown[0])
-        why = say(f"merge.behind.{behind}") if behind else say("merge.best")
+        why = ui_text(f"merge.behind.{behind}") if behind else ui_text("merge.best")
         share = candidate.permutations / most
         cells = (hint_words(candidate.hint), share, f"{candidate.permutations:,}", why)
         entries.append(Entry(cells, lit=n == 0, quiet=n > 0))
-    window = say("merge.window", first=1, last=rows, total=len(candidates))
+    window = ui_text("merge.window", first=1, last=rows, total=len(candidates))
     corner = [Words(window, "muted")] if len(candidates) > rows else []
-    listing: Part = Listing(*entries, mono=(0,)) if entries else Words(say("hints.none"), "muted")
-    return Card(say("merge.candidates"), listing, Facts(_candidate_table(merge)), corner=corner)
+    listing: Part = Listing(*entries, mono=(0,)) if entries else Words(ui_text("hints.none"), "muted")
+    return Card(ui_text("merge.candidates"), listing, Facts(_candidate_table(merge)), corner=corner)
 
 
 def _permutation_table(tried: Sequence[Tried]) -> Table:
@@ -208,7 +214,7 @@ def _candidate_table(merge: Merge) -> Table:
     rows = tuple(
         (
             mask_words(c.hint.numa_node_affinity),
-            say("table.yes" if c.hint.preferred else "table.no"),
+            ui_text("table.yes" if c.hint.preferred else "table.no"),
             f"{c.permutations:,}",
         )
         for c in merge.candidates[:200]

@@ -3,15 +3,15 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from kubedev.views.catalogue import say
+from kubedev.views.formatting import mask_words
 from kubedev.views.grammar import Block, Card, Column, Facts, Grid, Part, Row, Words, picture
-from kubedev.views.masks import mask_words
 from kubedev.views.parts.cells import Cells, Legend
 from kubedev.views.parts.cells import Device as Shown
-from kubedev.views.path.devices import device_state, device_words, numa_text, short_names
+from kubedev.views.path.device_labels import device_state, device_words, numa_text, short_names
 from kubedev.views.path.state import DeviceView, ResourceView
 from kubedev.views.picture import Band, Look, Mark, Picture, Table, table
 from kubedev.views.style import ON_A_NODE, WIDTH, DeviceState
+from kubedev.views.texts import ui_text
 
 __all__ = ["CpuView", "NumaBoard", "NumaNodeView", "numa_part", "numa_picture"]
 
@@ -47,7 +47,7 @@ class NumaBoard:
 
 def numa_picture(board: NumaBoard, width: float = WIDTH) -> Picture:
     """Draw the machine: NUMA nodes side by side, from five on in two rows."""
-    return picture(board.title or say("numa.title"), _sentence(board), numa_part(board), width)
+    return picture(board.title or ui_text("numa.title"), _sentence(board), numa_part(board), width)
 
 
 def numa_part(board: NumaBoard, clicks: Mapping[str, str] | None = None) -> Part:
@@ -63,7 +63,7 @@ def numa_part(board: NumaBoard, clicks: Mapping[str, str] | None = None) -> Part
         ),
         key=lambda shown: shown.group,
     )
-    between = [Card(say("numa.between"), Cells(*loose, high=40.0), look="plain")] if loose else []
+    between = [Card(ui_text("numa.between"), Cells(*loose, high=40.0), look="plain")] if loose else []
     kept = {cpu.reserved for node in board.nodes for cpu in node.cpus}
     reserved = [state for state in (DeviceState.RESERVED, DeviceState.WITHHELD) if state in kept]
     facts = map(Facts, (_table(board), _devices(board)))
@@ -94,18 +94,18 @@ def _node(board: NumaBoard, node: NumaNodeView, named: _Named) -> Card:
     high = 40.0 if many or len(board.nodes) > 2 else 66.0
     if any(other.cpus for other in board.nodes):
         cells = [_cpu(cpu) for cpu in node.cpus]
-        sections.append(_section(say("numa.cpus"), _free(cells), len(cells), Cells(*cells, high=40.0)))
+        sections.append(_section(ui_text("numa.cpus"), _free(cells), len(cells), Cells(*cells, high=40.0)))
     for resource in board.resources:
         cells = [named.shown(resource, device) for device in _here(node, resource)]
         sections.append(_section(resource.name, _free(cells), len(cells), Cells(*cells, high=high)))
     if node.memory:
         free, total = node.memory
-        words = say("numa.memory.free", free=_bytes(free), total=_bytes(total))
-        heads = Row(Words(say("numa.memory"), "muted"), Words(words, anchor="end"), shares=(1, 1))
+        words = ui_text("numa.memory.free", free=_bytes(free), total=_bytes(total))
+        heads = Row(Words(ui_text("numa.memory"), "muted"), Words(words, anchor="end"), shares=(1, 1))
         sections.append(Column(heads, _Meter(1 - free / total if total else 0.0), gap=4))
     inside = board.mask is not None and bool(board.mask >> node.id & 1)
-    corner = [Words(say("numa.mask"), "accent", bold=True)] * inside
-    corner.append(Words(say("numa.socket", socket=node.socket), "muted"))
+    corner = [Words(ui_text("numa.mask"), "accent", bold=True)] * inside
+    corner.append(Words(ui_text("numa.socket", socket=node.socket), "muted"))
     look: Look = "mask" if inside else "plain"
     return Card(
         numa_text((node.id,)), Column(*sections, gap=8), look=look, corner=corner, key=f"numa/{node.id}"
@@ -113,13 +113,13 @@ def _node(board: NumaBoard, node: NumaNodeView, named: _Named) -> Card:
 
 
 def _section(name: str, free: int, total: int, cells: Cells) -> Column:
-    words = Words(say("numa.some.free", free=free, total=total), anchor="end")
+    words = Words(ui_text("numa.some.free", free=free, total=total), anchor="end")
     return Column(Row(Words(name, "muted"), words, shares=(1, 0)), cells, gap=4)
 
 
 def _cpu(cpu: CpuView) -> Shown:
     state = cpu.reserved or (DeviceState.ALLOCATED if cpu.owner else DeviceState.FREE)
-    tip = say("numa.cpu.owned" if cpu.owner else "numa.cpu", id=cpu.id, state=state.word, owner=cpu.owner)
+    tip = ui_text("numa.cpu.owned" if cpu.owner else "numa.cpu", id=cpu.id, state=state.word, owner=cpu.owner)
     return Shown(str(cpu.id), state, f"cpu/{cpu.id}", tooltip=tip)
 
 
@@ -157,22 +157,24 @@ def _bytes(number: int) -> str:
 def _sentence(board: NumaBoard) -> str:
     rows = {node.id: _counts(board, node) for node in board.nodes}
     words = [
-        say(
+        ui_text(
             "numa.node.free",
             node=node,
-            what=", ".join(say("numa.free", count=r[1], what=r[0]) for r in found),
+            what=", ".join(ui_text("numa.free", count=r[1], what=r[0]) for r in found),
         )
         for node, found in rows.items()
         if board.mask is None or board.mask >> node & 1
     ]
     if board.mask is None:
-        return say("numa.sentence", free="; ".join(words))
-    return say("numa.sentence.mask", mask=mask_words(board.mask), free="; ".join(words))
+        return ui_text("numa.sentence", free="; ".join(words))
+    return ui_text("numa.sentence.mask", mask=mask_words(board.mask), free="; ".join(words))
 
 
 def _counts(board: NumaBoard, node: NumaNodeView) -> list[tuple[str, int, int]]:
     """What is free on a NUMA node, and how much there is."""
-    cpus = [(say("numa.cpus"), sum(not cpu.owner for cpu in node.cpus), len(node.cpus))] if node.cpus else []
+    cpus = (
+        [(ui_text("numa.cpus"), sum(not cpu.owner for cpu in node.cpus), len(node.cpus))] if node.cpus else []
+    )
     here = [(resource.name, _here(node, resource)) for resource in board.resources]
     return [
         *cpus,
@@ -187,7 +189,7 @@ def _table(board: NumaBoard) -> Table:
         rows += [(*ids, name, str(free), str(total)) for name, free, total in _counts(board, node)]
         if node.memory:
             free, total = map(_bytes, node.memory)
-            rows.append((*ids, say("numa.memory"), free, total))
+            rows.append((*ids, ui_text("numa.memory"), free, total))
     return table("numa.board", "numa socket what free total", rows)
 
 

@@ -5,12 +5,12 @@ from kubedev.cluster.history import HasHistory
 from kubedev.cluster.state import ClusterState
 from kubedev.kubelet.pressure.eviction import EvictionRound
 from kubedev.kubelet.pressure.ranking import Ranking
-from kubedev.views.catalogue import say
 from kubedev.views.grammar import Card, Facts, Row, picture
-from kubedev.views.node.gauge import Gauge, Look, Memory, gi
-from kubedev.views.node.ranking import Order, order
+from kubedev.views.node.eviction_ranking import Order, order
+from kubedev.views.node.memory_gauge import Gauge, Look, Memory, gi
 from kubedev.views.picture import Picture, table
 from kubedev.views.style import WIDTH
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.stage import Frame, Stage
 
 __all__ = ["draw", "evictions", "looks", "pressure_picture", "show"]
@@ -68,7 +68,7 @@ def draw(lab: HasHistory, until: float = 300, who: bool = False, upto: int | Non
     if who and seen:
         decided = [found.ranking for found, _ in _rounds(lab)[:upto] if found.kills]
         ranking = decided[-1] if decided else _ranking(seen[-1][1])
-    return pressure_picture(say("pressure.title"), _told(memory), memory, ranking)
+    return pressure_picture(ui_text("pressure.title"), _told(memory), memory, ranking)
 
 
 def show(lab: HasHistory, until: float = 300, who: bool = False) -> Stage:
@@ -90,15 +90,15 @@ def _told(memory: Memory) -> str:
     gauge = memory.gauge
     if not memory.looks:
         terms = " - ".join(map(gi, (gauge.capacity, *(amount for _, amount in gauge.kept))))
-        return say("pressure.sum", sum=terms, allocatable=gi(gauge.allocatable))
+        return ui_text("pressure.sum", sum=terms, allocatable=gi(gauge.allocatable))
     now = memory.looks[-1]
     said = [
-        say("pressure.told", at=f"{now.at:g}", used=gi(now.used), available=gi(gauge.capacity - now.used))
+        ui_text("pressure.told", at=f"{now.at:g}", used=gi(now.used), available=gi(gauge.capacity - now.used))
     ]
-    said += [say("pressure.told.waits")] * now.waits
-    said += [say("pressure.told.is", conditions=", ".join(now.conditions))] * bool(now.conditions)
+    said += [ui_text("pressure.told.waits")] * now.waits
+    said += [ui_text("pressure.told.is", conditions=", ".join(now.conditions))] * bool(now.conditions)
     gone = [name for look in memory.looks for name in look.evicted]
-    said += [say("pressure.told.evicted", pods=", ".join(gone))] * bool(gone)
+    said += [ui_text("pressure.told.evicted", pods=", ".join(gone))] * bool(gone)
     return " ".join(said)
 
 
@@ -107,7 +107,7 @@ def pressure_picture(
 ) -> Picture:
     """Draw a node's memory and, if it is asked for, who would go first, or the order of the last eviction."""
     when = [look.at for look in memory.looks if look.evicted]
-    head = say("pressure.order.then", at=f"{when[-1]:g}") if when else say("pressure.order")
+    head = ui_text("pressure.order.then", at=f"{when[-1]:g}") if when else ui_text("pressure.order")
     who = [Card(head, Order(ranking))] if ranking and ranking.ranked else []
     rows = [
         (f"{e.at:g}", gi(e.used), *map(", ".join, (e.conditions, e.taints, e.evicted))) for e in memory.looks

@@ -5,11 +5,11 @@ from dataclasses import dataclass
 from itertools import accumulate, pairwise
 from typing import Literal
 
-from kubedev.views.catalogue import say
 from kubedev.views.grammar import Block, Part, Words, line_height, stacked
 from kubedev.views.parts.cells import Device
 from kubedev.views.picture import Band, Line, Mark, Table, Text
 from kubedev.views.style import flow, text_width
+from kubedev.views.texts import ui_text
 
 __all__ = ["Board", "BoardRow", "Decision", "Decisions", "Head"]
 
@@ -151,7 +151,7 @@ class Board(Part):
         )
 
     def about(self) -> str:
-        return say("grammar.board", rows=len(self.rows), columns=len(self.heads))
+        return ui_text("grammar.board", rows=len(self.rows), columns=len(self.heads))
 
 
 @dataclass(frozen=True, slots=True)
@@ -204,10 +204,10 @@ class Decisions(Part):
         return 26 + max((text_width(step.rule, bold=True) for step in self.steps), default=0.0) + 218
 
     def about(self) -> str:
-        return say("grammar.decisions", count=len(self.steps))
+        return ui_text("grammar.decisions", count=len(self.steps))
 
     def tables(self) -> tuple[Table, ...]:
-        heads = (say("table.rule"), say("table.taken"), say("table.why"))
+        heads = (ui_text("table.rule"), ui_text("table.taken"), ui_text("table.why"))
         rows = tuple((step.rule, step.what, step.why) for step in self.steps)
         return (Table(self.caption, heads, rows),) if self.caption else ()
 

@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from functools import cached_property
 from itertools import groupby
 
-from kubedev.views.catalogue import say
 from kubedev.views.controls import Action
 from kubedev.views.grammar import Block, Part, line_height
 from kubedev.views.part import Kept
@@ -14,6 +13,7 @@ from kubedev.views.parts.grid import Grid as Places
 from kubedev.views.parts.grid import Group, lay_out
 from kubedev.views.picture import Band, Cell, Line, Mark, Text
 from kubedev.views.style import DeviceState, flow, text_width
+from kubedev.views.texts import ui_text
 
 __all__ = ["Cells", "Device", "Legend"]
 
@@ -91,7 +91,7 @@ class Cells(Kept):
     def _owners(self) -> str:
         owners = Counter(device.owner for device in self.devices if device.owner)
         listed = ", ".join(f"{owner} ({count})" for owner, count in sorted(owners.items()))
-        return say("path.in-use", owners=listed) if listed else ""
+        return ui_text("path.in-use", owners=listed) if listed else ""
 
     def least(self) -> float:
         return self._least
@@ -112,7 +112,7 @@ class Cells(Kept):
     @cached_property
     def _says(self) -> str:
         counts = Counter(device.state.word for device in self.devices)
-        return ", ".join(f"{count} {word}" for word, count in counts.items()) or say("set.none")
+        return ", ".join(f"{count} {word}" for word, count in counts.items()) or ui_text("set.none")
 
     def about(self) -> str:
         return self.says()
@@ -147,7 +147,7 @@ class Legend(Part):
             (state.word, Device("", state)) for state in states
         ]
         if preferred:
-            items.append((say("state.preferred"), Device("", DeviceState.FREE, starred=True)))
+            items.append((ui_text("state.preferred"), Device("", DeviceState.FREE, starred=True)))
         if wash:
             items.append((wash, ("wash", False)))
         items += [

@@ -2,11 +2,11 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from kubedev.views.catalogue import say
-from kubedev.views.controls import act
+from kubedev.views.controls import make_action
 from kubedev.views.part import Block, Part, line_height, word
 from kubedev.views.picture import Dots, Handle, Line, Mark, Point
 from kubedev.views.style import text_width
+from kubedev.views.texts import ui_text
 
 __all__ = ["Curve"]
 
@@ -52,7 +52,7 @@ class Curve(Part):
             named = [name for name, place in self.marks.items() if place[0] == across]
             words = ", ".join(named)
             if len(named) > 4 or text_width(words) > self.top[0] * unit:
-                words = say("curve.many", count=len(named))
+                words = ui_text("curve.many", count=len(named))
             half, row = text_width(words) / 2 + 5, 0
             middle = min(max(across * unit, half - _LEFT), self.top[0] * unit + 20 - half)
             while any(r == row and abs(middle - m) < half + text_width(w) / 2 + 5 for _, m, w, r in out):
@@ -101,7 +101,14 @@ class Curve(Part):
             limits = ((before, 0), (after, self.top[1]))
             words = f"{self.names[0]} {point[0]}, {self.names[1]} {point[1]}"
             yield Handle(
-                f"{key}/{n}", *at(*point), point, *limits, self.step, unit, act("move", point=n), words
+                f"{key}/{n}",
+                *at(*point),
+                point,
+                *limits,
+                self.step,
+                unit,
+                make_action("move", point=n),
+                words,
             )
 
     def says(self) -> str:

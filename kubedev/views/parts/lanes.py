@@ -4,11 +4,11 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 
-from kubedev.views.catalogue import say
 from kubedev.views.grammar import Row
 from kubedev.views.part import Block, Part, Words, line_height, stacked, word
 from kubedev.views.picture import Box, Dot, Look, Mark, Table
 from kubedev.views.style import flow
+from kubedev.views.texts import ui_text
 
 __all__ = ["Lanes", "Life"]
 
@@ -90,9 +90,9 @@ class Lanes(Part):
         return Block(high, draw)
 
     def about(self) -> str:
-        return say("grammar.lanes", names=", ".join(lane.name for lane in self.lanes))
+        return ui_text("grammar.lanes", names=", ".join(lane.name for lane in self.lanes))
 
     def tables(self) -> tuple[Table, ...]:
         rows = [(at, *(lane.moments[n][0] for lane in self.lanes)) for n, at in enumerate(self.moments)]
-        heads = (say("table.when"), *(lane.name for lane in self.lanes))
+        heads = (ui_text("table.when"), *(lane.name for lane in self.lanes))
         return (Table(self.caption, heads, tuple(rows)),) if self.caption else ()

@@ -3,10 +3,10 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from kubedev.views.catalogue import say
 from kubedev.views.part import Block, Part, line_height, word
 from kubedev.views.picture import Band, Dot, Dots, Line, Mark, Text
 from kubedev.views.style import flow, text_width
+from kubedev.views.texts import ui_text
 
 __all__ = ["Bar", "Bars", "Piece", "Steps"]
 
@@ -172,7 +172,7 @@ class Bars(Part):
                 yield word(f"{key}/{n}/words", *at, said, "ink" if plain else "on-accent", bold=True)
 
     def about(self) -> str:
-        return say(
+        return ui_text(
             "grammar.bars",
             labels=", ".join(bar.label for bar in self.bars if bar.label),
             top=self._number(self.top),

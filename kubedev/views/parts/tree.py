@@ -4,11 +4,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Literal
 
-from kubedev.views.catalogue import say
 from kubedev.views.grammar import Column, Row
 from kubedev.views.part import Block, Part, Words
 from kubedev.views.picture import Band, Line, Mark, Table
 from kubedev.views.style import flow, text_width
+from kubedev.views.texts import ui_text
 
 __all__ = ["Leaf", "Tree"]
 
@@ -73,8 +73,12 @@ class Tree(Part):
         return max((leaf.least() for leaf in self.leaves), default=0.0) / 0.58
 
     def about(self) -> str:
-        return say("grammar.tree", count=len(self.leaves))
+        return ui_text("grammar.tree", count=len(self.leaves))
 
     def tables(self) -> tuple[Table, ...]:
         rows = tuple((f"{'– ' * leaf.depth}{leaf.text}", leaf.note) for leaf in self.leaves)
-        return (Table(self.caption, (say("table.line"), say("table.beside")), rows),) if self.caption else ()
+        return (
+            (Table(self.caption, (ui_text("table.line"), ui_text("table.beside")), rows),)
+            if self.caption
+            else ()
+        )

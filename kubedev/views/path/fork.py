@@ -5,7 +5,6 @@ from dataclasses import dataclass
 from difflib import SequenceMatcher
 from itertools import pairwise
 
-from kubedev.views.catalogue import say
 from kubedev.views.controls import Button
 from kubedev.views.grammar import (
     Block,
@@ -20,10 +19,11 @@ from kubedev.views.grammar import (
     Words,
     picture,
 )
+from kubedev.views.parts.arrows import Arrow, Wired
 from kubedev.views.parts.cells import Cells, Device, Legend
-from kubedev.views.parts.wires import Way, Wired
 from kubedev.views.picture import Dot, Dots, Line, Look, Mark, Picture, Table, Text
 from kubedev.views.style import SIZE_HEAD, WIDTH, DeviceState, text_width
+from kubedev.views.texts import ui_text
 
 __all__ = ["End", "Event", "fork_picture"]
 
@@ -57,18 +57,18 @@ def fork_picture(shared: int, run: End, fork: End, width: float = WIDTH) -> Pict
     """Draw the run and the fork, which share the first `shared` messages."""
     pairs = _aligned(run.events, fork.events)
     about = {"first": run.name, "second": fork.name}
-    sentence = say("fork.sentence", count=shared, left=len(run.events), right=len(fork.events), **about)
+    sentence = ui_text("fork.sentence", count=shared, left=len(run.events), right=len(fork.events), **about)
     told = [
-        say("fork.differs", left=f"{name} {value}", right=f"{name} {dict(fork.numbers)[name]}", **about)
+        ui_text("fork.differs", left=f"{name} {value}", right=f"{name} {dict(fork.numbers)[name]}", **about)
         for name, value in run.numbers
         if value != dict(fork.numbers).get(name, value)
     ]
     ends = Grid(_end(run, fork, "run", "lit"), _end(fork, run, "fork", "dead"), across=2)
     rows = [(a.text if a else "", b.text if b else "") for a, b in pairs]
-    facts = Facts(Table(say("table.fork"), (run.name, fork.name), (*rows, *_numbers(run, fork))))
+    facts = Facts(Table(ui_text("table.fork"), (run.name, fork.name), (*rows, *_numbers(run, fork))))
     states = (DeviceState.FREE, DeviceState.ALLOCATED, DeviceState.UNHEALTHY)
     body = Column(facts, Card("", _History(shared, tuple(pairs))), ends, Legend(*states))
-    return picture(say("fork.title"), " ".join([sentence, *told[:1]]), body, width)
+    return picture(ui_text("fork.title"), " ".join([sentence, *told[:1]]), body, width)
 
 
 def _numbers(run: End, fork: End) -> list[tuple[str, str]]:
@@ -95,14 +95,14 @@ def _end(end: End, other: End, key: str, look: Look) -> Card:
         Card(title, Words(line, bold=line != theirs.get(title)), key=f"{key}/{title}", look="plain")
         for title, line in end.stations
     ]
-    ways = [Way(f"{key}/{a}", f"{key}/{b}") for (a, _), (b, _) in pairwise(end.stations)]
+    ways = [Arrow(f"{key}/{a}", f"{key}/{b}") for (a, _), (b, _) in pairwise(end.stations)]
     stations = Wired(Row(*cards, shares=[card.wish() for card in cards], gap=18), *ways)
     numbers = dict(other.numbers)
     lines = [_number(name, value, differs=value != numbers.get(name, value)) for name, value in end.numbers]
     below = Row(Cells(*end.devices, high=60), Column(*lines, gap=4), shares=(1.2, 1), gap=20)
     corner = [Knob(end.button, f"control/{key}")] if end.button else []
     held = Column(Space(6), stations, Space(6), below, Space(2), gap=4)
-    return Card(say("fork.end", name=end.name, about=end.about), held, corner=corner, look=look)
+    return Card(ui_text("fork.end", name=end.name, about=end.about), held, corner=corner, look=look)
 
 
 def _number(name: str, value: str, *, differs: bool) -> Row:
@@ -124,7 +124,7 @@ class _History(Part):
     pairs: tuple[tuple[Event | None, Event | None], ...]
 
     def about(self) -> str:
-        return say("fork.about", count=self.shared)
+        return ui_text("fork.about", count=self.shared)
 
     def lay(self, width: float, key: str) -> Block:
         first = _TRUNK + 44
@@ -156,7 +156,7 @@ class _History(Part):
         return Block(middle + _LANE + 10 + below, draw)
 
     def _trunk(self, key: str, x: float, at: float) -> Iterator[Mark]:
-        words = say("fork.shared", count=self.shared)
+        words = ui_text("fork.shared", count=self.shared)
         yield Line(f"{key}/trunk", ((x + 8, at), (x + _TRUNK, at)), "strong")
         dots = min(self.shared, 12)
         places = tuple((x + 8 + (_TRUNK - 24) * n / max(1, dots), at) for n in range(dots))

@@ -3,13 +3,13 @@
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import lru_cache
+from typing import Literal
 
-from kubedev.views.catalogue import say
-from kubedev.views.controls import Action, Button, act
+from kubedev.views.controls import Action, Button, make_action
 from kubedev.views.grammar import Card, Column, Grid, Knob, Part, Row, Space, Squeezed, Words
+from kubedev.views.parts.arrows import Arrow, Tag
 from kubedev.views.parts.cells import Cells, Device, Legend
-from kubedev.views.parts.wires import Tag, Way
-from kubedev.views.path.devices import device_state, device_words, numa_text, short_names
+from kubedev.views.path.device_labels import device_state, device_words, numa_text, short_names
 from kubedev.views.path.state import (
     ContainerView,
     DeviceView,
@@ -22,6 +22,7 @@ from kubedev.views.path.state import (
 )
 from kubedev.views.picture import Look
 from kubedev.views.style import ON_A_NODE, SIZE_HEAD, text_width
+from kubedev.views.texts import ui_text
 
 __all__ = ["node_card", "node_ways", "under_way"]
 
@@ -35,7 +36,7 @@ _GAPS = {True: (162.0, 68.0), False: (140.0, 66.0)}
 def node_card(state: PathState, node: NodeView | None, message: MessageView | None, *, wide: bool) -> Card:
     """Return the card of the node that is drawn in full."""
     title = Words(
-        say("path.node", name=node.name) if node else say("path.no-node"), bold=True, size=SIZE_HEAD
+        ui_text("path.node", name=node.name) if node else ui_text("path.no-node"), bold=True, size=SIZE_HEAD
     )
     if node is None:
         return Card("", title, key="node", high=235)
@@ -72,7 +73,7 @@ def node_card(state: PathState, node: NodeView | None, message: MessageView | No
 def _trouble(node: NodeView) -> list[Part]:
     """The node's conditions that mean trouble, and what keeps pods away because of them."""
     said = [
-        say(f"path.node.{what}", names=", ".join(names))
+        ui_text(f"path.node.{what}", names=", ".join(names))
         for what, names in (("conditions", node.conditions), ("taints", node.taints))
         if names
     ]
@@ -83,12 +84,12 @@ def _knob(controls: PathControls | None, label: str, key: str, action: Action) -
     """A button beside what it acts on, if there are any."""
     if controls is None:
         return []
-    what = Button(say(f"path.{label}"), action, disabled=not controls.changing)
+    what = Button(ui_text(f"path.{label}"), action, disabled=not controls.changing)
     return [Knob(what, f"control/{key}")]
 
 
 def _head(state: PathState, node: NodeView, title: Words) -> Part:
-    start = _knob(state.controls, "start-plugin", "start_plugin", act("start_plugin", node=node.name))
+    start = _knob(state.controls, "start-plugin", "start_plugin", make_action("start_plugin", node=node.name))
     return Row(title, *start, shares=(0, 0), middle=True) if start else title
 
 
@@ -96,8 +97,8 @@ def _others(state: PathState, node: NodeView) -> Part:
     """The other nodes: a button that shows the one, or their names."""
     names = [other.name for other in state.nodes if other is not node]
     if state.controls is None or len(names) != 1:
-        return Words(say("path.others", names=", ".join(names)) if names else "", "muted", anchor="end")
-    show = Button(names[0], act("show_node", node=names[0]))
+        return Words(ui_text("path.others", names=", ".join(names)) if names else "", "muted", anchor="end")
+    show = Button(names[0], make_action("show_node", node=names[0]))
     return Row(Space(), Knob(show, "control/show_node"), shares=(1, 0), gap=0)
 
 
@@ -122,7 +123,7 @@ def _shown_containers(node: NodeView, message: MessageView | None) -> list[Conta
 
 def _plugins(state: PathState, node: NodeView, message: MessageView | None) -> list[Part]:
     if not node.plugins:
-        return [Card(say("path.plugin.none"), look="dead", high=_HIGH)]
+        return [Card(ui_text("path.plugin.none"), look="dead", high=_HIGH)]
     shown = _shown_plugins(node, message)
     about, alone = _about(message, "plugin"), len(node.plugins) == 1
     cards: list[Part] = [
@@ -153,11 +154,11 @@ def _plugin(
 ) -> Card:
     """One plugin; where it is alone its resource is told by the devices, and its box says what it is."""
     running = _running(plugin)
-    kill = act("kill_plugin", resource=plugin.resource, node=node)
-    state = _line(running if plugin.alive else say("path.plugin.dead"), decision)
+    kill = make_action("kill_plugin", resource=plugin.resource, node=node)
+    state = _line(running if plugin.alive else ui_text("path.plugin.dead"), decision)
     look: Look = "lit" if lit else "plain" if plugin.alive else "dead"
     return Card(
-        say("path.plugin") if alone else plugin.resource,
+        ui_text("path.plugin") if alone else plugin.resource,
         *([Words(plugin.socket, "muted", mono=True)] if alone else []),
         *([state] if alone or not plugin.alive else []),
         look=look,
@@ -171,8 +172,8 @@ def _plugin(
 def _running(plugin: PluginView) -> str:
     """How it runs; before it serves nobody knows whether it is a process."""
     if plugin.pid is not None:
-        return say("path.plugin.pid", pid=plugin.pid)
-    return say("path.plugin.memory") if plugin.socket else say("path.plugin.starts")
+        return ui_text("path.plugin.pid", pid=plugin.pid)
+    return ui_text("path.plugin.memory") if plugin.socket else ui_text("path.plugin.starts")
 
 
 def _plugin_key(plugin: PluginView) -> str:
@@ -187,7 +188,7 @@ def _more(names: Iterable[str]) -> list[Part]:
     listed = list(names)
     if not listed:
         return []
-    return [Words(say("path.more", count=len(listed), names=", ".join(listed)), "muted")]
+    return [Words(ui_text("path.more", count=len(listed), names=", ".join(listed)), "muted")]
 
 
 @lru_cache(16)
@@ -201,20 +202,23 @@ def _kubelet(
 ) -> Card:
     """The kubelet, with its socket while it is there, and what it does."""
     socket = [Words("kubelet.sock", "muted", mono=True)] if serves else []
-    restart = _knob(controls, "restart", "restart_kubelet", act("restart_kubelet", node=node))
-    words, look = _line(doing, decision), "lit" if lit else "plain"
-    return Card(say("path.kubelet"), *socket, words, look=look, key="box/kubelet", high=_HIGH, corner=restart)  # type: ignore[arg-type]
+    restart = _knob(controls, "restart", "restart_kubelet", make_action("restart_kubelet", node=node))
+    words = _line(doing, decision)
+    look: Literal["lit", "plain"] = "lit" if lit else "plain"
+    return Card(
+        ui_text("path.kubelet"), *socket, words, look=look, key="box/kubelet", high=_HIGH, corner=restart
+    )
 
 
 def _containers(node: NodeView, message: MessageView | None) -> list[Part]:
     if not node.containers:
-        return [Card(say("path.container.none"), look="dead", high=_HIGH)]
+        return [Card(ui_text("path.container.none"), look="dead", high=_HIGH)]
     shown = _shown_containers(node, message)
     if len(node.containers) == 1:
         return [_container(shown[0], (), *_part_in(message, _takes_part(shown[0], message)))]
     cards = [_container(each, _told_apart(each, node), _takes_part(each, message), None) for each in shown]
     hidden = [f"{each.pod}/{each.name}" for each in node.containers if each not in shown]
-    more = Words(say("path.more.count", count=len(hidden)), "muted", tooltip=", ".join(hidden))
+    more = Words(ui_text("path.more.count", count=len(hidden)), "muted", tooltip=", ".join(hidden))
     return [*cards, *[more] * bool(hidden)]
 
 
@@ -239,9 +243,9 @@ def _container(
 ) -> Card:
     """One container with its pod and its state; among others it has its `short` names, and nothing else."""
     pid = container.pid
-    running = say("path.plugin.memory") if pid is None else say("path.plugin.pid", pid=pid)
-    state = running if container.running else say("path.container.ended")
-    pod = Words(say("path.container.of", pod=container.pod), "muted")
+    running = ui_text("path.plugin.memory") if pid is None else ui_text("path.plugin.pid", pid=pid)
+    state = running if container.running else ui_text("path.container.ended")
+    pod = Words(ui_text("path.container.of", pod=container.pod), "muted")
     return Card(
         short[0] if short else container.name,
         *([] if short else [pod, _line(state, decision)]),
@@ -256,7 +260,7 @@ def _container(
 
 def _resources(state: PathState, node: NodeView, *, told: bool) -> Part:
     if not node.resources:
-        return Words(say("path.no-devices"), "muted")
+        return Words(ui_text("path.no-devices"), "muted")
     alone = len(node.resources) == 1
     acts = state.controls is not None and state.controls.changing
     how = {"told": told, "alone": alone, "acts": acts, "status": state.status}
@@ -271,23 +275,23 @@ def _resource(
     if not status:
         words = ""
     elif resource.capacity is None:
-        words = say("path.resource.absent")
+        words = ui_text("path.resource.absent")
     else:
-        words = say("path.resource", capacity=resource.capacity, allocatable=resource.allocatable)
+        words = ui_text("path.resource", capacity=resource.capacity, allocatable=resource.allocatable)
     healthy, used = (
         sum(d.healthy for d in resource.devices),
         sum(d.owner != "" for d in resource.devices),
     )
     known = len(resource.devices)
-    same = "" if known == resource.capacity or not status else say("path.resource.known", known=known)
-    counts = same + say("path.resource.counts", healthy=healthy, used=used) if status else ""
+    same = "" if known == resource.capacity or not status else ui_text("path.resource.known", known=known)
+    counts = same + ui_text("path.resource.counts", healthy=healthy, used=used) if status else ""
     name = Words(resource.name, bold=True)
     said = Words(words, "accent" if told else "ink", bold=told, key=f"status/{resource.name}")
     counted = Words(counts, "muted", anchor="end" if alone else "start", key=f"counts/{resource.name}")
     beside_others = Column(name, said, *[counted] * bool(same), gap=0)
     head = Row(name, said, counted, shares=(0, 0, 1), gap=16) if alone else beside_others
     gone = any(device.gone for device in resource.devices)
-    lines = [Words(say("path.gone"), "muted")] if gone else []
+    lines = [Words(ui_text("path.gone"), "muted")] if gone else []
     shown = [_cells(node, resource.name, resource.devices, acts=acts)] if resource.devices else []
     return Column(head, *shown, *lines, gap=4)
 
@@ -304,7 +308,9 @@ def _cells(node: str, resource: str, devices: tuple[DeviceView, ...], *, acts: b
 
 @lru_cache(4096)  # most devices stay as they are from step to step
 def _device(node: str, resource: str, device: DeviceView, name: str, *, acts: bool) -> Device:
-    set_health = act("set_health", node=node, resource=resource, device=device.id, healthy=not device.healthy)
+    set_health = make_action(
+        "set_health", node=node, resource=resource, device=device.id, healthy=not device.healthy
+    )
     return Device(
         name,
         device_state(device),
@@ -316,32 +322,32 @@ def _device(node: str, resource: str, device: DeviceView, name: str, *, acts: bo
     )
 
 
-def under_way(way: Way, message: MessageView | None, pair: tuple[str, str]) -> Way:
+def under_way(way: Arrow, message: MessageView | None, pair: tuple[str, str]) -> Arrow:
     """Return a way with the message on it, if the message goes from one of `pair` to the other."""
     if message is None or (message.source, message.target) != pair:
         return way
     return replace(way, pill=message.text, short=message.label, number=message.number)
 
 
-def node_ways(node: NodeView, message: MessageView | None) -> list[Way]:
+def node_ways(node: NodeView, message: MessageView | None) -> list[Arrow]:
     """Return the ways between the kubelet, the plugins and the containers that have a box."""
-    ways: list[Way] = []
+    ways: list[Arrow] = []
     alone = len(node.plugins) == 1
     for plugin in _shown_plugins(node, message):
         about = message if _about(message, "plugin") == plugin.resource else None
         key = _plugin_key(plugin)
-        calls = under_way(Way("box/kubelet", key), about, ("kubelet", "plugin"))
-        label = say("path.link.stream") if alone and plugin.streaming else ""
-        stream = under_way(Way(key, "box/kubelet", label, dashed=True), about, ("plugin", "kubelet"))
-        hand = under_way(Way("box/you", key, round=True), about, ("you", "plugin"))
+        calls = under_way(Arrow("box/kubelet", key), about, ("kubelet", "plugin"))
+        label = ui_text("path.link.stream") if alone and plugin.streaming else ""
+        stream = under_way(Arrow(key, "box/kubelet", label, dashed=True), about, ("plugin", "kubelet"))
+        hand = under_way(Arrow("box/you", key, round=True), about, ("you", "plugin"))
         ways += [calls] if plugin.alive or calls.pill else []
         ways += [stream] if (plugin.alive and plugin.streaming) or stream.pill else []
         ways.append(hand)
     for container in _shown_containers(node, message):
         about = message if _takes_part(container, message) else None
         key = _container_key(container)
-        starts = under_way(Way("box/kubelet", key), about, ("kubelet", "container"))
-        ends = under_way(Way(key, "box/kubelet"), about, ("container", "kubelet"))
+        starts = under_way(Arrow("box/kubelet", key), about, ("kubelet", "container"))
+        ends = under_way(Arrow(key, "box/kubelet"), about, ("container", "kubelet"))
         ways += [starts] if container.running or starts.pill else []
         ways += [ends] if ends.pill else []
     return ways

@@ -7,16 +7,16 @@ under way moves.
 
 from functools import lru_cache
 
-from kubedev.views.catalogue import say
-from kubedev.views.controls import Button, Choice, What, act
+from kubedev.views.controls import Button, Choice, What, make_action
 from kubedev.views.grammar import Card, Column, Facts, Grid, Knob, Part, Row, Space, Squeezed, Words, picture
-from kubedev.views.parts.wires import Tag, Way, Wired
+from kubedev.views.parts.arrows import Arrow, Tag, Wired
 from kubedev.views.path.node import node_card, node_ways, under_way
-from kubedev.views.path.side import log_card, pods_card
+from kubedev.views.path.side_panel import log_card, pods_card
 from kubedev.views.path.state import MessageView, PathControls, PathState
 from kubedev.views.path.tables import path_tables
 from kubedev.views.picture import Picture
 from kubedev.views.style import WIDTH
+from kubedev.views.texts import ui_text
 
 __all__ = ["path_picture"]
 
@@ -37,7 +37,7 @@ def path_picture(state: PathState, width: float = WIDTH) -> Picture:
     node = next((n for n in state.nodes if n.name == state.node), next(iter(state.nodes), None))
     message = state.messages[-1] if state.messages else None
     wide = width > _WIDE
-    plane = Card(say("path.control-plane"), _control_plane(state, message, wide=wide))
+    plane = Card(ui_text("path.control-plane"), _control_plane(state, message, wide=wide))
     stations = Column(plane, Space(_CORRIDOR), node_card(state, node, message, wide=wide), gap=0)
     way = Wired(stations, *_ways(message), *(node_ways(node, message) if node else ()))
     side = Grid(pods_card(state), log_card(state), across=2)
@@ -48,32 +48,34 @@ def path_picture(state: PathState, width: float = WIDTH) -> Picture:
 
 
 def _sentence(state: PathState, message: MessageView | None) -> str:
-    where = say("frame.step", step=state.step, total=state.total)
+    where = ui_text("frame.step", step=state.step, total=state.total)
     if message is None:
-        return say("path.sentence", step=where, text=say("path.start")) if not state.messages else where
+        return (
+            ui_text("path.sentence", step=where, text=ui_text("path.start")) if not state.messages else where
+        )
     if message.sentence:
-        return say("path.sentence", step=where, text=message.sentence)
-    source, target = say(f"party.{message.source}"), say(f"party.{message.target}")
+        return ui_text("path.sentence", step=where, text=message.sentence)
+    source, target = ui_text(f"party.{message.source}"), ui_text(f"party.{message.target}")
     key = "path.sentence.self" if message.source == message.target else "path.sentence.message"
-    text = say(key, source=source, target=target, text=message.text)
+    text = ui_text(key, source=source, target=target, text=message.text)
     if message.node and len(state.nodes) > 1:
-        text = say("path.sentence.node", node=message.node, text=text)
-    return say("path.sentence", step=where, text=text)
+        text = ui_text("path.sentence.node", node=message.node, text=text)
+    return ui_text("path.sentence", step=where, text=text)
 
 
 def _moment(state: PathState) -> Row:
     """What kind of moment this is, where no stage around the picture says it; a fork stands out."""
-    words = say(f"path.mode.{state.mode}")
+    words = ui_text(f"path.mode.{state.mode}")
     mode = Tag(words, words, key="mode") if state.mode == "fork" else Words(words, "muted", key="mode")
-    clock = Words(say("path.clock", now=f"{state.now:g}"), "muted", anchor="end", key="clock")
+    clock = Words(ui_text("path.clock", now=f"{state.now:g}"), "muted", anchor="end", key="clock")
     return Row(mode, clock, shares=(1, 1), middle=True)
 
 
 def _control_plane(state: PathState, message: MessageView | None, *, wide: bool) -> Row:
     lines = {
-        "you": say("path.you.line"),
-        "store": say("path.store.line", pods=len(state.pods), nodes=len(state.nodes)),
-        "scheduler": say("path.scheduler.line", queued=state.queued, cached=state.cached),
+        "you": ui_text("path.you.line"),
+        "store": ui_text("path.store.line", pods=len(state.pods), nodes=len(state.nodes)),
+        "scheduler": ui_text("path.scheduler.line", queued=state.queued, cached=state.cached),
     }
     parties = set() if message is None else {message.source, message.target}
     decision = message if len(parties) == 1 else None
@@ -96,21 +98,26 @@ def _party(
         line = _your_controls(controls)
     elif decision is not None:
         line = Tag(decision.text, decision.label, decision.number)
-    return Card(say(f"path.{party}"), line, key=f"box/{party}", look="lit" if lit else "plain", high=58)
+    return Card(ui_text(f"path.{party}"), line, key=f"box/{party}", look="lit" if lit else "plain", high=58)
 
 
 def _your_controls(controls: PathControls) -> Part:
     off = not controls.changing
-    pods = Choice(say("path.sample"), controls.samples, controls.sample, ())
+    pods = Choice(ui_text("path.sample"), controls.samples, controls.sample, ())
     add = Button(
-        say("path.add"), act("apply", manifest="=control/sample", rename=True), primary=True, disabled=off
+        ui_text("path.add"),
+        make_action("apply", manifest="=control/sample", rename=True),
+        primary=True,
+        disabled=off,
     )
-    paste = Button(say("path.paste"), act("paste"), disabled=off)
+    paste = Button(ui_text("path.paste"), make_action("paste"), disabled=off)
     keyed: dict[str, What] = {"sample": pods, "apply": add, "paste": paste}
     return Row(*(Knob(what, f"control/{name}") for name, what in keyed.items()), shares=(0, 0, 0), gap=6)
 
 
-def _ways(message: MessageView | None) -> list[Way]:
+def _ways(message: MessageView | None) -> list[Arrow]:
     """What goes between the parties of the control plane, and to and from the kubelet."""
-    ways = [under_way(Way(f"box/{a}", f"box/{b}", say(label)), message, (a, b)) for a, b, label in _WAYS]
-    return [*ways, under_way(Way("box/you", "box/kubelet", round=True), message, ("you", "kubelet"))]
+    ways = [
+        under_way(Arrow(f"box/{a}", f"box/{b}", ui_text(label)), message, (a, b)) for a, b, label in _WAYS
+    ]
+    return [*ways, under_way(Arrow("box/you", "box/kubelet", round=True), message, ("you", "kubelet"))]

@@ -5,10 +5,9 @@ from functools import lru_cache
 from kubedev.api.objects import ResourceList
 from kubedev.cluster.events import FromKubelet
 from kubedev.cluster.state import ClusterState, ContainerState, Message
-from kubedev.kubelet.devices.registration import clients
+from kubedev.core.registration import clients
 from kubedev.kubelet.events import OpenStream, PodBound
 from kubedev.kubelet.kubelet import KubeletState
-from kubedev.views.catalogue import TEXTS, say
 from kubedev.views.path.state import (
     ContainerView,
     DeviceView,
@@ -21,6 +20,7 @@ from kubedev.views.path.state import (
     PodView,
     ResourceView,
 )
+from kubedev.views.texts import TEXTS, ui_text
 
 __all__ = ["Log", "path_state", "tick"]
 
@@ -97,8 +97,8 @@ def _said(message: Message, about: str, file: str, container: str, status: bool)
         number=message.number,
         source=message.source.split("/")[0],  # type: ignore[arg-type]
         target=message.target.split("/")[0],  # type: ignore[arg-type]
-        text=say(f"log.{key}", **values).strip(),
-        label=say(f"label.{key}", **values),
+        text=ui_text(f"log.{key}", **values).strip(),
+        label=ui_text(f"label.{key}", **values),
         about=about,
         container=container,
         file=file,
@@ -186,7 +186,7 @@ def _owner(state: ClusterState, uid: str, container: str) -> tuple[str, str, boo
         return "", "", False
     pod = state.store.pods.get(uid)
     if pod is None:
-        return say("owner.gone"), "", True
+        return ui_text("owner.gone"), "", True
     return pod.name, container if len(pod.containers) + len(pod.init_containers) > 1 else "", False
 
 
@@ -224,7 +224,7 @@ def _condition(state: ClusterState, uid: str) -> tuple[str, str]:
 def _doing(agent: KubeletState) -> str:
     for talk in agent.talks.values():
         if isinstance(talk.about, PodBound):
-            return say("kubelet.admitting", pod=talk.about.pod.name)
+            return ui_text("kubelet.admitting", pod=talk.about.pod.name)
     return ""
 
 
@@ -232,7 +232,7 @@ def tick(message: Message) -> str:
     """The word over a slider's mark for something that the reader did."""
     values = {name: str(value).lower() if name == "health" else value for name, value in message.values}
     key = f"tick.{message.key}"
-    return say(key if key in TEXTS else f"label.{message.key}", **values)
+    return ui_text(key if key in TEXTS else f"label.{message.key}", **values)
 
 
 class Log:
@@ -247,5 +247,5 @@ class Log:
 
 
 def _who(message: MessageView) -> str:
-    source, target = say(f"party.{message.source}"), say(f"party.{message.target}")
+    source, target = ui_text(f"party.{message.source}"), ui_text(f"party.{message.target}")
     return source if source == target else f"{source} {'⇒' if message.stream else '→'} {target}"

@@ -2,9 +2,9 @@
 
 from functools import lru_cache
 
-from kubedev.views.catalogue import say
 from kubedev.views.path.state import DeviceView, MessageView, PathState
 from kubedev.views.picture import Table, table
+from kubedev.views.texts import ui_text
 
 __all__ = ["path_tables"]
 
@@ -31,7 +31,7 @@ def _device(node: str, resource: str, device: DeviceView) -> tuple[str, ...]:
         resource,
         device.id,
         ",".join(map(str, device.numa)),
-        say("table.healthy" if device.healthy else "table.unhealthy"),
+        ui_text("table.healthy" if device.healthy else "table.unhealthy"),
         f"{device.owner}/{device.container}" if device.container else device.owner,
     )
 
@@ -50,7 +50,7 @@ def _messages(state: PathState) -> Table:
 
 @lru_cache(4096)  # each stands in the table of every later picture
 def _message(m: MessageView) -> tuple[str, ...]:
-    return (str(m.number), say(f"party.{m.source}"), say(f"party.{m.target}"), m.node, m.text)
+    return (str(m.number), ui_text(f"party.{m.source}"), ui_text(f"party.{m.target}"), m.node, m.text)
 
 
 def _nodes(state: PathState) -> tuple[Table, ...]:

@@ -5,14 +5,14 @@ from dataclasses import dataclass, replace
 from itertools import groupby
 
 from kubedev.scheduler.cycle import Decision, Outcome
-from kubedev.views.catalogue import say
-from kubedev.views.controls import act
+from kubedev.views.controls import make_action
 from kubedev.views.grammar import Card, Column, Facts, Part, Row, Words, picture
+from kubedev.views.parts.expandable_table import Entry, Opener, Sheet, Way
 from kubedev.views.parts.pipeline import Pipeline, Stop
-from kubedev.views.parts.sheet import Entry, Opener, Sheet, Way
 from kubedev.views.picture import Picture, table
-from kubedev.views.scheduling.scored import explained, short
+from kubedev.views.scheduling.score_explanation import explained, short
 from kubedev.views.style import WIDTH
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.stage import Frame, Stage
 
 __all__ = ["Cycle", "draw", "show"]
@@ -80,15 +80,15 @@ class Cycle:
         scores, asked = self.decision.scores, self._asked()
         heads: list[tuple[str, Part]] = [("", Words("")), (" ", Way(len(self.filters), asked, numbers=True))]
         for one in scores.plugins if scores else ():
-            words = (say("cycle.raw"), say("cycle.norm"), f"×{one.weight}")
+            words = (ui_text("cycle.raw"), ui_text("cycle.norm"), f"×{one.weight}")
             heads += [(short(one.plugin), Words(head, "muted", anchor="end")) for head in words]
-        heads += [(say("cycle.sum"), Words(""))] if scores else []
+        heads += [(ui_text("cycle.sum"), Words(""))] if scores else []
         end = replace(self, asked=len(self.filters), scored=len(scores.plugins) if scores else 0)
         last = [] if end == self else list(end._rows())
         names = ", ".join(f"{n} {self.filters[n - 1]}" for n in asked)
         silent = len(self.filters) - len(asked)
-        legend = say("cycle.filters", names=names) + (
-            f" {say('cycle.silent', count=silent)}" if silent else ""
+        legend = ui_text("cycle.filters", names=names) + (
+            f" {ui_text('cycle.silent', count=silent)}" if silent else ""
         )
         facts = Facts(table("cycle", "node plugin reason sum", map(self._fact, self.nodes)))
         points = [n for n in range(len(_POINTS)) if not brief or n in _BRIEF]
@@ -97,7 +97,7 @@ class Cycle:
         body: list[Part] = [facts, line, *([sheet] if self.nodes else [])]
         if self.last and self.decision.message:
             body.append(Card(self.decision.outcome.value, Words(self.decision.message, "unhealthy")))
-        title = say("cycle.title", pod=self.decision.pod.name)
+        title = ui_text("cycle.title", pod=self.decision.pod.name)
         return picture(title, self._sentence(), Column(*body), width)
 
     def _asked(self) -> tuple[int, ...]:
@@ -115,7 +115,7 @@ class Cycle:
             said = "error"
         elif self.last and not self.nodes:
             said = "no-look"
-        return say(
+        return ui_text(
             f"cycle.{said}",
             out=len(self.nodes) - left,
             left=left,
@@ -129,7 +129,7 @@ class Cycle:
         )
 
     def _last_asked(self) -> str:
-        return say("cycle.every") if self.asked == len(self.filters) else self.filters[self.asked - 1]
+        return ui_text("cycle.every") if self.asked == len(self.filters) else self.filters[self.asked - 1]
 
     def _point(self, n: int) -> Stop:
         group = "queue" if n < 2 else "scheduling" if n < _PRE_BIND else "binding"
@@ -137,13 +137,13 @@ class Cycle:
         skipped = (
             fit > 0 if n == _POST_FILTER else fit < 2 if n in (_PRE_SCORE, _SCORE) else n > _SCORE and not fit
         )
-        below = say("cycle.not-needed") if skipped and self.point >= n else ""
+        below = ui_text("cycle.not-needed") if skipped and self.point >= n else ""
         if n == _RESERVE and self.point >= n:
             below = self.decision.node_name
         left = None
         if 2 <= n <= _SCORE and not skipped and n <= self.point:
             left = sum(not self.is_out(node) for node in self.nodes) if n > 2 else self.decision.num_all_nodes
-        return Stop(_POINTS[n], say(f"cycle.{group}"), below, left, self.decision.num_all_nodes, skipped)
+        return Stop(_POINTS[n], ui_text(f"cycle.{group}"), below, left, self.decision.num_all_nodes, skipped)
 
     def _rows(self) -> Iterator[Entry]:
         """A row for each node; of many, one for those that were stopped alike, and the best of the others."""
@@ -153,18 +153,18 @@ class Cycle:
         out = sorted((self.nodes[node], self._told(node), node) for node in self.nodes if self.is_out(node))
         for _, alike in groupby(out, key=lambda each: each[:2]):
             same = [node for *_, node in alike]
-            yield self._row(same[0], say("cycle.nodes", count=len(same)) if len(same) > 1 else same[0])
+            yield self._row(same[0], ui_text("cycle.nodes", count=len(same)) if len(same) > 1 else same[0])
         totals = self.decision.scores.totals if self.decision.scores else {}
         through = sorted((n for n in self.nodes if not self.is_out(n)), key=lambda n: (-totals.get(n, 0), n))
         best = through[: _NAMED // 2] if self.scored else []
         yield from (self._row(node, node) for node in best)
         if rest := len(through) - len(best):
             yield self._row(
-                through[-1], say("cycle.more" if best else "cycle.nodes", count=rest), whole=False
+                through[-1], ui_text("cycle.more" if best else "cycle.nodes", count=rest), whole=False
             )
         if unseen := self.decision.num_all_nodes - len(self.nodes):
-            name = say("cycle.nodes", count=unseen)
-            yield Entry((Words(name, "muted"), Words("")), Words(say("cycle.unseen"), "muted"))
+            name = ui_text("cycle.nodes", count=unseen)
+            yield Entry((Words(name, "muted"), Words("")), Words(ui_text("cycle.unseen"), "muted"))
 
     def _row(self, node: str, name: str, whole: bool = True) -> Entry:
         scores, stations, asked = self.decision.scores, len(self.filters), self._asked()
@@ -178,7 +178,9 @@ class Cycle:
         for one in shown:
             cells.append(
                 Opener(
-                    str(one.raw[node].value), explained(one, node), act("open", plugin=one.plugin, node=node)
+                    str(one.raw[node].value),
+                    explained(one, node),
+                    make_action("open", plugin=one.plugin, node=node),
                 )
             )
             cells.append(Words(str(one.normalized[node]), "muted", anchor="end"))

@@ -8,19 +8,19 @@ from string import ascii_lowercase
 
 from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY, PODS
 from kubedev.api.requests import Resource, compute_pod_resource_request
+from kubedev.core.fits import InsufficientResource
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.cycle import Decision, Outcome
-from kubedev.scheduler.node_info import NodeInfo
-from kubedev.scheduler.plugins.fits import InsufficientResource
 from kubedev.scheduler.status import Status
-from kubedev.views.catalogue import TEXTS, say
-from kubedev.views.controls import act
+from kubedev.views.controls import make_action
 from kubedev.views.grammar import Block, Card, Column, Facts, Field, Grid, Part, Space, Words, picture
 from kubedev.views.part import Around
 from kubedev.views.parts.cells import Legend
-from kubedev.views.parts.counted import Count, Counted
-from kubedev.views.parts.fills import Fill, Fills
+from kubedev.views.parts.count_sentence import Count, Counted
+from kubedev.views.parts.usage_bars import Fill, Fills
 from kubedev.views.picture import Look, Picture, table
 from kubedev.views.style import WIDTH
+from kubedev.views.texts import TEXTS, ui_text
 
 __all__ = ["NAMED", "Asked", "asked_picture", "fits_picture", "fits_pictures"]
 
@@ -78,7 +78,7 @@ def fits_pictures(
         f"{name} {_number(name, request.get(name), unit=True)}" for name in asks if request.get(name)
     )
     pod = decision.pod.name
-    words = say("fits.asks", pod=pod, asked=asked or say("fits.nothing"), bars=", ".join(asks))
+    words = ui_text("fits.asks", pod=pod, asked=asked or ui_text("fits.nothing"), bars=", ".join(asks))
     above, out = Column(Words(words), *more, _legend(), gap=6), []
     for looked in lookeds:
         seen = {node.name: checks[node.name] for node in nodes[:looked] if node.name in checks}
@@ -95,13 +95,15 @@ def fits_pictures(
         said = "looked" if looked < len(nodes) else "some" if fit else "sentence"
         if looked >= len(nodes) and (decision.outcome is Outcome.ERROR or len(checks) < len(nodes)):
             said = "enough" if decision.node_name else "error"
-        sentence = say(f"fits.{said}", looked=min(looked, len(checks)), fit=fit, count=len(nodes), pod=pod)
+        sentence = ui_text(
+            f"fits.{said}", looked=min(looked, len(checks)), fit=fit, count=len(nodes), pod=pod
+        )
         told: Part = Card("", Counted(*_pieces(order, letters, seen, checks, len(nodes))))
         if said == "error" or not (decision.found and decision.found.pre_filtered.status.is_success):
             told = Card("", Words(decision.message, "unhealthy"))  # nothing is counted in it
         elif (do and fit) or said == "enough":  # the sentence is not written, so the letters are told
             told = Words(". ".join(f"{letter}: {reason}" for reason, letter in letters.items()), "muted")
-        out.append(picture(say("fits.title", pod=pod), sentence, Column(facts, above, grid, told), width))
+        out.append(picture(ui_text("fits.title", pod=pod), sentence, Column(facts, above, grid, told), width))
     return out
 
 
@@ -114,12 +116,12 @@ def _pieces(
 ) -> Iterator[Count]:
     """The sentence so far, each reason with the number that it has now and the one that it will have."""
     fit = sum(status.is_success for status in seen.values())
-    available = say("fits.available") + (":" if order else ".")
+    available = ui_text("fits.available") + (":" if order else ".")
     yield Count(f"{fit}/{nodes}", available, tone="free" if fit else "accent", last=f"{fit}/{nodes}")
     for reason, plugin in order.items():
         count, last = (sum(reason in s.reasons for s in some.values()) for some in (seen, checks))
         words = reason + ("." if reason == [*order][-1] else ",")
-        below = say("fits.from", letter=letters.get(reason, ""), plugin=plugin)
+        below = ui_text("fits.from", letter=letters.get(reason, ""), plugin=plugin)
         yield Count(str(count), words, below, "unhealthy", count > 0, str(last))
 
 
@@ -130,8 +132,8 @@ def asked_picture(title: str, cases: Sequence[Asked], width: float = WIDTH) -> P
         names = [n for n in _names(case.request) if case.request.get(n)] or [CPU]
         names += [PODS] if any(lack.resource_name == PODS for lack in _lacks(case.status)) else []
         by = "" if _lacks(case.status) or not case.status.plugin else f"{case.status.plugin}: "
-        answers = [(say("fits.scheduler"), by + _told(case.status), case.status.is_success)]
-        answers += [(say("fits.kubelet"), case.kubelet, case.kubelet == say("fits.admitted"))] * bool(
+        answers = [(ui_text("fits.scheduler"), by + _told(case.status), case.status.is_success)]
+        answers += [(ui_text("fits.kubelet"), case.kubelet, case.kubelet == ui_text("fits.admitted"))] * bool(
             case.kubelet
         )
         fields = [
@@ -139,10 +141,12 @@ def asked_picture(title: str, cases: Sequence[Asked], width: float = WIDTH) -> P
             for head, words, good in answers
         ]
         bars = Fills(*_fills(case.node, case.status, case.request, names))
-        amounts = Field(say("table.sums"), Words(_sums(case.node, case.request, names), "muted", mono=True))
+        amounts = Field(
+            ui_text("table.sums"), Words(_sums(case.node, case.request, names), "muted", mono=True)
+        )
         cards.append(Card(case.title, Space(wide=_CASE), *([bars, amounts] if sums else []), *fields))
     fit = sum(case.status.is_success for case in cases)
-    sentence = say("fits.cases", fit=fit, count=len(cases))
+    sentence = ui_text("fits.cases", fit=fit, count=len(cases))
     grid = Grid(*cards, across=5 if len(cards) == 5 else 4, caption=title)
     return picture(title, sentence, Column(grid, *[_legend()] * sums), width)
 
@@ -185,14 +189,14 @@ def _tile(
     foot = (
         "; ".join(map(_sum, lacks))
         if lacks
-        else TEXTS.get(f"fits.by.{status.plugin}", say("fits.refuses"))
+        else TEXTS.get(f"fits.by.{status.plugin}", ui_text("fits.refuses"))
         if status and refused
         else room
     )
     words = Words(foot, tone if refused else "muted", mono=True)
     look: Look = "lit" if lit else "dead" if refused else "plain"
     tip = _told(status)
-    action = act(do, node=node.name) if do else ""
+    action = make_action(do, node=node.name) if do else ""
     tip = f"{node.name}: {tip}" if do else tip
     return Card(node.name, bars, words, look=look, corner=[tag], tooltip=tip, key=node.name, action=action)
 
@@ -248,16 +252,16 @@ def _sums(node: NodeInfo, request: Resource, names: Sequence[str]) -> str:
 
 def _told(status: Status | None) -> str:
     if status is None:
-        return say("fits.waits")
-    return status.message or say("fits.fits")
+        return ui_text("fits.waits")
+    return status.message or ui_text("fits.fits")
 
 
 def _row(node: NodeInfo, status: Status | None) -> tuple[str, ...]:
     sums = "; ".join(lack.arithmetic for lack in _lacks(status))
-    answer = say("fits.waits" if status is None else "fits.fits" if status.is_success else "fits.refuses")
+    answer = ui_text("fits.waits" if status is None else "fits.fits" if status.is_success else "fits.refuses")
     return node.name, answer, status.plugin if status else "", status.message if status else "", sums
 
 
 def _legend() -> Legend:
     tones = (("taken", "edge", False), ("ghost", "accent", True), ("over", "unhealthy", False))
-    return Legend(tones=[(say(f"fits.{name}"), tone, outlined) for name, tone, outlined in tones])
+    return Legend(tones=[(ui_text(f"fits.{name}"), tone, outlined) for name, tone, outlined in tones])

@@ -3,21 +3,18 @@
 from collections.abc import Mapping, Sequence
 
 from kubedev.cluster.history import History
-from kubedev.cluster.queueing import answers as answers
-from kubedev.cluster.queueing import asked as asked
-from kubedev.cluster.queueing import changes
-from kubedev.cluster.queueing import tries as tries
+from kubedev.cluster.queue_history import answers, asked, changes, tries
 from kubedev.scheduler.queue.cluster_events import NODE_ADD as NODE_ADD
 from kubedev.scheduler.queue.queue_state import QueueState
 from kubedev.scheduler.queue.queue_transitions import Place, Trigger
 from kubedev.scheduler.queue.queued_pod import QueuedPod
-from kubedev.scheduler.queue.queueing_hints import Asked
-from kubedev.views.catalogue import say
+from kubedev.scheduler.queue.queueing_hints import HintResult
 from kubedev.views.grammar import Card, Column, Facts, Grid, Part, Row, Space, Words, picture
-from kubedev.views.parts.fills import Fill, Fills
+from kubedev.views.parts.usage_bars import Fill, Fills
 from kubedev.views.picture import Look, Picture, table
-from kubedev.views.scheduling.scored import short
+from kubedev.views.scheduling.score_explanation import short
 from kubedev.views.style import WIDTH
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
 from kubedev.views.widgets.stage import Frame, Stage
 
@@ -54,13 +51,13 @@ def watch(history: History, since: int) -> Stage:
     moments = [_moment(history, step) for step in steps]
     shown = zip(moments, lanes(moments, pods, WIDTH), strict=True)
     frames = [
-        Frame(_picture(*moment, pods, cards, WIDTH), clock=say("frame.clock", now=f"{moment[1]:g}"))
+        Frame(_picture(*moment, pods, cards, WIDTH), clock=ui_text("frame.clock", now=f"{moment[1]:g}"))
         for moment, cards in shown
     ]
     return Stage(frames, since=0, play=True)
 
 
-def side_by_side(events: Mapping[str, Mapping[str, Asked]]) -> LivePicture:
+def side_by_side(events: Mapping[str, Mapping[str, HintResult]]) -> LivePicture:
     """What each of several events is worth to those who wait: their `answers` by the name of the event."""
     cards, woken = [], sum(bool(each.strategy) for told in events.values() for each in told.values())
     for name, told in events.items():
@@ -68,9 +65,9 @@ def side_by_side(events: Mapping[str, Mapping[str, Asked]]) -> LivePicture:
             Words(f"✓ {p}", "accent") if each.strategy else Words(f"✕ {p}", "muted")
             for p, each in told.items()
         ]
-        cards.append(Card(name, *(words or [Words(say("queue.no-event"), "muted")])))
-    sentence = say("queue.multiples.sentence", woken=woken, count=len(events))
-    return LivePicture(picture(say("queue.multiples"), sentence, Grid(*cards, across=4)))
+        cards.append(Card(name, *(words or [Words(ui_text("queue.no-event"), "muted")])))
+    sentence = ui_text("queue.multiples.sentence", woken=woken, count=len(events))
+    return LivePicture(picture(ui_text("queue.multiples"), sentence, Grid(*cards, across=4)))
 
 
 def _moment(history: History, step: int) -> Moment:
@@ -97,7 +94,7 @@ def _picture(
 ) -> Picture:
     rows = [_fact(queue, now, pod) for pod in pods if pod in queue.pods()]
     facts = Facts(table("queue", "pod lane priority attempts.count refused-by event-said", rows))
-    return picture(say("queue.title"), _sentence(queue), Column(facts, *shown, gap=8), width)
+    return picture(ui_text("queue.title"), _sentence(queue), Column(facts, *shown, gap=8), width)
 
 
 def lanes(moments: Sequence[Moment], pods: Sequence[str], width: float) -> list[list[Card]]:
@@ -128,7 +125,7 @@ def _lane(queue: QueueState, now: float, pods: Sequence[str], lane: str, wide: b
         cells = [Grid(*there.values(), across=_COLUMNS, gap=8) if there else Space(30)]
     if not wide:
         return Row(*cells, gap=2)
-    name = Column(Words(lane, bold=True), Words(say(f"queue.{lane}"), "muted"), gap=2)
+    name = Column(Words(lane, bold=True), Words(ui_text(f"queue.{lane}"), "muted"), gap=2)
     count = min(max(len(pods), _FEWEST), _COLUMNS)
     return Row(name, *cells, shares=(0.82, *([count / len(cells)] * len(cells))), gap=8)
 
@@ -139,35 +136,35 @@ def _card(queue: QueueState, now: float, pod: str, wide: bool) -> Card:
     if place is Place.BACKOFF:
         left, whole = _left(queue, queued, now)
         parts = [Fills(Fill("", round(1000 * left), round(1000 * whole)))] if wide else []
-        words = say("queue.left", left=left, whole=whole) if wide else say("queue.wait", left=left)
+        words = ui_text("queue.left", left=left, whole=whole) if wide else ui_text("queue.wait", left=left)
         parts += [Words(words)] if wide or left else []
     if place is Place.IN_FLIGHT and wide:
-        parts = [Words(say("queue.tried"), "accent", bold=True)]
+        parts = [Words(ui_text("queue.tried"), "accent", bold=True)]
     asleep = place in (Place.UNSCHEDULABLE, Place.GATED)
     woken = bool(told and told.strategy)
     by = [told.plugin] if told and told.plugin else _refused(queued)
     if not wide and (asleep or told):
         mark = ("✓ " if woken else "✕ ") if told else ""
-        parts.append(Words(say("queue.gate") if queued.gated else mark + short(by[0])))
+        parts.append(Words(ui_text("queue.gate") if queued.gated else mark + short(by[0])))
     elif told and told.plugin:
         tone, verdict = ("accent", "wakes") if woken else ("unhealthy", "stays")
-        parts += [Words(by[0], bold=True), Words(say(f"queue.{verdict}", why=told.why), tone)]
+        parts += [Words(by[0], bold=True), Words(ui_text(f"queue.{verdict}", why=told.why), tone)]
     elif asleep and wide:
-        held = say("queue.held" if queued.gated else "queue.refused", count=queued.attempts)
+        held = ui_text("queue.held" if queued.gated else "queue.refused", count=queued.attempts)
         parts += [Words(held, "muted"), *(Words(name, bold=True) for name in by)]
         if queue.asked:
-            parts.append(Words(say("queue.not-its-event" if told else "queue.not-asked"), "muted"))
+            parts.append(Words(ui_text("queue.not-its-event" if told else "queue.not-asked"), "muted"))
     look: Look = "lit" if woken else "impossible" if place is Place.GATED else "plain"
     priority = Words(str(queued.pod.priority or 0), "muted", mono=True)
     return Card(queued.pod.name, *parts, look=look, corner=[priority], key=f"pod/{pod}")
 
 
-def _told(queue: QueueState, pod: str) -> Asked | None:
+def _told(queue: QueueState, pod: str) -> HintResult | None:
     return next((each for each in reversed(queue.asked) if each.pod == pod), None)
 
 
 def _refused(queued: QueuedPod) -> list[str]:
-    return sorted(queued.unschedulable_plugins | queued.pending_plugins) or [say("queue.nobody")]
+    return sorted(queued.unschedulable_plugins | queued.pending_plugins) or [ui_text("queue.nobody")]
 
 
 def _left(queue: QueueState, queued: QueuedPod, now: float) -> tuple[float, float]:
@@ -178,7 +175,7 @@ def _left(queue: QueueState, queued: QueuedPod, now: float) -> tuple[float, floa
 def _fact(queue: QueueState, now: float, pod: str) -> tuple[str, ...]:
     queued, place, told = queue.pods()[pod], queue.place_of(pod), _told(queue, pod)
     left, whole = _left(queue, queued, now)
-    pause = f", {say('queue.left', left=left, whole=whole)}" if place is Place.BACKOFF else ""
+    pause = f", {ui_text('queue.left', left=left, whole=whole)}" if place is Place.BACKOFF else ""
     refused = ", ".join(sorted(queued.unschedulable_plugins))
     said = (f"{told.event}, {told.plugin}: " * bool(told.plugin) + told.why) if told else ""
     about = (str(queued.pod.priority or 0), str(queued.attempts))
@@ -189,14 +186,15 @@ def _sentence(queue: QueueState) -> str:
     asked = {each.pod.partition("/")[2]: each for each in queue.asked}
     if asked:
         wakes, stays = (
-            ", ".join(pod for pod, each in asked.items() if bool(each.strategy) == woken) or say("set.none")
+            ", ".join(pod for pod, each in asked.items() if bool(each.strategy) == woken)
+            or ui_text("set.none")
             for woken in (True, False)
         )
         events = ", ".join(dict.fromkeys(each.event for each in asked.values()))
-        return say("queue.event", event=events, wakes=wakes, stays=stays)
+        return ui_text("queue.event", event=events, wakes=wakes, stays=stays)
     waiting = [_LANE[queue.place_of(pod)] for pod in (*queue.active, *queue.backoff, *queue.unschedulable)]
     moved = (
-        say(
+        ui_text(
             f"queue.moved.{_MOVED.get(move.trigger, 'other')}",
             pod=move.pod.partition("/")[2],
             why=move.trigger.value,
@@ -204,4 +202,4 @@ def _sentence(queue: QueueState) -> str:
         )
         for move in {move.pod: move for move in queue.moves}.values()
     )
-    return " ".join([*moved, say("queue.counts", **{lane: waiting.count(lane) for lane in _LANES})])
+    return " ".join([*moved, ui_text("queue.counts", **{lane: waiting.count(lane) for lane in _LANES})])

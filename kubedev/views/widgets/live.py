@@ -10,10 +10,10 @@ from typing import Any
 
 import traitlets
 
-from kubedev.views.catalogue import say
-from kubedev.views.document import document, patches, to_json
+from kubedev.views.patches import document, patches, to_json
 from kubedev.views.picture import Picture, Table
 from kubedev.views.svg import inline
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.page import InPage, frames_script, made_of, page_script, page_sheet
 
 __all__ = ["LivePicture", "frames_html", "unpacked", "with_frames"]
@@ -27,7 +27,7 @@ class LivePicture(InPage):
 
     def __init__(self, picture: Picture) -> None:
         self.picture = picture
-        super().__init__(whole={"document": to_json(document(picture)), "table": say("frame.table")})
+        super().__init__(whole={"document": to_json(document(picture)), "table": ui_text("frame.table")})
 
     def _repr_mimebundle_(self, **options: Any) -> Any:
         """Return the widget's own formats, and HTML for a page that has no kernel."""
@@ -47,10 +47,10 @@ def frames_html(pictures: Sequence[Picture], start: int = 0) -> str:
     """Return HTML, whole in itself, that shows one of some pictures, by default the first, and steps through all."""
     first, steps = patches(pictures)
     words = {
-        "back": say("frame.back"),
-        "forward": say("frame.forward"),
-        "history": say("frame.history"),
-        "table": say("frame.table"),
+        "back": ui_text("frame.back"),
+        "forward": ui_text("frame.forward"),
+        "history": ui_text("frame.history"),
+        "table": ui_text("frame.table"),
     }
     packed = _packed({"first": first, "steps": steps, "words": words, "script": page_script()})
     picture = pictures[start]
@@ -61,7 +61,7 @@ def frames_html(pictures: Sequence[Picture], start: int = 0) -> str:
         f'<style>{page_sheet()}</style><div class="kd-stage">'
         f'<div class="kd-title">{escape(picture.title)}</div>'
         f'<p class="kd-sentence">{escape(picture.sentence)}</p><div class="kd-scroll">{svg}</div>'
-        f"<details><summary>{say('frame.table')}</summary>{tables}</details></div>"
+        f"<details><summary>{ui_text('frame.table')}</summary>{tables}</details></div>"
         f'<script type="application/gzip">{packed}</script>'
         f"{frames_script()}</div>"
     )

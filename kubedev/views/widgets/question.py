@@ -6,7 +6,7 @@ from typing import Any
 
 import traitlets
 
-from kubedev.views.catalogue import say, templates
+from kubedev.views.texts import templates, ui_text
 from kubedev.views.widgets.page import InPage, made_of
 
 __all__ = ["Question", "room_html"]
@@ -60,13 +60,13 @@ def room_html(card: Mapping[str, Any]) -> str:
     )
     few = len(letters) <= _FEW
     key, first = ("room.hands", ", ".join(letters[:-1])) if few else ("room.hands.many", letters[0])
-    hands = say(key, letters=first, last=letters[-1])
-    many = say("room.each", hands=hands) if len(rows) > 1 else hands
+    hands = ui_text(key, letters=first, last=letters[-1])
+    many = ui_text("room.each", hands=hands) if len(rows) > 1 else hands
     return (
         f'<div class="kd-room" data-kubedev-question><div class="kd-kicker">'
-        f"<b>{escape(say('room.asked'))}</b><b>{escape(say('room.answered'))}</b></div>"
+        f"<b>{escape(ui_text('room.asked'))}</b><b>{escape(ui_text('room.answered'))}</b></div>"
         f'<h2>{escape(card["question"])}</h2><div class="kd-fields{" many" * (len(rows) > _FEW)}">{fields}</div>'
-        f'<p class="kd-hands"><b>{escape(many)}</b><span>{escape(say("room.minute"))}</span></p></div>'
+        f'<p class="kd-hands"><b>{escape(many)}</b><span>{escape(ui_text("room.minute"))}</span></p></div>'
     )
 
 

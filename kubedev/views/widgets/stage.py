@@ -21,12 +21,12 @@ from uuid import uuid4
 
 import traitlets
 
-from kubedev.views.catalogue import say, templates
-from kubedev.views.document import Document, JsonPatch, document, patch, to_json
+from kubedev.views.patches import Document, JsonPatch, document, patch, to_json
 from kubedev.views.picture import Box, Picture
+from kubedev.views.texts import templates, ui_text
 from kubedev.views.widgets.live import frames_html, with_frames
-from kubedev.views.widgets.paced import Pace
 from kubedev.views.widgets.page import InPage, made_of
+from kubedev.views.widgets.throttle import Pace
 
 __all__ = ["SAVED_BYTES", "Frame", "Kind", "Mode", "Stage", "recording"]
 
@@ -272,7 +272,7 @@ def recording(html: str, whole: Mapping[str, Any]) -> str:
 
 
 def _still_line() -> str:
-    return f'<p class="kd kubedev">{escape(say("stage.still"))}</p>'
+    return f'<p class="kd kubedev">{escape(ui_text("stage.still"))}</p>'
 
 
 def _packed(update: Mapping[str, Any]) -> bytes | str:

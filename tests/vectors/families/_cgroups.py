@@ -3,7 +3,7 @@
 from dataclasses import asdict
 from typing import Any
 
-from kubedev.kubelet.pressure.cgroups import ResourceConfig
+from kubedev.kubelet.cgroups.conversions import ResourceConfig
 
 
 def shown(config: ResourceConfig | None) -> dict[str, Any] | None:

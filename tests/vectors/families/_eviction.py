@@ -3,7 +3,7 @@
 from dataclasses import replace
 from typing import Any
 
-from kubedev.api.gonumbers import divide_float32, parse_float32
+from kubedev.api.gocompat.numbers import divide_float32, parse_float32
 from kubedev.api.quantity import Format, Quantity
 from kubedev.kubelet.pressure.settings import SettingsError, parse_threshold_config
 from kubedev.kubelet.pressure.thresholds import Observation, Threshold, ThresholdValue

@@ -3,9 +3,9 @@
 from typing import Any
 
 from kubedev.api.objects import Node, Pod
-from kubedev.api.pod_groups import Namespace, Service
+from kubedev.api.types.cluster_objects import Namespace, Service
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.context import Context
-from kubedev.scheduler.node_info import NodeInfo
 from kubedev.scheduler.status import SUCCESS, Code, Status
 
 

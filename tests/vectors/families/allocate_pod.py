@@ -12,13 +12,13 @@ from kubedev.api.messages import (
     Call,
     ContainerAllocateResponse,
     RpcError,
-    converse,
+    run_to_completion,
 )
 from kubedev.api.objects import Container, Pod
 from kubedev.api.quantity import Quantity
-from kubedev.kubelet.devices.capacity import list_and_watch
-from kubedev.kubelet.devices.device_manager import allocate
-from kubedev.kubelet.devices.devices import DeviceAllocateInfo, DeviceManagerState, Ids, allocated_by, insert
+from kubedev.core.capacity import list_and_watch
+from kubedev.core.device_manager import allocate
+from kubedev.core.device_state import DeviceAllocateInfo, DeviceManagerState, Ids, allocated_by, insert
 from tests.vectors.fake_plugin import Preferring, connect, devices, mask, plain
 from tests.vectors.runner import unequal
 
@@ -80,7 +80,7 @@ def _steps(given: dict[str, Any]) -> Iterator[dict[str, Any]]:
     for name in [*containers, *again]:
         plugins = Plugins(given["resources"])
         before = state.devices_to_reuse.get("pod", {})
-        state, decision = converse(
+        state, decision = run_to_completion(
             allocate(state, pod, containers[name], [*active, pod], hints[name]), plugins
         )
         held = {r: i.devices for r, i in state.pod_devices.get("pod", {}).get(name, {}).items()}

@@ -3,8 +3,8 @@
 from typing import Any
 
 from kubedev.api.objects import Node, Pod
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.cache.cache import Cache, CacheError
-from kubedev.scheduler.node_info import NodeInfo
 
 
 def answer(case_in: dict[str, Any]) -> dict[str, Any]:

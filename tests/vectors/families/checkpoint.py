@@ -6,9 +6,9 @@ The error texts of Go's encoding/json differ between its versions: there the cla
 import base64
 from typing import Any
 
+from kubedev.api.gocompat.protobuf import encode_container_allocate_response
 from kubedev.api.messages import ContainerAllocateResponse, DeviceSpec, Mount
-from kubedev.api.protowire import encode_container_allocate_response
-from kubedev.kubelet.devices.checkpoint import (
+from kubedev.core.checkpoint import (
     CORRUPTED,
     CheckpointData,
     PodDevicesEntry,
@@ -16,8 +16,8 @@ from kubedev.kubelet.devices.checkpoint import (
     hash_text,
     marshal_checkpoint,
 )
-from kubedev.kubelet.devices.device_manager import restart
-from kubedev.kubelet.devices.devices import get_devices
+from kubedev.core.device_manager import restart
+from kubedev.core.device_state import get_devices
 from tests.vectors.runner import unequal
 
 

@@ -3,7 +3,7 @@
 from typing import Any
 
 from kubedev.api.objects import Pod
-from kubedev.kubelet.devices.capacity import allocated_resources_status
+from kubedev.core.capacity import allocated_resources_status
 
 from .pod_resources import device_manager
 

@@ -4,10 +4,10 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
-from kubedev.api.messages import ContainerAllocateResponse, converse
-from kubedev.kubelet.devices.allocation import DeviceRequest, devices_to_allocate, filter_by_affinity
-from kubedev.kubelet.devices.capacity import list_and_watch
-from kubedev.kubelet.devices.devices import DeviceAllocateInfo, DeviceManagerState, allocated_by, insert
+from kubedev.api.messages import ContainerAllocateResponse, run_to_completion
+from kubedev.core.allocation import DeviceRequest, devices_to_allocate, filter_by_affinity
+from kubedev.core.capacity import list_and_watch
+from kubedev.core.device_state import DeviceAllocateInfo, DeviceManagerState, allocated_by, insert
 from tests.vectors.fake_plugin import Preferring, connect, devices, mask, plain
 
 RESOURCE = "example.com/gpu"
@@ -45,7 +45,9 @@ def differences(case: dict[str, Any]) -> list[str]:
         state = replace(state, healthy_devices={})
     request = DeviceRequest("pod", "c", RESOURCE, given["required"])
     reusable = frozenset(given["reusable"])
-    state, decision = converse(devices_to_allocate(state, request, reusable, mask(given["hint"])), plugin)
+    state, decision = run_to_completion(
+        devices_to_allocate(state, request, reusable, mask(given["hint"])), plugin
+    )
     got = decision.devices
     after = state.allocated_devices.get(RESOURCE, frozenset())
     classes = {"aligned": split.aligned, "unaligned": split.unaligned, "no_affinity": split.no_affinity}

@@ -3,12 +3,12 @@
 import re
 from typing import Any
 
-from kubedev.api.claims import AllocationResult, DeviceClass, ResourceClaim
 from kubedev.api.objects import Node
-from kubedev.api.resource_slices import DeviceID, ResourceSlice
 from kubedev.api.selectors import NodeSelectorRequirement
-from kubedev.scheduler.claims.allocator import Allocator
-from kubedev.scheduler.claims.steps import AllocationError
+from kubedev.api.types.resource_claims import AllocationResult, DeviceClass, ResourceClaim
+from kubedev.api.types.resource_slices import DeviceID, ResourceSlice
+from kubedev.scheduler.dra.allocator import Allocator
+from kubedev.scheduler.dra.steps import AllocationError
 
 OF_CEL = re.compile(r"(CEL (?:compile|runtime) error:).*", re.DOTALL)
 

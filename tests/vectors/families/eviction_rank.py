@@ -6,7 +6,7 @@ from kubedev.api.names import EPHEMERAL_STORAGE, MEMORY
 from kubedev.api.objects import Pod
 from kubedev.kubelet.pressure import ranking as r
 from kubedev.kubelet.pressure import thresholds as t
-from kubedev.kubelet.pressure.usage import ContainerStats, FsUsage, PodStats
+from kubedev.kubelet.pressure.stats import ContainerStats, FsUsage, PodStats
 from tests.vectors.families import _eviction as e
 from tests.vectors.runner import unequal
 

@@ -4,7 +4,7 @@ from typing import Any
 
 from kubedev.api.objects import Pod
 from kubedev.kubelet.pressure import eviction as m
-from kubedev.kubelet.pressure import usage as u
+from kubedev.kubelet.pressure import stats as u
 from kubedev.kubelet.pressure.settings import parse_threshold_config
 from kubedev.kubelet.pressure.thresholds import Threshold
 

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from kubedev.api.fields import Fields
+from kubedev.api.field_reader import Fields
 from kubedev.api.selectors import NodeAffinity as NodeAffinityRules
 from kubedev.scheduler.plugins.node_affinity import NodeAffinity
 from kubedev.scheduler.plugins.node_name import NodeName

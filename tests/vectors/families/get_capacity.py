@@ -10,19 +10,15 @@ from kubedev.api.messages import (
     Answer,
     Call,
     ContainerAllocateResponse,
-    converse,
+    run_to_completion,
 )
 from kubedev.api.objects import Container, Pod
 from kubedev.api.quantity import Quantity
-from kubedev.kubelet.devices.capacity import get_capacity, list_and_watch
-from kubedev.kubelet.devices.checkpoint import checkpoint_text
-from kubedev.kubelet.devices.device_manager import allocate, restart, sources_ready, update_allocated_devices
-from kubedev.kubelet.devices.devices import (
-    DeviceManagerState,
-    container_devices,
-    get_allocatable_devices,
-)
-from kubedev.kubelet.devices.registration import plugin_disconnected
+from kubedev.core.capacity import get_capacity, list_and_watch
+from kubedev.core.checkpoint import checkpoint_text
+from kubedev.core.device_manager import allocate, restart, sources_ready, update_allocated_devices
+from kubedev.core.device_state import DeviceManagerState, container_devices, get_allocatable_devices
+from kubedev.core.registration import plugin_disconnected
 from tests.vectors.fake_plugin import connect, devices, plain, preferred_allocation, stopped
 
 
@@ -76,7 +72,9 @@ class World:
         resource = event["resource"]
         container = Container("c", limits={resource: Quantity.of(event.get("count", 0))})
         pod = self.pods[event["pod"]] = Pod(event["pod"], uid=event["pod"], containers=(container,))
-        self.state, decision = converse(allocate(self.state, pod, container, self.pods.values()), plugin)
+        self.state, decision = run_to_completion(
+            allocate(self.state, pod, container, self.pods.values()), plugin
+        )
         held = container_devices(self.state.pod_devices, pod.uid, "c", resource)
         return {
             "error": stopped(plain(decision.error)),

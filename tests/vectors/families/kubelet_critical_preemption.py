@@ -3,10 +3,10 @@
 from typing import Any
 
 from kubedev.api.objects import Node, Pod
+from kubedev.core.fits import InsufficientResource
 from kubedev.kubelet.predicates import admit_by_predicates
 from kubedev.kubelet.pressure import critical_preemption as c
 from kubedev.kubelet.pressure.messages import TERMINATION_BY_KUBELET
-from kubedev.scheduler.plugins.fits import InsufficientResource
 
 Answer = dict[str, Any]
 

@@ -4,7 +4,7 @@ from typing import Any
 
 from kubedev.api.objects import ResourceList
 from kubedev.api.quantity import Quantity
-from kubedev.kubelet.pressure import node_allocatable as n
+from kubedev.kubelet.cgroups import node_allocatable as n
 from kubedev.kubelet.pressure.settings import SettingsError, parse_reservation, parse_threshold_config
 from tests.vectors.families._cgroups import shown
 from tests.vectors.runner import unequal

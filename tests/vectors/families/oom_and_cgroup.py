@@ -5,9 +5,9 @@ from typing import Any
 
 from kubedev.api.objects import Pod
 from kubedev.api.quantity import Quantity
-from kubedev.kubelet.pressure import cgroups as c
-from kubedev.kubelet.pressure import pod_cgroup as p
-from kubedev.kubelet.pressure.oom import container_oom_score_adjust
+from kubedev.kubelet.cgroups import conversions as c
+from kubedev.kubelet.cgroups import pod_cgroup as p
+from kubedev.kubelet.cgroups.oom import container_oom_score_adjust
 from tests.vectors.families._cgroups import shown
 
 Answer = dict[str, Any]

@@ -5,7 +5,7 @@ from typing import Any
 from kubedev.api.defaults import default_pod
 from kubedev.api.objects import Node, Pod
 from kubedev.api.requests import compute_pod_resource_request
-from kubedev.scheduler.node_info import NodeInfo
+from kubedev.core.node_info import NodeInfo
 from tests.vectors.families.resource_add import go_names
 
 

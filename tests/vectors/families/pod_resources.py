@@ -14,10 +14,10 @@ from kubedev.api.podresources import (
     ListPodResourcesResponse,
     PodResources,
 )
+from kubedev.core.device_state import DeviceAllocateInfo, DeviceManagerState, allocated_by, insert
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.cpu.cpu_manager import CPUManagerState
 from kubedev.kubelet.cpu.cpuset import parse_cpus
-from kubedev.kubelet.devices.devices import DeviceAllocateInfo, DeviceManagerState, allocated_by, insert
 from kubedev.kubelet.kubelet_state import KubeletState
 from kubedev.kubelet.memory.memory_manager import MemoryManagerState
 from kubedev.kubelet.memory.memory_state import Block

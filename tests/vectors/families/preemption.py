@@ -3,13 +3,13 @@
 from typing import Any
 
 from kubedev.api.objects import Node, Pod
-from kubedev.api.pod_groups import Namespace, PodDisruptionBudget, Service
+from kubedev.api.types.cluster_objects import Namespace, PodDisruptionBudget, Service
+from kubedev.core.node_info import NodeInfo
+from kubedev.scheduler.cache.snapshot import Snapshot
 from kubedev.scheduler.context import Context
 from kubedev.scheduler.cycle import Decision, schedule_one
-from kubedev.scheduler.node_info import NodeInfo
 from kubedev.scheduler.plugins.default_plugins import default_framework
 from kubedev.scheduler.preemption.preemption import Preemption
-from kubedev.scheduler.snapshot import Snapshot
 
 
 def differences(case: dict[str, Any]) -> list[str]:

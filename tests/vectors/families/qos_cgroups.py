@@ -4,7 +4,7 @@ from typing import Any
 
 from kubedev.api.objects import Pod
 from kubedev.api.quantity import Quantity
-from kubedev.kubelet.pressure import qos_cgroups as q
+from kubedev.kubelet.cgroups import qos_cgroups as q
 from kubedev.kubelet.pressure.settings import SettingsError
 from tests.vectors.families._cgroups import shown
 

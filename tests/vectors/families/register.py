@@ -2,9 +2,17 @@
 
 from typing import Any
 
-from kubedev.api.messages import Answer, Call, DevicePluginOptions, Empty, RegisterRequest, RpcError, converse
-from kubedev.kubelet.devices.devices import DeviceManagerState
-from kubedev.kubelet.devices.registration import register, server_socket_error, socket_path, validate_plugin
+from kubedev.api.messages import (
+    Answer,
+    Call,
+    DevicePluginOptions,
+    Empty,
+    RegisterRequest,
+    RpcError,
+    run_to_completion,
+)
+from kubedev.core.device_state import DeviceManagerState
+from kubedev.core.registration import register, server_socket_error, socket_path, validate_plugin
 
 SOCKET_DIR = "/plugins"
 
@@ -28,5 +36,5 @@ def answer(case: dict[str, Any]) -> dict[str, Any]:
         return DevicePluginOptions()
 
     request = RegisterRequest(case["version"], case["endpoint"], case["resource_name"])
-    _, error = converse(register(DeviceManagerState(), request, SOCKET_DIR, 1), plugin)
+    _, error = run_to_completion(register(DeviceManagerState(), request, SOCKET_DIR, 1), plugin)
     return {"error": error}

@@ -3,8 +3,8 @@
 from typing import Any
 
 from kubedev.api.objects import Node, Pod
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.context import Context
-from kubedev.scheduler.node_info import NodeInfo
 from kubedev.scheduler.plugins.node_resources_balanced_allocation import NodeResourcesBalancedAllocation
 from kubedev.scheduler.plugins.node_resources_fit import NodeResourcesFit
 from kubedev.scheduler.plugins.resource_scores import ResourceSpec, Strategy, UtilizationPoint

@@ -4,7 +4,7 @@ from dataclasses import replace
 from typing import Any
 
 from kubedev.api.objects import Pod
-from kubedev.api.storage import (
+from kubedev.api.types.storage import (
     CSIDriver,
     CSINode,
     CSIStorageCapacity,
@@ -13,12 +13,12 @@ from kubedev.api.storage import (
     StorageClass,
     VolumeAttachment,
 )
+from kubedev.scheduler.cache.storage import Storage
 from kubedev.scheduler.plugins.volumes.node_volume_limits import NodeVolumeLimits
 from kubedev.scheduler.plugins.volumes.volume_binding import VolumeBinding, find_pod_volumes
 from kubedev.scheduler.plugins.volumes.volume_restrictions import VolumeRestrictions
 from kubedev.scheduler.plugins.volumes.volume_zone import VolumeZone
 from kubedev.scheduler.status import Code
-from kubedev.scheduler.storage import Storage
 from tests.vectors.families._plugins import context_of, outcome
 
 PLUGINS = {

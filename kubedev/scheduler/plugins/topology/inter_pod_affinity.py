@@ -8,9 +8,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from kubedev.api.matching.pod_affinity_terms import AffinityTerm, matches_all, parse_affinity_terms
 from kubedev.api.objects import Pod
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.context import Context
-from kubedev.scheduler.node_info import NodeInfo
 from kubedev.scheduler.plugins.topology.pod_affinity_counts import (
     FilterState,
     Points,
@@ -18,12 +19,7 @@ from kubedev.scheduler.plugins.topology.pod_affinity_counts import (
     count_points,
     with_pod,
 )
-from kubedev.scheduler.plugins.topology.pod_affinity_terms import (
-    AffinityTerm,
-    matches_all,
-    parse_affinity_terms,
-)
-from kubedev.scheduler.scores import MAX_NODE_SCORE, Score
+from kubedev.scheduler.score_helpers import MAX_NODE_SCORE, Score
 from kubedev.scheduler.status import SUCCESS, Code, Status
 
 __all__ = ["DomainPoints", "InterPodAffinity"]

@@ -7,16 +7,16 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
-from kubedev.api.objects import Node, Pod
-from kubedev.api.values import replace
-from kubedev.scheduler.context import Context
-from kubedev.scheduler.node_info import NodeInfo
-from kubedev.scheduler.plugins.topology.pod_affinity_terms import (
+from kubedev.api.immutable import replace
+from kubedev.api.matching.pod_affinity_terms import (
     AffinityTerm,
     AffinityTerms,
     matches_all,
     parse_affinity_terms,
 )
+from kubedev.api.objects import Node, Pod
+from kubedev.core.node_info import NodeInfo
+from kubedev.scheduler.context import Context
 from kubedev.scheduler.plugins.topology.topology_counts import TopologyCounts
 
 __all__ = [

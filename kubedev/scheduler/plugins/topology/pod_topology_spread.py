@@ -7,10 +7,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from kubedev.api.matching.label_selector import SelectorError
 from kubedev.api.objects import Pod
 from kubedev.api.selectors import TopologySpreadConstraint
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.context import Context
-from kubedev.scheduler.node_info import NodeInfo
 from kubedev.scheduler.plugins.topology.spread_constraints import (
     HOSTNAME,
     SYSTEM_DEFAULT_CONSTRAINTS,
@@ -27,8 +28,7 @@ from kubedev.scheduler.plugins.topology.spread_counts import (
     skew_in,
     with_pod,
 )
-from kubedev.scheduler.scores import MAX_NODE_SCORE, Score, quotient, round_half_away
-from kubedev.scheduler.selectors.labels import SelectorError
+from kubedev.scheduler.score_helpers import MAX_NODE_SCORE, Score, quotient, round_half_away
 from kubedev.scheduler.status import SUCCESS, Code, Status
 
 __all__ = ["PodTopologySpread", "SpreadPoints"]

@@ -6,22 +6,22 @@ Go: `pkg/scheduler/framework/plugins/{podtopologyspread/common,helper/spread}.go
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from kubedev.api.objects import Node, Pod
-from kubedev.api.selectors import TopologySpreadConstraint
-from kubedev.scheduler.context import Context
-from kubedev.scheduler.node_info import NodeInfo
-from kubedev.scheduler.plugins.taint_toleration import (
-    DO_NOT_SCHEDULE_EFFECTS,
-    find_matching_untolerated_taint,
-)
-from kubedev.scheduler.selectors.labels import (
+from kubedev.api.matching.label_selector import (
     EVERYTHING,
     Selector,
     SelectorError,
     from_label_selector,
     from_labels,
 )
-from kubedev.scheduler.selectors.node_selector import RequiredNodeAffinity
+from kubedev.api.matching.node_selector import RequiredNodeAffinity
+from kubedev.api.objects import Node, Pod
+from kubedev.api.selectors import TopologySpreadConstraint
+from kubedev.core.node_info import NodeInfo
+from kubedev.scheduler.context import Context
+from kubedev.scheduler.plugins.taint_toleration import (
+    DO_NOT_SCHEDULE_EFFECTS,
+    find_matching_untolerated_taint,
+)
 
 __all__ = [
     "HOSTNAME",

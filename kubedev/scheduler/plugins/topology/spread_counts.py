@@ -8,9 +8,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from kubedev.api.immutable import replace
+from kubedev.api.matching.node_selector import RequiredNodeAffinity, required_node_affinity
 from kubedev.api.objects import Node, Pod
-from kubedev.api.values import replace
-from kubedev.scheduler.node_info import NodeInfo
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.plugins.topology.spread_constraints import (
     HOSTNAME,
     Constraint,
@@ -18,7 +19,6 @@ from kubedev.scheduler.plugins.topology.spread_constraints import (
     has_all_keys,
 )
 from kubedev.scheduler.plugins.topology.topology_counts import TopologyCounts
-from kubedev.scheduler.selectors.node_selector import RequiredNodeAffinity, required_node_affinity
 
 __all__ = [
     "FilterState",

@@ -6,7 +6,7 @@ A domain is a node label's key and value: `topology.kubernetes.io/zone` and `z1`
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from kubedev.api.values import replace
+from kubedev.api.immutable import replace
 
 __all__ = ["TopologyCounts"]
 

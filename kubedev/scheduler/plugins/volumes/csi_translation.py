@@ -12,8 +12,8 @@ from typing import NamedTuple
 from urllib.parse import unquote, urlsplit
 
 from kubedev.api.selectors import NodeSelectorRequirement, NodeSelectorTerm
-from kubedev.api.storage import CSINode, PersistentVolume
-from kubedev.api.volumes import Source
+from kubedev.api.types.pod_volumes import Source
+from kubedev.api.types.storage import CSINode, PersistentVolume
 from kubedev.scheduler.plugins.volumes.topologies import (
     DELIMITER,
     REGION,

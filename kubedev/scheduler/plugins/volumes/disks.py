@@ -3,7 +3,7 @@
 Go: `pkg/scheduler/framework/plugins/volumerestrictions/volume_restrictions.go`.
 """
 
-from kubedev.api.volumes import Source, Volume
+from kubedev.api.types.pod_volumes import Source, Volume
 
 __all__ = ["disks_conflict", "is_disk"]
 

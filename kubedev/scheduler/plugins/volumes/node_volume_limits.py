@@ -9,10 +9,11 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from kubedev.api.objects import Pod
-from kubedev.api.storage import CSINode, PersistentVolumeClaim
-from kubedev.api.volumes import Volume
+from kubedev.api.types.pod_volumes import Volume
+from kubedev.api.types.storage import CSINode, PersistentVolumeClaim
+from kubedev.core.node_info import NodeInfo
+from kubedev.scheduler.cache.storage import Storage
 from kubedev.scheduler.context import Context
-from kubedev.scheduler.node_info import NodeInfo
 from kubedev.scheduler.plugins.volumes.csi_translation import (
     CSIVolume,
     TranslationError,
@@ -22,7 +23,6 @@ from kubedev.scheduler.plugins.volumes.csi_translation import (
     translate_inline,
     translate_volume,
 )
-from kubedev.scheduler.plugins.volumes.hints import LIMITS_EVENTS
 from kubedev.scheduler.plugins.volumes.pod_claims import (
     PodClaim,
     claim_name_of,
@@ -30,9 +30,9 @@ from kubedev.scheduler.plugins.volumes.pod_claims import (
     not_found,
     not_owner,
 )
+from kubedev.scheduler.plugins.volumes.queueing_hints import LIMITS_EVENTS
 from kubedev.scheduler.queue.queueing_hints import RegisteredEvent
 from kubedev.scheduler.status import SUCCESS, Code, Status
-from kubedev.scheduler.storage import Storage
 
 __all__ = ["NodeVolumeLimits", "VolumeLimit"]
 

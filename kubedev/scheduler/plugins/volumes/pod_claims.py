@@ -6,10 +6,10 @@ Go: `k8s.io/component-helpers/storage/ephemeral/ephemeral.go`.
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from kubedev.api.gotext import quote
+from kubedev.api.gocompat.text import quote
 from kubedev.api.objects import Pod
-from kubedev.api.storage import PersistentVolumeClaim
-from kubedev.api.volumes import Volume
+from kubedev.api.types.pod_volumes import Volume
+from kubedev.api.types.storage import PersistentVolumeClaim
 
 __all__ = ["PodClaim", "claim_name_of", "is_controlled_by", "not_found", "not_owner", "pod_claims"]
 

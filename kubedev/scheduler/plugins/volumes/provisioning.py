@@ -6,12 +6,12 @@ Go: `pkg/scheduler/framework/plugins/volumebinding/binder.go: checkVolumeProvisi
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from kubedev.api.gotext import quote
+from kubedev.api.gocompat.text import quote
+from kubedev.api.matching.label_selector import SelectorError, from_label_selector
 from kubedev.api.objects import Node
-from kubedev.api.storage import CSIStorageCapacity, PersistentVolumeClaim, StorageClass
+from kubedev.api.types.storage import CSIStorageCapacity, PersistentVolumeClaim, StorageClass
+from kubedev.scheduler.cache.storage import Storage
 from kubedev.scheduler.plugins.volumes.topologies import allows
-from kubedev.scheduler.selectors.labels import SelectorError, from_label_selector
-from kubedev.scheduler.storage import Storage
 
 __all__ = ["NO_PROVISIONER", "Provisions", "check_volume_provisions"]
 

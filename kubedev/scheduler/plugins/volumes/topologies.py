@@ -7,9 +7,9 @@ Go: `k8s.io/cloud-provider/volume/helpers/zones.go`, `k8s.io/component-helpers/s
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from kubedev.api.matching.node_selector import parse_required_terms
 from kubedev.api.objects import Labels, Node
-from kubedev.api.storage import PersistentVolume, TopologyRequirement
-from kubedev.scheduler.selectors.node_selector import parse_required_terms
+from kubedev.api.types.storage import PersistentVolume, TopologyRequirement
 
 __all__ = [
     "BETA_TO_GA",

@@ -10,10 +10,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from kubedev.api.objects import Node, Pod
-from kubedev.api.storage import PersistentVolume, PersistentVolumeClaim
+from kubedev.api.types.storage import PersistentVolume, PersistentVolumeClaim
+from kubedev.core.node_info import NodeInfo
+from kubedev.scheduler.cache.storage import Storage
 from kubedev.scheduler.context import Context
-from kubedev.scheduler.node_info import NodeInfo
-from kubedev.scheduler.plugins.volumes.claims import (
+from kubedev.scheduler.plugins.volumes.claims_by_state import (
     PodVolumeClaims,
     pod_volume_claims,
     why_no_claims,
@@ -24,14 +25,13 @@ from kubedev.scheduler.plugins.volumes.csi_translation import (
     is_migrated,
     translate_volume,
 )
-from kubedev.scheduler.plugins.volumes.hints import BINDING_EVENTS
 from kubedev.scheduler.plugins.volumes.pod_claims import pod_claims
 from kubedev.scheduler.plugins.volumes.provisioning import Provisions, check_volume_provisions
+from kubedev.scheduler.plugins.volumes.queueing_hints import BINDING_EVENTS
 from kubedev.scheduler.plugins.volumes.topologies import matches_node_affinity
 from kubedev.scheduler.plugins.volumes.volume_matching import NOTHING, find_matching_volume
 from kubedev.scheduler.queue.queueing_hints import RegisteredEvent
 from kubedev.scheduler.status import SUCCESS, Code, Status
-from kubedev.scheduler.storage import Storage
 
 __all__ = ["SELECTED_NODE", "Binding", "PodVolumes", "VolumeBinding", "find_pod_volumes"]
 

@@ -7,11 +7,11 @@ Go: `k8s.io/component-helpers/storage/volume/pv_helpers.go: FindMatchingVolume`.
 
 from collections.abc import Collection, Iterable
 
+from kubedev.api.matching.label_selector import EVERYTHING, SelectorError, from_label_selector
 from kubedev.api.objects import Node
 from kubedev.api.quantity import Quantity
-from kubedev.api.storage import PersistentVolume, PersistentVolumeClaim
+from kubedev.api.types.storage import PersistentVolume, PersistentVolumeClaim
 from kubedev.scheduler.plugins.volumes.topologies import matches_node_affinity
-from kubedev.scheduler.selectors.labels import EVERYTHING, SelectorError, from_label_selector
 
 __all__ = ["AVAILABLE", "NOTHING", "find_matching_volume", "is_bound_to"]
 

@@ -8,11 +8,11 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from kubedev.api.objects import Pod
+from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.context import Context
-from kubedev.scheduler.node_info import NodeInfo
 from kubedev.scheduler.plugins.volumes.disks import disks_conflict, is_disk
-from kubedev.scheduler.plugins.volumes.hints import RESTRICTIONS_EVENTS
 from kubedev.scheduler.plugins.volumes.pod_claims import not_found
+from kubedev.scheduler.plugins.volumes.queueing_hints import RESTRICTIONS_EVENTS
 from kubedev.scheduler.queue.queueing_hints import RegisteredEvent
 from kubedev.scheduler.status import SUCCESS, Code, Status
 

@@ -6,13 +6,14 @@ Go: `pkg/scheduler/framework/plugins/volumezone/volume_zone.go`.
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from kubedev.api.gotext import quote
+from kubedev.api.gocompat.text import quote
 from kubedev.api.objects import Pod
-from kubedev.api.storage import WAIT_FOR_FIRST_CONSUMER, PersistentVolume
+from kubedev.api.types.storage import WAIT_FOR_FIRST_CONSUMER, PersistentVolume
+from kubedev.core.node_info import NodeInfo
+from kubedev.scheduler.cache.storage import Storage
 from kubedev.scheduler.context import Context
-from kubedev.scheduler.node_info import NodeInfo
-from kubedev.scheduler.plugins.volumes.hints import ZONE_EVENTS
 from kubedev.scheduler.plugins.volumes.pod_claims import not_found
+from kubedev.scheduler.plugins.volumes.queueing_hints import ZONE_EVENTS
 from kubedev.scheduler.plugins.volumes.topologies import (
     BETA_TO_GA,
     TOPOLOGY_LABELS,
@@ -21,7 +22,6 @@ from kubedev.scheduler.plugins.volumes.topologies import (
 )
 from kubedev.scheduler.queue.queueing_hints import RegisteredEvent
 from kubedev.scheduler.status import SUCCESS, Code, Status
-from kubedev.scheduler.storage import Storage
 
 __all__ = ["VolumeZone"]
 

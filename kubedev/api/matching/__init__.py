@@ -1,0 +1,1 @@
+"""Match label selectors, node selectors and pod affinity terms against objects."""

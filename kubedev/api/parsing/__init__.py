@@ -1,0 +1,1 @@
+"""Parse YAML and decode it into Kubernetes objects, as kubectl and the API server do."""

@@ -1,0 +1,1 @@
+"""Kubernetes types other than Pod and Node: workloads, storage and DRA objects."""

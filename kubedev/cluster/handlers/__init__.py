@@ -1,0 +1,1 @@
+"""Event handlers, one module per component. `kubedev.cluster.step` dispatches events to them."""

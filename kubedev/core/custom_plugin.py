@@ -1,0 +1,278 @@
+"""A plugin of one's own: a Python class with at most five methods, the calls of the protocol.
+
+    class Mine:
+        resource = "example.com/gpu"
+
+        def get_device_plugin_options(self):
+            return {"get_preferred_allocation_available": True}
+
+        def list_and_watch(self):
+            return ["g0", {"id": "g1", "health": "Unhealthy", "numa_nodes": 0}]
+
+        def get_preferred_allocation(self, available, must_include, size):
+            return [*must_include, *available][:size]
+
+        def allocate(self, device_ids):
+            return {"envs": {"GPUS": ",".join(device_ids)}, "devices": ["/dev/" + one for one in device_ids]}
+
+        def pre_start_container(self, device_ids):
+            ...
+
+Plain values or the messages of `kubedev.api.messages` are returned. `list_and_watch` returns the list as it is
+now; whoever serves the class asks again, and sends the list when it has changed. `allocate` answers for one container;
+what it returns as a list counts as the answers for several. A method that is not there is Unimplemented, as it is of a
+plugin in Go. What a method raises, or returns wrongly, is an error of the call, which the kubelet gets to hear.
+"""
+
+import inspect
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import fields
+from difflib import get_close_matches
+from typing import Any, TypeVar
+
+from kubedev.api.field_errors import told
+from kubedev.api.messages import (
+    AllocateRequest,
+    AllocateResponse,
+    Answer,
+    ContainerAllocateResponse,
+    Device,
+    DevicePluginOptions,
+    DeviceSpec,
+    Empty,
+    Mount,
+    Pairs,
+    PreferredAllocationRequest,
+    PreferredAllocationResponse,
+    PreStartContainerRequest,
+    Request,
+    RpcError,
+)
+
+__all__ = ["METHODS", "OwnPlugin", "unimplemented"]
+
+METHODS = {
+    "GetDevicePluginOptions": "get_device_plugin_options(self)",
+    "ListAndWatch": "list_and_watch(self)",
+    "GetPreferredAllocation": "get_preferred_allocation(self, available, must_include, size)",
+    "Allocate": "allocate(self, device_ids)",
+    "PreStartContainer": "pre_start_container(self, device_ids)",
+}
+"""The calls of the protocol, and the method that answers each."""
+
+T = TypeVar("T")
+Run = Callable[[Callable[[], Any]], Any]
+"""Runs what a reader wrote. May raise TimeoutError where that does not come to an end."""
+
+
+def unimplemented(method: str) -> RpcError:
+    """What a gRPC server says of a call that it does not have."""
+    return RpcError("Unimplemented", f"unknown method {method} for service v1beta1.DevicePlugin")
+
+
+class OwnPlugin:
+    """An object of a reader's class, asked by calls of the protocol; `run` runs each of its methods.
+
+    `unlisted` is why the last list could not be had, None where it could. Raises ValueError for a class of which no
+    object can be made, and for a `resource` that is not a text.
+    """
+
+    def __init__(self, cls: Callable[[], object], run: Run = lambda call: call()) -> None:
+        self._name = getattr(cls, "__name__", repr(cls))
+        self._run = run
+        self.unlisted: RpcError | None = None
+        try:
+            self._plugin = run(cls) if callable(cls) else cls
+        except Exception as error:
+            raise ValueError(f"{self._name}() failed: {told(error)}") from None
+        self.resource = getattr(self._plugin, "resource", "")
+        if not isinstance(self.resource, str):
+            raise ValueError(
+                f"{self._name}.resource: expected a text such as 'example.com/gpu', got {self.resource!r}"
+            )
+
+    def has(self, method: str) -> bool:
+        """Whether the class answers this call of the protocol."""
+        return callable(getattr(self._plugin, _called(method), None))
+
+    def options(self) -> DevicePluginOptions | RpcError:
+        """What it wants to be asked."""
+        return self._ask("GetDevicePluginOptions", (), _options)
+
+    def devices(self) -> tuple[Device, ...]:
+        """The list as it is now; none where it cannot be had, and then `unlisted` says why."""
+        found = self._ask("ListAndWatch", (), lambda value: tuple(map(_device, _list(value, "devices"))))
+        self.unlisted = found if isinstance(found, RpcError) else None
+        return () if isinstance(found, RpcError) else found
+
+    def answer(self, request: Request) -> Answer:
+        """Its answer to a request of the kubelet."""
+        match request:
+            case PreferredAllocationRequest(containers):
+                wishes = []
+                for one in containers:
+                    asked = (
+                        list(one.available_device_ids),
+                        list(one.must_include_device_ids),
+                        one.allocation_size,
+                    )
+                    wish = self._ask("GetPreferredAllocation", asked, _wish)
+                    if isinstance(wish, RpcError):
+                        return wish
+                    wishes.append(wish)
+                return PreferredAllocationResponse(tuple(wishes))
+            case AllocateRequest(groups):
+                answers: list[ContainerAllocateResponse] = []
+                for ids in groups:
+                    given = self._ask("Allocate", (list(ids),), _containers)
+                    if isinstance(given, RpcError):
+                        return given
+                    answers += given
+                return AllocateResponse(tuple(answers))
+            case PreStartContainerRequest(ids):
+                return self._ask("PreStartContainer", (list(ids),), lambda _: Empty())
+        return self.options()
+
+    def _ask(self, method: str, args: Sequence[object], read: Callable[[Any], T]) -> T | RpcError:
+        """Call the method, and read what it returns."""
+        name = _called(method)
+        where = f"{self._name}.{name}"
+        call = getattr(self._plugin, name, None)
+        if not callable(call):
+            error = unimplemented(method)
+            return RpcError(error.code, f"{error.message}{self._instead(name)}")
+        try:
+            inspect.signature(call).bind(*args)
+        except TypeError as error:
+            return RpcError("Unknown", f"{where}: expected {METHODS[method]} ({error})")
+        except ValueError:
+            if inspect.ismethod(call):  # nothing in its signature could take the object
+                return RpcError("Unknown", f"{where}: expected {METHODS[method]} (self is missing)")
+        try:
+            return self._run(lambda: _read(call(*args), where, read))  # type: ignore[no-any-return]
+        except _ReadError as error:
+            return RpcError("Unknown", str(error))
+        except TimeoutError as error:
+            return RpcError("DeadlineExceeded", f"{where} {error}" if str(error) else told(error))
+        except Exception as error:
+            return RpcError("Unknown", f"{where}: {told(error)}")
+
+    def _instead(self, name: str) -> str:
+        """A method that may have been meant."""
+        others = (each for each in dir(self._plugin) if each != name and not each.startswith("__"))
+        there = {each.lower().replace("_", ""): each for each in others}
+        near = get_close_matches(name.replace("_", ""), there, 1, 0.8)
+        return f" ({self._name} has {there[near[0]]!r}, expected {name!r})" if near else ""
+
+
+class _ReadError(Exception):
+    """A method returned what cannot be read."""
+
+
+def _read(value: Any, where: str, read: Callable[[Any], T]) -> T:
+    try:
+        return read(value)
+    except _ReadError as error:
+        hint = ". Is its return missing?" if value is None else ""
+        raise _ReadError(f"{where} returned {value!r:.200}: expected {error}{hint}") from None
+
+
+def _called(method: str) -> str:
+    return METHODS[method].partition("(")[0]
+
+
+def _options(value: Any) -> DevicePluginOptions:
+    if value is None:
+        return DevicePluginOptions()
+    return _message(value, DevicePluginOptions, {each.name: _bool for each in fields(DevicePluginOptions)})
+
+
+def _device(value: Any) -> Device:
+    read = {"id": _text, "health": _text, "numa_nodes": _nodes}
+    return Device(value) if isinstance(value, str) else _message(value, Device, read, "id")
+
+
+def _wish(value: Any) -> tuple[str, ...]:
+    if isinstance(value, PreferredAllocationResponse):
+        return value.container_responses[0] if value.container_responses else ()
+    return tuple(map(_text, _list(value, "device ids")))
+
+
+def _containers(value: Any) -> tuple[ContainerAllocateResponse, ...]:
+    if isinstance(value, AllocateResponse):
+        return value.container_responses
+    if isinstance(value, Mapping | ContainerAllocateResponse):
+        return (_container(value),)
+    if isinstance(value, str | bytes) or not isinstance(value, Iterable):
+        raise _ReadError("a dict of what one container needs")
+    return tuple(map(_container, value))
+
+
+def _container(value: Any) -> ContainerAllocateResponse:
+    return _message(value, ContainerAllocateResponse, _CONTAINER)
+
+
+def _message(value: Any, kind: type[T], read: Mapping[str, Callable[[Any], Any]], needed: str = "") -> T:
+    """A message, or a dict with its fields."""
+    if isinstance(value, kind):
+        return value
+    if not isinstance(value, Mapping) or not value.keys() <= read.keys() or (needed and needed not in value):
+        raise _ReadError(f"{kind.__name__} or a dict with {', '.join(read)}, got {value!r}")
+    try:
+        return kind(**{name: read[name](given) for name, given in value.items()})
+    except _ReadError as error:
+        raise _ReadError(f"{error} in {kind.__name__}") from None
+
+
+def _list(value: Any, what: str) -> list[Any]:
+    if isinstance(value, str | bytes | Mapping) or not isinstance(value, Iterable):
+        raise _ReadError(f"a list of {what}")
+    return list(value)
+
+
+def _bool(value: Any) -> bool:
+    if not isinstance(value, bool):
+        raise _ReadError(f"True or False, got {value!r}")
+    return value
+
+
+def _text(value: Any) -> str:
+    if not isinstance(value, str):
+        raise _ReadError(f"a text, got {value!r}")
+    return value
+
+
+def _nodes(value: Any) -> tuple[int, ...] | None:
+    nodes = [value] if isinstance(value, int) else value
+    if value is None:
+        return None
+    if not all(isinstance(node, int) and not isinstance(node, bool) for node in _list(nodes, "numbers")):
+        raise _ReadError(f"the numbers of NUMA nodes, got {value!r}")
+    return tuple(nodes)
+
+
+def _pairs(value: Any) -> Pairs:
+    if not isinstance(value, Mapping):
+        raise _ReadError(f"a dict of texts, got {value!r}")
+    return tuple((_text(name), _text(one)) for name, one in value.items())
+
+
+def _paths(kind: type[Any], read: Mapping[str, Callable[[Any], Any]], **more: Any) -> Callable[[Any], Any]:
+    """Reads a list of paths, each a text where it is the same inside and outside, or a message of this kind."""
+
+    def one(value: Any) -> Any:
+        if isinstance(value, str):
+            return kind(container_path=value, host_path=value, **more)
+        return _message(value, kind, read, "host_path")
+
+    return lambda value: tuple(map(one, _list(value, f"paths, or of {kind.__name__}")))
+
+
+_PATHS = {"container_path": _text, "host_path": _text}
+_CONTAINER: Mapping[str, Callable[[Any], Any]] = {
+    "envs": _pairs,
+    "mounts": _paths(Mount, {**_PATHS, "read_only": _bool}, read_only=True),
+    "devices": _paths(DeviceSpec, {**_PATHS, "permissions": _text}, permissions="rw"),
+    "annotations": _pairs,
+    "cdi_devices": lambda value: tuple(map(_text, _list(value, "names"))),
+}

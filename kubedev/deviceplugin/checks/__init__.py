@@ -1,0 +1,73 @@
+"""What a device plugin owes its kubelet, duty by duty, and how a plugin is judged by what was seen of it.
+
+`DUTIES` are all of them as data. `questions` says what a plugin is asked, `observe` asks one in memory, `judged` says
+which duties it keeps. The command `kubedev check-plugin` collects the same on sockets and processes.
+"""
+
+from collections.abc import Callable, Sequence
+
+from kubedev.api.messages import Answer, Call, Device, DevicePluginOptions, RegisterRequest
+from kubedev.deviceplugin.checks import allocation, list_and_watch, registration, restarts
+from kubedev.deviceplugin.checks.calls import ask_all, hung, odd_questions, questions
+from kubedev.deviceplugin.checks.check import Duty, Finding, Outcome, Verdict, judged
+from kubedev.deviceplugin.checks.observations import (
+    Asked,
+    Limits,
+    Listed,
+    Observations,
+    Registered,
+    StreamEnd,
+)
+
+__all__ = [
+    "DUTIES",
+    "Asked",
+    "Duty",
+    "Finding",
+    "Limits",
+    "Listed",
+    "Observations",
+    "Outcome",
+    "Registered",
+    "Verdict",
+    "judged",
+    "observe",
+    "odd_questions",
+    "questions",
+]
+
+DUTIES: tuple[Duty, ...] = (
+    *registration.DUTIES,
+    *list_and_watch.DUTIES,
+    *allocation.DUTIES,
+    *restarts.DUTIES,
+)
+
+
+def observe(
+    request: RegisterRequest,
+    error: str | None,
+    options: DevicePluginOptions,
+    listed: Sequence[tuple[Device, ...]],
+    answer: Callable[[Call], Answer],
+    ended: str = "",
+) -> Observations:
+    """What is seen of a plugin in memory: its call of Register and the kubelet's answer, its lists, and its answers.
+
+    `ended` is the error with which ListAndWatch ended, where it did.
+
+    Sockets, processes and time are not there: the duties that need them do not apply.
+    """
+    asked: tuple[Asked, ...] = ()
+    if error is None and listed:
+        resource, socket, devices = request.resource_name, request.endpoint, listed[0]
+        asked = ask_all(questions(resource, socket, devices, options), answer)
+        if not hung(asked):
+            asked += ask_all(odd_questions(resource, socket), answer)
+    return Observations(
+        request.resource_name,
+        registered=(Registered(request, error, options=None if error else options),),
+        listed=tuple(map(Listed, listed)),
+        stream_ends=(StreamEnd(ended, "start"),) if ended else (),
+        asked=asked,
+    )

@@ -1,0 +1,1 @@
+"""The cgroups that the kubelet creates for the node, its QoS classes, pods and containers."""

@@ -1,1 +1,0 @@
-"""The device manager: registration, capacity, the choice of devices, and the file that remembers it."""

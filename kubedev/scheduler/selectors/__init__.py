@@ -1,1 +1,0 @@
-"""Selectors, parsed: which labels and which nodes they match."""

@@ -1,0 +1,1 @@
+"""Read a cluster dump for `kubedev why`, `place` and `anonymize`."""

@@ -1,0 +1,1 @@
+"""JupyterLab settings, kernel management and HTML export for the commands that run notebooks."""

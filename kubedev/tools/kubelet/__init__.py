@@ -1,0 +1,1 @@
+"""`kubedev kubelet`: run a kubelet's device manager on a socket directory."""

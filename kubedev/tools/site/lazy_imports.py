@@ -1,0 +1,60 @@
+"""In a page's kernel packages that are not loaded yet come when they are imported.
+
+A cell cannot wait for a download, but a worker may ask for a file and stand still until it is there.
+"""
+
+import importlib
+import io
+import sys
+import types
+import zipfile
+from importlib.machinery import ModuleSpec, PathFinder
+from importlib.metadata import MetadataPathFinder
+from typing import Any
+
+import js
+import pyodide_js
+
+
+class LazyPackageFinder:
+    """Finds a module in the packages of the page, and brings its package and what that needs."""
+
+    def __init__(self) -> None:
+        self._packages: dict[str, Any] = pyodide_js.lockfile.packages.to_py()
+        self._by_module = {
+            module: name for name, each in self._packages.items() for module in each["imports"]
+        }
+
+    def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
+        """Bring the package; None where the page has none with this module, or has brought it already."""
+        package = self._by_module.get(name)
+        if path is not None or package is None or not self._bring(package):
+            return None
+        importlib.invalidate_caches()
+        MetadataPathFinder.invalidate_caches()
+        return PathFinder.find_spec(name)
+
+    def _bring(self, name: str) -> bool:
+        package = self._packages.pop(name, None)
+        if package is None or hasattr(pyodide_js.loadedPackages, name):
+            return False
+        for needed in package["depends"]:
+            self._bring(needed)
+        request = js.XMLHttpRequest.new()
+        request.open("GET", f"{pyodide_js.lockfileBaseUrl}{package['file_name']}", False)
+        request.responseType = "arraybuffer"
+        request.send()
+        if request.status != 200:
+            raise ModuleNotFoundError(
+                f"{package['file_name']} cannot be fetched: status {request.status}", name=name
+            )
+        site = next(place for place in sys.path if place.endswith("site-packages"))
+        zipfile.ZipFile(io.BytesIO(request.response.to_bytes())).extractall(site)
+        return True
+
+
+# A page shows plotly's figures by itself, but plotly asks for this package first, which cannot be had here.
+nbformat = sys.modules["nbformat"] = types.ModuleType("nbformat")
+nbformat.__version__ = "5.10.0"  # type: ignore[attr-defined]
+sys.meta_path.append(LazyPackageFinder())
+sys.path.sort(key=lambda place: not place)  # the reader's folder last: each look into it is a request

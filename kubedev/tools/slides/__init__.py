@@ -1,0 +1,1 @@
+"""`kubedev slides`: build slide decks from the labs."""

@@ -1,0 +1,1 @@
+"""Search for changes that would let an unschedulable pod fit."""

@@ -1,0 +1,216 @@
+"""The world of a cluster: its kubelets' sockets, its plugins and containers, real or in memory.
+
+`World` carries out what the events ask for, and posts what comes of it. Nothing here decides anything.
+"""
+
+import threading
+from collections.abc import Callable, Collection, Sequence
+from itertools import count
+
+from kubedev.api.messages import HEALTHY, RegisterRequest
+from kubedev.cluster import events as e
+from kubedev.cluster.handlers.plugins import plugin_at
+from kubedev.cluster.state import ClusterState, ContainerState
+from kubedev.core.custom_plugin import OwnPlugin
+from kubedev.core.plugin import Plugin
+from kubedev.kubelet import events as k
+from kubedev.wire import resume
+from kubedev.wire.node import Backend, Node, Post
+from kubedev.wire.processes.container_runtime import Follower
+from kubedev.wire.transport import (
+    OnRegistered,
+    PluginHandle,
+    Registering,
+    Server,
+)
+
+__all__ = ["World"]
+
+
+class World:
+    """Carries out the effects of a cluster with the things that a backend makes."""
+
+    def __init__(self, backend: Backend) -> None:
+        self._backend = backend
+        self._runtime = backend.runtime()
+        self._nodes: dict[str, Node] = {}
+        self._created: dict[str, None] = {}  # in their order, also those that were not needed yet
+        self._making = threading.RLock()
+        self._opened = ClusterState()
+        self._register_ids = count(1)
+
+    @property
+    def directories(self) -> dict[str, str]:
+        """The real socket directory of each node."""
+        return {name: self._node(name).transport.directory for name in self._created}
+
+    def files(self, node: str) -> list[str]:
+        """The names of the files in a node's socket directory."""
+        return self._node(node).transport.files()
+
+    def plugin(self, node: str, name: str) -> PluginHandle:
+        """A plugin that was started here. KeyError where it has ended."""
+        return self._node(node).plugins[name]
+
+    def answers(self, node: str, name: str, own: OwnPlugin) -> None:
+        """Have a reader's class answer for a plugin that is to be started on a node."""
+        self._node(node).own[name] = own
+
+    def server(self, node: str, name: str, state: Callable[[], Plugin], methods: Collection[str]) -> Server:
+        """A plugin's end of the wire on a node, for plugins that are led by hand."""
+        return self._backend.server(self._node(node).transport, name, state, methods)
+
+    def register(self, node: str, request: RegisterRequest, on_done: OnRegistered) -> Registering:
+        """Call Register on a node by hand."""
+        return self._backend.register(self._node(node).transport, request, on_done)
+
+    def open(self, post: Post, state: ClusterState) -> None:
+        """Take over what stands in a state. Nothing is told yet: what was on its way waits for `go_on`."""
+        self._post = post
+        self._register_ids = count(1 + max(resume.register_ids(state), default=0))
+        self._opened = state
+        self._created = dict.fromkeys(state.kubelets)
+        if not self._backend.adopts:
+            return
+        plugins = resume.plugins(state)
+        for plugin in plugins.serving:
+            self._node(plugin.node).adopt(plugin)
+        for register_id, plugin in plugins.registering:
+            self._node(plugin.node).expect_reply(register_id, plugin)
+        for stream in resume.streams(state):
+            self._node(stream.node).wire.resume(stream)
+        for container in resume.containers(state)[0]:
+            self._take_container(container, state)
+
+    def go_on(self, state: ClusterState, recorded: Sequence[e.Event] = ()) -> None:
+        """Carry on what was under way where `open` took over, as far as it still is in `state`, the one by now.
+
+        In memory, calls are answered from `recorded` unless their plugin has changed since. In the real world all
+        is started anew.
+        """
+        if self._backend.adopts:
+            self._resume_plugins(state)
+            for container in resume.containers(self._opened)[1]:
+                now = state.containers.get((container.pod_uid, container.name))
+                if now is not None and now.attempt == container.attempt and now.phase != "ended":
+                    self._take_container(now, state)
+            self._resume_calls(state, recorded)
+        else:
+            for plugin in state.plugins.values():
+                if plugin.alive and plugin.phase != "forgotten":
+                    again = plugin.registers_again
+                    made = plugin.node, plugin.name, plugin.devices, plugin.options, again
+                    self._post(e.PluginLaunched(*made))
+            for container in state.containers.values():
+                if container.phase != "ended":
+                    self._take_container(container, state)
+        for name, stop in resume.stops(state):
+            self.carry_out(e.FromKubelet(name, stop), state)
+        self._opened = ClusterState()  # it would keep the messages of a whole journal
+
+    def _take_container(self, container: ContainerState, state: ClusterState) -> None:
+        effect = k.StartContainer(container.pod_uid, container.name, container.envs)
+        said = 1 + len(container.output) if self._backend.adopts and container.phase == "running" else 0
+        self._start_container(effect, state, _without(said, self._post))
+
+    def _resume_plugins(self, state: ClusterState) -> None:
+        for node in self._nodes.values():
+            node.wire.release()
+        plugins = resume.plugins(self._opened)
+        for plugin in plugins.to_register:
+            now = state.plugins[resume.key(plugin)]
+            if now.alive and now.launch == plugin.launch:
+                self._node(plugin.node).start(now)
+        for plugin in plugins.ending:
+            if state.plugins[resume.key(plugin)] == plugin:
+                self._post(e.PluginExited(plugin.node, plugin.name, plugin.launch))
+
+    def _resume_calls(self, state: ClusterState, recorded: Sequence[e.Event]) -> None:
+        answers = {
+            (event.node, event.event.call_id): event
+            for event in recorded
+            if isinstance(event, e.OnKubelet) and isinstance(event.event, k.Answered)
+        }
+        still = {(name, call_id) for name, call_id, _ in resume.calls(state)}
+        for name, call_id, call in resume.calls(self._opened):
+            if (name, call_id) not in still:
+                continue
+            unchanged = plugin_at(state, name, call.resource, call.socket) == plugin_at(
+                self._opened, name, call.resource, call.socket
+            )
+            if unchanged and (name, call_id) in answers:
+                self._post(answers[name, call_id])
+            else:
+                self._node(name).wire.carry_out(k.Ask(call_id, call))
+
+    def carry_out(self, event: e.Event, state: ClusterState) -> None:
+        """Do what an event asks of the world."""
+        match event:
+            case e.NodeCreated(node):
+                self._created[node.name] = None
+            case e.PluginLaunched(node, resource):
+                self._node(node).launch(state.plugins[node, resource])
+            case e.HealthSet(node, resource, device_id, health):
+                if device_id in [device.id for device in state.plugins[node, resource].devices]:
+                    self._node(node).set_health(resource, device_id, health == HEALTHY)
+            case e.DeviceListed(node, resource, device_id, listed):
+                self._node(node).set_listed(resource, device_id, listed)
+            case e.PluginKilled(node, resource):
+                self._node(node).kill(resource)
+            case e.KubeletStopped(node, reboot):
+                self._node(node).restart(reboot)
+                if reboot:
+                    for uid, name in [key for key, c in state.containers.items() if c.node == node]:
+                        self._runtime.stop((uid, name))
+            case e.ContainerKilled(uid, name):
+                self._runtime.kill((uid, name))
+            case e.FromKubelet(_, k.StartContainer() as effect):
+                self._start_container(effect, state, self._post)
+            case e.FromKubelet(_, k.StopContainer(uid, name)):
+                self._runtime.stop((uid, name))
+            case e.FromKubelet(node, effect):
+                if node in self._nodes or isinstance(effect, k.Ask | k.OpenStream):
+                    self._node(node).wire.carry_out(effect)
+            case e.OnKubelet(node, told) if node in self._nodes:
+                self._node(node).wire.handled(told)
+
+    def close(self) -> None:
+        """End everything, and wait for it."""
+        with self._making:
+            self._created = dict.fromkeys(self._nodes)  # no other one is made from now on
+        for node in self._nodes.values():
+            node.close()
+        self._runtime.close()
+        self._backend.close()
+
+    def _node(self, name: str) -> Node:
+        """A node's end of the wire, made when it is first needed: until then nobody knows where its sockets would be,
+        and a first picture need not wait for gRPC. KeyError for a node that was not created.
+        """
+        with self._making:
+            if name in self._created and name not in self._nodes:
+                self._nodes[name] = Node(name, self._backend, self._post, self._register_ids)
+            return self._nodes[name]
+
+    def _start_container(self, effect: k.StartContainer, state: ClusterState, post: Post) -> None:
+        uid, name = effect.pod_uid, effect.container
+        attempt = state.containers[uid, name].attempt
+        pod = state.kubelets[state.containers[uid, name].node].pods[uid].pod
+        ends = any(c.name == name and not c.restartable for c in pod.init_containers)
+        self._runtime.start(
+            (uid, name),
+            pod.name,
+            dict(effect.envs),
+            not ends,
+            Follower(
+                started=lambda pid: post(e.ContainerStarted(uid, name, pid, attempt)),
+                printed=lambda line: post(e.ContainerPrinted(uid, name, line, attempt)),
+                ended=lambda code: self._post(e.ContainerEnded(uid, name, code, attempt)),
+            ),
+        )
+
+
+def _without(said: int, post: Post) -> Post:
+    """Post all but the first `said` events: what a container that runs already has told before."""
+    numbers = count(1)
+    return lambda event: post(event) if next(numbers) > said else None

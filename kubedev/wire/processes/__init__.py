@@ -1,0 +1,1 @@
+"""Run device plugins and containers as real processes or threads."""

@@ -1,0 +1,1 @@
+"""The device plugin and PodResources protocols, and the code generated from them."""

@@ -1,0 +1,409 @@
+"""A reader's class as a device plugin: what it may return, and what is said where it does something else."""
+
+import contextlib
+import runpy
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, ClassVar
+
+import pytest
+
+from kubedev.api.messages import (
+    AllocateRequest,
+    AllocateResponse,
+    ContainerAllocateResponse,
+    ContainerPreferredAllocationRequest,
+    Device,
+    DevicePluginOptions,
+    DeviceSpec,
+    Empty,
+    Mount,
+    PreferredAllocationRequest,
+    PreferredAllocationResponse,
+    PreStartContainerRequest,
+    Request,
+    RpcError,
+)
+from kubedev.core.custom_plugin import OwnPlugin
+from kubedev.core.plugin import own_plugin
+from kubedev.lab import Lab, own
+from kubedev.lab.devices.custom_plugin import judge
+from kubedev.tools.plugin import _from_file
+from kubedev.wire.processes.plugin_runner import PluginRunner
+from kubedev.wire.timeout import with_timeout
+from tests.support.picture_checks import problems
+
+GPU = "example.com/gpu"
+
+
+class Good:
+    resource = GPU
+    cards: ClassVar[Any] = ["g0", "g1"]
+    needs: ClassVar[Any] = {"envs": {"GPUS": "all"}}
+
+    def get_device_plugin_options(self) -> Any:
+        return {"get_preferred_allocation_available": True, "pre_start_required": True}
+
+    def list_and_watch(self) -> Any:
+        return self.cards
+
+    def get_preferred_allocation(self, available: Any, must_include: Any, size: Any) -> Any:
+        return [*must_include, *(one for one in available if one not in must_include)][:size]
+
+    def allocate(self, device_ids: Any) -> Any:
+        if not set(device_ids) <= {"g0", "g1"}:
+            raise KeyError(*device_ids)
+        return self.needs
+
+    def pre_start_container(self, device_ids: Any) -> Any:
+        return None
+
+
+def like(**more: Any) -> type:
+    return type("Mine", (Good,), more)
+
+
+def asked(cls: type, request: Request) -> Any:
+    return OwnPlugin(cls, with_timeout(0.2)).answer(request)
+
+
+def allocated(value: Any) -> Any:
+    answer = asked(like(needs=value), AllocateRequest((("g0",),)))
+    return answer.message if isinstance(answer, RpcError) else answer.container_responses
+
+
+def listed(value: Any) -> Any:
+    plugin = OwnPlugin(like(cards=value))
+    devices = plugin.devices()
+    return plugin.unlisted.message if plugin.unlisted else devices
+
+
+def seen(cls: type, key: str) -> tuple[str, str]:
+    return next((one.outcome, one.came) for one in judge(cls) if one.key == key)
+
+
+def test_plain_values_and_the_protocols_messages_say_the_same() -> None:
+    placed = Device("g0", "Unhealthy", (1,))
+    assert listed([placed]) == (placed,)
+    assert listed([{"id": "g0", "health": "Unhealthy", "numa_nodes": 1}]) == (placed,)
+    assert listed(["g0"]) == listed(("g0",)) == (Device("g0"),)
+    message = ContainerAllocateResponse(
+        (("A", "1"),), (Mount("/a", "/a", True),), (DeviceSpec("/d", "/d", "rw"),)
+    )
+    assert allocated(message) == (message,)
+    assert allocated({"envs": {"A": "1"}, "mounts": ["/a"], "devices": ["/d"]}) == (message,)
+    assert allocated(AllocateResponse((message,))) == (message,)
+    options = DevicePluginOptions(pre_start_required=True)
+    assert asked(like(get_device_plugin_options=lambda self: options), Empty()) == options
+    assert (
+        asked(like(get_device_plugin_options=lambda self: {"pre_start_required": True}), Empty()) == options
+    )
+    assert asked(like(get_device_plugin_options=lambda self: None), Empty()) == DevicePluginOptions()
+
+
+def test_the_other_calls_get_plain_values() -> None:
+    wish = PreferredAllocationRequest((ContainerPreferredAllocationRequest(("g0", "g1"), ("g1",), 1),))
+    assert asked(Good, wish) == PreferredAllocationResponse((("g1",),))
+    assert asked(Good, PreStartContainerRequest(("g0",))) == Empty()
+
+
+def test_a_list_of_answers_is_one_for_each_container() -> None:
+    assert len(allocated([{}, {}])) == 2
+    assert allocated([]) == ()
+
+
+@pytest.mark.parametrize(
+    ("value", "expected"),
+    [
+        (None, "a list of devices. Is its return missing?"),
+        ("g0", "a list of devices"),
+        ([1], "Device or a dict with id, health, numa_nodes, got 1"),
+        ([{"ID": "g0"}], "Device or a dict with id, health, numa_nodes, got {'ID': 'g0'}"),
+        ([{"id": 0}], "a text, got 0 in Device"),
+        ([{"id": "g0", "health": True}], "a text, got True in Device"),
+        ([{"id": "g0", "numa_nodes": ["0"]}], "the numbers of NUMA nodes, got ['0'] in Device"),
+    ],
+)
+def test_a_wrong_list_says_what_was_expected_and_what_came(value: Any, expected: str) -> None:
+    assert listed(value) == f"Mine.list_and_watch returned {value!r}: expected {expected}"
+
+
+@pytest.mark.parametrize(
+    ("value", "expected"),
+    [
+        (None, "a dict of what one container needs. Is its return missing?"),
+        ({"env": {}}, "a dict with envs, mounts, devices, annotations, cdi_devices, got {'env': {}}"),
+        ({"envs": {"A": 1}}, "a text, got 1 in ContainerAllocateResponse"),
+        ({"envs": ["A"]}, "a dict of texts, got ['A']"),
+        ({"devices": "/dev/x"}, "a list of paths, or of DeviceSpec"),
+        ({"mounts": [{"host_path": "/a", "read_only": "yes"}]}, "True or False, got 'yes'"),
+    ],
+)
+def test_a_wrong_answer_says_what_was_expected_and_what_came(value: Any, expected: str) -> None:
+    said = allocated(value)
+    assert said.startswith(f"Mine.allocate returned {value!r}: expected ")
+    assert expected in said
+
+
+def test_a_method_that_is_missing_is_unimplemented_and_one_that_was_meant_is_named() -> None:
+    error = asked(like(allocate=None, Allocate=Good.allocate), AllocateRequest((("g0",),)))
+    assert error.code == "Unimplemented"
+    assert error.message == (
+        "unknown method Allocate for service v1beta1.DevicePlugin (Mine has 'Allocate', expected 'allocate')"
+    )
+
+
+def test_a_wrong_signature_an_exception_and_no_end_are_told_apart() -> None:
+    request = AllocateRequest((("g0",),))
+
+    def endless(self: Any, device_ids: Any) -> Any:
+        while True:
+            pass
+
+    def asleep(self: Any, device_ids: Any) -> Any:
+        time.sleep(2)
+
+    def raises(self: Any, device_ids: Any) -> Any:
+        raise LookupError("no such card")
+
+    without = asked(like(allocate=lambda self: {}), request)
+    assert (
+        without.message
+        == "Mine.allocate: expected allocate(self, device_ids) (too many positional arguments)"
+    )
+    assert asked(like(allocate=raises), request).message == "Mine.allocate: LookupError: no such card"
+    for method in (endless, asleep):
+        error = asked(like(allocate=method), request)
+        assert (error.code, error.message) == (
+            "DeadlineExceeded",
+            "Mine.allocate had not returned after 0.2 s",
+        )
+
+
+def test_a_method_without_self_is_told_what_it_looks_like() -> None:
+    def nothing() -> Any:
+        return ["g0"]
+
+    plugin = OwnPlugin(like(list_and_watch=nothing))
+    assert plugin.devices() == ()
+    said = plugin.unlisted and plugin.unlisted.message
+    assert said == "Mine.list_and_watch: expected list_and_watch(self) (self is missing)"
+
+
+@pytest.mark.parametrize(
+    ("more", "key", "advice"),
+    [
+        ({"list_and_watch": None}, "list-at-once", "Write the method list_and_watch(self)."),
+        ({"cards": "g0"}, "list-at-once", "Correct Mine.list_and_watch: "),
+        ({"needs": None}, "allocate-one", "Correct Mine.allocate: "),
+        ({"cards": ["g0", "g0"]}, "device-ids", "Make ids unique"),
+    ],
+)
+def test_what_is_to_do_is_about_the_method_where_that_is_missing_or_fails(
+    more: dict[str, Any], key: str, advice: str
+) -> None:
+    assert next(one.advice for one in judge(like(**more)) if one.key == key).startswith(advice)
+
+
+def test_what_is_broken_and_what_waits_for_it_are_told_apart() -> None:
+    said = own.draw(like(allocate=None)).sentence, own.draw(like(list_and_watch=None)).sentence
+    outcomes = [one.outcome for one in judge(like(list_and_watch=None))]
+    assert "broken: 4. ○ not tried yet: 0" in said[0]
+    assert f"broken: 1. ○ not tried yet: {outcomes.count('not yet')}" in said[1]
+    assert outcomes.count("not yet") > 10
+
+
+def test_a_loop_without_end_does_not_go_on_when_it_was_given_up() -> None:
+    rounds = [0]
+
+    def endless() -> None:
+        while True:
+            with contextlib.suppress(Exception):
+                rounds[0] += 1
+
+    with pytest.raises(TimeoutError):
+        with_timeout(0.05)(endless)
+    time.sleep(0.05)
+    before = rounds[0]
+    time.sleep(0.02)
+    assert rounds[0] == before
+
+
+def test_a_class_of_which_no_object_can_be_made_keeps_no_duty() -> None:
+    def fails(self: Any) -> None:
+        raise OSError("no driver")
+
+    outcomes = {(one.outcome, one.came) for one in judge(like(__init__=fails))}
+    assert outcomes == {("broken", "Mine() failed: OSError: no driver")}
+    with pytest.raises(ValueError, match=r"expected a text such as 'example\.com/gpu', got 5"):
+        OwnPlugin(like(resource=5))
+
+
+def test_the_good_one_keeps_all_duties_and_the_empty_one_hardly_any() -> None:
+    assert own.broken(Good) == []
+    empty = own.broken(type("Mine", (), {}))
+    assert empty[0] == "resource-name: '' is not the name of an extended resource"
+    assert len(empty) > 15
+
+
+@pytest.mark.parametrize(
+    ("more", "key", "came"),
+    [
+        ({"resource": "gpu"}, "resource-name", "'gpu' is not the name of an extended resource"),
+        ({"get_device_plugin_options": None}, "options", "unknown method GetDevicePluginOptions"),
+        ({"list_and_watch": None}, "list-at-once", "unknown method ListAndWatch"),
+        ({"allocate": None}, "allocate-one", "unknown method Allocate"),
+        ({"get_preferred_allocation": None}, "preferred-answer", "unknown method GetPreferredAllocation"),
+        ({"pre_start_container": None}, "pre-start", "unknown method PreStartContainer"),
+        ({"cards": ["g0", "g0"]}, "device-ids", "'g0' listed more than once"),
+        ({"cards": [{"id": "g0", "health": "healthy"}]}, "health", "counts as unhealthy"),
+        ({"cards": [{"id": "g0", "numa_nodes": -1}]}, "topology", "'g0' is on NUMA node -1"),
+        (
+            {"needs": [{"envs": {"A": "0"}}, {"envs": {"A": "1"}}]},
+            "one-answer",
+            "what the others hold is lost",
+        ),
+        ({"needs": []}, "one-answer", "no containers return in allocation response"),
+        ({"needs": {"cdi_devices": ["gpu0"]}}, "cdi-names", "'gpu0' is not VENDOR/CLASS=NAME"),
+    ],
+)
+def test_a_duty_that_is_broken_says_what_came(more: dict[str, Any], key: str, came: str) -> None:
+    outcome, said = seen(like(**more), key)
+    assert outcome == "broken"
+    assert came in said
+
+
+@pytest.fixture(params=["memory", "grpc"])
+def lab(request: pytest.FixtureRequest) -> Iterator[Lab]:
+    with Lab("own", nodes=1, transport=request.param) as made:
+        yield made
+
+
+def test_one_line_serves_it_by_grpc_or_in_memory(lab: Lab) -> None:
+    served = own.serve(lab, like(needs={"envs": {"GPUS": "g1"}}))
+    spec = f"containers: [{{name: m, image: i, resources: {{limits: {{{GPU}: 2}}}}}}]"
+    lab.apply(f"{{apiVersion: v1, kind: Pod, metadata: {{name: p}}, spec: {{{spec}}}}}")
+    assert lab.pod("p").phase == "Running"
+    assert lab.state.containers[lab.pod("p").uid, "m"].envs == (("GPUS", "g1"),)
+    served.kill()
+    assert lab.node().allocatable[GPU].value() == 0
+
+
+def test_a_list_that_has_changed_is_sent_when_the_class_is_asked_again(lab: Lab) -> None:
+    cards: list[Any] = ["g0", "g1"]
+    served = own.serve(lab, like(cards=cards))
+
+    def numbers() -> tuple[int, int]:
+        return lab.node().capacity[GPU].value(), lab.node().allocatable[GPU].value()
+
+    assert numbers() == (2, 2)
+    cards[1] = {"id": "g1", "health": "Unhealthy"}
+    served.look()
+    assert numbers() == (2, 1)
+    cards.pop()
+    served.look()
+    assert numbers() == (1, 1)
+    cards += ["g1", "g2"]
+    served.look()
+    assert numbers() == (3, 3)
+
+
+def test_a_served_file_is_asked_again_and_a_changed_list_is_sent_once(tmp_path: Any) -> None:
+    cards, events = ["g0", "g1"], []
+    plugin = own_plugin(OwnPlugin(like(list_and_watch=lambda self: [1 / len(cards)] and list(cards))))
+    runner = PluginRunner(plugin, str(tmp_path / "kubelet.sock"), events.append, looks=True)
+    runner._relist()
+    assert events == []
+    cards.append("g2")
+    runner._relist()
+    runner._relist()
+    assert [(event.event, event.devices) for event in events] == [("changed", 3)]
+    cards.clear()
+    runner._relist()
+    runner._relist()
+    assert [event.event for event in events] == ["changed", "error"]
+    assert "ZeroDivisionError" in events[-1].error
+
+
+def test_what_register_is_refused_with_comes_from_the_kubelet(lab: Lab) -> None:
+    own.serve(lab, like(get_device_plugin_options=None))
+    assert "unknown method GetDevicePluginOptions" in lab.state.plugins[lab.node().name, GPU].error
+
+
+def test_a_stream_ends_with_what_the_class_raised(lab: Lab) -> None:
+    def raises(self: Any) -> Any:
+        raise OSError("no driver")
+
+    own.serve(lab, like(list_and_watch=raises))
+    assert GPU not in lab.node().capacity or not lab.node().capacity[GPU].value()
+
+
+def test_a_file_is_served_if_one_class_in_it_is_a_plugin(tmp_path: Any) -> None:
+    file = tmp_path / "mine.py"
+    file.write_text(
+        f"class A:\n    resource = {GPU!r}\nclass B(A):\n    def list_and_watch(self): return ['b0']\n"
+    )
+    assert _from_file(str(file)).devices == (Device("b0"),)
+    file.write_text(f"class A:\n    resource = {GPU!r}\nclass B:\n    resource = 'a.com/b'\n")
+    with pytest.raises(
+        ValueError, match=r"expected one class with a resource, got A, B; name one as .*mine.py:NAME"
+    ):
+        _from_file(str(file))
+    assert _from_file(f"{file}:B").resource == "a.com/b"
+    file.write_text("1 / 0")
+    with pytest.raises(ValueError, match="ZeroDivisionError"):
+        _from_file(str(file))
+
+
+def test_no_duty_of_allocate_is_kept_without_the_method() -> None:
+    outcomes = {one.outcome for one in judge(like(allocate=None)) if one.group == "Allocate"}
+    assert outcomes == {"broken", "not asked"}
+
+
+@pytest.mark.parametrize(
+    "method",
+    [
+        "import os\n        return os.fspath(NAME)",
+        "try: raise OSError(NAME)\n        except OSError as e: return str(e)",
+        "match NAME:\n            case found: return found",
+        "return (lambda NAME: NAME)(NAME)",
+        "return self.ids[0]",
+        "return self.NAME\n    NAME = NAME",
+        "global NAME; NAME += ''; return self.top('g0')\n    def top(self, x): return x",
+    ],
+)
+def test_a_class_as_a_file_does_what_it_did_in_its_cell(method: str, tmp_path: Path) -> None:
+    cell, file = tmp_path / "cell.py", tmp_path / "file.py"
+    cell.write_text(
+        "from dataclasses import dataclass, field\nNAME = 'g0'\n@dataclass\nclass Mine:\n"
+        f"    ids: list = field(default_factory=lambda: ['g0'])\n    def first(self):\n        {method}\n"
+    )
+    file.write_text(own.source(runpy.run_path(str(cell))["Mine"]))
+    assert runpy.run_path(str(file))["Mine"]().first() == "g0"
+
+
+@pytest.mark.parametrize("count", [8, 64])
+def test_each_duty_is_whole_when_it_is_opened(count: int) -> None:
+    class Many:
+        resource = "example.com/gpu"
+
+        def get_device_plugin_options(self) -> dict[str, bool]:
+            return {}
+
+        def list_and_watch(self) -> list[str]:
+            return [f"g{n}" for n in range(count)]
+
+    for duty in own.judge(Many):
+        assert problems(own.draw(Many, duty.name)) == []
+
+
+def test_an_indented_class_keeps_its_texts() -> None:
+    class Inner:
+        def text(self) -> str:
+            return """a
+    b"""
+
+    names: dict[str, type] = {}
+    exec(own.source(Inner), names)
+    assert names["Inner"]().text() == "a\n    b"

@@ -1,0 +1,129 @@
+"""A lab waits for what is under way, and never for what cannot come."""
+
+from collections.abc import Callable, Iterator
+from itertools import pairwise
+
+import pytest
+
+from kubedev.api.messages import HEALTHY, UNHEALTHY, Answer, Call, Device
+from kubedev.cluster.simulation import ClusterError
+from kubedev.lab.session import Lab
+from kubedev.scheduler.queue.queue_transitions import Trigger
+from kubedev.views.texts import ui_text
+from kubedev.wire.memory import MemoryClient
+
+GPU = "example.com/gpu"
+POD = f"""
+apiVersion: v1
+kind: Pod
+metadata: {{name: web}}
+spec: {{containers: [{{name: main, image: i, resources: {{limits: {{{GPU}: 1}}}}}}]}}
+"""
+
+
+@pytest.fixture
+def lab() -> Iterator[Lab]:
+    with Lab("waiting", nodes=1, transport="memory") as lab:
+        yield lab
+
+
+@pytest.mark.parametrize(
+    ("ids", "known"), [(["s1", "s1", "s2"], 2), (["a", "b", "b", "b"], 2), (["x", "x"], 1)]
+)
+def test_n28_a_list_with_one_id_twice_counts_as_heard(lab: Lab, ids: list[str], known: int) -> None:
+    lab.plugin(GPU, [Device(id) for id in ids])
+    assert lab.state.idle
+    assert lab.node().allocatable[GPU].value() == known
+    heard = next(m for m in lab.state.messages if m.key == "list-twice")
+    twice = {id for id in ids if ids.count(id) > 1}
+    assert twice <= set(ui_text(f"log.{heard.key}", **dict(heard.values)).replace(",", "").split())
+    lab.apply(POD)
+    lab.set_health(ids[-1], healthy=False)
+    assert lab.node().allocatable[GPU].value() == known - 1
+    assert lab.pod("web").phase == "Running"
+
+
+def test_n28_an_id_that_stands_twice_with_two_healths(lab: Lab) -> None:
+    lab.plugin(GPU, [Device("s1", HEALTHY), Device("s1", UNHEALTHY)])
+    assert lab.state.idle
+    lab.plugin(GPU, 2)
+    assert lab.node().allocatable[GPU].value() == 2
+
+
+def test_n28_an_id_that_stands_twice_is_left_out_and_listed_again(lab: Lab) -> None:
+    lab.plugin(GPU, [Device("s1"), Device("s1"), Device("s2")])
+    lab.leave_out("s1")
+    assert (lab.state.idle, lab.node().capacity[GPU].value()) == (True, 1)
+    lab.leave_out("s1", listed=True)
+    assert (lab.state.idle, lab.node().capacity[GPU].value()) == (True, 2)
+
+
+def test_n28_a_fork_of_a_list_with_one_id_twice_hears_nothing_anew(lab: Lab) -> None:
+    lab.plugin(GPU, [Device("s1"), Device("s1")])
+    lab.apply(POD)
+    lab.back()
+    lab.delete("web")
+    assert sum(m.key == "list-twice" for m in lab.state.messages) == 1
+
+
+def test_r12_a_wait_in_vain_says_for_what_and_leaves_a_lab_that_works(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    asked = MemoryClient.ask
+
+    def deaf(self: MemoryClient, call: Call, on_answer: Callable[[Answer], None]) -> None:
+        if call.method != "Allocate":
+            asked(self, call, on_answer)
+
+    monkeypatch.setattr(MemoryClient, "ask", deaf)
+    lab.plugin(GPU, 2)
+    waited = lab.wait
+    monkeypatch.setattr(lab, "wait", lambda until=None, timeout=0.2: waited(until, timeout))
+    with pytest.raises(
+        ClusterError, match=r"waited 0\.2 s in vain; still under way: Allocate of example\.com/gpu"
+    ):
+        lab.apply(POD)
+    lab.plugin("example.com/nic", 1)
+    assert lab.node().allocatable["example.com/nic"].value() == 1
+    lab.advance(10)
+    lab.delete("web")
+    monkeypatch.undo()
+    lab.restart_kubelet()
+    lab.apply(POD.replace("web", "next"))
+    assert lab.pod("next").phase == "Running"
+
+
+def test_a_wait_for_something_of_ones_own_fails_and_the_lab_goes_on(lab: Lab) -> None:
+    with pytest.raises(ClusterError, match="in vain for what was asked; still under way: nothing"):
+        lab.wait(lambda state: state.now > 99, timeout=0.1)
+    lab.advance(100)
+    lab.wait(lambda state: state.now > 99, timeout=0.1)
+
+
+def test_r12_as_many_nodes_as_asked_for_up_to_a_limit() -> None:
+    with Lab("many", nodes=300, transport="memory") as lab:
+        assert len(lab.state.store.nodes) == 300
+        lab.plugin(GPU, 1, node="gpu-node-299")
+        lab.apply(POD)
+        assert lab.pod("web").node_name == "gpu-node-299"
+    with pytest.raises(ValueError, match="expected 1 to 5000 nodes, got 5001"):
+        Lab("many", nodes=5001, transport="memory")
+    with pytest.raises(
+        ValueError, match='expected 1 to 4 nodes, got 5: with transport="memory" there may be up to 5000'
+    ):
+        Lab("many", nodes=5)
+
+
+def test_the_clock_stops_where_a_pod_that_nothing_woke_is_tried_again(lab: Lab) -> None:
+    lab.apply(POD)
+    begin = len(lab.history)
+    lab.advance(1000)
+    times = [lab.history[step].state.now for step in range(begin, len(lab.history)) if tried(lab, step)]
+    assert len(times) == 3
+    assert 300 < times[0] <= 330
+    assert all(300 < after - before <= 360 for before, after in pairwise(times))
+
+
+def tried(lab: Lab, step: int) -> bool:
+    moves = [lab.history[at].state.scheduler.queue.moves for at in (step - 1, step)]
+    return moves[0] is not moves[1] and any(move.trigger is Trigger.TIMEOUT for move in moves[1])

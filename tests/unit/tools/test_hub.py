@@ -1,0 +1,74 @@
+"""The files for a hub: the versions of Binder's image, limits above what was measured, and an end of what is idle."""
+
+import re
+from typing import Any
+
+import yaml
+
+from tests.conftest import ROOT
+
+HUB = ROOT / "binder" / "hub"
+NOTE = (ROOT / "labs" / "hub.md").read_text("utf-8")
+VALUES: dict[str, Any] = yaml.safe_load((HUB / "values.yaml").read_text("utf-8"))
+UNITS = {"M": 1, "G": 1024}
+
+
+def megabytes(text: str) -> float:
+    return float(text[:-1]) * UNITS[text[-1]]
+
+
+def test_the_image_has_the_exact_versions_of_binders() -> None:
+    image = (HUB / "Dockerfile").read_text("utf-8")
+    python = (ROOT / "binder" / "runtime.txt").read_text().strip().removeprefix("python-")
+    assert f"FROM python:{python}-slim" in image
+    assert "pip install --no-cache-dir -r binder/requirements.txt" in image
+    assert "pip install --no-cache-dir --no-deps ." in image
+    for path in re.findall(r"\b(?:binder|kubedev)/[\w./]+\.(?:txt|json|py)", image):
+        assert (ROOT / path).exists(), path
+    hub = re.search(r"^ARG JUPYTERHUB_VERSION=([\d.]+)$", image, re.MULTILINE)
+    assert hub
+    assert len(hub[1].split(".")) == 3
+    assert '"jupyterhub==$JUPYTERHUB_VERSION"' in image
+
+
+def test_a_student_may_have_more_than_was_measured() -> None:
+    kernel = float(re.search(r"counted in parts \| (\d+) MB", NOTE)[1])  # type: ignore[index]
+    server = float(re.search(r"server is not in the table: it took (\d+) MB", NOTE)[1])  # type: ignore[index]
+    memory = VALUES["singleuser"]["memory"]
+    assert kernel + server < megabytes(memory["guarantee"]) < megabytes(memory["limit"])
+
+
+def test_an_idle_kernel_is_ended_and_a_server_outlives_a_break() -> None:
+    class Settings:
+        def __getattr__(self, name: str) -> "Settings":
+            self.__dict__[name] = Settings()
+            return self.__dict__[name]  # type: ignore[no-any-return]
+
+    c = Settings()
+    exec((HUB / "jupyter_server_config.py").read_text("utf-8"), {"get_config": lambda: c})
+    assert c.MappingKernelManager.cull_idle_timeout == 600
+    assert c.MappingKernelManager.cull_interval < 600
+    assert VALUES["cull"]["enabled"]
+    assert VALUES["singleuser"]["storage"]["type"] == "none"
+    assert VALUES["cull"]["timeout"] >= 3600, (
+        "without storage, the end of a server is the end of what was done in it"
+    )
+
+
+def test_the_first_page_is_a_lab_that_is_there() -> None:
+    """A server's folder is the one it is started in: a hub's is the image's, which is the repository's root."""
+    image = (HUB / "Dockerfile").read_text("utf-8")
+    assert image.rindex("WORKDIR") < image.index("COPY . .")
+    page = VALUES["singleuser"]["defaultUrl"]
+    assert (ROOT / page.removeprefix("/lab/tree/")).is_file()
+    alone = re.search(r"--LabApp\.default_url=/lab/tree/(\S+) labs\n", NOTE)
+    assert alone
+    assert (ROOT / "labs" / alone[1]).is_file()
+
+
+def test_images_have_the_settings_of_kubedev_lab() -> None:
+    for image in (HUB / "Dockerfile", ROOT / "binder" / "postBuild"):
+        text = image.read_text("utf-8")
+        assert "kubedev/tools/jupyter/overrides.json" in text
+        assert "kubedev/tools/jupyter/exported.json" in text
+        assert "jupyter lab workspaces import kubedev/tools/jupyter/workspace.json" in text
