@@ -16,6 +16,7 @@ __version__ = "0.1.0"
 KUBERNETES_VERSION = "v1.32.10"
 
 _EXPORTS = {
+    "Cluster": "lab",
     "Device": "api.messages",
     "Lab": "lab",
     "NodeInfo": "core.node_info",
@@ -46,6 +47,11 @@ def __getattr__(name: str) -> Any:
 
 def __dir__() -> list[str]:
     return sorted(_CURRENT)
+
+
+def load_ipython_extension(ipython: Any) -> None:
+    """Add the `%kubectl` and `%%kubectl` magics. IPython calls this for `%load_ext kubedev`."""
+    import_module("kubedev.lab.magics").load(ipython)
 
 
 hook.install(sys.modules[__name__])

@@ -3,6 +3,11 @@
 __all__ = ["RENAMED"]
 
 RENAMED: dict[str, dict[str, str]] = {
+    "kubedev.lab.run.dra": {"Claims": "DRAActions"},
+    "kubedev.lab.run.idle": {"Resting": "Suspendable"},
+    "kubedev.lab.run.nodes": {"Nodes": "NodeActions"},
+    "kubedev.lab.run.queries": {"Watched": "kubedev.compat.lab_members:OldLabMembers"},
+    "kubedev.lab.run.resource_usage": {"Usages": "ResourceUsageActions"},
     "kubedev.deviceplugin.checks": {"Seen": "Observations"},
     "kubedev": {"converse": "run_to_completion"},
     "kubedev.api.field_errors": {"invalids": "invalid_each"},

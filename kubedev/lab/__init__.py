@@ -29,6 +29,7 @@ from kubedev.lab.check import (
     runs,
     tried,
 )
+from kubedev.lab.cluster import Cluster
 from kubedev.lab.explore import explore
 from kubedev.lab.predict import predict
 from kubedev.lab.session import KubeletConfig, Lab, manifests
@@ -43,6 +44,13 @@ if TYPE_CHECKING:
     from kubedev.lab.node.machine import Machine, on
     from kubedev.lab.stepper import turns
     from kubedev.lab.tables import listed
+    from kubedev.lab.teaching.controls import Options, Selection, Slider, Stepper, Toggle
+    from kubedev.lab.teaching.exercise import Exercise, Mistake
+    from kubedev.lab.teaching.lesson import Lesson
+    from kubedev.lab.teaching.question import Choice, Question
+    from kubedev.lab.teaching.scenario import Goal, Scenario
+    from kubedev.lab.teaching.tour import Step
+    from kubedev.lab.teaching.validation import find_problems
     from kubedev.views.devices import device_reuse as tray
     from kubedev.views.devices import restart as restarts
     from kubedev.views.scheduling import cycle
@@ -52,10 +60,24 @@ if TYPE_CHECKING:
     from kubedev.views.scheduling import score_curve as curve
 
 __all__ = [
+    "Choice",
+    "Cluster",
     "Device",
+    "Exercise",
+    "Goal",
     "KubeletConfig",
     "Lab",
+    "Lesson",
     "Machine",
+    "Mistake",
+    "Options",
+    "Question",
+    "Scenario",
+    "Selection",
+    "Slider",
+    "Step",
+    "Stepper",
+    "Toggle",
     "accepted",
     "admin",
     "allocate",
@@ -67,6 +89,7 @@ __all__ = [
     "cycle",
     "ends",
     "explore",
+    "find_problems",
     "holdings",
     "holds",
     "invariant",
@@ -99,6 +122,20 @@ __all__ = [
 ]
 
 _LAZY_NAMES = {
+    "Options": "teaching.controls",
+    "Selection": "teaching.controls",
+    "Slider": "teaching.controls",
+    "Stepper": "teaching.controls",
+    "Toggle": "teaching.controls",
+    "Exercise": "teaching.exercise",
+    "Mistake": "teaching.exercise",
+    "Lesson": "teaching.lesson",
+    "Choice": "teaching.question",
+    "Question": "teaching.question",
+    "Goal": "teaching.scenario",
+    "Scenario": "teaching.scenario",
+    "Step": "teaching.tour",
+    "find_problems": "teaching.validation",
     "both_ends": "compare",
     "side_by_side": "compare",
     "listed": "tables",

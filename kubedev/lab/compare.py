@@ -29,7 +29,7 @@ def side_by_side(manifest: str, *clusters: tuple[int, int], resource: str = RESO
     for devices, unhealthy in clusters:
         with Lab("side by side", nodes=1, transport="memory") as lab:
             if devices:
-                lab.plugin(resource, devices)
+                lab.start_plugin(resource, devices)
             for number in range(unhealthy):
                 lab.set_health(f"d{number}", healthy=False)
             pod = lab.apply(manifest).pods[0]
@@ -65,7 +65,7 @@ def both_ends(lab: Lab, pod: str) -> LivePicture:
         raise ValueError(ui_text("fork.no-fork"))
     at = lab.forked_at
     shared = len(lab.history[at].state.messages)
-    run = _end(ui_text("fork.run"), ui_text("fork.run.about"), lab.left, shared, pod)
+    run = _end(ui_text("fork.run"), ui_text("fork.run.about"), lab.live_history, shared, pod)
     fork = _end(ui_text("fork.fork"), ui_text("fork.fork.about", at=shared), lab.history, shared, pod)
     return LivePicture(fork_picture(shared, run, fork))
 

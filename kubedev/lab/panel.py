@@ -15,8 +15,8 @@ from kubedev.cluster.state import ClusterState
 from kubedev.lab.controls.links import Links
 from kubedev.lab.run import idle
 from kubedev.lab.run.actions import line_of_code, perform_action
+from kubedev.lab.run.panel_state import PanelState
 from kubedev.lab.run.player import Player
-from kubedev.lab.run.queries import Watched
 from kubedev.views.path.path import path_picture
 from kubedev.views.path.scene import path_state, tick
 from kubedev.views.path.state import PathControls
@@ -27,7 +27,7 @@ from kubedev.views.widgets.stage import Frame, Mode, Stage
 
 __all__ = ["Draw", "Panel", "draw_path"]
 
-Draw = Callable[[Watched, int], Picture]
+Draw = Callable[[PanelState, int], Picture]
 """Draws a step of a lab's history; with a parameter `width` it draws for columns of 1080 and of 700 pixels."""
 
 _BY_ITSELF = {"node-created"}
@@ -39,14 +39,14 @@ CONTROLS = True
 WIDE, NARROW, BETWEEN = WIDTH, 700, 820
 
 
-def draw_path(lab: Watched, step: int, width: int = WIDE, node: str = "", status: bool = True) -> Picture:
+def draw_path(lab: PanelState, step: int, width: int = WIDE, node: str = "", status: bool = True) -> Picture:
     """The whole path at a step of the history, with the controls that act on it; `node` is drawn in full.
 
     Without `status` it leaves out what the node's status says.
     """
     state = lab.history[step].state
     count = len(state.messages)
-    samples = lab.samples
+    samples = lab._samples
     controls = PathControls(samples, samples[0] if samples else "", True) if CONTROLS else None
     title = ui_text("path.title")
     drawn = path_state(
@@ -54,7 +54,7 @@ def draw_path(lab: Watched, step: int, width: int = WIDE, node: str = "", status
         title=title,
         step=count,
         total=count,
-        mode=lab.shown_mode,
+        mode=lab._shown_mode,
         node=node,
         controls=controls,
         status=status,
@@ -68,7 +68,7 @@ class Panel(Stage):
 
     def __init__(
         self,
-        lab: Watched,
+        lab: PanelState,
         draw: Draw | None = None,
         paced: bool = True,
         since: int | None = None,
@@ -168,7 +168,7 @@ class Panel(Stage):
         return Frame(picture, "health" if new[-1].key == "health-set" else "you", tick(new[-1]), clock)
 
     def _mode(self) -> Mode:
-        mode = self.lab.shown_mode
+        mode = self.lab._shown_mode
         return ("fork" if self.lab.forked_at is not None else "live") if mode == "replay" else mode
 
     def _follow(self, whole: bool = True) -> None:
@@ -213,11 +213,11 @@ class Panel(Stage):
         return True
 
     def _code(self) -> str:
-        return "\n".join(line_of_code(done.action) for done in self.lab.actions)
+        return "\n".join(line_of_code(done.action, self.lab._variable) for done in self.lab.actions)
 
     def _ghost(self, steps: list[int]) -> dict[str, int] | None:
         """Where the run that a fork left went on, and for how many messages."""
-        if self.lab.forked_at is None or (beyond := self.lab.left_behind) is None:
+        if self.lab.forked_at is None or (beyond := self.lab._messages_since_fork) is None:
             return None
         return {"from": sum(s <= self.lab.forked_at for s in steps) - 1, "count": beyond}
 
@@ -311,14 +311,14 @@ class Panel(Stage):
         if not hasattr(loaded, "skipped"):
             return ""
         skipped = [ui_text("panel.skipped", kind=s.kind, name=s.name) for s in loaded.skipped]
-        missing = self.lab.missing_resources(loaded.pods)
+        missing = self.lab._missing_resources(loaded.pods)
         if missing:
             skipped.append(ui_text("panel.offer", resources=", ".join(missing)))
         return " ".join([*skipped, *loaded.notes])
 
     def _refused(self, action: Mapping[str, Any]) -> str:
         """A plugin that was started may be refused by the kubelet."""
-        plugins = self.lab.state.plugins.values() if action.get("do") == "plugin" else ()
+        plugins = self.lab.state.plugins.values() if action.get("do") == "start_plugin" else ()
         refused = (p.error for p in plugins if p.phase == "refused" and p.resource == action.get("resource"))
         return next((ui_text("panel.refused", error=error) for error in refused), "")
 
@@ -370,7 +370,7 @@ def forms() -> dict[str, Any]:
     resources = ("nvidia.com/gpu", "example.com/dongle")
     return {
         "start_plugin": {
-            "action": {"do": "plugin"},
+            "action": {"do": "start_plugin"},
             "press": ui_text("form.start_plugin.press"),
             "fields": [
                 field("resource", "text", resources[0], resources),

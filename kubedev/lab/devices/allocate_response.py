@@ -210,7 +210,7 @@ def post_pods(lab: Lab, *manifests: str) -> None:
 def waits(lab: Lab, seconds: float = 1.0) -> Rows:
     """Give the cluster some seconds of real time, at most; then what each pod's phase is, and what is waited for."""
     with suppress(ClusterError):
-        lab.cluster.wait(timeout=seconds)
+        lab.simulation.wait(timeout=seconds)
     state = lab.state
     node = {name for name, agent in state.kubelets.items() if agent.talks}
     rows = [(pod.name, pod.phase or "Pending", pod.node_name) for pod in state.store.pods.values()]

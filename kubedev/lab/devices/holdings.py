@@ -17,7 +17,7 @@ from kubedev.kubelet.kubelet_state import KubeletState
 from kubedev.kubelet.pod_resources import answer
 from kubedev.lab.check import Checked, Invariant, Row, devices_of, invariant, tried
 from kubedev.lab.needs_grpc import NeedsWireError
-from kubedev.lab.run.queries import Watched
+from kubedev.lab.run.branches import Branches
 from kubedev.views.graphs import holdings_graph
 from kubedev.views.texts import ui_text
 from kubedev.wire.socket_dir import have_grpc
@@ -105,7 +105,7 @@ def hold_together(count: int, *pods: str) -> Invariant:
     return invariant("hold-together", rows)
 
 
-def check_at_risk(function: "Callable[[DiGraph], Collection[str]]", lab: Watched) -> Checked:
+def check_at_risk(function: "Callable[[DiGraph], Collection[str]]", lab: Branches) -> Checked:
     """Whether a function of the graph of who holds what names the pods with an unhealthy device, at every message."""
     cases = {}
     for step in lab.message_steps():

@@ -37,10 +37,10 @@ class RegistrationLab(Lab):
         self._hands: list[HandMade] = []
         super().__init__(name, nodes=1, config=KubeletConfig(switches=frozenset(switches)))
 
-    def rest(self) -> None:
+    def suspend(self) -> None:
         """Plugins by hand cannot be started again: with any of them the lab does not rest."""
         if not self._hands:
-            super().rest()
+            super().suspend()
 
     @property
     def directory(self) -> str:

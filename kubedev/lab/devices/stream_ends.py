@@ -37,7 +37,7 @@ def _by_hand(lab: RegistrationLab, *sockets: str) -> HandMade:
 
 
 def _process(lab: RegistrationLab) -> None:
-    lab.plugin(RESOURCE, DEVICES)
+    lab.start_plugin(RESOURCE, DEVICES)
 
 
 # Each way makes its plugin, and returns what ends the stream.

@@ -11,7 +11,7 @@ from kubedev.cluster.state import ClusterState, Message
 from kubedev.lab.check import Invariant, Row, invariant
 from kubedev.lab.panel import Draw
 from kubedev.lab.run.apply_manifest import asked_resources
-from kubedev.lab.run.queries import Watched
+from kubedev.lab.run.branches import Branches
 from kubedev.lab.session import Lab
 from kubedev.views.devices.timeline import Sample, Timeline, timeline_picture
 from kubedev.views.path.scene import Log, path_state
@@ -41,7 +41,7 @@ RESOURCE = "nvidia.com/gpu"
 def timeline(resource: str) -> Draw:
     """The picture of a resource of the first node over time, for `lab.show`."""
 
-    def draw(lab: Watched, step: int, width: int = WIDTH) -> Picture:
+    def draw(lab: Branches, step: int, width: int = WIDTH) -> Picture:
         state = lab.history[step].state
         news = "".join(
             ui_text(
@@ -59,7 +59,7 @@ def timeline(resource: str) -> Draw:
     return draw
 
 
-def timeline_of(lab: Watched, resource: str, step: int | None = None) -> Timeline:
+def timeline_of(lab: Branches, resource: str, step: int | None = None) -> Timeline:
     """A resource of the first node from the start up to a step of the history, by default the one that is shown."""
     last = lab.position if step is None else step
     states = [lab.history[i].state for i in range(last + 1)]
@@ -120,7 +120,7 @@ def draw_absence(away: int = 180, unhealthy: int = 0) -> Picture:
     with Lab("absence", nodes=1, transport="memory") as lab:
         for at in range(0, 780, 10):
             if at in (0, 60 + away) and (at == 0 or away):
-                lab.plugin(RESOURCE, devices)
+                lab.start_plugin(RESOURCE, devices)
             elif at == 60 and away:
                 lab.kill_plugin(RESOURCE)
             lab.advance(10)

@@ -92,9 +92,9 @@ def begin(
     add(lab, *pods)
     for each, mib in (uses or {}).items():
         if lab.pod(each).phase == "Running":
-            lab.use(each, memory=f"{mib}Mi")
+            lab.set_usage(each, memory=f"{mib}Mi")
     if uses is not None or machine != "0":
-        lab.machine_uses(memory=machine)
+        lab.set_machine_usage(memory=machine)
     return lab
 
 

@@ -1,1 +1,1 @@
-"""What a `Lab` is made of: a run and its fork, its actions, what it is set up with, who follows it."""
+"""The parts of `Cluster`: its base class `Branches`, one mixin per topic, and their helpers."""

@@ -33,10 +33,10 @@ S = TypeVar("S", bound="Actor")
 class Actor(Protocol):
     """Whoever can be acted on keeps what was done."""
 
-    def began(self) -> Any:
+    def _begin_action(self) -> Any:
         """What is to be remembered of the moment before an action."""
 
-    def done(self, action: Action, before: Any) -> None:
+    def _record_action(self, action: Action, before: Any) -> None:
         """Take down what was done."""
 
 
@@ -61,7 +61,7 @@ def action(method: Callable[Concatenate[S, P], R]) -> Callable[Concatenate[S, P]
 
     @wraps(method)
     def carried(self: S, *args: P.args, **kwargs: P.kwargs) -> R:
-        before = self.began()
+        before = self._begin_action()
         result = method(self, *args, **kwargs)
         bound = signature.bind(self, *args, **kwargs).arguments
         given = {
@@ -69,7 +69,7 @@ def action(method: Callable[Concatenate[S, P], R]) -> Callable[Concatenate[S, P]
             for key, value in list(bound.items())[1:]
             if not _is_default(signature, key, value)
         }
-        self.done({"do": name, **given}, before)
+        self._record_action({"do": name, **given}, before)
         return result
 
     return cast(Callable[Concatenate[S, P], R], carried)

@@ -1,13 +1,14 @@
-"""A run and its fork: where in their history you look, and what happens if you do something there.
+"""The base of `Cluster`: a live run, an optional fork of it, and the step that is shown.
 
-Looking back and doing something else forks: the fork goes on in memory from the recorded answers, since no real
-process can be rewound, until `go_live`. The live run goes on beside it.
+A real process can't be rewound. So if you go back in the history and then do something, the run forks and continues
+in memory, using the recorded answers, until you call `go_live`. The live run keeps going next to the fork.
 """
 
 import threading
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
+from weakref import WeakKeyDictionary
 
 from kubedev.cluster import events as e
 from kubedev.cluster.handlers.clock import next_due
@@ -15,11 +16,14 @@ from kubedev.cluster.history import History, HistoryError, Run
 from kubedev.cluster.simulation import ClusterError, Simulation
 from kubedev.cluster.state import ClusterState
 from kubedev.console import describe_error, read_file
+from kubedev.lab.run.actions import Action, RecordedAction
 from kubedev.views.texts import ui_text
 from kubedev.wire.backends import world
 from kubedev.wire.effect_runner import World
 
 __all__ = ["Branches", "Mode"]
+
+MAX_ACTIONS = 1000
 
 Mode = Literal["live", "replay", "fork"]
 if TYPE_CHECKING:
@@ -27,34 +31,54 @@ if TYPE_CHECKING:
 
 
 class Branches:
-    """The live run of a cluster, a fork of it where there is one, and the step that is shown.
+    """Post events to a simulation, move through its history, and record the actions that were taken.
 
-    `make_world` makes the world of a live run, `beginning` are the events with which every run begins.
+    `make_world` creates the plugins and containers of a live run, which are processes if `real` is true.
+    Every run starts with the events in `beginning`.
     """
 
-    def __init__(self, make_world: Callable[[], World], beginning: Sequence[e.Event]) -> None:
+    def __init__(
+        self, name: str, make_world: Callable[[], World], beginning: Sequence[e.Event], real: bool
+    ) -> None:
+        self.name, self._real = name, real
+        self._actions: WeakKeyDictionary[Simulation, tuple[RecordedAction, ...]] = WeakKeyDictionary()
         self._make_world, self._beginning = make_world, beginning
         self._listeners: list[Callable[[], None]] = []
-        self._looking: int | None = None
+        self._replay_step: int | None = None
         self._fork: Simulation | None = None
         self._forked_at: int | None = None
-        self._rests, self._resting = threading.RLock(), False
+        self._suspend_lock, self._suspended = threading.RLock(), False
         self._live = self._start()
 
     @property
-    def cluster(self) -> Simulation:
-        """The cluster that is driven: the fork where there is one, the live one else."""
+    def simulation(self) -> Simulation:
+        """The simulation that receives events: the fork if there is one, otherwise the live run."""
         return self._fork or self._live
 
     @property
+    def real(self) -> bool:
+        """Whether the live run uses real sockets and processes, rather than running in memory."""
+        return self._real
+
+    @property
+    def actions(self) -> tuple[RecordedAction, ...]:
+        """The actions taken in the run that is shown, oldest first. Only the last 1,000 are kept."""
+        return self._actions.get(self.simulation, ())
+
+    @property
+    def live_history(self) -> History:
+        """The history of the live run, even while a fork is shown."""
+        return self._live.history
+
+    @property
     def history(self) -> History:
-        """All steps of the run that is shown."""
-        return self.cluster.history
+        """The history of the run that is shown."""
+        return self.simulation.history
 
     @property
     def position(self) -> int:
         """The step that is shown."""
-        return len(self.history) - 1 if self._looking is None else self._looking
+        return len(self.history) - 1 if self._replay_step is None else self._replay_step
 
     @property
     def state(self) -> ClusterState:
@@ -63,69 +87,71 @@ class Branches:
 
     @property
     def mode(self) -> "Shown":
-        """`live`, `replay` (you look back) or `fork` (it goes on in memory)."""
-        if self._looking is not None:
+        """`live`, `replay` (an earlier step is shown) or `fork` (a branch that runs in memory)."""
+        if self._replay_step is not None:
             return "replay"
         return "live" if self._fork is None else "fork"
 
     @property
     def forked_at(self) -> int | None:
-        """The step at which the fork left the run, if this is one."""
+        """The step at which the fork branched off, or None if there is no fork."""
         return self._forked_at
 
     @property
     def directories(self) -> dict[str, str]:
-        """The real socket directory of each node of the live run; a name only where it runs in memory."""
-        self.wake()
+        """Each node's socket directory. For a cluster in memory, these paths don't exist on disk."""
+        self.resume()
         return self._world.directories
 
     @property
     def world(self) -> World:
-        """The world of the live run, for what is done by hand. ClusterError where something else is shown."""
+        """The live run's sockets and processes. Raises ClusterError during a replay or in a fork."""
         if self.mode != "live":
-            raise ClusterError("that is done to a real plugin, and you look back: lab.back_to_live() first")
-        self.wake()
+            raise ClusterError(
+                "this needs the live run, but an earlier step is shown. Call back_to_live() first"
+            )
+        self.resume()
         return self._world
 
-    # Doing
+    # Posting events
 
     def do(self, *events: e.Event) -> None:
-        """Let something happen, and wait until nothing is under way."""
+        """Post events and wait until the cluster has settled."""
         self.post(*events)
         self.wait()
 
     def post(self, *events: e.Event) -> None:
-        """Let something happen. If you look back, it happens there and then, in a fork: what was on its way at that
-        moment follows after it. ClusterError where the lab is closed.
+        """Post events without waiting. Raises ClusterError if the cluster is closed.
+
+        If an earlier step is shown, the run forks there, and the events go ahead of any messages in flight.
         """
         if self.closed:
             raise ClusterError(ui_text("lab.closed"))
-        looking, self._looking = self._looking, None
+        looking, self._replay_step = self._replay_step, None
         if looking is not None and looking < len(self.history) - 1:
             self._start_fork(looking, events)
             return
-        with self._rests:
+        with self._suspend_lock:
             if self._fork is None:
-                self.wake()
+                self.resume()
             for event in events:
-                self.cluster.post(event)
+                self.simulation.post(event)
 
     def wait(self, until: Callable[[ClusterState], bool] | None = None, timeout: float = 30.0) -> None:
-        """Wait until nothing is under way, or until `until(state)` holds; interrupting it does no harm.
+        """Wait until the cluster has settled, or until `until(state)` is true. It is safe to interrupt.
 
-        A pod in back-off is under way, and so is a volume that is being made: the simulated clock moves on by the
-        seconds that are left.
+        If a pod is in backoff or a volume is being provisioned, the simulated clock advances by the time left.
         """
         try:
-            self.cluster.wait(until, timeout)
+            self.simulation.wait(until, timeout)
             while until is None and (seconds := self._backoff()):
-                self.cluster.post(e.ClockAdvanced(seconds, asked=0))
-                self.cluster.wait(timeout=timeout)
+                self.simulation.post(e.ClockAdvanced(seconds, asked=0))
+                self.simulation.wait(timeout=timeout)
         except KeyboardInterrupt:
-            print("stopped by you; the lab goes on")
+            print("Stopped waiting. The cluster is still running.")
 
     def advance(self, seconds: float) -> None:
-        """Move the simulated clock on. It stops on the way wherever time alone makes something happen."""
+        """Advance the simulated clock, firing each timer that comes due on the way."""
         if seconds < 0:
             raise ValueError(f"expected 0 seconds or more, got {seconds:g}: only history goes back")
         until, asked = self.state.now + seconds, seconds
@@ -140,7 +166,7 @@ class Branches:
 
         Only pods that an event brought there count: one that met an error would be tried again for ever.
         """
-        state = self.cluster.state
+        state = self.simulation.state
         queue = state.scheduler.queue
         due = [
             queue.backoff_until(queued) for queued in queue.backoff.values() if queued.unschedulable_plugins
@@ -148,122 +174,136 @@ class Branches:
         due += state.provisioning.values()
         return max(min(due) - state.now, 1.0) if due else 0.0
 
-    # Looking
+    # Moving through the history
 
     def seek(self, step: int) -> None:
-        """Look at a step of the history; the last one is now."""
+        """Show a step of the history. The last step is the present."""
         first, last = self.history.first, len(self.history) - 1
         if not first <= step <= last:
             raise IndexError(f"expected a step from {first} to {last}, got {step}")
-        self._looking = None if step == last else step
+        self._replay_step = None if step == last else step
         self._changed()
 
-    def run(self, since: int = 0) -> Run:
-        """What has happened from a step up to now: it stays as it is, whatever the lab does next."""
+    def history_since(self, since: int = 0) -> Run:
+        """Return the steps from `since` until now. Later actions don't change the result."""
         return Run(self.history, max(since, self.history.first), len(self.history) - 1, self.forked_at)
 
     def message_steps(self) -> list[int]:
-        """The steps of the history at which a message was on its way, the start and the last step included."""
-        return self.run().message_steps()
+        """Return the steps at which a message was sent, plus the first and the last step."""
+        return self.history_since().message_steps()
 
     def back(self) -> None:
-        """Look one message back."""
-        self.seek(self.run().before(self.position))
+        """Step back by one message."""
+        self.seek(self.history_since().before(self.position))
 
     def forward(self) -> None:
-        """Look one message on."""
-        self.seek(self.run().after(self.position))
+        """Step forward by one message."""
+        self.seek(self.history_since().after(self.position))
 
     def go_live(self) -> None:
-        """Start real plugins and containers in the state that is shown, and go on with them.
+        """Make the state that is shown the live run, starting its plugins and containers again.
 
-        What is under way there is finished in memory first.
+        Any messages in flight are delivered in memory first.
         """
         if self.closed:
             raise ClusterError(ui_text("lab.closed"))
+        step, earlier = self.position, self.actions
         if not self.state.idle:
             self._start_fork(self.position)
-            self._looking = None
+            self._replay_step = None
             self.wait()
         history = self.history.fork(self.position)
-        self.end()
-        self._fork = self._forked_at = self._looking = None
+        self._shut_down()
+        self._fork = self._forked_at = self._replay_step = None
         self._revive(history)
         self.wait()
+        self._actions[self.simulation] = (*earlier, RecordedAction(step, {"do": "go_live"}))
 
     def back_to_live(self) -> None:
-        """Return to the live run, as it is now; a fork is given up."""
+        """Return to the present of the live run, discarding the fork."""
         if self._fork is not None:
             self._fork.close()
-        self._fork = self._forked_at = self._looking = None
+        self._fork = self._forked_at = self._replay_step = None
         self._changed()
 
-    def rest(self) -> None:
-        """End the processes of the live run until something is done again; not where something is under way in it."""
-        with self._rests:
-            if self.resting or self.closed or not self._live.idle:
+    def suspend(self) -> None:
+        """Stop the live run's processes until the cluster is used again. A busy cluster keeps running."""
+        with self._suspend_lock:
+            if self.suspended or self.closed or not self._live.idle:
                 return
-            self._resting = True
+            self._suspended = True
             self._live.close()
         self._changed()
 
     @property
-    def resting(self) -> bool:
-        """Whether the live run's processes were ended, to be started again by what is done next."""
-        return self._resting
+    def suspended(self) -> bool:
+        """Whether the live run's processes are stopped. The next action starts them again."""
+        return self._suspended
 
-    def wake(self) -> None:
-        """Start the processes of the live run again, if it rests: its state is as it was."""
-        with self._rests:
-            if self.resting:
+    def resume(self) -> None:
+        """Start a suspended cluster's processes again, in the state in which it was suspended."""
+        with self._suspend_lock:
+            if self.suspended:
                 history = self._live.history
                 self._revive(history.fork(len(history) - 1))
 
     def reset(self) -> None:
-        """Begin anew: everything is ended, and nothing has happened."""
-        self.end()
-        self._fork = self._forked_at = self._looking = None
+        """Stop everything and start over with an empty history."""
+        self._shut_down()
+        self._fork = self._forked_at = self._replay_step = None
         self._live = self._start()
         self._changed()
 
     def export(self, path: str | Path) -> None:
-        """Write the run to a file that a colleague can load."""
+        """Write the run to a file that `load` can read."""
         Path(path).write_text(self.history.to_json())
 
     def load(self, path: str | Path) -> None:
-        """Show a run from a file: it goes on as a fork. Raises HistoryError, also where it cannot be read."""
+        """Load an exported run, which continues as a fork. Raises HistoryError if the file is unusable."""
         try:
             text = read_file(path)
         except (OSError, UnicodeDecodeError) as error:
             raise HistoryError(f"expected the path of a history: {describe_error(error)}") from None
         history = History.from_json(text)
         self.back_to_live()
-        self._fork = self._with(Simulation(world("memory"), history))
+        self._fork = self._follow(Simulation(world("memory"), history))
         self._forked_at = len(history) - 1
         self._changed()
 
     def listen(self, listener: Callable[[], None]) -> Callable[[], None]:
-        """Call `listener` whenever what is shown may have changed; the result stops that."""
+        """Call `listener` after every change. Return a function that unsubscribes it."""
         self._listeners.append(listener)
         return lambda: self._listeners.remove(listener) if listener in self._listeners else None
 
-    def end(self) -> None:
-        """End both branches with all that they started. What has happened can still be looked at."""
+    def _shut_down(self) -> None:
+        """Stop both branches and their processes. The history stays readable."""
         if self._fork is not None:
             self._fork.close()
         self._live.close()
-        self._resting = False
+        self._suspended = False
 
     @property
     def closed(self) -> bool:
-        """Whether it has ended: nothing more can happen."""
-        return self._live.closed and not self._resting
+        """Whether the cluster has been closed."""
+        return self._live.closed and not self._suspended
 
-    # Inside
+    # Internals
+
+    def _begin_action(self) -> tuple[Simulation, int]:
+        return self.simulation, self.position
+
+    def _record_action(self, action: Action, before: tuple[Simulation, int]) -> None:
+        """Record an action. A fork inherits the actions that were taken before it branched off."""
+        simulation, step = before
+        earlier = self._actions.get(simulation, ())
+        if self.simulation is not simulation:
+            earlier = tuple(done for done in earlier if done.step <= step)
+        self._actions[self.simulation] = (*earlier, RecordedAction(step, action))[-MAX_ACTIONS:]
+        self._changed()  # A listener may have looked before the action finished.
 
     def _start(self) -> Simulation:
         self._world = self._make_world()
-        cluster = self._with(Simulation(self._world, History()))
+        cluster = self._follow(Simulation(self._world, History()))
         for event in self._beginning:
             cluster.post(event)
         cluster.wait()
@@ -273,11 +313,13 @@ class Branches:
         """Go on from the end of a history with real plugins and containers."""
         history.append(e.WentLive())
         self._world = self._make_world()
-        self._live, self._resting = self._with(Simulation(self._world, history)), False
+        earlier = self._actions.get(self._live, ())
+        self._live, self._suspended = self._follow(Simulation(self._world, history)), False
+        self._actions[self._live] = earlier
         self._live.wait()
         self._changed()
 
-    def _with(self, cluster: Simulation) -> Simulation:
+    def _follow(self, cluster: Simulation) -> Simulation:
         cluster.listen(lambda _: self._changed())
         return cluster
 
@@ -290,5 +332,5 @@ class Branches:
         fork = Simulation(world("memory"), history.fork(step), history.events_after(step), changes)
         if self._fork is not None:
             self._fork.close()
-        self._fork, self._forked_at = self._with(fork), step
+        self._fork, self._forked_at = self._follow(fork), step
         self._changed()

@@ -1,4 +1,4 @@
-"""Claims for devices in a lab: drivers that offer a plugin's devices, and why a claim gets none of them."""
+"""`Cluster` methods for Dynamic Resource Allocation (DRA)."""
 
 from collections.abc import Mapping, Sequence
 
@@ -7,22 +7,22 @@ from kubedev.api.types.resource_slices import DeviceAttribute
 from kubedev.cluster import events as e
 from kubedev.deviceplugin.dra_driver import Value, described
 from kubedev.lab.run.actions import action
+from kubedev.lab.run.branches import Branches
 from kubedev.lab.run.lookup import find_pod, plugin_key
-from kubedev.lab.run.nodes import Nodes
 from kubedev.lab.tables import Rows
 from kubedev.scheduler.context import Context
 from kubedev.scheduler.dra.steps import AllocationError, ConstraintMismatch, Look, SelectorMismatch, Step
 from kubedev.scheduler.plugins.dynamic_resources import DynamicResources
 from kubedev.views.texts import ui_text
 
-__all__ = ["Claims"]
+__all__ = ["DRAActions"]
 
 
-class Claims(Nodes):
-    """A run whose nodes may have drivers of claims beside their plugins."""
+class DRAActions(Branches):
+    """Start DRA drivers, and explain how a pod's claims would be allocated."""
 
     @action
-    def driver(
+    def start_driver(
         self,
         resource: str = "",
         node: str = "",
@@ -43,7 +43,7 @@ class Claims(Nodes):
         devices = described(self.state.plugins[where, name].devices, attributes or {}, capacity or {})
         self.do(e.DriverLaunched(where, name, devices))
 
-    def claims_of(self, pod: str) -> Rows:
+    def explain_claims(self, pod: str) -> Rows:
         """What the allocator says of every device for a pod's claims as things are: node by node, in its order.
 
         Nothing is allocated by asking. Raises KeyError for a pod that is not there.

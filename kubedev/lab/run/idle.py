@@ -11,17 +11,17 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any, Protocol
 
-__all__ = ["AFTER", "Idle", "Resting", "follow", "seen"]
+__all__ = ["AFTER", "Idle", "Suspendable", "follow", "seen"]
 
 AFTER = 600.0
 EVERY = 60.0
 """Seconds: nobody has looked for so long, and how often that is asked."""
 
 
-class Resting(Protocol):
+class Suspendable(Protocol):
     """A lab, as far as it can rest."""
 
-    def rest(self) -> None:
+    def suspend(self) -> None:
         """End what costs something until something is done again."""
         ...
 
@@ -30,7 +30,7 @@ class Idle:
     """When somebody looked last, and whether a cell runs; `labs` are those that are open."""
 
     def __init__(
-        self, labs: Callable[[], Iterable[Resting]], clock: Callable[[], float] = time.monotonic
+        self, labs: Callable[[], Iterable[Suspendable]], clock: Callable[[], float] = time.monotonic
     ) -> None:
         self._labs, self._clock = labs, clock
         self._last, self._runs = clock(), True
@@ -52,7 +52,7 @@ class Idle:
         """Let all labs rest if nobody has looked for long enough."""
         if not self._runs and self._clock() - self._last >= AFTER:
             for lab in self._labs():
-                lab.rest()
+                lab.suspend()
 
 
 _followed: list[Idle] = []
@@ -64,7 +64,7 @@ def seen() -> None:
         idle.seen()
 
 
-def follow(labs: Callable[[], Iterable[Resting]]) -> None:
+def follow(labs: Callable[[], Iterable[Suspendable]]) -> None:
     """Begin to ask, from a cell; nothing where no page can be open, as in a script or in `kubedev run`."""
     shell: Any = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
     if _followed or shell is None or not os.environ.get("JPY_SESSION_NAME"):

@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 
 from kubedev.cluster.event_loop import Loop
-from kubedev.lab.run.queries import Watched
+from kubedev.lab.run.branches import Branches
 
 __all__ = ["Player"]
 
@@ -23,7 +23,7 @@ class Player:
     `paced` always all of it, since the page plays message after message.
     """
 
-    def __init__(self, lab: Watched, show: Callable[[bool], None], paced: bool) -> None:
+    def __init__(self, lab: Branches, show: Callable[[bool], None], paced: bool) -> None:
         self.lab = lab
         self._show, self._paced = show, paced
         self._stopped, self._news = threading.Event(), threading.Event()

@@ -1,6 +1,5 @@
-"""What containers and machines of a lab use, and what their kubelets make of it."""
+"""`Cluster` methods that simulate how much memory, disk and so on is in use."""
 
-from abc import abstractmethod
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
@@ -10,29 +9,21 @@ from kubedev.cluster import events as e
 from kubedev.cluster.usage import MachineUsage, Usage
 from kubedev.kubelet.cgroups.tree import Cgroup, cgroups_of_node
 from kubedev.kubelet.pressure.eviction import EvictionRound
-from kubedev.lab.run.actions import Action, action
+from kubedev.lab.run.actions import action
 from kubedev.lab.run.branches import Branches
 from kubedev.lab.run.lookup import find_pod, node_name
 
-__all__ = ["Amount", "Usages"]
+__all__ = ["Amount", "ResourceUsageActions"]
 
 Amount = str | int
 """Bytes or a count: `500Mi`, `1.5Gi`, or a whole number."""
 
 
-class Usages(Branches):
-    """A run in which memory, disks, inodes and process ids can run short."""
-
-    @abstractmethod
-    def began(self) -> Any:
-        """What is to be remembered of the moment before an action."""
-
-    @abstractmethod
-    def done(self, action: Action, before: Any) -> None:
-        """Take down what was done."""
+class ResourceUsageActions(Branches):
+    """Make a node run short of memory, disk space, inodes or process IDs."""
 
     @action
-    def use(
+    def set_usage(
         self,
         pod: str,
         container: str = "",
@@ -44,10 +35,10 @@ class Usages(Branches):
         processes: int | None = None,
         volumes: Mapping[str, Amount] | None = None,
     ) -> None:
-        """From now on a container (the pod's first one by default) uses so much; what is not named stays.
+        """Set the usage of a container, by default the pod's first one. Amounts you leave out don't change.
 
-        The kubelet sees it when it looks the next time, every ten seconds. Raises KeyError for a pod, ValueError for a
-        container that is not there.
+        The kubelet notices at its next eviction check, which runs every ten seconds. Raises KeyError for an unknown
+        pod and ValueError for an unknown container.
         """
         found = find_pod(self.state, pod)
         names = [c.name for c in (*found.containers, *found.init_containers)]
@@ -61,7 +52,7 @@ class Usages(Branches):
         self.do(e.UsageSet(found.uid, name, replace(before, **layers)))
 
     @action
-    def machine_uses(
+    def set_machine_usage(
         self,
         node: str = "",
         *,
@@ -72,9 +63,9 @@ class Usages(Branches):
         inodes: int | None = None,
         processes: int | None = None,
     ) -> None:
-        """From now on a machine uses so much besides its pods; what is not named stays.
+        """Set what a machine uses apart from its pods. Amounts you leave out don't change.
 
-        `images` nobody needs and `dead_containers` are removed before a pod has to go for the disk.
+        Under disk pressure, the kubelet removes unused `images` and `dead_containers` before it evicts a pod.
         """
         name = node_name(self.state, node)
         before = self.state.machine_usage.get(name, MachineUsage())
@@ -88,12 +79,12 @@ class Usages(Branches):
         )
         self.do(e.MachineUsageSet(name, replace(before, **named)))
 
-    def look(self, node: str = "") -> EvictionRound | None:
-        """The latest look of a node's eviction manager with all its reasons; None before the first one."""
+    def last_eviction_sync(self, node: str = "") -> EvictionRound | None:
+        """Return the node's latest eviction check with its reasons, or None before the first one."""
         return self.state.kubelets[node_name(self.state, node)].look
 
     def cgroups(self, node: str = "") -> Cgroup:
-        """The cgroups of a node's pods, with what stands in their files."""
+        """Return the cgroup tree of a node's pods, with the contents of its files."""
         agent = self.state.kubelets[node_name(self.state, node)]
         running = [record.pod for record in agent.pods.values() if record.running]
         return cgroups_of_node(agent.node, running, agent.config.node_allocatable())

@@ -166,7 +166,10 @@ def _knobs(state: ClusterState, resource: str) -> dict[str, tuple[Part, ...]]:
     node, plugin = next(iter(state.kubelets)), _plugin(state, resource)
     devices = len(plugin.devices) if plugin else 4
     acts = {
-        "plugin": ("start", make_action("plugin", resource=resource, devices=devices, numa=1, node=node)),
+        "plugin": (
+            "start",
+            make_action("start_plugin", resource=resource, devices=devices, numa=1, node=node),
+        ),
         "kubelet": ("restart", make_action("restart_kubelet", node=node)),
         "machine": ("reboot", make_action("restart_kubelet", node=node, reboot=True)),
     }

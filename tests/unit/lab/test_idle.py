@@ -21,7 +21,7 @@ class Sleeper:
 
     rested = 0
 
-    def rest(self) -> None:
+    def suspend(self) -> None:
         self.rested += 1
 
 

@@ -224,7 +224,7 @@ def test_u17_without_grpc_the_memory_steps_in_and_the_picture_says_so(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr("kubedev.wire.backends.have_grpc", lambda: False)
-    monkeypatch.setattr("kubedev.lab.session.have_grpc", lambda: False)
+    monkeypatch.setattr("kubedev.lab.cluster.have_grpc", lambda: False)
     with Lab("windows") as lab:
         lab.plugin(GPU, 4)
         lab.apply(pod("web", 2))

@@ -1,0 +1,72 @@
+"""The names that `Lab`'s methods and actions had before `Cluster` existed."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from kubedev.cluster.simulation import Simulation
+from kubedev.lab.cluster import Cluster
+from kubedev.lab.run.actions import ACTIONS, Action
+
+__all__ = ["OldLabMembers"]
+
+OLD_ACTION_NAMES = {
+    "start_plugin": "plugin",
+    "start_driver": "driver",
+    "unlist_device": "leave_out",
+    "set_usage": "use",
+    "set_machine_usage": "machine_uses",
+}
+ACTIONS.update({old: ACTIONS[current] for current, old in OLD_ACTION_NAMES.items()})
+
+
+class OldLabMembers(Cluster):
+    """Add the old names to a `Cluster`, and record actions under their old names."""
+
+    _variable = "lab"
+
+    began = Cluster._begin_action
+    claims_of = Cluster.explain_claims
+    driver = Cluster.start_driver
+    end = Cluster._shut_down
+    leave_out = Cluster.unlist_device
+    log = Cluster.messages
+    look = Cluster.last_eviction_sync
+    machine_uses = Cluster.set_machine_usage
+    missing_resources = Cluster._missing_resources
+    output = Cluster.logs
+    plugin = Cluster.start_plugin
+    run = Cluster.history_since
+    use = Cluster.set_usage
+
+    cluster = property(lambda self: self.simulation)
+    left = property(lambda self: self.live_history)
+    left_behind = property(lambda self: self._messages_since_fork)
+    resting = property(lambda self: self.suspended)
+    samples = property(lambda self: self._samples)
+    shown_mode = property(lambda self: self._shown_mode)
+
+    def rest(self) -> None:
+        """Call `suspend`."""
+        self.suspend()
+
+    def wake(self) -> None:
+        """Call `resume`."""
+        self.resume()
+
+    def done(self, action: Action, before: tuple[Simulation, int]) -> None:
+        """Record an action."""
+        self._record_action(action, before)
+
+    @contextmanager
+    def recorded(self) -> Iterator[None]:
+        """Within this block, draw the lab as open even if it has been closed."""
+        closed, self._shown_as_closed = self._shown_as_closed, False
+        try:
+            yield
+        finally:
+            self._shown_as_closed = closed
+
+    def _record_action(self, action: Action, before: tuple[Simulation, int]) -> None:
+        name = action.get("do")
+        renamed = {**action, "do": OLD_ACTION_NAMES[name]} if name in OLD_ACTION_NAMES else action
+        super()._record_action(renamed, before)

@@ -1,0 +1,277 @@
+"""`Cluster`, the simulated cluster that notebooks and programs drive.
+
+Its methods are grouped by topic into independent mixins in `kubedev.lab.run`, which share the base class `Branches`.
+"""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal, Self
+
+from kubedev.api.manifests import Manifests
+from kubedev.api.objects import Node, Pod
+from kubedev.api.types.cluster_objects import Workload
+from kubedev.api.types.workloads import pod_from_template
+from kubedev.cluster import events as e
+from kubedev.cluster.history import History
+from kubedev.core.plugin import make_devices
+from kubedev.kubelet.config import KubeletConfig
+from kubedev.kubelet.config_file import KubeletConfiguration
+from kubedev.kubelet.kubelet import new_kubelet
+from kubedev.lab.run import idle, running
+from kubedev.lab.run.actions import Action, action, allow, perform_action
+from kubedev.lab.run.apply_manifest import (
+    MAX_DEVICES,
+    admitted,
+    changed_pods,
+    declared,
+    is_there,
+    new_node,
+    new_nodes,
+    new_pods,
+)
+from kubedev.lab.run.dra import DRAActions
+from kubedev.lab.run.kubelet_config import kubelet_config, kubelet_readers, restarted
+from kubedev.lab.run.nodes import NodeActions
+from kubedev.lab.run.panel_state import PanelState
+from kubedev.lab.run.plugins import PluginActions
+from kubedev.lab.run.pods import PodActions
+from kubedev.lab.run.queries import Queries
+from kubedev.lab.run.resource_usage import ResourceUsageActions
+from kubedev.lab.run.scheduler_config import SchedulerConfig, configured, unhandled
+from kubedev.scheduler.configuration.loading import Configuration
+from kubedev.views.texts import ui_text
+from kubedev.wire.backends import world
+from kubedev.wire.socket_dir import have_grpc
+
+if TYPE_CHECKING:
+    from kubedev.lab.panel import Draw, Panel
+
+__all__ = ["Cluster"]
+
+MAX_REAL_NODES, MAX_NODES = 4, 5000
+"""The node limits over gRPC, where each node has real sockets, and in memory."""
+
+
+class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAActions, Queries, PanelState):
+    """A simulated Kubernetes cluster with an API server, a scheduler, and a kubelet on each node.
+
+        cluster = Cluster(nodes=1)
+        cluster.start_plugin("nvidia.com/gpu", devices=4)
+        print(cluster.kubectl("get nodes"))
+
+    Creating a cluster never closes another one. Clusters that haven't been used for a while suspend their
+    processes, and resume when you use them again.
+
+    Args:
+        nodes: The number of nodes, or a list of Node objects.
+        name: The name that messages use for this cluster.
+        transport: With "grpc", plugins and containers are real processes, and there can be up to 4 nodes. With
+            "memory", nothing is started, and there can be up to 5,000. "auto" picks "grpc" for up to 4 nodes.
+            In a browser, which has no gRPC, every cluster runs in memory.
+        plugins: With "thread", gRPC plugins run inside this process.
+        config: The configuration of every kubelet, as a KubeletConfig, or as the path or YAML text of a
+            KubeletConfiguration. `notes` lists the settings that have no effect.
+        scheduler: The path or YAML text of a KubeSchedulerConfiguration.
+        scheduler_plugins: Classes that `scheduler` can name. See `kubedev.scheduler.configuration.custom_plugins`.
+    """
+
+    def __init__(
+        self,
+        nodes: int | Sequence[Node] = 1,
+        *,
+        name: str = "cluster",
+        transport: Literal["auto", "grpc", "memory"] = "auto",
+        plugins: Literal["process", "thread"] = "process",
+        config: KubeletConfig | str | Path | None = None,
+        scheduler: str | Path | None = None,
+        scheduler_plugins: Sequence[type] = (),
+    ) -> None:
+        if isinstance(nodes, str):
+            raise TypeError(
+                f"nodes must be a number or a list of nodes. Did you mean Cluster(name={nodes!r})?"
+            )
+        count = nodes if isinstance(nodes, int) else len(nodes)
+        automatic: Literal["grpc", "memory"] = "grpc" if count <= MAX_REAL_NODES else "memory"
+        chosen = automatic if transport == "auto" else transport
+        most = MAX_REAL_NODES if chosen == "grpc" else MAX_NODES
+        if not 1 <= count <= most:
+            more = ui_text("lab.more-nodes", most=MAX_NODES) if chosen == "grpc" else ""
+            raise ValueError(f"expected 1 to {most} nodes, got {count}{more}")
+
+        configuration = kubelet_config(config)
+        self._config = configuration.config
+        self._scheduler = SchedulerConfig(scheduler_plugins, self._config.all_switches)
+        self.notes = (*configuration.notes, *filter(None, [self._config.topology().remark]))
+        self._panel: Panel | None = None
+
+        machines = [new_node(f"gpu-node-{n + 1}") for n in range(nodes)] if isinstance(nodes, int) else nodes
+        new_kubelet(machines[0], "", self._config)  # Fail before anything is started.
+        beginning = self._scheduler.beginning(scheduler)
+        beginning += [e.NodeCreated(node, self._config) for node in machines]
+
+        self.name, self._real = name, chosen == "grpc" and have_grpc()
+        self._make_room()
+        super().__init__(name, lambda: world(chosen, plugins), beginning, self._real)
+        running.add(self)
+
+    def __repr__(self) -> str:
+        store = self.state.store
+        counts = (("node", len(store.nodes)), ("pod", len(store.pods)))
+        contents = ", ".join(f"{count} {noun}{'' if count == 1 else 's'}" for noun, count in counts)
+        status = "closed" if self.closed else "suspended" if self.suspended else self.mode
+        return f"<{type(self).__name__} {self.name!r}: {contents}, {status}>"
+
+    def kubectl(self, command: str, stdin: str = "") -> str:
+        """Run a kubectl command such as `get pods -o wide` against this cluster, and return its output.
+
+        `stdin` is the manifest for `apply -f -`. Raises KubectlError with kubectl's message if the command fails.
+        """
+        from kubedev.kubectl import run
+
+        return run(self, command, stdin)
+
+    @action
+    def apply(self, manifest: str | Path, source: str = "", rename: bool = False) -> Manifests:
+        """Create the objects in a manifest, given as YAML text, a path, or the name of a sample manifest.
+
+        Everything is validated before anything is created. Existing objects stay as they are, except that a pod can
+        gain tolerations and lose scheduling gates. With `rename`, a pod whose name is taken gets a free one.
+
+        A Node that lists devices gets a matching plugin, because a kubelet can only allocate what a plugin reports.
+        More than 10,000 devices are only counted. A KubeSchedulerConfiguration restarts the scheduler, and a
+        KubeletConfiguration restarts all kubelets.
+
+        The result's `notes` list the settings that have no effect and the pods that no scheduler handles. Raises
+        ManifestError for an invalid manifest, ClusterError if a different object has the name, and ValueError with
+        the kubelet's own message if a kubelet wouldn't start.
+        """
+        readers = {**self._scheduler.readers, **kubelet_readers(self._config)}
+        loaded = admitted(manifest, source, self.state, rename, readers, self._config.all_switches)
+        store = self.state.store
+        kubelets = [c for c in loaded.configurations if isinstance(c, KubeletConfiguration)]
+        first: list[e.Event] = [event for each in kubelets for event in restarted(self.state, each.config)]
+        first += [configured(c) for c in loaded.configurations if isinstance(c, Configuration)]
+        config, nodes = kubelets[-1].config if kubelets else self._config, new_nodes(loaded, store)
+        for node in nodes:
+            new_kubelet(node, "", config)  # Fail before anything is created.
+        self._config = config
+        first += [e.NodeCreated(node, self._config) for node in nodes]
+        first += [
+            e.ObjectApplied(obj)
+            for obj in loaded.objects
+            if not (isinstance(obj, Pod | Node | Workload) or is_there(obj, store))
+        ]
+        daemons = [w for w in loaded.objects if isinstance(w, Workload) and w.kind == "DaemonSet"]
+        wanted = [*loaded.pods, *(pod_from_template(daemon, 0) for daemon in daemons)]
+        for node, resource, count in declared(nodes, wanted):
+            if count <= MAX_DEVICES:
+                first.append(e.PluginLaunched(node.name, resource, make_devices(max(count, 0), 2)))
+        if first:
+            self.do(*first)
+        created = [replace(pod, creation_timestamp=self.state.now) for pod in new_pods(loaded, store)]
+        new = [daemon for daemon in daemons if daemon not in store.workloads.values()]
+        changed = changed_pods(loaded, store)
+        self.do(*map(e.ObjectApplied, new), *map(e.ObjectApplied, changed), *map(e.PodCreated, created))
+        profiles = [profile.scheduler_name for profile in self.state.scheduler.queue.profiles]
+        notes = (note for each in kubelets for note in each.notes)
+        return replace(loaded, notes=(*loaded.notes, *notes, *unhandled(loaded.pods, profiles)))
+
+    @action
+    def advance(self, seconds: float) -> None:
+        """Advance the simulated clock, firing each timer that comes due on the way."""
+        super().advance(seconds)
+
+    def act(self, action: Action) -> Any:
+        """Perform an action given as data, such as `{"do": "set_health", "device": "d0", "healthy": False}`.
+
+        The diagram's buttons go through this method. Raises ValueError for an unknown action or wrong arguments.
+        """
+        return perform_action(self, action)
+
+    def show(
+        self,
+        draw: "Draw | None" = None,
+        paced: bool = True,
+        since: int | None = None,
+        status: bool = True,
+        title: str = "",
+    ) -> "Panel":
+        """Return the live diagram, whose buttons act on this cluster. An earlier diagram stops updating.
+
+        Args:
+            draw: A function `draw(cluster, step)` that draws a different diagram.
+            paced: Whether new messages appear one after another.
+            since: The step of the history to start from.
+            status: Whether to show the numbers in the node's status.
+            title: The diagram's title.
+        """
+        from kubedev.lab.panel import Panel, draw_path
+
+        if self._panel is not None:
+            self._panel.sleep()
+        drawn = draw or (None if status else partial(draw_path, status=False))
+        self._panel = Panel(self, drawn, paced, since, title)
+        return self._panel
+
+    def play(
+        self, draw: "Draw | None" = None, since: int = 0, status: bool = True, title: str = ""
+    ) -> "Panel":
+        """Like `show`, but first replay the history from the step `since`, one message at a time."""
+        return self.show(draw, since=since, status=status, title=title)
+
+    def post(self, *events: e.Event) -> None:
+        """Post events without waiting, and resume the cluster if it is suspended."""
+        idle.seen()
+        if not self.closed and self.mode == "live":
+            running.make_room_for(self)
+            running.add(self)
+        super().post(*events)
+
+    def suspend(self) -> None:
+        """Stop the cluster's processes until it is used again. A busy cluster keeps running."""
+        with self._suspend_lock:
+            super().suspend()
+            if self.suspended:
+                running.remove(self)
+
+    def reset(self) -> None:
+        """Stop everything and start over with an empty history."""
+        super().reset()
+        running.add(self)
+
+    def close(self) -> None:
+        """Stop the cluster for good. Its history stays readable, and closing it again does nothing."""
+        running.remove(self)
+        self._shown_as_closed = True
+        try:
+            if self._panel is not None:
+                self._panel.sleep()
+        finally:
+            self._shut_down()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def _make_room(self) -> None:
+        """Free resources before this cluster starts for the first time."""
+        running.make_room_for(self)
+
+    def _revive(self, history: History) -> None:
+        super()._revive(history)
+        running.add(self)
+
+
+for _method in (
+    Cluster.go_live,
+    Cluster.back_to_live,
+    Cluster.reset,
+    Cluster.seek,
+    Cluster.back,
+    Cluster.forward,
+):
+    allow(_method)

@@ -1,0 +1,52 @@
+"""Facts about a cluster that its live diagram needs, and that aren't part of `Cluster`'s public API."""
+
+from collections.abc import Iterable
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from kubedev.api.objects import Pod
+from kubedev.lab.run.apply_manifest import asked_resources, manifests
+from kubedev.lab.run.branches import Branches
+
+if TYPE_CHECKING:
+    from kubedev.views.path.state import PathMode
+
+__all__ = ["PanelState"]
+
+
+class PanelState(Branches):
+    """The private members that `kubedev.lab.panel` reads."""
+
+    _shown_as_closed = False
+    _variable = "cluster"  # The name that the diagram uses when it shows actions as code.
+
+    @cached_property
+    def _samples(self) -> tuple[str, ...]:
+        """The manifests that the diagram offers. Cached, because listing a folder is slow in a browser."""
+        return tuple(sorted(manifests(), key=lambda name: (name != "one-gpu", name)))
+
+    @property
+    def _shown_mode(self) -> "PathMode":
+        """Like `mode`, but it also tells whether the cluster is closed, suspended or in memory."""
+        if self._shown_as_closed:
+            return "closed"
+        if self.mode == "live" and self.suspended:
+            return "asleep"
+        return "memory" if self.mode == "live" and not self.real else self.mode
+
+    @property
+    def _messages_since_fork(self) -> int | None:
+        """The number of messages in the live run since the fork branched off, or None without a fork."""
+        history = self.live_history
+        if self.forked_at is None or self.forked_at >= len(history):
+            return None
+        return len(history.state.messages) - len(history[self.forked_at].state.messages)
+
+    def _missing_resources(self, pods: Iterable[Pod]) -> list[str]:
+        """Return the extended resources that the pods request and that no node has."""
+        nodes = self.state.store.nodes.values()
+        return [
+            name
+            for name in sorted(asked_resources(pods))
+            if not any(name in node.allocatable and node.allocatable[name].value() > 0 for node in nodes)
+        ]

@@ -1,0 +1,56 @@
+"""`Cluster` methods that act on pods and their containers."""
+
+from kubedev.cluster import events as e
+from kubedev.cluster.controllers import podgc
+from kubedev.lab.run.actions import action
+from kubedev.lab.run.branches import Branches
+from kubedev.lab.run.lookup import find_pod
+
+__all__ = ["PodActions"]
+
+
+class PodActions(Branches):
+    """Delete pods, kill containers and remove scheduling gates."""
+
+    @action
+    def delete(self, pod: str, grace_seconds: int | None = None, force: bool = False) -> None:
+        """Delete a pod, and wait until it is gone, as `kubectl delete` does.
+
+        `grace_seconds` is how long its containers may take to exit. `force` removes the object immediately. If the
+        pod's node has been deleted, the clock advances until the pod is garbage collected. A disconnected kubelet
+        isn't waited for. Raises KeyError for an unknown pod and ValueError for a negative grace period.
+        """
+        if force and grace_seconds:
+            raise ValueError("--force and --grace-period greater than 0 cannot be specified together")
+        if grace_seconds is not None and grace_seconds < 0:
+            raise ValueError(f"expected a grace period of 0 seconds or more, got {grace_seconds}")
+        grace = 0 if force else grace_seconds if grace_seconds is None else max(grace_seconds, 1)
+        uid = find_pod(self.state, pod).uid
+        self.do(e.PodDeletionAsked(uid, grace))
+        while (
+            uid in self.state.store.pods and self.state.store.pods[uid].node_name not in self.state.kubelets
+        ):
+            self.do(e.ClockAdvanced(podgc.next_run(self.state.now) - self.state.now, asked=0))
+
+    @action
+    def kill_container(self, pod: str, container: str = "") -> None:
+        """Send SIGKILL to a container, by default the pod's first running one.
+
+        Raises KeyError for an unknown pod and ValueError if the container isn't running.
+        """
+        uid = find_pod(self.state, pod).uid
+        running = [c for c in self.state.containers.values() if c.pod_uid == uid and c.phase == "running"]
+        found = next((c for c in running if container in ("", c.name)), None)
+        if found is None:
+            there = ", ".join(c.name for c in running) or "none"
+            raise ValueError(f"expected a container of {pod} that runs ({there}), got {container!r}")
+        self.do(e.ContainerKilled(uid, found.name))
+
+    @action
+    def remove_gate(self, pod: str, gate: str) -> None:
+        """Remove a scheduling gate. The scheduler considers the pod once it has none left."""
+        found = find_pod(self.state, pod)
+        if gate not in found.scheduling_gates:
+            there = ", ".join(found.scheduling_gates) or "none"
+            raise ValueError(f"expected one of the pod's gates ({there}), got {gate!r}")
+        self.do(e.PodUngated(found.uid, gate))

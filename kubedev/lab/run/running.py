@@ -1,0 +1,77 @@
+"""Limit how many clusters run at once, by suspending the ones that were used least recently.
+
+A cluster over gRPC has its own processes, and Binder has little memory. A cluster in memory only costs a thread.
+This module refers to running clusters only, so a suspended cluster that nobody uses is garbage collected.
+"""
+
+import atexit
+import threading
+from typing import Protocol
+
+from kubedev.lab.run import idle
+from kubedev.wire.socket_dir import remove_private_directories
+
+__all__ = ["MAX_IN_MEMORY", "MAX_REAL", "add", "make_room_for", "remove"]
+
+MAX_REAL, MAX_IN_MEMORY = 4, 32
+
+
+class Running(Protocol):
+    """The part of `Cluster` that this module needs."""
+
+    @property
+    def real(self) -> bool: ...
+
+    def suspend(self) -> None: ...
+
+    def close(self) -> None: ...
+
+
+_lock = threading.RLock()
+_running: list[Running] = []  # The most recently used cluster comes last.
+
+
+def add(cluster: Running) -> None:
+    """Note that a cluster is running and has just been used."""
+    with _lock:
+        is_new = cluster not in _running
+        remove(cluster)
+        _running.append(cluster)
+    if is_new:
+        _clean_up_at_exit()
+        if cluster.real:
+            idle.follow(_real_clusters)
+
+
+def remove(cluster: Running) -> None:
+    """Note that a cluster has been suspended or closed."""
+    with _lock:
+        if cluster in _running:
+            _running.remove(cluster)
+
+
+def make_room_for(cluster: Running) -> None:
+    """Suspend other clusters of the same kind if this one would exceed the limit."""
+    with _lock:
+        others = [other for other in _running if other is not cluster and other.real == cluster.real]
+    limit = MAX_REAL if cluster.real else MAX_IN_MEMORY
+    for other in others[: -(limit - 1)]:
+        other.suspend()
+
+
+def _real_clusters() -> list[Running]:
+    with _lock:
+        return [cluster for cluster in _running if cluster.real]
+
+
+def _close_all() -> None:
+    for cluster in reversed(list(_running)):
+        cluster.close()
+
+
+def _clean_up_at_exit() -> None:
+    # Jupyter gives a kernel 2.5 s to exit. Processes die with the kernel but folders would stay, so remove the
+    # folders first. Exit handlers run in reverse order of registration.
+    for handler in (_close_all, remove_private_directories):
+        atexit.unregister(handler)
+        atexit.register(handler)
