@@ -43,7 +43,7 @@ from kubedev.views.style import (
     text_width,
 )
 
-__all__ = ["fragment", "inline", "place", "placed", "standalone", "style_sheet", "theme_sheet"]
+__all__ = ["fragment", "hatch", "inline", "place", "placed", "standalone", "style_sheet", "theme_sheet"]
 
 _EDGE = 1.5  # so that a line at the edge is drawn in its full width; picture.js has it, too
 _MARGIN = 20
@@ -273,7 +273,7 @@ def _cell(mark: Cell) -> str:
     radius = min(RADIUS_CELL, size * 0.22)
     out = _rect(0, 0, size, size, radius, f"cell {state}")
     if mark.state in (DeviceState.UNHEALTHY, DeviceState.UNHEALTHY_IN_USE):
-        out += f'<path d="{_hatch(size)}" class="hatch"/>'
+        out += f'<path d="{hatch(size)}" class="hatch"/>'
         inset = size * 0.22 if mark.label or mark.state is DeviceState.UNHEALTHY_IN_USE else 0
         if inset:
             fill = "t-allocated" if mark.state is DeviceState.UNHEALTHY_IN_USE else "t-card"
@@ -296,7 +296,7 @@ def _cell(mark: Cell) -> str:
     return out
 
 
-def _hatch(size: float) -> str:
+def hatch(size: float) -> str:
     """Diagonal strokes in a square: a path, since a pattern needs an id, and ids clash in a page."""
     step = max(4.0, size / 7)
     round_corner = min(RADIUS_CELL, size * 0.22)

@@ -1,0 +1,29 @@
+"""One module per lab, holding its scenarios, questions, exercises and solutions.
+
+A notebook imports its module with `from kubedev.course import lab00 as lab`. To write one, see
+`labs/docs/writing-a-lab.md`.
+"""
+
+import pkgutil
+import re
+from importlib import import_module
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from kubedev.lab.teaching.lesson import Lesson
+
+__all__ = ["lab_numbers", "load_lesson"]
+
+
+def lab_numbers() -> list[str]:
+    """Return the two-digit numbers of the labs that have a module here."""
+    names = (module.name for module in pkgutil.iter_modules(__path__))
+    return sorted(name.removeprefix("lab") for name in names if re.fullmatch(r"lab\d\d", name))
+
+
+def load_lesson(number: str) -> "Lesson":
+    """Import a lab's module and return its lesson."""
+    if number not in lab_numbers():
+        raise ValueError(f"unknown lab {number!r} (choose from {', '.join(lab_numbers())})")
+    lesson: Lesson = import_module(f"{__name__}.lab{number}").lesson
+    return lesson

@@ -1,0 +1,195 @@
+"""The controls of an explorer. Each one checks its values, reacts to the reader's input and draws itself."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Collection, Iterable, Mapping
+from html import escape
+from typing import Any
+
+from kubedev.views.drawing import text_width
+
+__all__ = ["Control", "Options", "Selection", "Slider", "Stepper", "Toggle"]
+
+_FIRST: Any = object()
+_MAX_SEGMENTS_WIDTH = 520  # options that need more room than this become a drop-down list
+
+
+class Control(ABC):
+    """A named input with a starting `value`. With `more`, it goes under "More options"."""
+
+    def __init__(self, label: str, value: Any, more: bool) -> None:
+        self.label = label
+        self.more = more
+        self.value = self.validate(value)
+
+    @abstractmethod
+    def validate(self, value: Any) -> Any:
+        """Return the value in the form that the explorer's function gets, or raise ValueError."""
+
+    @abstractmethod
+    def pick(self, current: Any, picked: str) -> Any:
+        """Return the new value after the reader picked something on the page."""
+
+    @abstractmethod
+    def extremes(self) -> list[Any]:
+        """Return the values that are most likely to break a diagram's layout."""
+
+    @abstractmethod
+    def input_html(self, name: str, value: Any) -> str:
+        """Return the control without its label."""
+
+
+def _button(name: str, picked: str, text: str, attributes: str) -> str:
+    target = f'data-control="{escape(name)}" data-pick="{escape(picked)}"'
+    return f'<button type="button" {target} {attributes}>{escape(text)}</button>'
+
+
+def _segments(name: str, pressed: Mapping[str, bool]) -> str:
+    buttons = (
+        _button(name, label, label, f'aria-pressed="{str(on).lower()}"') for label, on in pressed.items()
+    )
+    return f'<div class="kdl-segments">{"".join(buttons)}</div>'
+
+
+class _Range(Control):
+    def __init__(
+        self,
+        label: str,
+        low: int,
+        high: int,
+        value: int | None = None,
+        *,
+        step: int = 1,
+        unit: str = "",
+        more: bool = False,
+    ) -> None:
+        self.range = range(low, high + 1, step)
+        self.unit = unit
+        super().__init__(label, low if value is None else value, more)
+
+    def validate(self, value: Any) -> int:
+        if isinstance(value, bool) or value not in self.range:
+            steps = f" in steps of {self.range.step}" if self.range.step != 1 else ""
+            limits = f"from {self.range.start} to {self.range.stop - 1}{steps}"
+            raise ValueError(f"{self.label!r} must be a whole number {limits}, got {value!r}")
+        return int(value)
+
+    def extremes(self) -> list[Any]:
+        return [self.range[0], self.range[-1]]
+
+    def _text(self, value: int) -> str:
+        return f"{value} {self.unit}".strip()
+
+
+class Stepper(_Range):
+    """A whole number from `low` to `high`, with buttons to decrease and increase it."""
+
+    def pick(self, current: int, picked: str) -> int:
+        value = current + {"down": -1, "up": 1}[picked] * self.range.step
+        return value if value in self.range else current
+
+    def input_html(self, name: str, value: int) -> str:
+        down, up = (
+            _button(name, way, sign, f'aria-label="{verb}" aria-disabled="{str(value == limit).lower()}"')
+            for way, sign, verb, limit in (
+                ("down", "−", "Decrease", self.range[0]),
+                ("up", "+", "Increase", self.range[-1]),
+            )
+        )
+        return f'<div class="kdl-segments">{down}<output>{escape(self._text(value))}</output>{up}</div>'
+
+
+class Slider(_Range):
+    """A whole number from `low` to `high`, with a slider."""
+
+    def pick(self, current: int, picked: str) -> int:
+        return self.validate(int(picked))
+
+    def input_html(self, name: str, value: int) -> str:
+        width = max(text_width(self._text(limit), bold=True) for limit in self.extremes())
+        return (
+            f'<input type="range" data-control="{escape(name)}" aria-label="{escape(self.label)}" '
+            f'min="{self.range[0]}" max="{self.range[-1]}" step="{self.range.step}" value="{value}">'
+            f'<output style="min-width:{width:.0f}px">{escape(self._text(value))}</output>'
+        )
+
+
+class _Listed(Control):
+    def __init__(self, label: str, options: Iterable[Any], value: Any, more: bool) -> None:
+        self.options = (
+            dict(options) if isinstance(options, Mapping) else {str(each): each for each in options}
+        )
+        if not self.options:
+            raise ValueError(f"{label!r} needs at least one option")
+        super().__init__(label, next(iter(self.options.values())) if value is _FIRST else value, more)
+
+    def _option(self, wanted: Any) -> Any:
+        """Find an option by its value, or else by its label."""
+        for value in self.options.values():
+            if value == wanted:
+                return value
+        for label, value in self.options.items():
+            if wanted in (label, str(value)):
+                return value
+        known = ", ".join(map(repr, self.options.values()))
+        raise ValueError(f"{wanted!r} is not an option of {self.label!r} (choose from {known})")
+
+    def _picked(self, picked: str) -> Any:
+        return self.options[picked] if picked in self.options else self._option(picked)
+
+
+class Options(_Listed):
+    """One of several options, given as a list of values or as a dict from labels to values."""
+
+    def __init__(
+        self, label: str, options: Iterable[Any], value: Any = _FIRST, *, more: bool = False
+    ) -> None:
+        super().__init__(label, options, value, more)
+
+    def validate(self, value: Any) -> Any:
+        return self._option(value)
+
+    def pick(self, current: Any, picked: str) -> Any:
+        return self._picked(picked)
+
+    def extremes(self) -> list[Any]:
+        return list(self.options.values())
+
+    def input_html(self, name: str, value: Any) -> str:
+        chosen = {label: option == value for label, option in self.options.items()}
+        if sum(text_width(label) + 22 for label in chosen) <= _MAX_SEGMENTS_WIDTH:
+            return _segments(name, chosen)
+        options = "".join(
+            f'<option value="{escape(label)}"{" selected" * on}>{escape(label)}</option>'
+            for label, on in chosen.items()
+        )
+        return f'<select data-control="{escape(name)}" aria-label="{escape(self.label)}">{options}</select>'
+
+
+class Toggle(Options):
+    """A choice between yes and no."""
+
+    def __init__(self, label: str, value: bool = False, *, more: bool = False) -> None:
+        super().__init__(label, {"No": False, "Yes": True}, value, more=more)
+
+
+class Selection(_Listed):
+    """Any number of the options, as a frozenset. Picking an option adds or removes it."""
+
+    def __init__(
+        self, label: str, options: Iterable[Any], value: Collection[Any] = (), *, more: bool = False
+    ) -> None:
+        super().__init__(label, options, value, more)
+
+    def validate(self, value: Any) -> frozenset[Any]:
+        if isinstance(value, str) or not isinstance(value, Iterable):
+            raise ValueError(f"{self.label!r} must be a list or a set of options, got {value!r}")
+        return frozenset(map(self._option, value))
+
+    def pick(self, current: frozenset[Any], picked: str) -> frozenset[Any]:
+        return current ^ {self._picked(picked)}
+
+    def extremes(self) -> list[Any]:
+        return [frozenset(), frozenset(self.options.values())]
+
+    def input_html(self, name: str, value: frozenset[Any]) -> str:
+        return _segments(name, {label: option in value for label, option in self.options.items()})

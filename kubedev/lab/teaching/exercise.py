@@ -1,0 +1,106 @@
+"""An exercise: a function for the reader to write, and the cases that it is tested on."""
+
+import inspect
+from collections import Counter
+from collections.abc import Callable, Hashable, Mapping, Sequence, Set
+from copy import deepcopy
+from dataclasses import dataclass
+from functools import cached_property
+from random import Random
+from typing import Any
+
+from kubedev.views.drawing import Diagram
+
+__all__ = ["Case", "Exercise", "Mistake"]
+
+Case = Mapping[str, Any]
+"""The arguments of one call, by parameter name."""
+
+_TRIES_PER_CASE = 20
+
+
+@dataclass(frozen=True)
+class Mistake:
+    """A likely wrong answer, and the hint for a reader whose function behaves the same way."""
+
+    function: Callable[..., Any]
+    hint: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class Exercise:
+    """A function to write. `labs/docs/writing-a-lab.md` describes each field."""
+
+    solution: Callable[..., Any]
+    reference: Callable[..., Any]
+    hints: Sequence[str]
+    mistakes: Sequence[Mistake] = ()
+    random_case: Callable[[Random], Case] | None = None
+    examples: Sequence[Case] = ()
+    count: int = 60
+    ordered: bool = True
+    judge: Callable[[Any, Any], str | None] | None = None
+    describe: Callable[[Any, Any], str] | None = None
+    diagram: Callable[[Any, Any, Any], Diagram] | None = None
+    size: Callable[[Any], Any] | None = None
+    may_mutate: bool = False
+
+    @cached_property
+    def parameters(self) -> tuple[str, ...]:
+        """The names of the function's parameters."""
+        return tuple(inspect.signature(self.solution).parameters)
+
+    @cached_property
+    def cases(self) -> list[tuple[Case, Any]]:
+        """The distinct cases with the simulator's result for each, smallest first. They are the same on every run."""
+        found = {repr(case): case for case in map(self._in_order, self.examples)}
+        random = Random(0)
+        for _ in range(self.count * _TRIES_PER_CASE):
+            if self.random_case is None or len(found) >= self.count:
+                break
+            case = self._in_order(self.random_case(random))
+            found.setdefault(repr(case), case)
+        if not found:
+            raise ValueError("an exercise needs `examples` or `random_case`")
+        cases = sorted(found.values(), key=self.size or (lambda case: len(repr(case))))
+        return [(case, self.reference(*deepcopy(list(case.values())))) for case in cases]
+
+    def same(self, first: Any, second: Any) -> bool:
+        """Return whether two results are equal. Lists equal tuples, and order counts only if it is `ordered`."""
+        if not self.ordered and self.kind(first) == self.kind(second) == "a list or a set":
+            return Counter(map(_comparable, first)) == Counter(map(_comparable, second))
+        return _comparable(first) == _comparable(second)
+
+    def kind(self, value: Any) -> str:
+        """Describe a result's type. Types that are interchangeable in this exercise get the same description."""
+        if value is None:
+            return "`None`"
+        if not self.ordered and isinstance(value, list | tuple | Set):
+            return "a list or a set"
+        kinds: tuple[tuple[Any, str], ...] = (
+            (bool, "`True` or `False`"),
+            (int | float, "a number"),
+            (str, "a string"),
+            (list | tuple, "a list or a tuple"),
+            (Set, "a set"),
+            (Mapping, "a dict"),
+        )
+        other = f"an object of type `{type(value).__name__}`"
+        return next((name for types, name in kinds if isinstance(value, types)), other)
+
+    def _in_order(self, case: Case) -> Case:
+        if set(case) != set(self.parameters):
+            raise ValueError(
+                f"a case must have the solution's parameters {self.parameters}, got {tuple(case)}"
+            )
+        return {name: case[name] for name in self.parameters}
+
+
+def _comparable(value: Any) -> Hashable:
+    if isinstance(value, list | tuple):
+        return tuple(map(_comparable, value))
+    if isinstance(value, Set):
+        return frozenset(map(_comparable, value))
+    if isinstance(value, Mapping):
+        return dict, frozenset((_comparable(key), _comparable(item)) for key, item in value.items())
+    return value if isinstance(value, Hashable) else (type(value), repr(value))

@@ -1,0 +1,214 @@
+"""Test the reader's function on an exercise's cases, and explain the smallest one that fails."""
+
+import inspect
+import traceback
+from collections.abc import Callable, Sized
+from contextlib import suppress
+from copy import deepcopy
+from dataclasses import dataclass
+from typing import Any
+
+from kubedev.lab.teaching.calling import Call, EndlessLoopError, call
+from kubedev.lab.teaching.exercise import Case, Exercise
+from kubedev.lab.teaching.result import CheckResult, Fact
+from kubedev.lab.teaching.source import format_value, has_placeholder
+
+__all__ = ["grade"]
+
+
+@dataclass(frozen=True)
+class _Trial:
+    """One case and its outcome. `problem` is None if it passed, and empty if the value is simply wrong."""
+
+    case: Case
+    expected: Any
+    call: Call
+    problem: str | None
+    comparable: bool = False
+
+
+def grade(name: str, exercise: Exercise, function: Callable[..., Any]) -> CheckResult:
+    """Check a function against an exercise. The result doesn't include the solution."""
+    if not _accepts(function, exercise.parameters):
+        return CheckResult(
+            status="error",
+            title="Your function has the wrong parameters",
+            message=f"We call it as `{name}({', '.join(exercise.parameters)})`, with the arguments in that order.",
+        )
+    kinds = list(dict.fromkeys(exercise.kind(expected) for _, expected in exercise.cases))
+    trials = []
+    for case, expected in exercise.cases:
+        trial = _try(exercise, function, case, expected, kinds)
+        if isinstance(trial.call.error, EndlessLoopError):
+            return CheckResult(
+                status="error",
+                title="Your function seems to loop forever",
+                message="We stopped it on this case. Check that each loop gets closer to its end on every pass.",
+                case_title="The case that didn't finish",
+                facts=[
+                    _inputs(exercise, case),
+                    Fact("Stopped", trial.call.line or name, good=False),
+                    *_printed(trial),
+                ],
+                hints=exercise.hints,
+            )
+        trials.append(trial)
+
+    failures = [trial for trial in trials if trial.problem is not None]
+    cases = [trial.problem is None for trial in trials]
+    if not failures:
+        message = f"Your `{name}()` agrees with the simulator on every case."
+        if any(trial.call.printed for trial in trials):
+            message += " What it printed is only shown for a failing case."
+        return CheckResult(
+            status="passed", title=f"All {len(trials)} cases pass", message=message, cases=cases
+        )
+    if _is_unfinished(function, trials):
+        return _unfinished(name, exercise, function, trials, failures)
+    return _failed(name, exercise, trials, failures[0])
+
+
+def _accepts(function: Callable[..., Any], parameters: tuple[str, ...]) -> bool:
+    try:
+        signature = inspect.signature(function)
+        bound = signature.bind(*parameters)
+    except ValueError:  # some built-in functions have no signature
+        return True
+    except TypeError:
+        return False
+    # Renaming parameters is fine, but swapping two would silently mix up the arguments.
+    return all(
+        name == given
+        for name, given in bound.arguments.items()
+        if name in parameters and isinstance(given, str)
+    )
+
+
+def _try(
+    exercise: Exercise, function: Callable[..., Any], case: Case, expected: Any, kinds: list[str]
+) -> _Trial:
+    result = call(function, list(case.values()))
+    if result.error is not None:
+        return _Trial(case, expected, result, "")
+    if (kind := exercise.kind(result.value)) not in kinds:
+        problem = f"Your function returned {kind}, but it should return {exercise.kind(expected)}."
+        if result.value is None:
+            problem += " Does every path end with a `return` statement?"
+        return _Trial(case, expected, result, problem)
+    for (name, before), after in zip(case.items(), result.arguments, strict=True):
+        if not exercise.may_mutate and before != after:
+            problem = (
+                f"Your function changed its argument `{name}`, which the caller still needs. Work on a copy."
+            )
+            return _Trial(case, expected, result, problem)
+    return _Trial(case, expected, result, _verdict(exercise, case, expected, result.value), comparable=True)
+
+
+def _verdict(exercise: Exercise, case: Case, expected: Any, actual: Any) -> str | None:
+    try:
+        if exercise.judge is not None:
+            verdict = exercise.judge(deepcopy(case), actual)
+        else:
+            verdict = None if exercise.same(expected, actual) else ""
+    except Exception:  # the outer type is right, but what is inside can be anything
+        return "The result doesn't have the same structure as the expected one."
+    if not isinstance(verdict, str | None):
+        raise TypeError(f"a judge must return None or a sentence, got {verdict!r}")
+    return verdict
+
+
+def _is_unfinished(function: Callable[..., Any], trials: list[_Trial]) -> bool:
+    """Recognize a stub: it ignores its arguments, and it returns nothing or still contains `...`."""
+    if all(isinstance(trial.call.error, NotImplementedError) for trial in trials):
+        return True
+    values = [trial.call.value for trial in trials]
+    if any(trial.call.error for trial in trials) or len({repr(value) for value in values}) > 1:
+        return False
+    empty = values[0] is None or (isinstance(values[0], Sized) and len(values[0]) == 0)
+    return empty or has_placeholder(function)
+
+
+def _unfinished(
+    name: str, exercise: Exercise, function: Callable[..., Any], trials: list[_Trial], failures: list[_Trial]
+) -> CheckResult:
+    first = trials[0].call
+    if has_placeholder(function):
+        message = "Replace the `...` with your code, and then run the cell again."
+    elif first.error is not None:
+        message = "Write the function's body, and then run the cell again."
+    elif first.value is None:
+        message = "It returns `None` for every case. Make sure that it ends with a `return` statement."
+    else:
+        message = f"It returns `{format_value(first.value)}` for every case. Finish it, and then run the cell again."
+    example = failures[len(failures) // 4]  # the very smallest cases are often empty, and so explain little
+    return CheckResult(
+        status="unfinished",
+        title=f"`{name}()` isn't finished yet",
+        message=message,
+        case_title="An example",
+        facts=[_inputs(exercise, example.case), _expected(exercise, example), *_printed(example)],
+        hints=exercise.hints,
+    )
+
+
+def _failed(name: str, exercise: Exercise, trials: list[_Trial], shown: _Trial) -> CheckResult:
+    facts = [_inputs(exercise, shown.case), _expected(exercise, shown)]
+    error, actual, diagram = shown.call.error, shown.call.value, None
+    if error is not None:
+        summary = traceback.format_exception_only(error)[-1].strip()
+        facts.append(Fact("Error", f"{summary}\n{shown.call.line}".strip(), good=False))
+    else:
+        sentence = shown.problem or ""
+        # The lab's own functions can't be expected to handle every value that a reader might return.
+        if shown.comparable and exercise.describe and not sentence:
+            with suppress(Exception):
+                sentence = exercise.describe(shown.case, actual)
+        if shown.comparable and exercise.diagram:
+            with suppress(Exception):
+                diagram = exercise.diagram(shown.case, shown.expected, actual)
+        facts.append(Fact("Actual", format_value(actual, _width(exercise)), sentence, good=False))
+    cases = [trial.problem is None for trial in trials]
+    specific = _hint_for_mistake(exercise, trials, shown) if shown.comparable else []
+    return CheckResult(
+        status="failed" if error is None else "error",
+        title=f"{sum(cases)} of {len(cases)} cases {'passes' if sum(cases) == 1 else 'pass'}",
+        message=f"We compared your `{name}()` with the simulator. Edit it, and then run the cell again.",
+        cases=cases,
+        case_title="Smallest failing case",
+        facts=[*facts, *_printed(shown)],
+        diagram=diagram,
+        hints=list(dict.fromkeys([*specific, *exercise.hints])),
+    )
+
+
+def _hint_for_mistake(exercise: Exercise, trials: list[_Trial], shown: _Trial) -> list[str]:
+    """Among the mistakes that give the reader's result on the shown case, pick the one that is most alike."""
+
+    def agrees(function: Callable[..., Any], trial: _Trial) -> bool:
+        result = call(function, list(trial.case.values()))
+        return trial.comparable and result.error is None and exercise.same(result.value, trial.call.value)
+
+    candidates = [mistake for mistake in exercise.mistakes if agrees(mistake.function, shown)]
+    candidates.sort(key=lambda mistake: -sum(agrees(mistake.function, trial) for trial in trials))
+    return [mistake.hint for mistake in candidates[:1]]
+
+
+def _width(exercise: Exercise) -> int:
+    return 40 if exercise.diagram else 90
+
+
+def _inputs(exercise: Exercise, case: Case) -> Fact:
+    width = _width(exercise)
+    lines = (f"{name} = {format_value(value, max(width - len(name), 30))}" for name, value in case.items())
+    return Fact("Inputs", "\n".join(lines))
+
+
+def _expected(exercise: Exercise, trial: _Trial) -> Fact:
+    sentence = exercise.describe(trial.case, trial.expected) if exercise.describe else ""
+    if exercise.judge:
+        sentence = f"{sentence} Other answers may also be correct.".strip()
+    return Fact("Expected", format_value(trial.expected, _width(exercise)), sentence, good=True)
+
+
+def _printed(trial: _Trial) -> list[Fact]:
+    return [Fact("Printed", trial.call.printed.rstrip())] if trial.call.printed.strip() else []

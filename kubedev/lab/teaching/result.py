@@ -1,0 +1,125 @@
+"""The result of a check, as a card and as plain text."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from html import escape
+from typing import Literal
+
+from kubedev.views.drawing import Diagram
+from kubedev.views.drawing.card import folded_html, heading_html
+from kubedev.views.drawing.markup import block_html, inline_html, plain
+from kubedev.views.lesson.page import lesson_card
+
+__all__ = ["CheckResult", "Fact", "Status"]
+
+Status = Literal["passed", "failed", "unfinished", "error", "refused"]
+"""An "error" is an exception, an endless loop or a wrong signature. "refused" means that nothing was checked."""
+
+_MAX_CODE_LENGTH = 3000
+
+
+@dataclass(frozen=True)
+class Fact:
+    """One row of a case: a label, then code, a sentence or both. `good` colors it green or orange."""
+
+    label: str
+    code: str = ""
+    sentence: str = ""
+    good: bool | None = None
+
+    @property
+    def shown_code(self) -> str:
+        """The code, cut off if it is very long."""
+        return self.code if len(self.code) <= _MAX_CODE_LENGTH else self.code[:_MAX_CODE_LENGTH] + "…"
+
+
+@dataclass(frozen=True, repr=False, kw_only=True)
+class CheckResult:
+    """What `lab.check` found. It displays itself, and `passed` says whether the exercise is solved."""
+
+    status: Status
+    title: str
+    message: str = ""
+    cases: Sequence[bool] = ()
+    goals: Sequence[tuple[str, bool]] = ()
+    case_title: str = ""
+    facts: Sequence[Fact] = ()
+    diagram: Diagram | None = None
+    hints: Sequence[str] = ()
+    solution: str = ""
+
+    @property
+    def passed(self) -> bool:
+        """Whether every case or goal passed."""
+        return self.status == "passed"
+
+    def __bool__(self) -> bool:
+        return self.passed
+
+    @property
+    def _shows_first_hint(self) -> bool:
+        """A hint is open only after a real attempt, so that Run All doesn't spoil the exercise."""
+        return self.status == "failed" and bool(self.hints)
+
+    def _repr_html_(self) -> str:
+        squares = "<i></i>" * sum(self.cases) + '<i class="kdl-failed"></i>' * self.cases.count(False)
+        progress = f'<div class="kdl-cases" aria-hidden="true">{squares}</div>' if squares else ""
+        title = f"✓ {self.title}" if self.passed else self.title
+        heading = (
+            f'<div class="kdl-result kdl-{self.status}-result"><div>{heading_html(title, self.message)}</div>'
+        )
+        return lesson_card(
+            "check", f"{heading}{progress}</div>{self._goals_html()}{self._case_html()}{self._help_html()}"
+        )
+
+    def _goals_html(self) -> str:
+        rows = "".join(
+            f'<div class="kdl-value kdl-{"good" if met else "bad"}"><b>{"✓ Done" if met else "✕ Not yet"}</b>'
+            f"<span>{inline_html(goal)}</span></div>"
+            for goal, met in self.goals
+        )
+        return f'<div class="kdl-goals">{rows}</div>' if rows else ""
+
+    def _case_html(self) -> str:
+        if not self.facts:
+            return ""
+        rows = ""
+        for fact in self.facts:
+            rows += f"<span>{escape(fact.label)}</span>"
+            if fact.good is None:
+                rows += f"<pre>{escape(fact.shown_code)}</pre>"
+            else:
+                code = f"<code>{escape(fact.shown_code)}</code>" if fact.code else ""
+                sentence = f"<span>{inline_html(fact.sentence)}</span>" if fact.sentence else ""
+                rows += f'<div class="kdl-value kdl-{"good" if fact.good else "bad"}">{code}{sentence}</div>'
+        figure = ""
+        if self.diagram is not None:
+            title = f"<b>{inline_html(self.diagram.title)}</b>" if self.diagram.title else ""
+            caption = f'<div class="kdl-note">{block_html(self.diagram.caption)}</div>'
+            figure = (
+                f'<div class="kdl-figure" style="width:{self.diagram.canvas.width + 36:g}px">'
+                f"{title}{caption}{self.diagram.drawing_html()}</div>"
+            )
+        facts = f'<div class="kdl-facts"><b>{escape(self.case_title)}</b>{rows}</div>'
+        return f'<div class="kdl-case">{facts}{figure}</div>'
+
+    def _help_html(self) -> str:
+        hints = ""
+        for index, hint in reversed(list(enumerate(self.hints))):
+            hints = f'<div class="kdl-hint"><b>Hint</b><div>{block_html(hint)}</div></div>{hints}'
+            if index or not self._shows_first_hint:
+                hints = folded_html("Another hint" if index else "Show a hint", hints)
+        summary = "Compare with our solution" if self.passed else "Show the solution"
+        solution = folded_html(summary, f"<pre>{escape(self.solution)}</pre>") if self.solution else ""
+        return f'<div class="kdl-help">{hints}{solution}</div>' if hints or solution else ""
+
+    def __repr__(self) -> str:
+        lines = [plain(self.title), plain(self.message)]
+        lines += [f"[{'x' if met else ' '}] {plain(goal)}" for goal, met in self.goals]
+        lines.append(self.case_title)
+        for fact in self.facts:
+            text = "\n".join(filter(None, (fact.shown_code, plain(fact.sentence))))
+            lines.append(f"  {fact.label + ':':<10}" + text.replace("\n", "\n" + " " * 12))
+        if self._shows_first_hint:
+            lines.append(f"Hint: {plain(self.hints[0])}")
+        return "\n".join(filter(None, lines))

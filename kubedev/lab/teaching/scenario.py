@@ -1,0 +1,55 @@
+"""A cluster with a problem for the reader to fix."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from kubedev.lab.teaching.result import CheckResult
+
+__all__ = ["Goal", "Scenario"]
+
+
+@dataclass(frozen=True)
+class Goal:
+    """One thing that must be true of the fixed cluster. `hint` is offered first while the goal isn't met."""
+
+    sentence: str
+    test: Callable[[Any], object]
+    hint: str = ""
+
+    def is_met(self, cluster: Any) -> bool:
+        """Test the cluster. If the test looks up something that the reader has deleted, the goal isn't met."""
+        try:
+            return bool(self.test(cluster))
+        except (LookupError, ValueError):
+            return False
+
+
+@dataclass(frozen=True, kw_only=True)
+class Scenario:
+    """How to build a cluster, what counts as fixing it, and one way to do so."""
+
+    start: Callable[[], Any]
+    goals: Sequence[Goal]
+    hints: Sequence[str]
+    solution: Callable[[Any], object]
+    mistakes: Sequence[Callable[[Any], object]] = ()
+
+    def progress(self, cluster: Any) -> list[bool]:
+        """Return whether each goal is met."""
+        return [goal.is_met(cluster) for goal in self.goals]
+
+    def grade(self, cluster: Any, at_start: Sequence[bool]) -> CheckResult:
+        """Check a cluster, given its progress when it was new. The result doesn't include the solution."""
+        met = self.progress(cluster)
+        goals = [(goal.sentence, done) for goal, done in zip(self.goals, met, strict=True)]
+        if all(met):
+            return CheckResult(status="passed", title="You solved it", goals=goals)
+        specific = [goal.hint for goal, done in zip(self.goals, met, strict=True) if goal.hint and not done]
+        return CheckResult(
+            status="unfinished" if met == list(at_start) else "failed",
+            title="Not solved yet",
+            message="Change the cluster, and then run this check again.",
+            goals=goals,
+            hints=[*specific[:1], *self.hints],
+        )

@@ -1,0 +1,101 @@
+"""Read and format Python source and values for the reader."""
+
+import ast
+import inspect
+import textwrap
+from collections.abc import Callable, Mapping, Set
+from typing import Any
+
+__all__ = ["body_source", "format_value", "has_placeholder", "solution_source"]
+
+_MAX_DEPTH = 8
+
+
+def _source(function: Callable[..., Any]) -> str:
+    return textwrap.dedent(inspect.getsource(function)).strip()
+
+
+def solution_source(function: Callable[..., Any]) -> str:
+    """Return a function's source, preceded by the imports, constants and helpers it needs to run by itself."""
+    imports: set[str] = set()
+    constants: list[str] = []
+    functions: list[str] = []
+    seen = {function.__name__}
+
+    def add(current: Callable[..., Any]) -> None:
+        source = _source(current)
+        tree = ast.parse(source)
+        nonlocals = inspect.getclosurevars(current).nonlocals
+        scope = {**current.__globals__, **nonlocals}
+        local = {node.arg for node in ast.walk(tree) if isinstance(node, ast.arg)}
+        names = [node for node in ast.walk(tree) if isinstance(node, ast.Name)]
+        local |= {node.id for node in names if isinstance(node.ctx, ast.Store)}
+        for name in (node.id for node in names):
+            if name in seen or name in local or name not in scope:
+                continue
+            seen.add(name)
+            value = scope[name]
+            if inspect.ismodule(value):
+                imports.add(f"import {value.__name__}" + f" as {name}" * (name != value.__name__))
+            elif inspect.isfunction(value) and value.__module__ == function.__module__:
+                add(value)
+            elif getattr(value, "__name__", None) == name and value.__module__ != "builtins":
+                imports.add(f"from {value.__module__} import {name}")
+            else:
+                constants.append(f"{name} = {format_value(value, 100)}")
+        functions.append(source)
+
+    add(function)
+    preamble = "\n\n".join(filter(None, ("\n".join(sorted(imports)), "\n".join(constants))))
+    return "\n\n\n".join(filter(None, (preamble, *functions)))
+
+
+def body_source(function: Callable[..., Any]) -> str:
+    """Return the statements inside a function, as the reader would type them into a cell."""
+    lines = inspect.getsource(function).splitlines()
+    indent = lines[0][: len(lines[0]) - len(lines[0].lstrip())]
+    # A block keeps the indentation valid even if a multi-line string starts at the left margin.
+    tree = ast.parse("\n".join(["if True:" if indent else "", *lines]))
+    definition = next(node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef))
+    first = definition.body[0]
+    start = first.lineno - 2
+    while lines[start - 1].lstrip().startswith("#"):
+        start -= 1
+    return "\n".join(line.removeprefix(" " * first.col_offset) for line in lines[start:])
+
+
+def has_placeholder(function: Callable[..., Any]) -> bool:
+    """Return whether a function still contains the `...` that an exercise starts with."""
+    try:
+        tree = ast.parse(_source(function))
+    except (OSError, TypeError, SyntaxError):
+        return False
+    values = (node.value for node in ast.walk(tree) if isinstance(node, ast.Expr | ast.Assign | ast.Return))
+    return any(isinstance(value, ast.Constant) and value.value is ... for value in values)
+
+
+def format_value(value: Any, width: int = 70, depth: int = 0) -> str:
+    """Format a value like a Python literal, with sets sorted and long collections broken into lines."""
+    if depth > _MAX_DEPTH:
+        return "..."
+    if isinstance(value, Mapping):
+        brackets = "{}"
+        items = [f"{format_value(k)}: {format_value(v, width - 4, depth + 1)}" for k, v in value.items()]
+    elif isinstance(value, Set):
+        if not value:
+            return "set()"
+        brackets = "{}"
+        items = sorted(
+            (format_value(item, width - 4, depth + 1) for item in value), key=lambda s: (len(s), s)
+        )
+    elif type(value) in (list, tuple):
+        brackets = "[]" if isinstance(value, list) else "()"
+        items = [format_value(item, width - 4, depth + 1) for item in value]
+    elif isinstance(value, str) and '"' not in value and "'" not in value:
+        return f'"{repr(str(value))[1:-1]}"'
+    else:
+        return repr(value)
+    line = brackets[0] + ", ".join(items) + "," * (brackets == "()" and len(items) == 1) + brackets[1]
+    if len(line) <= width and "\n" not in line:
+        return line
+    return brackets[0] + "\n" + textwrap.indent("".join(f"{item},\n" for item in items), "    ") + brackets[1]

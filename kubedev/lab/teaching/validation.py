@@ -1,0 +1,156 @@
+"""Build every part of a lesson and report the faults that a reader would run into."""
+
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import Any
+
+from kubedev.lab.teaching.calling import call
+from kubedev.lab.teaching.exercise import Exercise
+from kubedev.lab.teaching.explorer import Explorer
+from kubedev.lab.teaching.grading import grade
+from kubedev.lab.teaching.lesson import Lesson
+from kubedev.lab.teaching.source import body_source, solution_source
+from kubedev.views.drawing import Diagram
+
+__all__ = ["explorer_settings", "find_problems", "list_parts"]
+
+
+def list_parts(lesson: Lesson) -> list[str]:
+    """Return the names of a lesson's parts, such as "question two-pods"."""
+    return list(_inspections(lesson))
+
+
+def find_problems(lesson: Lesson, part: str | None = None) -> list[str]:
+    """Return the faults of a lesson, or of one part from `list_parts`. A part that can't be built raises."""
+    inspections = _inspections(lesson)
+    parts = inspections if part is None else [part]
+    return list(dict.fromkeys(f"{each}: {problem}" for each in parts for problem in inspections[each]()))
+
+
+def explorer_settings(lesson: Lesson, name: str) -> list[dict[str, Any]]:
+    """Return the default setting, each control at its extremes, and all controls at their lowest and highest."""
+    controls = lesson.explorers[name].controls
+    settings: list[dict[str, Any]] = [{}]
+    for key, control in controls.items():
+        settings += [{key: value} for value in control.extremes() if value != control.value]
+    if len(controls) > 1:
+        settings += [{key: control.extremes()[end] for key, control in controls.items()} for end in (0, -1)]
+    return settings
+
+
+def _inspections(lesson: Lesson) -> dict[str, Callable[[], Iterator[str]]]:
+    kinds = (
+        ("tour", lesson.tours, _tour_problems),
+        ("question", lesson.questions, _question_problems),
+        ("explorer", lesson.explorers, _explorer_problems),
+        ("exercise", lesson.exercises, _exercise_problems),
+        ("scenario", lesson.scenarios, _scenario_problems),
+    )
+    return {
+        f"{kind} {name}": partial(inspect, lesson, name) for kind, names, inspect in kinds for name in names
+    }
+
+
+def _diagram_problems(diagram: Diagram, where: str = "") -> Iterator[str]:
+    diagram.other_views_html()
+    return (f"{where}{problem}" for problem in diagram.layout_problems())
+
+
+def _tour_problems(lesson: Lesson, name: str) -> Iterator[str]:
+    for step in lesson.tour(name).steps:
+        if not (step.diagram.title and step.diagram.caption):
+            yield f"step {step.label!r} needs a title and a caption"
+        yield from _diagram_problems(step.diagram, f"in step {step.label!r}, ")
+
+
+def _question_problems(lesson: Lesson, name: str) -> Iterator[str]:
+    asked = lesson.ask(name)
+    asked.html()
+    if not asked.question.explanation:
+        yield "the explanation is empty"
+    for diagram in asked.question.diagrams:
+        yield from _diagram_problems(diagram)
+
+
+def _explorer_problems(lesson: Lesson, name: str) -> Iterator[str]:
+    controls = lesson.explorers[name].controls
+    for values in explorer_settings(lesson, name):
+        shown = lesson.explore(name, **values)
+        where = f"with {values}, " if values else ""
+        if isinstance(shown, Explorer):
+            yield from _diagram_problems(shown.diagram, where)
+            for control, picked in shown.diagram.canvas.click_targets:
+                try:
+                    controls[control].pick(shown.values[control], picked)
+                except (KeyError, ValueError):
+                    yield f"a shape picks {picked!r} in the control {control!r}, which doesn't offer it"
+        elif isinstance(shown, Diagram):
+            yield from _diagram_problems(shown)
+        elif shown is None:
+            yield "the function returns nothing"
+        elif hasattr(shown, "close"):
+            shown.close()
+
+
+def _exercise_problems(lesson: Lesson, name: str) -> Iterator[str]:
+    exercise = lesson.exercises[name]()
+    if exercise.solution.__name__ != name:
+        yield f"the solution is called {exercise.solution.__name__}, but the reader writes {name}"
+        return
+    if exercise.reference is exercise.solution:
+        yield "the reference must ask the simulator, so it can't be the solution itself"
+    if not exercise.hints or len(exercise.mistakes) < 2:
+        yield "an exercise needs hints and at least two likely mistakes"
+    namespace: dict[str, Any] = {}
+    exec(solution_source(exercise.solution), namespace)  # the reader may paste exactly this text into a cell
+    if not (result := grade(name, exercise, namespace[name])).passed:
+        yield f"the solution fails its own check:\n{result!r}"
+    for case, expected in exercise.cases:
+        if exercise.judge and (verdict := exercise.judge(case, expected)) is not None:
+            yield f"the judge rejects the simulator's answer to {case}: {verdict}"
+            break
+    first = exercise.cases[0][1]
+    for constant in (None, 0, False, True, "", [], set(), {}, first, exercise.cases[-1][1]):
+        if grade(name, exercise, partial(lambda value, *_: value, constant)).passed:
+            yield f"a function that always returns {constant!r} passes"
+    yield from _mistake_problems(name, exercise)
+
+
+def _mistake_problems(name: str, exercise: Exercise) -> Iterator[str]:
+    for number, mistake in enumerate(exercise.mistakes, 1):
+        result = grade(name, exercise, mistake.function)
+        if result.passed:
+            yield f"mistake {number} passes, so the cases don't cover it"
+        elif result.status != "failed" or result.hints[0] != mistake.hint:
+            yield f"a reader who makes mistake {number} doesn't get its hint:\n{result!r}"
+        # Grading ignores errors in these two functions, so call them here where an error is seen.
+        for case, expected in (
+            exercise.cases[0],
+            exercise.cases[len(exercise.cases) // 2],
+            exercise.cases[-1],
+        ):
+            outcome = call(mistake.function, list(case.values()))
+            if outcome.error is None and exercise.describe:
+                exercise.describe(case, outcome.value)
+            if outcome.error is None and exercise.diagram:
+                yield from _diagram_problems(exercise.diagram(case, expected, outcome.value), f"for {case}, ")
+        if result.diagram is not None:
+            yield from _diagram_problems(result.diagram, f"for mistake {number}, ")
+
+
+def _scenario_problems(lesson: Lesson, name: str) -> Iterator[str]:
+    scenario = lesson.scenarios[name]()
+    if not scenario.hints or not body_source(scenario.solution):
+        yield "a scenario needs hints and a solution"
+    with scenario.start() as cluster:
+        if all(scenario.progress(cluster)):
+            yield "every goal is met from the start"
+        scenario.solution(cluster)
+        yield from (
+            f"the solution misses {goal.sentence!r}" for goal in scenario.goals if not goal.test(cluster)
+        )
+    for number, mistake in enumerate(scenario.mistakes, 1):
+        with scenario.start() as cluster:
+            mistake(cluster)
+            if all(scenario.progress(cluster)):
+                yield f"mistake {number} meets every goal"

@@ -1,0 +1,49 @@
+"""The HTML card that holds a diagram, a tour, a question or a check in a notebook."""
+
+from functools import cache
+from html import escape
+from pathlib import Path
+
+from kubedev.views.drawing.colors import theme_variables
+from kubedev.views.drawing.markup import block_html, inline_html
+from kubedev.views.picture import Table
+from kubedev.views.style import FONT, MONO
+
+__all__ = ["card_html", "card_style", "folded_html", "heading_html", "table_html"]
+
+
+@cache
+def card_style() -> str:
+    """Return the style sheet of every card."""
+    rules = Path(__file__).with_name("card.css").read_text("utf-8").replace("\n", "")
+    return f".kdl{{--kd-font:{FONT};--kd-mono:{MONO}}}{theme_variables()}{rules}"
+
+
+def card_html(kind: str, body: str, attributes: str = "") -> str:
+    """Wrap HTML in a card that brings its own style, so that it works on any page."""
+    # The two "ignore" classes stop MathJax from reading dollar signs as formulas.
+    return (
+        f'<div class="kdl tex2jax_ignore mathjax_ignore" data-kubedev="{kind}" {attributes}>'
+        f"<style>{card_style()}</style>{body}</div>"
+    )
+
+
+def heading_html(title: str, caption: str = "") -> str:
+    """Return a card's title and caption."""
+    heading = f'<div class="kdl-title">{inline_html(title)}</div>' if title else ""
+    return heading + (f'<div class="kdl-caption">{block_html(caption)}</div>' if caption else "")
+
+
+def folded_html(summary: str, body: str) -> str:
+    """Return content that stays hidden until the reader opens it."""
+    return f"<details><summary>{escape(summary)}</summary>{body}</details>"
+
+
+def table_html(table: Table) -> str:
+    """Return a table with its caption."""
+    head = "".join(f'<th scope="col">{escape(column)}</th>' for column in table.columns)
+    rows = "".join(
+        f"<tr>{''.join(f'<td>{escape(str(cell))}</td>' for cell in row)}</tr>" for row in table.rows
+    )
+    caption = f"<caption>{escape(table.caption)}</caption>"
+    return f"<table>{caption}<thead><tr>{head}</tr></thead><tbody>{rows}</tbody></table>"

@@ -1,0 +1,111 @@
+"""A finished diagram: a drawing together with its finding, its alt text, and the data behind it."""
+
+from collections.abc import Sequence
+from dataclasses import KW_ONLY, dataclass
+from html import escape
+from typing import TYPE_CHECKING, Any
+
+from kubedev.views.drawing.canvas import Canvas
+from kubedev.views.drawing.card import card_html, folded_html, heading_html, table_html
+from kubedev.views.drawing.colors import resolve_colors
+from kubedev.views.drawing.graph_view import draw_graph
+from kubedev.views.drawing.markup import plain
+from kubedev.views.drawing.surface import element
+from kubedev.views.picture import Table
+from kubedev.views.style import Theme
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+__all__ = ["Diagram"]
+
+_MARGIN = 24
+_SMALLEST_SCALE = 0.7  # in a narrower window, the drawing scrolls sideways instead of shrinking
+
+
+@dataclass(frozen=True, repr=False)
+class Diagram:
+    """A drawing that displays itself in a notebook.
+
+    The `title` states the finding, and the `caption` explains it in whole sentences. `alt` describes the drawing
+    for a reader who can't see it, and defaults to the title and the caption.
+    """
+
+    canvas: Canvas
+    title: str = ""
+    caption: str = ""
+    _: KW_ONLY
+    alt: str = ""
+    tables: Sequence[Table] = ()
+    graph: "nx.Graph[Any] | None" = None
+
+    def __post_init__(self) -> None:
+        if not self.description:
+            raise ValueError("a diagram needs a title or alt text, so that a screen reader can describe it")
+
+    @property
+    def description(self) -> str:
+        """The alt text."""
+        return self.alt or plain(f"{self.title}\n{self.caption}").strip()
+
+    def as_graph(self) -> "Diagram":
+        """Return a diagram of the graph behind this one."""
+        if self.graph is None:
+            raise ValueError("this diagram has no graph behind it")
+        alt = f"The same diagram as a graph. Nodes: {len(self.graph)}. Edges: {self.graph.number_of_edges()}."
+        return Diagram(draw_graph(self.graph), self.title, self.caption, alt=alt, graph=self.graph)
+
+    def layout_problems(self) -> list[str]:
+        """List the text that lies outside the canvas or overlaps other text."""
+        return self.canvas.layout_problems()
+
+    def svg(self, theme: Theme = "light") -> str:
+        """Return a complete SVG file in one theme, with the title and the caption."""
+        heading, top = Canvas(self.canvas.width), 0.0
+        if self.title:
+            top = heading.paragraph(0, top, heading.width, self.title, size=20, bold=True).bottom + 2
+        if self.caption:
+            top = heading.paragraph(0, top, heading.width, self.caption, size=15, color="muted").bottom
+        top += 14 if top else 0
+        frame = Canvas(self.canvas.width + 2 * _MARGIN, self.canvas.height + top + 2 * _MARGIN - 6)
+        frame.rect(0.6, 0.6, frame.width - 1.2, frame.height - 1.2, fill="ground", stroke="line", radius=14)
+        content = (
+            frame.content()
+            + element("g", heading.content(), transform=f"translate({_MARGIN} {_MARGIN - 6})")
+            + element("g", self.canvas.content(), transform=f"translate({_MARGIN} {_MARGIN - 6 + top:g})")
+        )
+        document = element(
+            "svg",
+            content,
+            xmlns="http://www.w3.org/2000/svg",
+            width=frame.width,
+            height=frame.height,
+            viewBox=f"0 0 {frame.width:g} {frame.height:g}",
+            role="img",
+            aria_label=self.description,
+        )
+        return resolve_colors(document, theme) + "\n"
+
+    def drawing_html(self) -> str:
+        """Return just the drawing, for use inside a card. It follows the page's theme and width."""
+        width, height = self.canvas.width + 4, self.canvas.height + 4  # leaves room for outlines at the edge
+        return (
+            f'<div class="kdl-drawing"><svg viewBox="-2 -2 {width:g} {height:g}" role="img" '
+            f'aria-label="{escape(self.description)}" '
+            f'style="--kd-width:{width:g}px;min-width:{width * _SMALLEST_SCALE:.0f}px">'
+            f"{self.canvas.content()}</svg></div>"
+        )
+
+    def other_views_html(self) -> str:
+        """Return the graph view and the table view, both folded."""
+        views = "" if self.graph is None else folded_html("Show as a graph", self.as_graph().drawing_html())
+        if self.tables:
+            views += folded_html("Show as a table", "".join(map(table_html, self.tables)))
+        return f'<div class="kdl-views">{views}</div>' if views else ""
+
+    def _repr_html_(self) -> str:
+        body = heading_html(self.title, self.caption) + self.drawing_html() + self.other_views_html()
+        return card_html("diagram", body)
+
+    def __repr__(self) -> str:
+        return "\n".join(part for part in (plain(self.title), plain(self.caption), self.alt) if part)

@@ -1,0 +1,45 @@
+"""The little Markdown that captions and hints may use: `code`, **bold**, paragraphs and fenced code."""
+
+import re
+from html import escape
+
+__all__ = ["block_html", "inline_html", "plain", "spans"]
+
+_INLINE = re.compile(r"`([^`]+)`|\*\*([^*]+)\*\*")
+
+
+def spans(text: str, bold: bool = False) -> list[tuple[str, bool, bool]]:
+    """Split a line of markup into (text, is bold, is code) pieces."""
+    pieces, position = [], 0
+    for found in _INLINE.finditer(text):
+        pieces.append((text[position : found.start()], bold, False))
+        pieces += [(found[1], bold, True)] if found[1] else spans(found[2], bold=True)
+        position = found.end()
+    return [piece for piece in (*pieces, (text[position:], bold, False)) if piece[0]]
+
+
+def plain(text: str) -> str:
+    """Return the text without its markup."""
+    return "".join(piece for piece, _, _ in spans(text))
+
+
+def inline_html(text: str) -> str:
+    """Convert one paragraph to HTML. Everything other than the markup is escaped."""
+    html = ""
+    for piece, bold, code in spans(text):
+        part = f"<code>{escape(piece)}</code>" if code else escape(piece)
+        html += f"<b>{part}</b>" if bold else part
+    return html
+
+
+def block_html(text: str) -> str:
+    """Convert paragraphs and fenced code blocks to HTML."""
+    html = ""
+    for index, part in enumerate(re.split(r"```\w*\n(.*?)\n?```", text, flags=re.DOTALL)):
+        if index % 2:
+            html += f'<pre tabindex="0">{escape(part)}</pre>'
+        else:
+            html += "".join(
+                f"<p>{inline_html(each.strip())}</p>" for each in part.split("\n\n") if each.strip()
+            )
+    return html

@@ -1,0 +1,1 @@
+"""The scripts, styles and widget behind tours, questions, explorers and checks."""

@@ -1,0 +1,27 @@
+// The body of a question's click and keydown handler. `this` is the card.
+if (event.type === "keydown") {
+  if (event.key.startsWith("Arrow")) event.stopPropagation();
+  return;
+}
+const choices = [...this.querySelectorAll(".kdl-choice")];
+const chosen = choices.findIndex((choice) => choice.querySelector("input").checked);
+const button = this.querySelector(".kdl-submit");
+const question = this.querySelector(".kdl-question");
+button.setAttribute("aria-disabled", chosen < 0);
+if (event.target !== button || chosen < 0) return;
+
+const answered = question.classList.toggle("kdl-answered");
+for (const part of this.querySelectorAll("[data-when]")) {
+  const when = part.dataset.when;
+  part.hidden = when === "before" ? answered : !(answered && (when === "after" || when === String(chosen)));
+}
+for (const choice of choices) {
+  const input = choice.querySelector("input");
+  input.disabled = answered;
+  input.checked &&= answered;
+}
+button.textContent = answered ? "Try again" : "Check my answer";
+button.classList.toggle("kdl-primary", !answered);
+button.setAttribute("aria-disabled", !answered);
+if (answered) this.dispatchEvent(new CustomEvent("kubedev-answer", { detail: chosen, bubbles: true }));
+else choices[0].querySelector("input").focus();

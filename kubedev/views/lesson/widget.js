@@ -1,0 +1,109 @@
+// Shows a card and sends the reader's input to the kernel, one message at a time.
+
+const PATIENCE = 3000; // milliseconds before the card says that it is waiting for the kernel
+const FOCUSABLE = "button, select, input, summary, [tabindex]";
+
+/** Turn the clickable shapes of a drawing into buttons. In a still diagram they are just shapes. */
+function enableShapes(root) {
+  for (const shape of root.querySelectorAll("[data-part=drawing] [data-pick]")) {
+    shape.setAttribute("tabindex", "0");
+    shape.setAttribute("role", "button");
+    shape.closest("svg").setAttribute("role", "group");
+  }
+}
+
+function positions(part) {
+  return new Map([...part.querySelectorAll("[data-key]")].map((shape) => [shape.dataset.key, shape.getBBox()]));
+}
+
+function slideFrom(before, part) {
+  if (matchMedia("(prefers-reduced-motion: reduce)").matches) return;
+  for (const shape of part.querySelectorAll("[data-key]")) {
+    const from = before.get(shape.dataset.key);
+    const to = shape.getBBox();
+    if (!from || (from.x === to.x && from.y === to.y)) continue;
+    const transform = [`translate(${from.x - to.x}px, ${from.y - to.y}px)`, "none"];
+    shape.animate({ transform }, { duration: 300, easing: "ease-out" });
+  }
+}
+
+/** Replace a part's content, but keep the focus, the open sections, and a slider that is being dragged. */
+function updatePart(part, fresh, moreToCome) {
+  const slider = part.querySelector("input[type=range]");
+  if (slider) {
+    if (!moreToCome) slider.value = fresh.querySelector("input").value;
+    part.querySelector("output").textContent = fresh.querySelector("output").textContent;
+    return;
+  }
+  const focused = [...part.querySelectorAll(FOCUSABLE)].indexOf(document.activeElement);
+  const open = [...part.querySelectorAll("details")].map((details) => details.open);
+  const before = positions(part);
+  // The heading never shrinks, so the controls below it stay under the pointer.
+  if (part.dataset.part === "heading") part.style.minHeight = `${part.offsetHeight}px`;
+  part.innerHTML = fresh.innerHTML;
+  enableShapes(part);
+  part.querySelectorAll("details").forEach((details, index) => (details.open = open[index]));
+  part.querySelectorAll(FOCUSABLE)[focused]?.focus({ preventScroll: true });
+  slideFrom(before, part);
+}
+
+function render({ model, el }) {
+  const queue = []; // the first message is the one that the kernel is working on
+  let timer;
+  el.innerHTML = model.get("html");
+  enableShapes(el);
+
+  function sendNext() {
+    const waiting = el.querySelector(".kdl-waiting");
+    clearTimeout(timer);
+    if (waiting) waiting.hidden = true;
+    if (!queue.length) return;
+    if (waiting) timer = setTimeout(() => (waiting.hidden = false), PATIENCE);
+    model.send(queue[0]);
+  }
+
+  function send(message, replacesLast = false) {
+    if (replacesLast && queue.length > 1 && queue.at(-1).control === message.control) queue.pop();
+    if (queue.push(message) === 1) sendNext();
+  }
+
+  function pick(event) {
+    const target = event.target.closest("[data-pick]");
+    if (!target?.closest("[data-part]:not([data-part=views])") || target.ariaDisabled === "true") return;
+    send({ control: target.dataset.control, pick: target.dataset.pick });
+  }
+
+  el.addEventListener("kubedev-answer", (event) => send({ choice: event.detail }));
+  el.addEventListener("click", pick);
+  el.addEventListener("input", ({ target }) => {
+    if (target.dataset.control) send({ control: target.dataset.control, pick: target.value }, true);
+  });
+  el.addEventListener("keydown", (event) => {
+    if (event.shiftKey || event.ctrlKey || event.metaKey || event.altKey) return;
+    if (event.target.matches("g[data-pick]") && [" ", "Enter"].includes(event.key)) {
+      event.preventDefault();
+      event.stopPropagation();
+      pick(event);
+    } else if (event.target.matches("input, select")) {
+      event.stopPropagation(); // JupyterLab would use the arrow keys to move between cells
+    }
+  });
+  model.on("msg:custom", () => {
+    queue.shift();
+    sendNext();
+  });
+  model.on("change:html", () => {
+    const fresh = document.createElement("template");
+    fresh.innerHTML = model.get("html");
+    const parts = fresh.content.querySelectorAll("[data-part]");
+    el.querySelectorAll("[data-part]").forEach((part, index) => updatePart(part, parts[index], queue.length > 1));
+  });
+  return () => clearTimeout(timer);
+}
+
+export default {
+  initialize({ model }) {
+    if (model.widget_manager) showMissed(model.widget_manager);
+  },
+  render,
+};
