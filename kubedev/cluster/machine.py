@@ -25,7 +25,6 @@ from kubedev.api.objects import Container, Node, Pod
 from kubedev.api.quantity import Quantity
 from kubedev.core import device_manager
 from kubedev.core.allocation import DevicesToAllocate
-from kubedev.core.capacity import list_and_watch, with_plugin
 from kubedev.core.checkpoint import checkpoint_text
 from kubedev.core.device_manager import AllocationDecision
 from kubedev.core.device_state import (
@@ -37,6 +36,7 @@ from kubedev.core.device_state import (
     insert,
 )
 from kubedev.core.holdings import who_holds
+from kubedev.core.list_and_watch import list_and_watch, with_plugin
 from kubedev.core.plugin import make_devices
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.cpu.cpu_topology import CPUTopology

@@ -8,6 +8,11 @@ RENAMED: dict[str, dict[str, str]] = {
     "kubedev.lab.run.nodes": {"Nodes": "NodeActions"},
     "kubedev.lab.run.queries": {"Watched": "kubedev.compat.lab_members:OldLabMembers"},
     "kubedev.lab.run.resource_usage": {"Usages": "ResourceUsageActions"},
+    "kubedev.core.capacity": {
+        "list_and_watch": "kubedev.core.list_and_watch:list_and_watch",
+        "pods_to_update": "kubedev.core.list_and_watch:pods_to_update",
+        "with_plugin": "kubedev.core.list_and_watch:with_plugin",
+    },
     "kubedev.deviceplugin.checks": {"Seen": "Observations"},
     "kubedev": {"converse": "run_to_completion"},
     "kubedev.api.field_errors": {"invalids": "invalid_each"},

@@ -1,20 +1,19 @@
-"""ListAndWatch in, capacity and allocatable out.
+"""Compute a node's capacity and allocatable from its devices.
 
 Capacity is all devices of a resource, allocatable the healthy ones, whether or not a pod holds them. When a
 plugin stops, its devices are unhealthy at once; capacity stays for five minutes, and falls to 0 at the first
 question after that.
 
-Source: `pkg/kubelet/cm/devicemanager/manager.go: genericDeviceUpdateCallback, GetCapacity,
+Source: `pkg/kubelet/cm/devicemanager/manager.go: GetCapacity,
 sanitizeNodeAllocatable, ShouldResetExtendedResourceCapacity`.
 """
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 from typing import Literal
 
-from kubedev.api.messages import HEALTHY, UNHEALTHY, Device, DevicePluginOptions
-from kubedev.core.device_state import DeviceManagerState, Ids, PodDevices, write_checkpoint
-from kubedev.core.endpoint import Endpoint
+from kubedev.api.messages import HEALTHY, UNHEALTHY
+from kubedev.core.device_state import DeviceManagerState, Ids, write_checkpoint
 from kubedev.core.registration import grace_period_over
 
 __all__ = [
@@ -23,12 +22,9 @@ __all__ = [
     "CapacityLine",
     "allocated_resources_status",
     "get_capacity",
-    "list_and_watch",
-    "pods_to_update",
     "sanitize_node_allocatable",
     "should_reset_extended_resource_capacity",
     "update_plugin_resources",
-    "with_plugin",
 ]
 
 # The device manager's checkpoint, a file in the plugin directory.
@@ -60,38 +56,6 @@ class Capacity:
     allocatable: Mapping[str, int]
     deleted: tuple[str, ...]
     lines: tuple[CapacityLine, ...]
-
-
-def list_and_watch(state: DeviceManagerState, resource: str, devices: Sequence[Device]) -> DeviceManagerState:
-    """A complete list came and replaces the one before it. Of two devices with one id the last counts.
-
-    Any health but `Healthy` is unhealthy. An id listed both ways is counted twice, as in Kubernetes.
-    """
-    healthy = frozenset(device.id for device in devices if device.health == HEALTHY)
-    unhealthy = frozenset(device.id for device in devices if device.health != HEALTHY)
-    state = replace(
-        state,
-        all_devices={**state.all_devices, resource: {device.id: device for device in devices}},
-        healthy_devices={**state.healthy_devices, resource: healthy},
-        unhealthy_devices={**state.unhealthy_devices, resource: unhealthy},
-    )
-    return write_checkpoint(state)
-
-
-def with_plugin(
-    state: DeviceManagerState, resource: str, devices: Sequence[Device], *, preferred: bool = False
-) -> DeviceManagerState:
-    """The state when a plugin is connected and has sent its list; `preferred` if it has a preference to ask for."""
-    number = state.endpoints.get(resource, len(state.endpoints) + 1)
-    socket = f"{resource.rpartition('/')[2]}.sock"
-    options = DevicePluginOptions(get_preferred_allocation_available=preferred)
-    plugin = Endpoint(resource, socket, "connected", options)
-    return replace(
-        list_and_watch(state, resource, devices),
-        connections={**state.connections, number: plugin},
-        clients={**state.clients, resource: number},
-        endpoints={**state.endpoints, resource: number},
-    )
 
 
 def get_capacity(state: DeviceManagerState, now: float) -> tuple[DeviceManagerState, Capacity]:
@@ -164,30 +128,6 @@ def should_reset_extended_resource_capacity(file_names: Collection[str], switche
 
 
 # Health in the pod's status: the feature gate, here switch, ResourceHealthStatus
-
-
-def pods_to_update(state: DeviceManagerState, resource: str, devices: Sequence[Device]) -> tuple[str, ...]:
-    """The pods whose status a list changes, asked before it is applied: always none without the switch.
-
-    A device that is new counts as changed, since it may have been away. Kubernetes looks for the holder of an
-    id under any resource and takes one; with us the first one in order.
-    """
-    if "ResourceHealthStatus" not in state.switches:
-        return ()
-    known = state.all_devices.get(resource, {})
-    changed = {d.id for d in devices if d.id not in known or known[d.id].health != d.health}
-    holders = _holders(state.pod_devices)
-    return tuple(sorted({holders[device] for device in changed if device in holders}))
-
-
-def _holders(pods: PodDevices) -> dict[str, str]:
-    holders: dict[str, str] = {}
-    for pod_uid in sorted(pods):
-        for resources in pods[pod_uid].values():
-            for info in resources.values():
-                for device in info.devices:
-                    holders.setdefault(device, pod_uid)
-    return holders
 
 
 def allocated_resources_status(

@@ -24,7 +24,7 @@ from kubedev.api.messages import (
 )
 from kubedev.api.objects import Container, Pod
 from kubedev.core.allocation import DeviceRequest, DevicesToAllocate, devices_to_allocate
-from kubedev.core.capacity import get_capacity, list_and_watch
+from kubedev.core.capacity import get_capacity
 from kubedev.core.checkpoint import read_checkpoint
 from kubedev.core.device_state import (
     DeviceAllocateInfo,
@@ -38,6 +38,7 @@ from kubedev.core.device_state import (
     write_checkpoint,
 )
 from kubedev.core.endpoint import Endpoint, ask, transition
+from kubedev.core.list_and_watch import list_and_watch
 from kubedev.core.registration import stream_ended
 from kubedev.core.run_options import DeviceRunContainerOptions, device_run_container_options
 

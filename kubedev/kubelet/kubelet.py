@@ -16,7 +16,7 @@ from kubedev.api.messages import Answer, Call, Conversation
 from kubedev.api.objects import Pod
 from kubedev.api.switches import CLAIMS_GATE
 from kubedev.core import device_manager, registration
-from kubedev.core.capacity import pods_to_update
+from kubedev.core.list_and_watch import pods_to_update
 from kubedev.kubelet import pod_resources
 from kubedev.kubelet.admission import admit
 from kubedev.kubelet.dra import FAILED, with_claims
@@ -46,7 +46,14 @@ from kubedev.kubelet.events import (
     StopContainer,
     StreamEnded,
 )
-from kubedev.kubelet.kubelet_state import Effects, KubeletState, PendingConversation, Stepped, new_kubelet
+from kubedev.kubelet.kubelet_state import (
+    Effects,
+    KubeletState,
+    PendingConversation,
+    Stepped,
+    Topic,
+    new_kubelet,
+)
 from kubedev.kubelet.memory.memory_manager import add_container
 from kubedev.kubelet.node_status import restart, write_node_status
 from kubedev.kubelet.pod_status import evict, evicted, status, tell, with_pod
@@ -124,7 +131,7 @@ def _chain(state: KubeletState, now: float, *steps: Any) -> Stepped:
 # Conversations
 
 
-def _conversation(state: KubeletState, about: Any, now: float) -> Conversation[KubeletState, Any]:
+def _conversation(state: KubeletState, about: Topic, now: float) -> Conversation[KubeletState, Any]:
     match about:
         case PluginRegistering(request=request):
             client = state.next_client - 1
@@ -145,7 +152,7 @@ def _conversation(state: KubeletState, about: Any, now: float) -> Conversation[K
     raise TypeError(f"no conversation about {about!r}")
 
 
-def _begin(state: KubeletState, about: Any, now: float) -> Stepped:
+def _begin(state: KubeletState, about: Topic, now: float) -> Stepped:
     return _run(state, PendingConversation(about, state.next_call, Call("", "", ""), state), now)
 
 

@@ -17,10 +17,13 @@ from kubedev.kubelet.pressure.eviction import EvictionRound
 from kubedev.kubelet.topology.hints import TopologyHint
 from kubedev.kubelet.topology.topology import AffinityStore, TopologyManager
 
-__all__ = ["Effects", "KubeletState", "PendingConversation", "Stepped", "new_kubelet"]
+__all__ = ["Effects", "KubeletState", "PendingConversation", "Stepped", "Topic", "new_kubelet"]
 
 Effects = tuple[Effect, ...]
 Stepped = tuple["KubeletState", Effects]
+
+Topic = PluginRegistering | PodBound | tuple[str, str]
+"""Why the kubelet is calling a plugin: to register it, to admit a pod, or to start a (pod UID, container name)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +32,7 @@ class PendingConversation:
     the state at that moment. `call_id` is the call whose answer it waits for.
     """
 
-    about: PluginRegistering | PodBound | tuple[str, str]
+    about: Topic
     call_id: int
     call: Call
     begun: "KubeletState" = field(compare=False, repr=False)

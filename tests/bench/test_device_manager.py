@@ -21,10 +21,10 @@ from kubedev.api.messages import (
     PreferredAllocationResponse,
     run_to_completion,
 )
-from kubedev.core.capacity import list_and_watch
 from kubedev.core.checkpoint import checkpoint_text
 from kubedev.core.device_manager import allocate
 from kubedev.core.device_state import DeviceManagerState
+from kubedev.core.list_and_watch import list_and_watch
 from tests.support.node_world import GPU, pod
 from tests.vectors.fake_plugin import connect
 

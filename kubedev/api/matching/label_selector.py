@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 
 from kubedev.api.gocompat.text import quote
-from kubedev.api.names import qualified_name_problems
+from kubedev.api.names import label_value_problems, qualified_name_problems
 from kubedev.api.selectors import LabelSelector
 
 __all__ = [
@@ -29,13 +29,6 @@ __all__ = [
 
 Labels = Mapping[str, str]
 
-MAX_LABEL_VALUE = 63
-LABEL_VALUE = r"(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?"
-LABEL_VALUE_WRONG = (
-    "a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must "
-    "start and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used "
-    f"for validation is '{LABEL_VALUE}')"
-)
 INTEGER = r"[+-]?0*[0-9]{1,19}"
 WRONG_NUMBER_OF_VALUES = {
     "In": "for 'in', 'notin' operators, values set can't be empty",
@@ -173,16 +166,6 @@ def parse_int(text: str) -> int | None:
         return None
     number = int(text)
     return number if -(2**63) <= number < 2**63 else None
-
-
-def label_value_problems(value: str) -> list[str]:
-    """Why this is no value for a label; empty where it is one. Go: `IsValidLabelValue`."""
-    problems = []
-    if len(value.encode()) > MAX_LABEL_VALUE:
-        problems.append(f"must be no more than {MAX_LABEL_VALUE} characters")
-    if not re.fullmatch(LABEL_VALUE, value):
-        problems.append(LABEL_VALUE_WRONG)
-    return problems
 
 
 def join_errors(errors: Sequence[str]) -> str:

@@ -22,8 +22,8 @@ from kubedev.api.messages import (
     run_to_completion,
 )
 from kubedev.core.allocation import DeviceRequest, DevicesToAllocate, devices_to_allocate
-from kubedev.core.capacity import with_plugin
 from kubedev.core.device_state import DeviceAllocateInfo, DeviceManagerState
+from kubedev.core.list_and_watch import with_plugin
 from kubedev.core.preferred_allocation import preferred_allocation
 from kubedev.lab.tables import Rows
 from kubedev.views.devices.allocation_comparison import allocation_multiples

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 from kubedev.api.messages import HEALTHY, UNHEALTHY, Device
 from kubedev.core.allocation import DeviceRequest
-from kubedev.core.capacity import with_plugin
 from kubedev.core.device_state import DeviceManagerState
+from kubedev.core.list_and_watch import with_plugin
 from kubedev.kubelet.topology.bitmask import iterate_bit_masks
 from kubedev.kubelet.topology.hints import count_mask_by_mask, device_hints
 from kubedev.kubelet.topology.merge import NUMAInfo, filter_providers_hints, permutations

@@ -18,8 +18,8 @@ from kubedev.api.messages import (
 from kubedev.api.objects import Pod
 from kubedev.api.requests import Role, pod_arithmetic
 from kubedev.core.allocation import DeviceRequest, DevicesToAllocate, devices_to_allocate
-from kubedev.core.capacity import list_and_watch, with_plugin
 from kubedev.core.device_state import DeviceManagerState
+from kubedev.core.list_and_watch import list_and_watch, with_plugin
 from kubedev.core.registration import register as registers
 from kubedev.views.grammar import AtLeast, Card, Column, Part, Row, Space, Words, picture
 from kubedev.views.parts.arrows import Arrow, Wired

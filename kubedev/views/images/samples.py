@@ -7,8 +7,8 @@ from kubedev.api.objects import Pod
 from kubedev.api.qos import compute_pod_qos
 from kubedev.api.requests import pod_arithmetic as work_out
 from kubedev.core.allocation import DeviceRequest, DevicesToAllocate, devices_to_allocate
-from kubedev.core.capacity import with_plugin
 from kubedev.core.device_state import DeviceManagerState
+from kubedev.core.list_and_watch import with_plugin
 from kubedev.kubelet.topology.hints import ResourceHints, device_hints
 from kubedev.kubelet.topology.merge import NUMAInfo
 from kubedev.kubelet.topology.topology import (

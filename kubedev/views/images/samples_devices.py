@@ -7,8 +7,8 @@ from kubedev.api.objects import Container, Pod
 from kubedev.api.quantity import Quantity
 from kubedev.cluster.machine import Machine
 from kubedev.core.allocation import DeviceRequest, DevicesToAllocate, devices_to_allocate
-from kubedev.core.capacity import with_plugin
 from kubedev.core.device_state import DeviceManagerState
+from kubedev.core.list_and_watch import with_plugin
 from kubedev.views.devices.allocation_comparison import allocation_multiples
 from kubedev.views.devices.device_reuse import draw
 from kubedev.views.devices.stream_ends import StreamEnd, stream_ends_picture

@@ -22,9 +22,9 @@ from kubedev.api.messages import (
     run_to_completion,
 )
 from kubedev.core.allocation import DeviceRequest, DevicesToAllocate, devices_to_allocate
-from kubedev.core.capacity import list_and_watch
 from kubedev.core.checkpoint import checkpoint_text
 from kubedev.core.device_state import DeviceManagerState
+from kubedev.core.list_and_watch import list_and_watch
 from kubedev.kubelet import events as k
 from tests.support.node_world import GPU, World, container, ids, pod
 from tests.vectors.fake_plugin import connect

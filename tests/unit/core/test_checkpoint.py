@@ -8,7 +8,6 @@ import pytest
 
 from kubedev.api.gocompat.json import JSONError
 from kubedev.api.messages import ContainerAllocateResponse, Device, DeviceSpec, Mount
-from kubedev.core.capacity import list_and_watch
 from kubedev.core.checkpoint import (
     CORRUPTED,
     CheckpointData,
@@ -21,6 +20,7 @@ from kubedev.core.checkpoint import (
 )
 from kubedev.core.device_manager import restart
 from kubedev.core.device_state import DeviceAllocateInfo, DeviceManagerState, insert, write_checkpoint
+from kubedev.core.list_and_watch import list_and_watch
 
 EMPTY = CheckpointData(None, {})
 ANSWER = ContainerAllocateResponse(

@@ -25,11 +25,8 @@ from kubedev.core.allocation import DeviceRequest, devices_to_allocate, filter_b
 from kubedev.core.capacity import (
     allocated_resources_status,
     get_capacity,
-    list_and_watch,
-    pods_to_update,
     sanitize_node_allocatable,
     update_plugin_resources,
-    with_plugin,
 )
 from kubedev.core.checkpoint import checkpoint_text
 from kubedev.core.device_manager import (
@@ -48,6 +45,7 @@ from kubedev.core.device_state import (
     write_checkpoint,
 )
 from kubedev.core.endpoint import PLUGIN_PHASES, Endpoint
+from kubedev.core.list_and_watch import list_and_watch, pods_to_update, with_plugin
 from kubedev.core.registration import (
     clients,
     deregister,

@@ -16,9 +16,9 @@ from kubedev.api.messages import (
 )
 from kubedev.api.objects import Container, Pod
 from kubedev.api.quantity import Quantity
-from kubedev.core.capacity import list_and_watch
 from kubedev.core.device_manager import allocate
 from kubedev.core.device_state import DeviceAllocateInfo, DeviceManagerState, Ids, allocated_by, insert
+from kubedev.core.list_and_watch import list_and_watch
 from tests.vectors.fake_plugin import Preferring, connect, devices, mask, plain
 from tests.vectors.runner import unequal
 

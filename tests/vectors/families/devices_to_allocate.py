@@ -6,8 +6,8 @@ from typing import Any
 
 from kubedev.api.messages import ContainerAllocateResponse, run_to_completion
 from kubedev.core.allocation import DeviceRequest, devices_to_allocate, filter_by_affinity
-from kubedev.core.capacity import list_and_watch
 from kubedev.core.device_state import DeviceAllocateInfo, DeviceManagerState, allocated_by, insert
+from kubedev.core.list_and_watch import list_and_watch
 from tests.vectors.fake_plugin import Preferring, connect, devices, mask, plain
 
 RESOURCE = "example.com/gpu"

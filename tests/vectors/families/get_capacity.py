@@ -14,10 +14,11 @@ from kubedev.api.messages import (
 )
 from kubedev.api.objects import Container, Pod
 from kubedev.api.quantity import Quantity
-from kubedev.core.capacity import get_capacity, list_and_watch
+from kubedev.core.capacity import get_capacity
 from kubedev.core.checkpoint import checkpoint_text
 from kubedev.core.device_manager import allocate, restart, sources_ready, update_allocated_devices
 from kubedev.core.device_state import DeviceManagerState, container_devices, get_allocatable_devices
+from kubedev.core.list_and_watch import list_and_watch
 from kubedev.core.registration import plugin_disconnected
 from tests.vectors.fake_plugin import connect, devices, plain, preferred_allocation, stopped
 
