@@ -1,27 +1,30 @@
-"""The history of a cluster: a list of states that can be sought, forked, exported and imported.
+"""The history of a cluster: a list of states that you can step through, fork, export, and load.
 
-A file holds the events alone, since the states follow from them: importing it steps through them again, so a
-run sent to a colleague is checked as it is read.
+An exported file holds the events, because the states follow from them. Loading a file replays its events, which also
+checks them. labs/docs/compatibility.md describes the format.
 """
 
 import json
+import re
 from bisect import bisect_right
 from dataclasses import dataclass
-from typing import Protocol, Self
+from typing import Any, Protocol, Self
 
 from kubedev import KUBERNETES_VERSION
 from kubedev.cluster.events import Event
 from kubedev.cluster.serialize import decode, encode
 from kubedev.cluster.state import ClusterState
-from kubedev.cluster.step import step
+from kubedev.cluster.step import STEPS, step
+from kubedev.console import escape_control_chars
 
 __all__ = ["Entry", "HasHistory", "History", "HistoryError", "Run"]
 
-FORMAT = "kubedev history 1"
+VERSION = 2
+FORMAT = f"kubedev history {VERSION}"
 
 
 class HistoryError(ValueError):
-    """A file that is no history, or one that this version cannot step through."""
+    """A run can't be exported, or a file can't be loaded as a history."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,39 +109,87 @@ class History:
         return tuple(e.event for e in self._entries[after:] if e.event is not None)
 
     def to_json(self) -> str:
-        """The run as text: send it to a colleague, read it with `from_json`.
+        """Return the run as text that `from_json` reads.
 
-        Raises HistoryError where something of your own is in it, such as a scheduler's plugin: its code is not.
+        Raise HistoryError if the run contains an object of your own, such as a scheduler plugin.
         """
+        file: dict[str, Any] = {"format": FORMAT, "kubernetes": KUBERNETES_VERSION}
         try:
-            events = [encode(entry.event) for entry in self._entries[1:]]
+            if self.first:
+                file |= {"first": self.first, "start": encode(self._entries[0].state)}
+            file["events"] = [encode(entry.event) for entry in self._entries[1:]]
         except TypeError as error:
-            raise HistoryError(
-                f"{error}: expected a run of what kubedev itself has; leave out what is of your own"
-            ) from None
-        start = encode(self._entries[0].state)
-        file = {"format": FORMAT, "kubernetes": KUBERNETES_VERSION, "start": start, "events": events}
-        return json.dumps({**file, "first": self.first} if self.first else file)
+            raise HistoryError(f"{error}. An exported run can contain only kubedev's own types.") from None
+        return json.dumps(file)
 
     @classmethod
     def from_json(cls, text: str) -> Self:
-        """Step through the events of a file again. Raises HistoryError where it is none of ours."""
+        """Replay an exported run. Raise HistoryError if the text is damaged or from a newer version."""
+        file, version = _parse(text)
         try:
-            data = json.loads(text)
-        except json.JSONDecodeError as error:
-            raise HistoryError(f"expected the JSON text of a history, got something else: {error}") from None
-        if not isinstance(data, dict) or data.get("format") != FORMAT:
-            raise HistoryError(f"expected a file of the format {FORMAT!r}: export one with History.to_json")
+            if version < VERSION:
+                from kubedev.compat.history import upgrade
+
+                file = upgrade(file, version)
+            first, events = file.get("first", 0), file["events"]
+            if type(first) is not int or first < 0 or not isinstance(events, list):
+                raise ValueError("'first' must be a step number, and 'events' a list")
+            start = decode(file["start"]) if first else ClusterState()
+            if not isinstance(start, ClusterState):
+                raise ValueError("'start' is not the state of a cluster")
+            return cls._replay(first, start, [_decode_event(event) for event in events])
+        except Exception as error:  # damaged values can fail anywhere in the simulator
+            reason = str(error) if type(error) is ValueError else f"{type(error).__name__}: {error}"
+            raise HistoryError(
+                f"cannot load this history: {_one_line(reason)}. Export the run again."
+            ) from None
+
+    @classmethod
+    def _replay(cls, first: int, start: ClusterState, events: list[Event]) -> Self:
+        history = cls._starting_at(first, start)
         try:
-            history = cls()
-            if data.get("first"):
-                history.first = int(data["first"])
-                history._entries = [Entry(None, decode(data["start"]))]
-            for event in data["events"]:
-                history.append(decode(event))
-        except (KeyError, TypeError, ValueError, AttributeError) as error:
-            raise HistoryError(f"this history cannot be stepped through: {error!r}") from error
+            for event in events:
+                history.append(event)
+        except Exception:  # another version of the simulator may have recorded it
+            from kubedev.compat.replay import replay_inputs
+
+            history = cls._starting_at(first, start)
+            replay_inputs(start, events, history.append)
         return history
+
+    @classmethod
+    def _starting_at(cls, first: int, start: ClusterState) -> Self:
+        history = cls()
+        history.first, history._entries, history._taken = first, [Entry(None, start)], _weight(start)
+        return history
+
+
+def _parse(text: str) -> tuple[dict[str, Any], int]:
+    """Return the contents of a history file and its format version."""
+    try:
+        file = json.loads(text)
+    except (ValueError, RecursionError) as error:
+        raise HistoryError(f"this history is not valid JSON: {_one_line(str(error))}") from None
+    tag = file.get("format") if isinstance(file, dict) else None
+    found = re.fullmatch(r"kubedev history ([1-9][0-9]{0,8})", str(tag))
+    if found is None:
+        raise HistoryError("this is not a kubedev history. Create one with export().")
+    if int(found[1]) > VERSION:
+        raise HistoryError(f"this history has the newer format {tag!r}. Upgrade kubedev to load it.")
+    return file, int(found[1])
+
+
+def _decode_event(data: Any) -> Event:
+    event: Event = decode(data)
+    if type(event) not in STEPS:
+        raise ValueError(f"found a {type(event).__name__} in place of an event")
+    return event
+
+
+def _one_line(text: str) -> str:
+    """Shorten text that came from a file, and escape its control characters."""
+    text = " ".join(text.split())
+    return escape_control_chars(text if len(text) <= 200 else f"{text[:200]}...")
 
 
 class HasHistory(Protocol):

@@ -1,35 +1,41 @@
-"""Values of kubedev as JSON and back: frozen dataclasses, enums, tuples, sets and mappings."""
+"""Convert the simulator's values to JSON and back.
+
+A class is written under its name in `stored_types.py`, never under its module path. Reading a file can therefore
+create only the classes in that table.
+"""
 
 import dataclasses
 import enum
-import importlib
 from collections.abc import Mapping
-from functools import reduce
+from functools import cache, reduce
+from importlib import import_module
 from typing import Any
 
 from kubedev.api.immutable import SharedMap
 from kubedev.cluster.journal import Journal
+from kubedev.cluster.stored_types import STORED_TYPES
 from kubedev.scheduler.lazy import LazyValue
 from kubedev.scheduler.queue.active import ActiveQueue
 
-__all__ = ["decode", "encode"]
+__all__ = ["decode", "encode", "field_names", "stored_class"]
 
-ROOT = "kubedev."
+_NAMES = {location: name for name, location in STORED_TYPES.items()}
+_PLAIN_TYPES: dict[object, tuple[type, ...]] = {str: (str,), int: (int, float), float: (int, float)}
 
 
 def encode(value: Any) -> Any:
-    """A JSON value that `decode` turns back into an equal one. Raises TypeError for what kubedev does not use."""
-    if value is None or (isinstance(value, bool | int | float | str) and not isinstance(value, enum.Enum)):
+    """Return JSON data that `decode` turns back into an equal value. Raise TypeError for an unknown class."""
+    if isinstance(value, enum.Enum):
+        return {"enum": _stored_name(type(value)), "value": value.name}
+    if value is None or isinstance(value, bool | int | float | str):
         return value
     if isinstance(value, LazyValue):
         return encode(value.now())
-    if isinstance(value, enum.Enum):
-        return {"enum": _name(type(value)), "value": value.name}
+    if dataclasses.is_dataclass(value) or (isinstance(value, tuple) and hasattr(value, "_fields")):
+        cls = type(value)
+        return {"type": _stored_name(cls), "fields": {f: encode(getattr(value, f)) for f in field_names(cls)}}
     if isinstance(value, bytes):
         return {"bytes": value.hex()}
-    if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        fields = {f.name: encode(getattr(value, f.name)) for f in dataclasses.fields(value)}
-        return {"class": _name(type(value)), "fields": fields}
     if isinstance(value, Journal):
         return {"journal": [encode(item) for item in value], "dropped": value.dropped}
     if isinstance(value, tuple):
@@ -48,51 +54,81 @@ def encode(value: Any) -> Any:
 
 
 def decode(data: Any) -> Any:
-    """The value that `encode` wrote. Raises ValueError where the text names something outside kubedev."""
+    """Return the value that `encode` wrote. Raise ValueError for an unknown type or field."""
     if isinstance(data, list):
         return tuple(decode(item) for item in data)
     if not isinstance(data, dict):
         return data
     match data:
-        case {"class": name, "fields": fields}:
-            return _made(_class(name), {key: decode(value) for key, value in fields.items()})
-        case {"enum": name, "value": value}:
-            return _class(name)[value]
-        case {"bytes": text}:
+        case {"type": str(name), "fields": dict(fields)}:
+            return _instance(name, {key: decode(value) for key, value in fields.items()})
+        case {"enum": str(name), "value": str(member)}:
+            members = getattr(stored_class(name), "__members__", {})
+            if member not in members:
+                raise ValueError(f"{name} has no value {member!r}")
+            return members[member]
+        case {"bytes": str(text)}:
             return bytes.fromhex(text)
-        case {"journal": items, "dropped": dropped}:
+        case {"journal": list(items), "dropped": int(dropped)}:
             return Journal(map(decode, items), dropped)
-        case {"list": items}:
+        case {"list": list(items)}:
             return [decode(item) for item in items]
-        case {"set": items}:
+        case {"set": list(items)}:
             return frozenset(decode(item) for item in items)
-        case {"active": pods}:
+        case {"active": list(pods)}:
             return reduce(ActiveQueue.with_pod, map(decode, pods), ActiveQueue())
-        case {"shared": pairs}:
+        case {"shared": list(pairs)}:
             return SharedMap({decode(key): decode(value) for key, value in pairs})
-        case {"map": pairs}:
+        case {"map": list(pairs)}:
             return {decode(key): decode(value) for key, value in pairs}
-    raise ValueError(f"expected a value written by kubedev, got an object with the keys {sorted(data)}")
+    raise ValueError(f"an object with the keys {sorted(data)} is not a kubedev value")
 
 
-def _name(cls: type) -> str:
-    return f"{cls.__module__}:{cls.__qualname__}"
+@cache
+def stored_class(name: str) -> Any:
+    """Return the class that is stored under a name. Raise ValueError if there is none."""
+    if name not in STORED_TYPES:
+        raise ValueError(f"unknown type {name!r}")
+    module, _, attribute = STORED_TYPES[name].partition(":")
+    return getattr(import_module(f"kubedev.{module}"), attribute)
 
 
-def _class(name: str) -> Any:
-    module, _, qualname = name.partition(":")
-    if not module.startswith(ROOT):
-        raise ValueError(f"expected a class of kubedev, got {name!r}")
-    found = getattr(importlib.import_module(module), qualname)
-    if not (dataclasses.is_dataclass(found) or issubclass(found, enum.Enum)):
-        raise ValueError(f"expected a value class of kubedev, got {name!r}")
-    return found
+@cache
+def field_names(cls: Any) -> tuple[str, ...]:
+    """Return the fields of a dataclass or named tuple."""
+    if dataclasses.is_dataclass(cls):
+        return tuple(field.name for field in dataclasses.fields(cls))
+    return getattr(cls, "_fields", ())
 
 
-def _made(cls: type, fields: dict[str, Any]) -> Any:
-    """An instance with these fields, those that __init__ does not take included."""
-    made = cls(**{f.name: fields[f.name] for f in dataclasses.fields(cls) if f.init and f.name in fields})
-    for field in dataclasses.fields(cls):
-        if not field.init and field.name in fields:
-            object.__setattr__(made, field.name, fields[field.name])
-    return made
+def _stored_name(cls: type) -> str:
+    package, _, module = cls.__module__.partition(".")
+    if package != "kubedev":
+        raise TypeError(f"cannot write a {cls.__name__} to JSON")
+    location = f"{module}:{cls.__qualname__}"
+    if location not in _NAMES:
+        line = f'"{cls.__name__}": "{location}",'
+        raise TypeError(
+            f"cannot write a {cls.__name__} to JSON until kubedev/cluster/stored_types.py has `{line}`"
+        )
+    return _NAMES[location]
+
+
+def _instance(name: str, values: dict[str, Any]) -> Any:
+    """Create an instance, and also set the fields that its `__init__` doesn't take."""
+    cls = stored_class(name)
+    if issubclass(cls, enum.Enum):
+        raise ValueError(f"{name} is an enum and has no fields")
+    if unknown := sorted(values.keys() - field_names(cls)):
+        raise ValueError(f"{name} has no field {unknown[0]!r}")
+    if not dataclasses.is_dataclass(cls):
+        return cls(**values)
+    fields = [field for field in dataclasses.fields(cls) if field.name in values]
+    for field in fields:
+        if not isinstance(values[field.name], _PLAIN_TYPES.get(field.type, object)):
+            raise ValueError(f"{name}.{field.name} can't be of type {type(values[field.name]).__name__}")
+    instance = stored_class(name)(**{field.name: values[field.name] for field in fields if field.init})
+    for field in fields:
+        if not field.init:
+            object.__setattr__(instance, field.name, values[field.name])
+    return instance

@@ -96,5 +96,5 @@ def test_a_plugin_of_ones_own_places_pods_of_a_lab_and_one_that_breaks_breaks_no
             assert "LookupError: no score" in lab.pod("bad").conditions[0].message
             lab.apply(a_pod("next"))
             assert node_of(lab, "next") != ""
-            with pytest.raises(HistoryError, match="cannot write a LastNode to JSON: expected a run of what"):
+            with pytest.raises(HistoryError, match="cannot write a LastNode to JSON"):
                 lab.history.to_json()
