@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from kubedev.api.messages import Device, DevicePluginOptions
 from kubedev.api.objects import Node, Pod
 from kubedev.api.selectors import Taint
+from kubedev.api.types.cluster_objects import Workload
 from kubedev.api.types.resource_slices import Device as ClaimedDevice
 from kubedev.cluster.controllers.effects import Effect as Wanted
 from kubedev.cluster.store import Object, WatchEvent
@@ -38,6 +39,7 @@ __all__ = [
     "NodeDeleted",
     "NodePatched",
     "ObjectApplied",
+    "ObjectDeleted",
     "OnKubelet",
     "PluginExited",
     "PluginKilled",
@@ -52,6 +54,7 @@ __all__ = [
     "UsageSet",
     "Watched",
     "WentLive",
+    "WorkloadRecorded",
 ]
 
 
@@ -71,6 +74,20 @@ class ObjectApplied:
     """You apply an object that is no pod (a PriorityClass, a PodDisruptionBudget, ...), or edit a node's status."""
 
     object: Object
+
+
+@dataclass(frozen=True, slots=True)
+class ObjectDeleted:
+    """The user deletes an object other than a pod or a node."""
+
+    object: Object
+
+
+@dataclass(frozen=True, slots=True)
+class WorkloadRecorded:
+    """The user applies a workload that no simulated controller watches, such as a Deployment."""
+
+    workload: Workload
 
 
 @dataclass(frozen=True, slots=True)
@@ -356,6 +373,8 @@ Event = (
     | PodUngated
     | ControllerWants
     | ObjectApplied
+    | ObjectDeleted
+    | WorkloadRecorded
     | SchedulerConfigured
     | PodCreated
     | PodDeletionAsked

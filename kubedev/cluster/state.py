@@ -6,6 +6,7 @@ from typing import Any
 
 from kubedev.api.immutable import replace, with_item
 from kubedev.api.messages import Device, DevicePluginOptions
+from kubedev.api.types.cluster_objects import Workload
 from kubedev.api.types.resource_slices import Device as ClaimedDevice
 from kubedev.cluster.controllers.daemon import BackOffs
 from kubedev.cluster.events import Event, SchedulerTurn
@@ -166,6 +167,8 @@ class ClusterState:
     unsent: Mapping[str, Mapping[tuple[str, str], Effect]] = field(default_factory=dict)
     messages: Journal[Message] = field(default_factory=Journal)
     pending: tuple[Event, ...] = ()
+    unwatched_workloads: Mapping[tuple[str, str, str], Workload] = field(default_factory=dict)
+    """Deployments, Jobs and other workloads by kind, namespace and name. Only kubectl reads them."""
 
     def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
         printer.text(f"<ClusterState at {self.now:g} s: ask .store, .kubelets, .plugins, .messages>")

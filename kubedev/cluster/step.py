@@ -49,6 +49,8 @@ def watched(state: ClusterState, event: e.Watched) -> ClusterState:
 FROM_OUTSIDE: Mapping[type, Step] = {
     e.NodeCreated: kubelets.node_created,
     e.ObjectApplied: apiserver.applied,
+    e.ObjectDeleted: apiserver.object_deleted,
+    e.WorkloadRecorded: apiserver.workload_recorded,
     e.SchedulerConfigured: scheduler.configured,
     e.PodCreated: apiserver.pod_created,
     e.PodDeletionAsked: apiserver.pod_deletion_asked,

@@ -120,6 +120,8 @@ STORED_TYPES: dict[str, str] = {
     "NodeDeleted": "cluster.events:NodeDeleted",
     "NodePatched": "cluster.events:NodePatched",
     "ObjectApplied": "cluster.events:ObjectApplied",
+    "ObjectDeleted": "cluster.events:ObjectDeleted",
+    "WorkloadRecorded": "cluster.events:WorkloadRecorded",
     "OnKubelet": "cluster.events:OnKubelet",
     "PluginExited": "cluster.events:PluginExited",
     "PluginKilled": "cluster.events:PluginKilled",

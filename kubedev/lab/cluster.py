@@ -168,6 +168,7 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         for node, resource, count in declared(nodes, wanted):
             if count <= MAX_DEVICES:
                 first.append(e.PluginLaunched(node.name, resource, make_devices(max(count, 0), 2)))
+        first += [e.WorkloadRecorded(one) for one in loaded.of_type(Workload) if one.kind != "DaemonSet"]
         if first:
             self.do(*first)
         created = [replace(pod, creation_timestamp=self.state.now) for pod in new_pods(loaded, store)]

@@ -19,11 +19,12 @@ class Namespace:
 
     name: str
     labels: Labels = field(default_factory=dict)
+    manifest: Manifest = field(default_factory=dict, compare=False, repr=False)
 
     @classmethod
     def parse(cls, manifest: Manifest) -> Self:
         metadata = Fields.of(manifest).child("metadata")
-        return cls(metadata.text("name"), metadata.text_map("labels"))
+        return cls(metadata.text("name"), metadata.text_map("labels"), manifest)
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,13 +34,14 @@ class Service:
     name: str
     namespace: str = DEFAULT_NAMESPACE
     selector: Labels = field(default_factory=dict)
+    manifest: Manifest = field(default_factory=dict, compare=False, repr=False)
 
     @classmethod
     def parse(cls, manifest: Manifest) -> Self:
         fields = Fields.of(manifest)
         metadata = fields.child("metadata")
         namespace = metadata.text("namespace", DEFAULT_NAMESPACE)
-        return cls(metadata.text("name"), namespace, fields.child("spec").text_map("selector"))
+        return cls(metadata.text("name"), namespace, fields.child("spec").text_map("selector"), manifest)
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,6 +76,7 @@ class PodDisruptionBudget:
     selector: LabelSelector | None = None
     disruptions_allowed: int = 0
     disrupted_pods: tuple[str, ...] = ()
+    manifest: Manifest = field(default_factory=dict, compare=False, repr=False)
 
     @classmethod
     def parse(cls, manifest: Manifest) -> Self:
@@ -85,6 +88,7 @@ class PodDisruptionBudget:
             LabelSelector.read(fields.child("spec"), "selector"),
             status.integer("disruptionsAllowed"),
             tuple(status.child("disruptedPods").values),
+            manifest,
         )
 
 
@@ -96,6 +100,7 @@ class PriorityClass:
     value: int = 0
     global_default: bool = False
     preemption_policy: str = "PreemptLowerPriority"
+    manifest: Manifest = field(default_factory=dict, compare=False, repr=False)
 
     @classmethod
     def parse(cls, manifest: Manifest) -> Self:
@@ -105,4 +110,5 @@ class PriorityClass:
             fields.integer("value"),
             fields.boolean("globalDefault"),
             fields.text("preemptionPolicy", "PreemptLowerPriority"),
+            manifest,
         )

@@ -6,7 +6,7 @@ Go: `staging/src/k8s.io/apiserver/pkg/registry/generic/registry/store.go: Create
 from collections.abc import Iterable
 
 from kubedev.api.field_reader import Fields
-from kubedev.api.immutable import replace
+from kubedev.api.immutable import replace, with_item, without_item
 from kubedev.api.objects import Node, Pod
 from kubedev.api.types.cluster_objects import Workload
 from kubedev.api.types.resource_claims import ResourceClaim, ResourceClaimTemplate
@@ -32,10 +32,12 @@ __all__ = [
     "create_pod",
     "delete_pod",
     "grace_period",
+    "object_deleted",
     "pod_created",
     "pod_deletion_asked",
     "pod_ungated",
     "remove",
+    "workload_recorded",
     "write",
 ]
 
@@ -162,6 +164,24 @@ def applied(state: ClusterState, event: e.ObjectApplied) -> ClusterState:
     if not isinstance(obj, Node) or obj.name not in state.kubelets:
         return state
     return enqueue(state, (e.OnKubelet(obj.name, what) for what in (NodeUpdated(obj), NodeStatusDue())))
+
+
+def object_deleted(state: ClusterState, event: e.ObjectDeleted) -> ClusterState:
+    """Delete an object other than a pod or a node, unless it is already gone."""
+    obj = event.object
+    if (
+        isinstance(obj, Workload)
+        and (key := (obj.kind, obj.namespace, obj.name)) in state.unwatched_workloads
+    ):
+        state = replace(state, unwatched_workloads=without_item(state.unwatched_workloads, key))
+    return state if api.find(state.store, obj) is None else remove(state, obj)
+
+
+def workload_recorded(state: ClusterState, event: e.WorkloadRecorded) -> ClusterState:
+    """Keep a workload so that kubectl can show it. Its pods are created separately."""
+    workload = event.workload
+    key = workload.kind, workload.namespace, workload.name
+    return replace(state, unwatched_workloads=with_item(state.unwatched_workloads, key, workload))
 
 
 def pod_created(state: ClusterState, event: e.PodCreated) -> ClusterState:

@@ -1,0 +1,288 @@
+"""Derive Kubernetes Events, creation times and container runs from a cluster's history.
+
+Nothing here is stored in the cluster state. Reading it from the history means that a rewound cluster shows the Events
+of that moment, and that an exported run has its Events without any change to the file format.
+
+Go: `pkg/kubelet/events/event.go`, `client-go/tools/record/events_cache.go`.
+"""
+
+from dataclasses import dataclass, field, replace
+from weakref import WeakKeyDictionary
+
+from kubedev.api.objects import Node, Pod
+from kubedev.api.types.cluster_objects import Workload
+from kubedev.cluster import events as e
+from kubedev.cluster.controllers import effects as c
+from kubedev.cluster.controllers import tainteviction
+from kubedev.cluster.handlers.apiserver import EVICTION, SCHEDULER
+from kubedev.cluster.history import History
+from kubedev.cluster.state import ClusterState
+from kubedev.cluster.store import Object, WatchEvent
+from kubedev.kubelet import dra
+from kubedev.kubelet import events as k
+from kubedev.scheduler import events as s
+
+__all__ = ["EVENT_TTL", "ContainerRun", "KubernetesEvent", "Recording", "Reference", "record", "reference_to"]
+
+EVENT_TTL = 3600.0
+"""The API server deletes an Event this many seconds after it last occurred."""
+
+NORMAL, WARNING = "Normal", "Warning"
+KUBELET, NODE_CONTROLLER = "kubelet", "node-controller"
+REJECTED = "Pod was rejected: "
+NODE_CONDITION_REASONS = {
+    ("MemoryPressure", "True"): "NodeHasInsufficientMemory",
+    ("MemoryPressure", "False"): "NodeHasSufficientMemory",
+    ("DiskPressure", "True"): "NodeHasDiskPressure",
+    ("DiskPressure", "False"): "NodeHasNoDiskPressure",
+    ("PIDPressure", "True"): "NodeHasInsufficientPID",
+    ("PIDPressure", "False"): "NodeHasSufficientPID",
+    ("Ready", "True"): "NodeReady",
+    ("Ready", "False"): "NodeNotReady",
+    ("Ready", "Unknown"): "NodeNotReady",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Reference:
+    """Identifies an object. Pods also have a UID, which tells apart two pods that had the same name."""
+
+    kind: str
+    namespace: str
+    name: str
+    uid: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class KubernetesEvent:
+    """One Event. Repeats of the same Event raise its `count` and `last_time`.
+
+    `field_path` names the container that the Event is about. `number` is unique and grows with each new Event.
+    """
+
+    about: Reference
+    type: str
+    reason: str
+    message: str
+    component: str
+    host: str = ""
+    field_path: str = ""
+    first_time: float = 0.0
+    last_time: float = 0.0
+    count: int = 1
+    number: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class ContainerRun:
+    """One run of a container. `finished`, `exit_code` and `output` are set when it exits."""
+
+    attempt: int
+    started: float
+    finished: float | None = None
+    exit_code: int = 0
+    output: tuple[str, ...] = ()
+
+
+def reference_to(obj: Object) -> Reference:
+    """Return the reference that identifies an object."""
+    kind = obj.kind if isinstance(obj, Workload) else type(obj).__name__
+    return Reference(kind, getattr(obj, "namespace", ""), obj.name, obj.uid if isinstance(obj, Pod) else "")
+
+
+@dataclass
+class Recording:
+    """What has been recorded up to one step of a history.
+
+    `runs` is keyed by pod UID and container name, and `grace_periods` by the UID of a deleted pod. `last_heard` holds,
+    for each kubelet that was cut off from the API server, the cluster state at that moment.
+    """
+
+    step: int
+    now: float = 0.0
+    created: dict[Reference, float] = field(default_factory=dict)
+    runs: dict[tuple[str, str], list[ContainerRun]] = field(default_factory=dict)
+    grace_periods: dict[str, int] = field(default_factory=dict)
+    last_heard: dict[str, ClusterState] = field(default_factory=dict)
+    _events: dict[KubernetesEvent, KubernetesEvent] = field(default_factory=dict)
+    _count: int = 0
+
+    @property
+    def events(self) -> list[KubernetesEvent]:
+        """The Events that have not expired, with the most recent one last."""
+        return [event for event in self._events.values() if self.now - event.last_time < EVENT_TTL]
+
+    def add_step(self, before: ClusterState, event: e.Event, after: ClusterState) -> None:
+        """Record the next step of the history."""
+        self.step, self.now = self.step + 1, after.now
+        match event:
+            case e.SchedulerWants(s.Message(kind, reason, text, Pod() as pod)):
+                self._emit(KubernetesEvent(reference_to(pod), kind, reason, text, pod.scheduler_name))
+            case e.Watched(watcher, change) if watcher == SCHEDULER:  # the scheduler sees every change
+                self._object_changed(change)
+            case e.WorkloadRecorded(workload):
+                self.created.setdefault(reference_to(workload), self.now)
+            case e.ObjectDeleted(Workload() as workload):
+                self.created.pop(reference_to(workload), None)
+            case e.PodDeletionAsked(uid, int() as seconds):
+                self.grace_periods[uid] = min(seconds, self.grace_periods.get(uid, seconds))
+            case e.NodeCreated(node):
+                self._on_node(node.name, NORMAL, "Starting", "Starting kubelet.")
+            case e.KubeletStopped(node):
+                self._on_node(node, NORMAL, "Starting", "Starting kubelet.")
+                for key in [key for key, container in after.containers.items() if container.node == node]:
+                    self._container_changed(after, key)
+            case e.KubeletSilenced(node, True) if node not in before.silent:
+                self.last_heard[node] = before
+            case e.ContainerStarted(uid, name) | e.ContainerEnded(uid, name) | e.ContainerKilled(uid, name):
+                self._container_changed(after, (uid, name))
+            case e.FromKubelet(node, effect) if node not in after.silent:
+                self._kubelet_acted(before, node, effect)
+            case e.OnKubelet(node, k.FiguresTaken()) if node not in after.silent:
+                self._eviction_checked(before, after, node)
+            case e.ControllerWants(controller, wanted):
+                self._controller_acted(before, after, controller, wanted)
+
+    def _emit(self, event: KubernetesEvent) -> None:
+        earlier = self._events.pop(event, None)
+        if earlier is None or self.now - earlier.last_time >= EVENT_TTL:
+            self._count += 1
+            self._events[event] = replace(event, first_time=self.now, last_time=self.now, number=self._count)
+        else:
+            self._events[event] = replace(earlier, last_time=self.now, count=earlier.count + 1)
+
+    def _on_node(self, node: str, kind: str, reason: str, message: str, component: str = KUBELET) -> None:
+        host = node if component == KUBELET else ""
+        self._emit(KubernetesEvent(Reference("Node", "", node), kind, reason, message, component, host))
+
+    def _on_pod(self, pod: Pod, kind: str, reason: str, message: str, container: str = "") -> None:
+        group = (
+            "initContainers" if any(one.name == container for one in pod.init_containers) else "containers"
+        )
+        path = f"spec.{group}{{{container}}}" if container else ""
+        self._emit(KubernetesEvent(reference_to(pod), kind, reason, message, KUBELET, pod.node_name, path))
+
+    def _object_changed(self, change: WatchEvent) -> None:
+        if change.type == "ADDED":
+            self.created[reference_to(change.object)] = self.now
+        if isinstance(change.object, Node):
+            self._node_changed(
+                change.type, change.old if isinstance(change.old, Node) else None, change.object
+            )
+
+    def _node_changed(self, change: str, old: Node | None, node: Node) -> None:
+        name = node.name
+        if change == "DELETED":
+            message = f"Node {name} event: Removing Node {name} from Controller"
+            self._on_node(name, NORMAL, "RemovingNode", message, NODE_CONTROLLER)
+            return
+        if old is None:
+            message = f"Node {name} event: Registered Node {name} in Controller"
+            self._on_node(name, NORMAL, "RegisteredNode", message, NODE_CONTROLLER)
+        known = {condition.type: condition.status for condition in (old.conditions if old else ())}
+        for condition in node.conditions:
+            reason = NODE_CONDITION_REASONS.get((condition.type, condition.status))
+            if reason and known.get(condition.type, "False") != condition.status:
+                component = NODE_CONTROLLER if condition.status == "Unknown" else KUBELET
+                self._on_node(name, NORMAL, reason, f"Node {name} status is now: {reason}", component)
+        if node.unschedulable != (old is not None and old.unschedulable):
+            reason = "NodeNotSchedulable" if node.unschedulable else "NodeSchedulable"
+            self._on_node(name, NORMAL, reason, f"Node {name} status is now: {reason}")
+
+    def _container_changed(self, state: ClusterState, key: tuple[str, str]) -> None:
+        container = state.containers.get(key)
+        if container is None or container.phase == "created":
+            return
+        runs = self.runs.setdefault(key, [])
+        if not runs or runs[-1].attempt != container.attempt:
+            runs[:] = [
+                *runs[-1:],
+                ContainerRun(container.attempt, self.now),
+            ]  # the kubelet keeps one dead container
+            pod = state.store.pods.get(key[0])
+            if pod is not None and container.phase == "running" and container.node not in state.silent:
+                self._on_pod(pod, NORMAL, "Started", f"Started container {key[1]}", key[1])
+        if container.phase == "ended" and runs[-1].finished is None:
+            code = container.exit_code or 0
+            code = 128 - code if code < 0 else code  # a runtime reports death by signal N as 128 + N
+            runs[-1] = replace(runs[-1], finished=self.now, exit_code=code, output=container.output)
+
+    def _kubelet_acted(self, before: ClusterState, node: str, effect: k.Effect) -> None:
+        match effect:
+            case k.StartContainer(uid, name) if pod := _find_pod(before, node, uid):
+                self._on_pod(pod, NORMAL, "Created", f"Created container: {name}", name)
+            case k.StopContainer(uid, name) if pod := _find_pod(before, node, uid):
+                self._on_pod(pod, NORMAL, "Killing", f"Stopping container {name}", name)
+            case k.PodStatus(uid, _, reason, message) if reason and (pod := before.store.pods.get(uid)):
+                if (pod.reason, pod.message) != (reason, message):
+                    self._pod_failed(pod, reason, message)
+
+    def _pod_failed(self, pod: Pod, reason: str, message: str) -> None:
+        if message.startswith(REJECTED):
+            self._on_pod(pod, WARNING, reason, message.removeprefix(REJECTED))
+        elif reason == "CrashLoopBackOff":
+            container = message.partition("container=")[2].partition(" ")[0]
+            which = f"{container} in pod {pod.name}_{pod.namespace}({pod.uid})"
+            self._on_pod(pod, WARNING, "BackOff", f"Back-off restarting failed container {which}", container)
+        elif reason == "CreateContainerConfigError":
+            self._on_pod(pod, WARNING, "Failed", f"Error: {message}")
+        elif reason in (dra.FAILED, "Preempting"):
+            self._on_pod(pod, WARNING, reason, message)
+
+    def _eviction_checked(self, before: ClusterState, after: ClusterState, node: str) -> None:
+        check = after.kubelets[node].look
+        if check is None or check is before.kubelets[node].look:
+            return
+        pods = {f"pod {pod.namespace}/{pod.name}": pod for pod in after.store.pods_on(node)}
+        for event in check.events:
+            if event.object == "node":
+                self._on_node(node, WARNING, event.reason, event.message)
+            elif event.object in pods:
+                self._on_pod(pods[event.object], WARNING, event.reason, event.message)
+
+    def _controller_acted(
+        self, before: ClusterState, after: ClusterState, controller: str, effect: c.Effect
+    ) -> None:
+        if after.store is before.store:  # the request came too late to change anything
+            return
+        match effect:
+            case c.EvictPod(uid, tainteviction.REASON):
+                pod = before.store.pods[uid]
+                message = f"Marking for deletion Pod {pod.namespace}/{pod.name}"
+                self._emit(
+                    KubernetesEvent(reference_to(pod), NORMAL, "TaintManagerEviction", message, EVICTION)
+                )
+            case c.CreatePod(pod):
+                self._on_owner(pod, "SuccessfulCreate", f"Created pod: {pod.name}", controller)
+            case c.DeletePod(uid):
+                pod = before.store.pods[uid]
+                self._on_owner(pod, "SuccessfulDelete", f"Deleted pod: {pod.name}", controller)
+
+    def _on_owner(self, pod: Pod, reason: str, message: str, controller: str) -> None:
+        for owner in pod.owner_references:
+            about = Reference(owner.kind, pod.namespace, owner.name)
+            self._emit(KubernetesEvent(about, NORMAL, reason, message, controller))
+
+
+def _find_pod(state: ClusterState, node: str, uid: str) -> Pod | None:
+    """Find a pod in the API server or, after a forced deletion, in its kubelet."""
+    known = state.kubelets[node].pods.get(uid)
+    return state.store.pods.get(uid) or (known.pod if known else None)
+
+
+_recordings: WeakKeyDictionary[History, Recording] = WeakKeyDictionary()
+
+
+def record(history: History, step: int) -> Recording:
+    """Return what was recorded up to and including `step`.
+
+    The recording of each history is cached and extended in place, so use the result before you call this again.
+    """
+    recording = _recordings.get(history)
+    if recording is None or not history.first <= recording.step <= step:
+        recording = _recordings[history] = Recording(history.first, history[history.first].state.now)
+    while recording.step < step:
+        entry = history[recording.step + 1]
+        assert entry.event is not None
+        recording.add_step(history[recording.step].state, entry.event, entry.state)
+    return recording

@@ -1,0 +1,123 @@
+"""Read a simulated cluster the way kubectl reads an API server."""
+
+from collections.abc import Iterator
+from functools import cached_property
+from pathlib import Path
+from typing import Protocol
+
+from kubedev.api.defaults import SYSTEM_PRIORITY_CLASSES, default_namespace
+from kubedev.api.manifests import Manifests
+from kubedev.api.switches import CLAIMS_GATE
+from kubedev.api.types.cluster_objects import Namespace
+from kubedev.api.validators.admission import BUILT_IN_NAMESPACES
+from kubedev.cluster.events import Event
+from kubedev.cluster.history import History
+from kubedev.cluster.recorder import Recording, record, reference_to
+from kubedev.cluster.state import ClusterState
+from kubedev.cluster.store import Object, listed
+from kubedev.kubectl.errors import KubectlError
+from kubedev.kubectl.objects.convert import event_to_json, to_json
+from kubedev.kubectl.objects.values import Json
+from kubedev.kubectl.resources import Resource
+
+__all__ = ["Client", "Cluster", "not_found"]
+
+
+class Cluster(Protocol):
+    """What kubectl needs from a cluster. `kubedev.Cluster` provides it."""
+
+    @property
+    def history(self) -> History:
+        """Every step so far."""
+
+    @property
+    def position(self) -> int:
+        """The step of the history that is shown."""
+
+    def do(self, *events: Event) -> None:
+        """Apply events and wait until the cluster has settled."""
+
+    def apply(self, manifest: str | Path, source: str = "") -> Manifests:
+        """Create the objects in a manifest."""
+
+
+class Client:
+    """A snapshot of a cluster's objects. Create a new one after changing the cluster."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self._history, self._step = cluster.history, cluster.position
+        self.state: ClusterState = self._history[self._step].state
+
+    @cached_property
+    def recording(self) -> Recording:
+        """The Events and timestamps up to the moment of the snapshot."""
+        return record(self._history, self._step)
+
+    @cached_property
+    def dra_enabled(self) -> bool:
+        """Whether the DynamicResourceAllocation feature gate is on."""
+        return any(CLAIMS_GATE in kubelet.config.all_switches for kubelet in self.state.kubelets.values())
+
+    @cached_property
+    def _objects(self) -> dict[str, dict[tuple[str, str], Object]]:
+        by_kind: dict[str, dict[tuple[str, str], Object]] = {}
+        for obj in self._all_objects():
+            reference = reference_to(obj)
+            by_kind.setdefault(reference.kind, {})[reference.namespace, reference.name] = obj
+        return by_kind
+
+    def _all_objects(self) -> Iterator[Object]:
+        yield from (default_namespace(Namespace(name)) for name in BUILT_IN_NAMESPACES)
+        yield from SYSTEM_PRIORITY_CLASSES
+        yield from self.state.unwatched_workloads.values()
+        yield from (change.object for change in listed(self.state.store))
+
+    def find(self, resource: Resource, namespace: str, name: str) -> Object | None:
+        """Return the simulator's object with this name, or None."""
+        return self._objects.get(resource.kind, {}).get((namespace if resource.namespaced else "", name))
+
+    def objects(self, resource: Resource, namespace: str | None = None) -> list[Object]:
+        """Return the simulator's objects of one type in the API server's order. None means every namespace."""
+        found = sorted(self._objects.get(resource.kind, {}).items(), key=lambda item: "/".join(item[0]))
+        return [obj for (where, _), obj in found if namespace is None or where in ("", namespace)]
+
+    def to_json(self, obj: Object) -> Json:
+        """Return an object as the API server would."""
+        return to_json(obj, self.state, self.recording)
+
+    def from_json(self, item: Json) -> Object:
+        """Return the simulator's object that `item` was made from."""
+        return self._objects[item["kind"]][item["metadata"].get("namespace", ""), item["metadata"]["name"]]
+
+    def events(self, namespace: str | None = None) -> list[Json]:
+        """Return the Events in a namespace, with the most recent one last."""
+        found = map(event_to_json, self.recording.events)
+        return [event for event in found if namespace in (None, event["metadata"]["namespace"])]
+
+    def list_json(self, resource: Resource, namespace: str | None = None) -> list[Json]:
+        """Return all objects of one type as JSON. None means every namespace."""
+        if resource.kind == "Event":
+            events = self.events(namespace)
+            return sorted(events, key=lambda event: "{namespace}/{name}".format_map(event["metadata"]))
+        return [self.to_json(obj) for obj in self.objects(resource, namespace)]
+
+    def get_json(self, resource: Resource, namespace: str, name: str) -> Json | None:
+        """Return one object as JSON, or None if it doesn't exist."""
+        if resource.kind == "Event":
+            return next((one for one in self.events(namespace) if one["metadata"]["name"] == name), None)
+        obj = self.find(resource, namespace, name)
+        return None if obj is None else self.to_json(obj)
+
+    def check_served(self, resource: Resource) -> None:
+        """Raise the API server's error for a type whose feature gate is off."""
+        if resource.group == "resource.k8s.io" and not self.dra_enabled:
+            raise KubectlError(
+                f'error: the server doesn\'t have a resource type "{resource.plural}"',
+                f"The {CLAIMS_GATE} feature gate is off in this cluster, as it is by default in Kubernetes 1.32.",
+            )
+
+
+def not_found(resource: Resource, name: str) -> str:
+    """Return the API server's message for an object that doesn't exist."""
+    return f'Error from server (NotFound): {resource.plural_name} "{name}" not found'

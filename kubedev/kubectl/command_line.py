@@ -1,0 +1,164 @@
+"""Split a command line into words as a shell would, and parse kubectl's flags."""
+
+import re
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, field
+
+from kubedev.kubectl.errors import KubectlError
+
+__all__ = ["Arguments", "describe_flags", "parse_flags", "split_words", "take_context"]
+
+SHORT_FLAGS = {
+    "A": "all-namespaces",
+    "L": "label-columns",
+    "c": "container",
+    "f": "filename",
+    "h": "help",
+    "i": "stdin",
+    "l": "selector",
+    "n": "namespace",
+    "o": "output",
+    "p": "previous",
+    "t": "tty",
+}
+SWITCHES = frozenset(
+    {
+        *("all", "all-containers", "all-namespaces", "force", "help", "ignore-not-found", "no-headers"),
+        *("now", "overwrite", "previous", "show-events", "show-labels", "stdin", "tty", "wait"),
+    }
+)
+"""Flags that take no value, other than an optional `=true` or `=false`."""
+
+WORD_PART = re.compile(
+    r"""'(?P<single>[^']*)'|"(?P<double>(?:[^"\\]|\\.)*)"|\\(?P<escaped>.)|(?P<plain>.)""", re.S
+)
+SHELL_EXPANSION = re.compile(r"\$[\w({]|`")
+
+
+def split_words(command: str) -> list[str]:
+    """Split a command into words. Quotes, backslashes and comments work as in a shell, and other syntax is an error."""
+    words: list[str] = []
+    word: str | None = None
+    command = command.strip()
+    for part in WORD_PART.finditer(command):
+        plain = part["plain"]
+        if plain == "#" and word is None and "\n" not in command[part.start() :]:
+            break
+        if plain in ("'", '"', "\\"):
+            raise KubectlError(f"error: the command has an unmatched {plain}")
+        if plain is not None and (plain in "|&;<>" or SHELL_EXPANSION.match(command, part.start())):
+            raise _shell_syntax_error(plain)
+        if part["escaped"] == "\n":
+            continue
+        if plain is not None and plain.isspace():
+            words += [] if word is None else [word]
+            word = None
+        elif part["double"] is not None:
+            word = (word or "") + re.sub(r'\\(["\\$`])', r"\1", part["double"])
+        else:
+            word = (word or "") + part[part.lastgroup or 0]
+    words += [] if word is None else [word]
+    return words[1:] if words[:1] == ["kubectl"] else words
+
+
+def _shell_syntax_error(character: str) -> KubectlError:
+    if character in "$`":
+        hint = 'To use a Python variable, write cluster.kubectl(f"get pod {name}").'
+    elif character == "<":
+        hint = "Put the manifest in a cell that starts with %%kubectl apply -f -"
+    elif character in "&;":
+        hint = "Put each command on its own line."
+    else:
+        hint = (
+            "To see part of the output, use -o jsonpath or -o custom-columns. "
+            'To process it in Python, use the string that cluster.kubectl("...") returns.'
+        )
+    return KubectlError(f"error: {character} is shell syntax, but this command doesn't run in a shell", hint)
+
+
+def take_context(words: Sequence[str]) -> tuple[str | None, list[str]]:
+    """Return the value of `--context`, or None if it isn't given, and the remaining words."""
+    context, rest, waiting = None, [], list(words)
+    while waiting and waiting[0] != "--":
+        word = waiting.pop(0)
+        if word == "--context":
+            if not waiting:
+                raise KubectlError("error: flag needs an argument: --context")
+            context = waiting.pop(0)
+        elif word.startswith("--context="):
+            context = word.partition("=")[2]
+        else:
+            rest.append(word)
+    return context, rest + waiting
+
+
+@dataclass
+class Arguments:
+    """A parsed command line. `command` holds the words after `--`, and is None if there is no `--`."""
+
+    words: list[str] = field(default_factory=list)
+    flags: dict[str, list[str]] = field(default_factory=dict)
+    command: list[str] | None = None
+
+    def value(self, flag: str, default: str = "") -> str:
+        """Return a flag's value. The last one wins if the flag is repeated."""
+        return self.flags.get(flag, [default])[-1]
+
+    def is_on(self, flag: str, default: bool = False) -> bool:
+        """Return whether a switch is on."""
+        return self.value(flag, str(default).lower()) == "true"
+
+    def integer(self, flag: str, default: int) -> int:
+        """Return a flag's value as an integer."""
+        text = self.value(flag, str(default))
+        if not re.fullmatch(r"[+-]?[0-9]{1,18}", text):
+            problem = f'strconv.ParseInt: parsing "{text}": invalid syntax'
+            raise KubectlError(f'error: invalid argument "{text}" for "--{flag}" flag: {problem}')
+        return int(text)
+
+    @property
+    def namespace(self) -> str:
+        """The namespace that the command works in."""
+        return self.value("namespace") or "default"
+
+
+def parse_flags(verb: str, words: Sequence[str], allowed: Collection[str]) -> Arguments:
+    """Separate flags from other words. A flag that isn't in `allowed` is an error."""
+    parsed, waiting = Arguments(), list(words)
+    while waiting:
+        word = waiting.pop(0)
+        if word == "--":
+            parsed.command = waiting
+            break
+        if word == "-" or not word.startswith("-"):
+            parsed.words.append(word)
+            continue
+        value: str | None
+        if word.startswith("--"):
+            written, equals, rest = word.partition("=")
+            name, value = written[2:], rest if equals else None
+        else:
+            written, rest = word[:2], word[2:]
+            name, value = SHORT_FLAGS.get(word[1], ""), rest.removeprefix("=") if rest else None
+            if name in SWITCHES and rest and not rest.startswith("="):  # combined, as in -it
+                waiting.insert(0, f"-{rest}")
+                value = None
+        if name not in allowed:
+            raise KubectlError(
+                f"error: the flag {written} is not supported by kubedev's kubectl {verb}",
+                f"The supported flags are {describe_flags(allowed)}.",
+            )
+        if name in SWITCHES and value not in (None, "true", "false"):
+            raise KubectlError(f'error: invalid argument "{value}" for "--{name}" flag: use true or false')
+        if value is None and name not in SWITCHES and not waiting:
+            raise KubectlError(f"error: flag needs an argument: {written}")
+        if value is None:
+            value = "true" if name in SWITCHES else waiting.pop(0)
+        parsed.flags.setdefault(name, []).append(value)
+    return parsed
+
+
+def describe_flags(names: Collection[str]) -> str:
+    """List flags with their short forms."""
+    short = {name: f"-{letter}/" for letter, name in SHORT_FLAGS.items()}
+    return ", ".join(f"{short.get(name, '')}--{name}" for name in names)

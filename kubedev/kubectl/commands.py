@@ -1,0 +1,108 @@
+"""The table of supported commands, and `run`, which executes one."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from kubedev.cluster.simulation import ClusterError
+from kubedev.console import visible
+from kubedev.kubectl.client import Client, Cluster
+from kubedev.kubectl.command_line import Arguments, describe_flags, parse_flags, split_words, take_context
+from kubedev.kubectl.errors import KubectlError
+from kubedev.kubectl.verbs import apply, containers, delete, edit, read
+
+__all__ = ["COMMANDS", "Output", "run"]
+
+
+class Output(str):
+    """The text that a command printed. It is a normal string that a notebook displays without quotes."""
+
+    __slots__ = ()
+
+    def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
+        printer.text(str(self) if len(printer.stack) <= 1 else repr(self))
+
+
+@dataclass(frozen=True, slots=True)
+class Command:
+    """A command's implementation, its usage line, and the flags it accepts besides `--namespace` and `--help`."""
+
+    execute: Callable[[Client, Arguments, str], str]
+    usage: str
+    flags: str = ""
+
+
+SELECTORS = "selector field-selector all-namespaces"
+COMMANDS = {
+    "apply": Command(apply.apply, "-f FILE", "filename force"),
+    "get": Command(
+        read.get,
+        "TYPE [NAME...] [-o wide|yaml|json|name|jsonpath=...|custom-columns=...]",
+        f"output {SELECTORS} filename show-labels label-columns sort-by no-headers ignore-not-found",
+    ),
+    "describe": Command(read.describe, "TYPE [NAME...]", "selector all-namespaces filename show-events"),
+    "events": Command(read.events, "[--for TYPE/NAME]", "for types all-namespaces output no-headers"),
+    "delete": Command(
+        delete.delete,
+        "TYPE NAME... | TYPE --all | -f FILE",
+        f"filename all {SELECTORS} force grace-period now wait ignore-not-found",
+    ),
+    "logs": Command(containers.logs, "POD [-c CONTAINER]", "container all-containers previous tail"),
+    "exec": Command(containers.execute, "POD [-c CONTAINER] -- env", "container stdin tty"),
+    "label": Command(edit.label, "TYPE NAME... KEY=VALUE... KEY-...", "overwrite all selector"),
+    "taint": Command(
+        edit.taint, "node NAME... KEY[=VALUE]:EFFECT... KEY[:EFFECT]-...", "overwrite all selector"
+    ),
+    "cordon": Command(edit.cordon, "NODE...", "selector"),
+    "uncordon": Command(edit.uncordon, "NODE...", "selector"),
+    "api-resources": Command(read.api_resources, ""),
+}
+
+
+def run(cluster: Cluster, command: str | Sequence[str], stdin: str = "") -> Output:
+    """Run a kubectl command on a simulated cluster, and return what it prints without the final newline.
+
+    `command` is a command line such as `"get pods -o wide"`, or a list of its words. `stdin` is the manifest for
+    `-f -`. Raises KubectlError with kubectl's message if the command fails.
+    """
+    if not isinstance(stdin, str):
+        raise TypeError(f"stdin must be the text of a manifest, not {type(stdin).__name__}")
+    context, words = take_context(split_words(command) if isinstance(command, str) else command)
+    if context is not None:
+        raise KubectlError(
+            "error: --context only works with the %kubectl magic",
+            "In Python, call the kubectl method of the cluster that you want.",
+        )
+    verb = _take_verb(words)
+    if verb in ("", "help"):
+        return Output("\n".join(f"kubectl {name} {one.usage}".rstrip() for name, one in COMMANDS.items()))
+    if verb not in COMMANDS:
+        raise KubectlError(
+            f'error: the command "{verb}" is not supported by kubedev\'s kubectl',
+            f"The supported commands are {', '.join(COMMANDS)}.",
+        )
+    flags = [*COMMANDS[verb].flags.split(), "namespace", "help"]
+    arguments = parse_flags(verb, words, flags)
+    if arguments.is_on("help"):
+        return Output(f"Usage: kubectl {verb} {COMMANDS[verb].usage}\nFlags: {describe_flags(flags)}")
+    if stdin.strip() and "-" not in arguments.flags.get("filename", ()):
+        raise KubectlError(
+            "error: this command doesn't read its input, so the text below it would be ignored",
+            "Use -f - to read a manifest, as in %%kubectl apply -f -. For other commands, use %kubectl with one %.",
+        )
+    if arguments.command is not None and verb != "exec":
+        arguments.words += arguments.command
+    try:
+        output = COMMANDS[verb].execute(Client(cluster), arguments, stdin)
+    except ClusterError as error:
+        raise KubectlError(f"error: {error}") from None
+    return Output(visible(output).removesuffix("\n"))
+
+
+def _take_verb(words: list[str]) -> str:
+    """Remove the command's name from `words` and return it. The namespace flag may come before it."""
+    position = 0
+    while position < len(words) and words[position].startswith(("-n", "--namespace")):
+        position += 2 if words[position] in ("-n", "--namespace") else 1
+    verb = words.pop(position) if position < len(words) else ""
+    return "help" if verb in ("-h", "--help") else verb

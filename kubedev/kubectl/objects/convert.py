@@ -1,0 +1,245 @@
+"""Convert any object to JSON.
+
+Each conversion starts from the manifest that was applied, so fields that the simulator ignores are kept. Fields that
+the simulator reads or changes are then filled in from the live object.
+"""
+
+from kubedev import KUBERNETES_VERSION
+from kubedev.api.objects import Node, Pod
+from kubedev.api.types.cluster_objects import Namespace, PodDisruptionBudget, PriorityClass, Service, Workload
+from kubedev.api.types.resource_claims import (
+    ClaimSpec,
+    DeviceClass,
+    DeviceConfiguration,
+    ResourceClaim,
+    ResourceClaimTemplate,
+)
+from kubedev.api.types.resource_slices import Device, ResourceSlice
+from kubedev.api.types.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
+from kubedev.cluster.handlers.apiserver import grace_period
+from kubedev.cluster.recorder import KubernetesEvent, Recording, reference_to
+from kubedev.cluster.state import ClusterState
+from kubedev.cluster.store import Object
+from kubedev.kubectl.objects.pod_spec import pod_spec
+from kubedev.kubectl.objects.pod_status import conditions, pod_status
+from kubedev.kubectl.objects.values import EPOCH, Json, dig, node_selector, plain, timestamp, without_empty
+from kubedev.kubectl.objects.workloads import workload_body
+from kubedev.kubectl.resources import BY_KIND
+
+__all__ = ["event_to_json", "to_json"]
+
+NODE_INFO_FIELDS = (
+    *("architecture", "bootID", "containerRuntimeVersion", "kernelVersion", "kubeProxyVersion"),
+    *("kubeletVersion", "machineID", "operatingSystem", "osImage", "systemUUID"),
+)
+
+
+def to_json(obj: Object, state: ClusterState, recording: Recording) -> Json:
+    """Return an object as the API server would."""
+    kind = reference_to(obj).kind
+    manifest: Json = plain(getattr(obj, "manifest", {}))
+    header = {"apiVersion": BY_KIND[kind].api_version, "kind": kind}
+    header_and_metadata = {**header, "metadata": _metadata(obj, manifest, state, recording)}
+    match obj:
+        case Pod():
+            return {**header_and_metadata, "spec": pod_spec(obj), "status": pod_status(obj, state, recording)}
+        case Node():
+            return {**header_and_metadata, **_node(obj, manifest, state)}
+        case Workload():
+            return {**header_and_metadata, **workload_body(obj, state)}
+    return {**without_empty({**manifest, **_body(obj, manifest, state)}), **header_and_metadata}
+
+
+def _metadata(obj: Object, manifest: Json, state: ClusterState, recording: Recording) -> Json:
+    reference = reference_to(obj)
+    created = recording.created.get(reference, getattr(obj, "creation_timestamp", None) or 0.0)
+    metadata = {
+        **dig(manifest, "metadata", {}),
+        "name": obj.name,
+        "namespace": reference.namespace,
+        "creationTimestamp": timestamp(created),
+        "deletionTimestamp": timestamp(getattr(obj, "deletion_timestamp", None)),
+        "uid": getattr(obj, "uid", ""),
+        "resourceVersion": None,
+        "managedFields": None,
+    }
+    if not isinstance(obj, ResourceClaimTemplate):  # its labels are those of the claims that it creates
+        own = ("labels", "annotations", "finalizers")
+        metadata |= {name: plain(getattr(obj, name)) for name in own if hasattr(obj, name)}
+    if hasattr(obj, "owner_references"):
+        metadata["ownerReferences"] = plain(obj.owner_references)
+        for owner in metadata["ownerReferences"]:
+            if not owner["apiVersion"] and owner["kind"] in BY_KIND:
+                owner["apiVersion"] = BY_KIND[owner["kind"]].api_version
+    if isinstance(obj, Pod) and obj.deletion_timestamp is not None:
+        metadata["deletionGracePeriodSeconds"] = recording.grace_periods.get(obj.uid, grace_period(obj))
+    result: Json = without_empty(metadata)
+    return result
+
+
+def _node(node: Node, manifest: Json, state: ClusterState) -> Json:
+    spec = {**dig(manifest, "spec", {}), "taints": plain(node.taints), "unschedulable": node.unschedulable}
+    heartbeat = timestamp(state.silent.get(node.name, state.now))
+    status = {
+        "daemonEndpoints": {"kubeletEndpoint": {"Port": 0}},
+        **dig(manifest, "status", {}),
+        "capacity": plain(node.capacity),
+        "allocatable": plain(node.allocatable),
+        "conditions": [{"lastHeartbeatTime": heartbeat, **one} for one in conditions(node.conditions)],
+        "images": plain(node.images),
+    }
+    info = {
+        **dict.fromkeys(NODE_INFO_FIELDS, ""),
+        "architecture": node.labels.get("kubernetes.io/arch", ""),
+        "operatingSystem": node.labels.get("kubernetes.io/os", ""),
+        "kubeletVersion": KUBERNETES_VERSION,
+        **without_empty(dig(manifest, "status.nodeInfo", {})),
+    }
+    return {"spec": without_empty(spec), "status": {**without_empty(status), "nodeInfo": info}}
+
+
+def _body(obj: Object, manifest: Json, state: ClusterState) -> Json:
+    """Return the top-level fields of an object that replace those in its manifest."""
+    spec = dig(manifest, "spec", {})
+    match obj:
+        case Namespace():
+            return {"spec": {"finalizers": ["kubernetes"]}, "status": {"phase": "Active"}}
+        case PriorityClass():
+            default = obj.global_default or None
+            return {"value": obj.value, "globalDefault": default, "preemptionPolicy": obj.preemption_policy}
+        case Service():
+            ports = [
+                {"protocol": "TCP", "targetPort": dig(one, "port"), **one} for one in dig(spec, "ports", [])
+            ]
+            return {"spec": {"type": "ClusterIP", **spec, "ports": ports, "selector": plain(obj.selector)}}
+        case PodDisruptionBudget():
+            status = {**dig(manifest, "status", {}), "disruptionsAllowed": obj.disruptions_allowed}
+            return {"spec": {**spec, "selector": plain(obj.selector)}, "status": status}
+        case DeviceClass():
+            return {"spec": {"selectors": _selectors(obj.selectors), "config": _config(obj.config)}}
+        case ResourceClaimTemplate():
+            metadata = {"labels": plain(obj.labels), "annotations": plain(obj.annotations)}
+            return {"spec": {"metadata": metadata, "spec": _claim_spec(obj.spec)}}
+        case ResourceClaim():
+            return {"spec": _claim_spec(obj.spec), "status": _claim_status(obj)}
+        case ResourceSlice():
+            return {"spec": _slice_spec(obj)}
+        case StorageClass():
+            return {
+                "provisioner": obj.provisioner,
+                "reclaimPolicy": obj.reclaim_policy or "Delete",
+                "volumeBindingMode": obj.volume_binding_mode,
+            }
+        case PersistentVolume():
+            return {"spec": {**obj.sources, **spec, **_volume_spec(obj)}, "status": {"phase": obj.phase}}
+        case PersistentVolumeClaim():
+            return _volume_claim(obj, spec, state)
+    return {}
+
+
+def _selectors(expressions: tuple[str | None, ...]) -> list[Json]:
+    return [{"cel": {"expression": expression}} for expression in expressions]
+
+
+def _config(entries: tuple[DeviceConfiguration, ...]) -> list[Json]:
+    return [
+        {
+            "source": entry.source,
+            "requests": list(entry.requests),
+            "opaque": {"driver": entry.driver, "parameters": plain(entry.parameters)},
+        }
+        for entry in entries
+    ]
+
+
+def _claim_spec(spec: ClaimSpec) -> Json:
+    requests = [
+        {**plain(request), "selectors": _selectors(request.selectors), "count": request.count or None}
+        for request in spec.requests
+    ]
+    devices = {"requests": requests, "constraints": plain(spec.constraints), "config": _config(spec.config)}
+    return {"devices": devices}
+
+
+def _claim_status(claim: ResourceClaim) -> Json:
+    status: Json = {"reservedFor": plain(claim.reserved_for)}
+    if allocation := claim.allocation:
+        status["allocation"] = {
+            "devices": {"results": plain(allocation.devices), "config": _config(allocation.config)},
+            "nodeSelector": node_selector(allocation.node_selector),
+        }
+    return status
+
+
+def _slice_spec(resource_slice: ResourceSlice) -> Json:
+    return {
+        "driver": resource_slice.driver,
+        "pool": plain(resource_slice.pool),
+        "nodeName": resource_slice.node_name,
+        "allNodes": resource_slice.all_nodes,
+        "nodeSelector": node_selector(resource_slice.node_selector),
+        "devices": [_device(device) for device in resource_slice.devices],
+    }
+
+
+def _device(device: Device) -> Json:
+    if device.basic is None:
+        return {"name": device.name}
+    attributes = {name: {one.kind: one.value} for name, one in device.basic.attributes.items()}
+    capacity = {name: {"value": plain(amount)} for name, amount in device.basic.capacity.items()}
+    return {"name": device.name, "basic": {"attributes": attributes or None, "capacity": capacity or None}}
+
+
+def _volume_spec(volume: PersistentVolume) -> Json:
+    claim, affinity = volume.claim_ref, node_selector(volume.node_affinity)
+    return {
+        "accessModes": list(volume.access_modes),
+        "capacity": {"storage": plain(volume.storage)},
+        "claimRef": claim and {"apiVersion": "v1", "kind": "PersistentVolumeClaim", **plain(claim)},
+        "nodeAffinity": affinity and {"required": affinity},
+        "persistentVolumeReclaimPolicy": volume.reclaim_policy or "Retain",
+        "storageClassName": volume.storage_class_name,
+        "volumeMode": volume.volume_mode,
+    }
+
+
+def _volume_claim(claim: PersistentVolumeClaim, written: Json, state: ClusterState) -> Json:
+    spec = {
+        **written,
+        "accessModes": list(claim.access_modes),
+        "resources": {**dig(written, "resources", {}), "requests": {"storage": plain(claim.storage)}},
+        "storageClassName": claim.storage_class_name,
+        "volumeMode": claim.volume_mode,
+        "volumeName": claim.volume_name,
+    }
+    status: Json = {"phase": claim.phase or "Pending"}
+    if claim.phase == "Bound" and (volume := state.store.storage.volumes.get(claim.volume_name)):
+        status |= {"accessModes": list(volume.access_modes), "capacity": {"storage": plain(volume.storage)}}
+    return {"spec": spec, "status": status}
+
+
+def event_to_json(event: KubernetesEvent) -> Json:
+    """Return an Event as the API server would."""
+    about, first = event.about, timestamp(event.first_time)
+    nanoseconds = int(EPOCH + event.first_time) * 10**9 + event.number
+    involved = {"apiVersion": BY_KIND[about.kind].api_version, **plain(about), "fieldPath": event.field_path}
+    return {
+        "apiVersion": "v1",
+        "kind": "Event",
+        "metadata": {
+            "name": f"{about.name}.{nanoseconds:x}",
+            "namespace": about.namespace or "default",
+            "creationTimestamp": first,
+        },
+        "involvedObject": without_empty(involved),
+        "type": event.type,
+        "reason": event.reason,
+        "message": event.message,
+        "source": without_empty({"component": event.component, "host": event.host}),
+        "reportingComponent": event.component,
+        "reportingInstance": event.host,
+        "count": event.count,
+        "eventTime": None,
+        "firstTimestamp": first,
+        "lastTimestamp": timestamp(event.last_time),
+    }

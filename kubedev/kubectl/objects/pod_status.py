@@ -1,0 +1,112 @@
+"""A pod's status, including the state of each container.
+
+Go: `pkg/kubelet/kubelet_pods.go: generateAPIPodStatus, convertToAPIContainerStatuses`.
+"""
+
+from collections.abc import Iterable
+
+from kubedev.api.objects import Condition, Container, Pod
+from kubedev.api.qos import get_pod_qos
+from kubedev.cluster.recorder import ContainerRun, Recording
+from kubedev.cluster.state import ClusterState
+from kubedev.core.capacity import allocated_resources_status
+from kubedev.kubectl.objects.values import Json, plain, timestamp, without_empty
+from kubedev.kubelet.pods import PodRecord, held_back
+
+__all__ = ["conditions", "pod_status"]
+
+
+def conditions(found: Iterable[Condition]) -> list[Json]:
+    """Return the conditions of a pod or a node."""
+    return [
+        without_empty({**plain(one), "lastTransitionTime": timestamp(one.last_transition_time)})
+        for one in found
+    ]
+
+
+def pod_status(pod: Pod, state: ClusterState, recording: Recording) -> Json:
+    """Return a pod's status as the API server has it."""
+    finished = pod.phase in ("Succeeded", "Failed")
+    status: Json = {
+        "phase": pod.phase or "Pending",
+        # While a pod is active, the simulator keeps the reason why a container is waiting in these two fields.
+        "reason": pod.reason if finished else "",
+        "message": pod.message if finished else "",
+        "nominatedNodeName": "" if pod.node_name else pod.nominated_node_name,
+        "qosClass": get_pod_qos(pod).qos_class,
+        "startTime": timestamp(pod.start_time),
+        "resourceClaimStatuses": [
+            {"name": name, "resourceClaimName": claim} for name, claim in pod.resource_claim_statuses.items()
+        ],
+    }
+    if pod.node_name in state.silent:  # the API server still has the kubelet's last report
+        state = recording.last_heard.get(pod.node_name, state)
+    if pod.start_time is not None and pod.node_name in state.kubelets and not (finished and pod.reason):
+        for key, containers in (
+            ("initContainerStatuses", pod.init_containers),
+            ("containerStatuses", pod.containers),
+        ):
+            status[key] = [_container_status(pod, container, state, recording) for container in containers]
+    status = without_empty(status)
+    if pod.conditions:
+        status["conditions"] = [{"lastProbeTime": None, **one} for one in conditions(pod.conditions)]
+    for container_status in (*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())):
+        container_status["imageID"] = ""
+    return status
+
+
+def _container_status(pod: Pod, container: Container, state: ClusterState, recording: Recording) -> Json:
+    kubelet = state.kubelets[pod.node_name]
+    record = kubelet.pods.get(pod.uid) or PodRecord(pod)
+    process = state.containers.get((pod.uid, container.name))
+    attempt = process.attempt if process else 0
+    runs = {run.attempt: run for run in recording.runs.get((pod.uid, container.name), ())}
+    run = runs.get(attempt, ContainerRun(attempt, state.now))
+    previous = _terminated(runs[attempt - 1]) if attempt - 1 in runs else {}
+    backing_off = held_back(record, state.now) if record.reason == "CrashLoopBackOff" else None
+
+    current: Json
+    if process is not None and process.phase == "running":
+        current = {"running": {"startedAt": timestamp(run.started)}}
+    elif record.reason == "CreateContainerConfigError" and record.waiting_for == container.name:
+        current = {"waiting": {"reason": record.reason, "message": record.message}}
+    elif process is None or process.phase == "created":
+        current = {"waiting": {"reason": "PodInitializing" if pod.init_containers else "ContainerCreating"}}
+    elif backing_off and backing_off[0] == container.name:
+        current, previous = (
+            {"waiting": {"reason": record.reason, "message": record.message}},
+            _terminated(run),
+        )
+    else:
+        current = _terminated(run)
+
+    running = "running" in current
+    runs_once = container in pod.init_containers and not container.restartable
+    health = allocated_resources_status(kubelet.devices, pod.uid, container.name)
+    return {
+        "name": container.name,
+        "image": container.image,
+        "state": current,
+        "lastState": previous,
+        "ready": "terminated" in current and run.exit_code == 0 if runs_once else running,
+        "started": running,
+        "restartCount": attempt,
+        "allocatedResourcesStatus": [
+            {
+                "name": name,
+                "resources": [{"resourceID": one, "health": value} for one, value in devices.items()],
+            }
+            for name, devices in health.items()
+        ],
+    }
+
+
+def _terminated(run: ContainerRun) -> Json:
+    return {
+        "terminated": {
+            "exitCode": run.exit_code,
+            "reason": "Error" if run.exit_code else "Completed",
+            "startedAt": timestamp(run.started),
+            "finishedAt": timestamp(run.finished),
+        }
+    }

@@ -1,0 +1,96 @@
+"""Helpers for building and reading objects in Kubernetes' JSON form."""
+
+import dataclasses
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from typing import Any
+
+from kubedev.api.quantity import Quantity
+from kubedev.api.selectors import PREFERRED, REQUIRED, NodeAffinity, NodeSelectorTerm
+
+__all__ = ["EPOCH", "Json", "dig", "node_selector", "plain", "seconds_of", "timestamp", "without_empty"]
+
+Json = dict[str, Any]
+
+EPOCH = datetime(2025, 1, 1, tzinfo=UTC).timestamp()
+"""The date at which the simulated clock reads zero."""
+
+FIELD_NAMES = {"host_ip": "hostIP", "required": REQUIRED, "preferred": PREFERRED}
+OMITTED_IF_FALSE = frozenset(
+    (
+        "hostNetwork",
+        "hostPID",
+        "hostIPC",
+        "readOnly",
+        "stdin",
+        "stdinOnce",
+        "tty",
+        "unschedulable",
+        "allNodes",
+    )
+)
+OMITTED_IF_EMPTY = frozenset(("labels", "annotations", "nodeSelector", "matchLabels", "requests", "limits"))
+KEPT_AS_WRITTEN = frozenset(
+    ("labels", "annotations", "nodeSelector", "matchLabels", "parameters", "attributes")
+)
+
+
+def timestamp(seconds: float | None) -> str | None:
+    """Format a reading of the simulated clock. A real date, which a manifest may contain, stays as it is."""
+    if seconds is None:
+        return None
+    moment = min(seconds + EPOCH if seconds < 1e9 else seconds, 253402300799)  # the end of the year 9999
+    return datetime.fromtimestamp(moment, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+
+
+def seconds_of(stamp: str) -> float:
+    """Convert a timestamp back to a reading of the simulated clock."""
+    return datetime.fromisoformat(stamp).timestamp() - EPOCH
+
+
+def dig(value: Any, path: str, default: Any = None) -> Any:
+    """Return the field at a dotted path, or `default` if it is missing."""
+    for key in path.split("."):
+        value = value.get(key) if isinstance(value, Mapping) else None
+    return default if value is None else value
+
+
+def plain(value: Any) -> Any:
+    """Return a JSON copy of a value. Dataclass fields get camelCase names, and quantities become strings."""
+    if isinstance(value, Quantity):
+        return value.canonical()
+    if isinstance(value, Mapping):
+        return {key: plain(item) for key, item in value.items()}
+    if isinstance(value, list | tuple):
+        return [plain(item) for item in value]
+    if not dataclasses.is_dataclass(value):
+        return value
+    fields = {_camel_case(one.name): plain(getattr(value, one.name)) for one in dataclasses.fields(value)}
+    if isinstance(value, NodeAffinity):
+        fields[REQUIRED] = node_selector(value.required)
+    return fields
+
+
+def node_selector(terms: tuple[NodeSelectorTerm, ...] | None) -> Json | None:
+    """Return a node selector with these terms."""
+    return None if terms is None else without_empty({"nodeSelectorTerms": plain(terms)})
+
+
+def without_empty(value: Any) -> Any:
+    """Remove the empty fields that the API server leaves out of its responses."""
+    if isinstance(value, list):
+        return [without_empty(item) for item in value]
+    if not isinstance(value, dict):
+        return value
+    return {
+        key: item if key in KEPT_AS_WRITTEN else without_empty(item)
+        for key, item in value.items()
+        if item not in (None, "", [])
+        and not (item is False and key in OMITTED_IF_FALSE)
+        and not (item == {} and key in OMITTED_IF_EMPTY)
+    }
+
+
+def _camel_case(name: str) -> str:
+    first, *rest = name.split("_")
+    return FIELD_NAMES.get(name) or first + "".join(word.title() for word in rest)

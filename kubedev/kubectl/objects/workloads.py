@@ -1,0 +1,85 @@
+"""Deployments, Jobs, DaemonSets and other workloads. Their status is computed from their pods."""
+
+from kubedev.api.objects import Pod
+from kubedev.api.types.cluster_objects import Workload
+from kubedev.api.types.workloads import pod_from_template, template_path
+from kubedev.cluster.controllers.daemon_placement import should_run
+from kubedev.cluster.state import ClusterState
+from kubedev.kubectl.objects.pod_spec import template_spec
+from kubedev.kubectl.objects.values import Json, dig, plain
+
+__all__ = ["owned_pods", "workload_body"]
+
+SPEC_DEFAULTS: dict[str, Json] = {
+    "Deployment": {
+        "replicas": 1,
+        "progressDeadlineSeconds": 600,
+        "revisionHistoryLimit": 10,
+        "strategy": {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": "25%", "maxUnavailable": "25%"}},
+    },
+    "DaemonSet": {
+        "revisionHistoryLimit": 10,
+        "updateStrategy": {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}},
+    },
+    "StatefulSet": {"replicas": 1, "podManagementPolicy": "OrderedReady", "revisionHistoryLimit": 10},
+    "ReplicaSet": {"replicas": 1},
+    "ReplicationController": {"replicas": 1},
+    "Job": {"parallelism": 1, "backoffLimit": 6, "completionMode": "NonIndexed", "suspend": False},
+    "CronJob": {"concurrencyPolicy": "Allow", "suspend": False},
+}
+
+
+def owned_pods(workload: Workload, state: ClusterState) -> list[Pod]:
+    """Return the pods that a workload created."""
+    return [
+        pod
+        for pod in state.store.pods.values()
+        if pod.namespace == workload.namespace
+        and any((owner.kind, owner.name) == (workload.kind, workload.name) for owner in pod.owner_references)
+    ]
+
+
+def workload_body(workload: Workload, state: ClusterState) -> Json:
+    """Return the spec and the status of a workload."""
+    written = plain(dig(workload.manifest, "spec", {}))
+    spec = {
+        **plain(SPEC_DEFAULTS[workload.kind]),
+        **{key: one for key, one in written.items() if one is not None},
+    }
+    if workload.kind == "Job" and not written.keys() & {"parallelism", "completions"}:
+        spec["completions"] = 1
+    if template := dig({"spec": spec}, template_path(workload)):
+        template["spec"] = template_spec(pod_from_template(workload, 0))
+        template["metadata"] = {"creationTimestamp": None, **(template.get("metadata") or {})}
+    return {"spec": spec, "status": _status(workload, state)}
+
+
+def _status(workload: Workload, state: ClusterState) -> Json:
+    pods = owned_pods(workload, state)
+    active = [
+        pod for pod in pods if pod.phase not in ("Succeeded", "Failed") and pod.deletion_timestamp is None
+    ]
+    ready = sum((one.type, one.status) == ("Ready", "True") for pod in active for one in pod.conditions)
+    if workload.kind == "DaemonSet":
+        return {
+            "desiredNumberScheduled": sum(should_run(workload, node) for node in state.store.nodes.values()),
+            "currentNumberScheduled": len(active),
+            "updatedNumberScheduled": len(active),
+            "numberReady": ready,
+            "numberAvailable": ready,
+            "numberMisscheduled": 0,
+        }
+    if workload.kind == "CronJob":
+        return {}
+    if workload.kind == "Job":
+        phases = [pod.phase for pod in pods]
+        counts = {
+            "active": len(active),
+            "succeeded": phases.count("Succeeded"),
+            "failed": phases.count("Failed"),
+        }
+        return {"ready": ready, **{name: count for name, count in counts.items() if count}}
+    counts = {"readyReplicas": ready, "availableReplicas": ready}
+    if workload.kind in ("Deployment", "StatefulSet"):
+        counts["updatedReplicas"] = len(active)
+    return {"replicas": len(active), **{name: count for name, count in counts.items() if count}}

@@ -1,0 +1,117 @@
+"""`kubectl describe node`. Go: `k8s.io/kubectl/pkg/describe/describe.go: describeNode, describeNodeResource`."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import reduce
+
+from kubedev.api.objects import Container, Pod, ResourceList
+from kubedev.api.quantity import Quantity
+from kubedev.api.requests import add_lists, pod_requests
+from kubedev.kubectl.objects.values import Json, dig
+from kubedev.kubectl.printers.describe import labels_and_annotations, multiline
+from kubedev.kubectl.printers.tables import node_roles
+from kubedev.kubectl.printers.text import age, date, quantity
+
+__all__ = ["describe_node"]
+
+STANDARD_RESOURCES = ("cpu", "memory", "ephemeral-storage")
+SYSTEM_INFO = {
+    "Machine ID": "machineID",
+    "System UUID": "systemUUID",
+    "Boot ID": "bootID",
+    "Kernel Version": "kernelVersion",
+    "OS Image": "osImage",
+    "Operating System": "operatingSystem",
+    "Architecture": "architecture",
+    "Container Runtime Version": "containerRuntimeVersion",
+    "Kubelet Version": "kubeletVersion",
+    "Kube-Proxy Version": "kubeProxyVersion",
+}
+
+
+def describe_node(node: Json, pods: Sequence[Json], heartbeat: str | None, now: float) -> Iterator[str]:
+    """Yield the description of a node, up to its Events.
+
+    `pods` are the node's pods that haven't terminated, and `heartbeat` is when its kubelet last renewed its lease.
+    """
+    name, spec, status = node["metadata"]["name"], node["spec"], node["status"]
+    yield f"Name:\t{name}"
+    yield f"Roles:\t{node_roles(node)}"
+    yield from labels_and_annotations(node)
+    yield f"CreationTimestamp:\t{date(node['metadata']['creationTimestamp'])}"
+    taints = sorted(spec.get("taints", ()), key=lambda taint: f"{taint['effect']},{taint['key']}")
+    yield from multiline("Taints", map(_taint, taints))
+    yield f"Unschedulable:\t{str(spec.get('unschedulable', False)).lower()}"
+    yield f"Lease:\n  HolderIdentity:\t{name}\n  AcquireTime:\t<unset>\n  RenewTime:\t{date(heartbeat)}"
+    if "conditions" in status:
+        yield "Conditions:\n  Type\tStatus\tLastHeartbeatTime\tLastTransitionTime\tReason\tMessage"
+        yield "  ----\t------\t-----------------\t------------------\t------\t-------"
+    for condition in status.get("conditions", ()):
+        times = date(condition.get("lastHeartbeatTime")), date(condition.get("lastTransitionTime"))
+        cells = (
+            condition["type"],
+            condition["status"],
+            *times,
+            condition.get("reason", ""),
+            condition.get("message", ""),
+        )
+        yield "  " + " \t".join(cells)
+    yield "Addresses:"
+    yield from (f"  {dig(one, 'type')}:\t{dig(one, 'address')}" for one in status.get("addresses", ()))
+    for key in ("capacity", "allocatable"):
+        if status.get(key):
+            yield f"{key.title()}:"
+            yield from (f"  {resource}:\t{amount}" for resource, amount in sorted(status[key].items()))
+    yield "System Info:"
+    yield from (f"  {title}:\t{status['nodeInfo'][key]}" for title, key in SYSTEM_INFO.items())
+    if "podCIDR" in spec:
+        yield f"PodCIDR:\t{spec['podCIDR']}\nPodCIDRs:\t{','.join(spec.get('podCIDRs', [spec['podCIDR']]))}"
+    if "providerID" in spec:
+        yield f"ProviderID:\t{spec['providerID']}"
+    yield from _resources(status.get("allocatable") or status.get("capacity", {}), pods, now)
+
+
+def _taint(taint: Json) -> str:
+    value = f"={taint['value']}" if "value" in taint else ""
+    return f"{taint['key']}{value}:{taint['effect']}"
+
+
+def _resources(allocatable: Json, pods: Sequence[Json], now: float) -> Iterator[str]:
+    def share(amounts: ResourceList, name: str) -> str:
+        amount, total = amounts.get(name, Quantity()), quantity(allocatable, name).milli_value()
+        return f"{amount.canonical()} ({int(amount.milli_value() / total * 100) if total else 0}%)"
+
+    yield f"Non-terminated Pods:\t({len(pods)} in total)"
+    yield "  Namespace\tName\t\tCPU Requests\tCPU Limits\tMemory Requests\tMemory Limits\tAge"
+    yield "  ---------\t----\t\t------------\t----------\t---------------\t-------------\t---"
+    amounts = [_requests_and_limits(Pod.parse(pod)) for pod in pods]
+    for pod, both in zip(pods, amounts, strict=True):
+        metadata = pod["metadata"]
+        shares = "\t".join(share(one, name) for name in ("cpu", "memory") for one in both)
+        yield f"  {metadata['namespace']}\t{metadata['name']}\t\t{shares}\t{age(metadata['creationTimestamp'], now)}"
+
+    yield "Allocated resources:\n  (Total limits may be over 100 percent, i.e., overcommitted.)"
+    yield "  Resource\tRequests\tLimits\n  --------\t--------\t------"
+    nothing: ResourceList = {}
+    requests, limits = (reduce(add_lists, (both[side] for both in amounts), nothing) for side in (0, 1))
+    huge_pages = sorted(name for name in allocatable if name.startswith("hugepages-"))
+    for name in (*STANDARD_RESOURCES, *huge_pages):
+        yield f"  {name}\t{share(requests, name)}\t{share(limits, name)}"
+    for name in sorted(allocatable.keys() - {*STANDARD_RESOURCES, *huge_pages, "pods"}):
+        yield f"  {name}\t{requests.get(name, Quantity()).canonical()}\t{limits.get(name, Quantity()).canonical()}"
+
+
+def _requests_and_limits(pod: Pod) -> tuple[ResourceList, ResourceList]:
+    """Return a pod's totals. Limits add up like requests, except that overhead only adds to an existing limit."""
+
+    def limits_as_requests(containers: tuple[Container, ...]) -> tuple[Container, ...]:
+        return tuple(replace(container, requests=container.limits) for container in containers)
+
+    limited = {name for one in (*pod.init_containers, *pod.containers) for name in one.limits}
+    swapped = replace(
+        pod,
+        containers=limits_as_requests(pod.containers),
+        init_containers=limits_as_requests(pod.init_containers),
+        overhead={name: amount for name, amount in pod.overhead.items() if name in limited},
+    )
+    return pod_requests(pod), pod_requests(swapped)

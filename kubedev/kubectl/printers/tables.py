@@ -1,0 +1,291 @@
+"""The columns that `kubectl get` shows for each kind of object.
+
+Go: `pkg/printers/internalversion/printers.go`.
+"""
+
+from collections.abc import Callable
+
+from kubedev.kubectl.objects.values import Json, dig
+from kubedev.kubectl.printers.pod_columns import pod_columns, pod_wide_columns
+from kubedev.kubectl.printers.text import NONE, age, format_labels, format_selector
+
+__all__ = ["columns", "event_interval", "event_source", "node_roles"]
+
+Columns = tuple[Json, Json]
+"""The default columns and the ones that `-o wide` adds, each as a dict from heading to cell."""
+
+ACCESS_MODES = {
+    "ReadWriteOnce": "RWO",
+    "ReadOnlyMany": "ROX",
+    "ReadWriteMany": "RWX",
+    "ReadWriteOncePod": "RWOP",
+}
+UNSET, UNKNOWN = "<unset>", "<unknown>"
+
+
+def columns(obj: Json, now: float, wide: bool) -> Json:
+    """Return an object's row as a dict from heading to cell."""
+    default, extra = PRINTERS.get(obj["kind"], lambda _obj, _now: ({}, {}))(obj, now)
+    name = obj["metadata"]["name"]
+    if obj["kind"] == "Event":
+        return extra if wide else default
+    if "CREATED AT" not in default:
+        default = {**default, "AGE": age(obj["metadata"]["creationTimestamp"], now)}
+    return {"NAME": name, **default, **(extra if wide else {})}
+
+
+def node_roles(node: Json) -> str:
+    """Return the roles that a node's labels give it."""
+    labels, prefix = dig(node, "metadata.labels", {}), "node-role.kubernetes.io/"
+    roles = {key.removeprefix(prefix) for key in labels if key.startswith(prefix)}
+    return ",".join(sorted((roles | {labels.get("kubernetes.io/role", "")}) - {""})) or NONE
+
+
+def event_source(event: Json) -> str:
+    """Return the component that reported an Event, and its node."""
+    return ", ".join(filter(None, (dig(event, "source.component"), dig(event, "source.host"))))
+
+
+def event_interval(event: Json, now: float) -> str:
+    """Return when an Event last occurred, and how often if it was repeated."""
+    last, first = age(event["lastTimestamp"], now), age(event["firstTimestamp"], now)
+    return f"{last} (x{event['count']} over {first})" if event["count"] > 1 else last
+
+
+def _node(node: Json, _now: float) -> Columns:
+    ready = next(
+        (one["status"] for one in dig(node, "status.conditions", []) if one["type"] == "Ready"), None
+    )
+    status = "Unknown" if ready is None else "Ready" if ready == "True" else "NotReady"
+    addresses = {dig(one, "type"): dig(one, "address") for one in reversed(dig(node, "status.addresses", []))}
+    info = node["status"]["nodeInfo"]
+    return {
+        "STATUS": f"{status},SchedulingDisabled" if dig(node, "spec.unschedulable") else status,
+        "ROLES": node_roles(node),
+        "AGE": "",
+        "VERSION": info["kubeletVersion"],
+    }, {
+        "INTERNAL-IP": addresses.get("InternalIP", NONE),
+        "EXTERNAL-IP": addresses.get("ExternalIP", NONE),
+        "OS-IMAGE": info["osImage"] or UNKNOWN,
+        "KERNEL-VERSION": info["kernelVersion"] or UNKNOWN,
+        "CONTAINER-RUNTIME": info["containerRuntimeVersion"] or UNKNOWN,
+    }
+
+
+def _event(event: Json, now: float) -> Columns:
+    about = event["involvedObject"]
+    start = {
+        "LAST SEEN": age(event["lastTimestamp"], now),
+        "TYPE": event["type"],
+        "REASON": event["reason"],
+        "OBJECT": f"{about['kind'].lower()}/{about['name']}",
+    }
+    return {**start, "MESSAGE": event["message"].strip()}, {
+        **start,
+        "SUBOBJECT": about.get("fieldPath", ""),
+        "SOURCE": event_source(event),
+        "MESSAGE": event["message"].strip(),
+        "FIRST SEEN": age(event["firstTimestamp"], now),
+        "COUNT": event["count"],
+        "NAME": event["metadata"]["name"],
+    }
+
+
+def _workload(obj: Json, _now: float) -> Columns:
+    spec, kind = obj["spec"], obj["kind"]
+
+    def count(name: str) -> int:
+        return int(obj["status"].get(name, 0))
+
+    job = dig(spec, "jobTemplate.spec", spec)
+    containers = dig(job, "template.spec.containers", [])
+    selector = job.get("selector")
+    wide = {
+        "CONTAINERS": ",".join(one["name"] for one in containers),
+        "IMAGES": ",".join(one.get("image", "") for one in containers),
+        "SELECTOR": format_labels(selector) if kind == "ReplicationController" else format_selector(selector),
+    }
+    ready = f"{count('readyReplicas')}/{spec.get('replicas')}"
+    if kind == "Deployment":
+        return {
+            "READY": ready,
+            "UP-TO-DATE": count("updatedReplicas"),
+            "AVAILABLE": count("availableReplicas"),
+        }, wide
+    if kind == "StatefulSet":
+        del wide["SELECTOR"]
+        return {"READY": ready}, wide
+    if kind == "DaemonSet":
+        return {
+            "DESIRED": count("desiredNumberScheduled"),
+            "CURRENT": count("currentNumberScheduled"),
+            "READY": count("numberReady"),
+            "UP-TO-DATE": count("updatedNumberScheduled"),
+            "AVAILABLE": count("numberAvailable"),
+            "NODE SELECTOR": format_labels(dig(spec, "template.spec.nodeSelector")),
+        }, wide
+    if kind == "CronJob":
+        return {
+            "SCHEDULE": spec.get("schedule", ""),
+            "TIMEZONE": spec.get("timeZone", NONE),
+            "SUSPEND": spec["suspend"],
+            "ACTIVE": 0,
+            "LAST SCHEDULE": NONE,
+        }, wide
+    if kind == "Job":
+        return _job(obj, count("succeeded"), _now), wide
+    return {"DESIRED": spec["replicas"], "CURRENT": count("replicas"), "READY": count("readyReplicas")}, wide
+
+
+def _job(job: Json, succeeded: int, now: float) -> Json:
+    spec = job["spec"]
+    parallel = f"1 of {spec['parallelism']}" if spec["parallelism"] > 1 else "1"
+    complete = succeeded >= spec.get("completions", 1)
+    return {
+        "STATUS": "Complete" if complete else "Suspended" if spec["suspend"] else "Running",
+        "COMPLETIONS": f"{succeeded}/{spec.get('completions', parallel)}",
+        "DURATION": "" if spec["suspend"] else age(job["metadata"]["creationTimestamp"], now),
+    }
+
+
+def _service(service: Json, _now: float) -> Columns:
+    spec = service["spec"]
+    ports = ",".join(f"{port.get('port')}/{port['protocol']}" for port in spec.get("ports", ()))
+    return {
+        "TYPE": spec["type"],
+        "CLUSTER-IP": spec.get("clusterIP", NONE),
+        "EXTERNAL-IP": "<pending>" if spec["type"] == "LoadBalancer" else spec.get("externalName", NONE),
+        "PORT(S)": ports or NONE,
+    }, {"SELECTOR": format_labels(spec.get("selector"))}
+
+
+def _disruption_budget(budget: Json, _now: float) -> Columns:
+    return {
+        "MIN AVAILABLE": dig(budget, "spec.minAvailable", "N/A"),
+        "MAX UNAVAILABLE": dig(budget, "spec.maxUnavailable", "N/A"),
+        "ALLOWED DISRUPTIONS": dig(budget, "status.disruptionsAllowed", 0),
+    }, {}
+
+
+def _priority_class(obj: Json, _now: float) -> Columns:
+    return {
+        "VALUE": obj["value"],
+        "GLOBAL-DEFAULT": _boolean(obj.get("globalDefault")),
+        "AGE": "",
+        "PREEMPTIONPOLICY": obj["preemptionPolicy"],
+    }, {}
+
+
+def _resource_claim(claim: Json, _now: float) -> Columns:
+    paths = {"deleted": "metadata.deletionTimestamp", "allocated": "status.allocation"}
+    states = [state for state, path in paths.items() if dig(claim, path)]
+    states += ["reserved"] if dig(claim, "status.reservedFor") else []
+    return {"STATE": ",".join(states) or "pending"}, {}
+
+
+def _resource_slice(obj: Json, _now: float) -> Columns:
+    spec = obj["spec"]
+    return {
+        "NODE": spec.get("nodeName", ""),
+        "DRIVER": dig(spec, "driver"),
+        "POOL": dig(spec, "pool.name"),
+    }, {}
+
+
+def _volume_claim(claim: Json, _now: float) -> Columns:
+    return {
+        "STATUS": "Terminating" if dig(claim, "metadata.deletionTimestamp") else claim["status"]["phase"],
+        "VOLUME": dig(claim, "spec.volumeName", ""),
+        "CAPACITY": dig(claim, "status.capacity.storage", "0" if dig(claim, "spec.volumeName") else ""),
+        "ACCESS MODES": _access_modes(dig(claim, "status.accessModes", [])),
+        "STORAGECLASS": dig(claim, "spec.storageClassName", ""),
+        "VOLUMEATTRIBUTESCLASS": dig(claim, "spec.volumeAttributesClassName", UNSET),
+    }, {"VOLUMEMODE": claim["spec"]["volumeMode"]}
+
+
+def _volume(volume: Json, _now: float) -> Columns:
+    spec, claim = volume["spec"], dig(volume, "spec.claimRef")
+    return {
+        "CAPACITY": dig(spec, "capacity.storage", "0"),
+        "ACCESS MODES": _access_modes(spec.get("accessModes", [])),
+        "RECLAIM POLICY": spec["persistentVolumeReclaimPolicy"],
+        "STATUS": dig(volume, "status.phase", "Pending"),
+        "CLAIM": f"{claim.get('namespace', '')}/{claim.get('name', '')}" if claim else "",
+        "STORAGECLASS": spec.get("storageClassName", ""),
+        "VOLUMEATTRIBUTESCLASS": spec.get("volumeAttributesClassName", UNSET),
+        "REASON": "",
+    }, {"VOLUMEMODE": spec["volumeMode"]}
+
+
+def _storage_class(obj: Json, _now: float) -> Columns:
+    default = (
+        dig(obj, "metadata.annotations", {}).get("storageclass.kubernetes.io/is-default-class") == "true"
+    )
+    return {
+        "NAME": obj["metadata"]["name"] + (" (default)" if default else ""),
+        "PROVISIONER": obj.get("provisioner", ""),
+        "RECLAIMPOLICY": obj["reclaimPolicy"],
+        "VOLUMEBINDINGMODE": obj.get("volumeBindingMode", "Immediate"),
+        "ALLOWVOLUMEEXPANSION": _boolean(obj.get("allowVolumeExpansion")),
+    }, {}
+
+
+def _csi_driver(driver: Json, _now: float) -> Columns:
+    audiences = ",".join(dig(one, "audience", "") for one in dig(driver, "spec.tokenRequests", []))
+    return {
+        "ATTACHREQUIRED": _boolean(dig(driver, "spec.attachRequired", True)),
+        "PODINFOONMOUNT": _boolean(dig(driver, "spec.podInfoOnMount")),
+        "STORAGECAPACITY": _boolean(dig(driver, "spec.storageCapacity")),
+        "TOKENREQUESTS": audiences or UNSET,
+        "REQUIRESREPUBLISH": _boolean(dig(driver, "spec.requiresRepublish")),
+        "MODES": ",".join(dig(driver, "spec.volumeLifecycleModes", ["Persistent"])),
+    }, {}
+
+
+def _volume_attachment(obj: Json, _now: float) -> Columns:
+    return {
+        "ATTACHER": dig(obj, "spec.attacher", ""),
+        "PV": dig(obj, "spec.source.persistentVolumeName", ""),
+        "NODE": dig(obj, "spec.nodeName", ""),
+        "ATTACHED": _boolean(dig(obj, "status.attached")),
+    }, {}
+
+
+def _access_modes(modes: list[str]) -> str:
+    return ",".join(short for mode, short in ACCESS_MODES.items() if mode in modes)
+
+
+def _boolean(value: object) -> str:
+    return "true" if value else "false"
+
+
+WORKLOADS = (
+    "Deployment",
+    "ReplicaSet",
+    "ReplicationController",
+    "StatefulSet",
+    "DaemonSet",
+    "Job",
+    "CronJob",
+)
+PRINTERS: dict[str, Callable[[Json, float], Columns]] = {
+    "Pod": lambda pod, now: (pod_columns(pod, now), pod_wide_columns(pod)),
+    "Node": _node,
+    "Event": _event,
+    "Namespace": lambda namespace, _: ({"STATUS": namespace["status"]["phase"]}, {}),
+    **dict.fromkeys(WORKLOADS, _workload),
+    "Service": _service,
+    "PodDisruptionBudget": _disruption_budget,
+    "PriorityClass": _priority_class,
+    "ResourceClaim": _resource_claim,
+    "ResourceSlice": _resource_slice,
+    "PersistentVolumeClaim": _volume_claim,
+    "PersistentVolume": _volume,
+    "StorageClass": _storage_class,
+    "CSIDriver": _csi_driver,
+    "CSINode": lambda node, _: ({"DRIVERS": len(dig(node, "spec.drivers", []))}, {}),
+    "CSIStorageCapacity": lambda obj, _: ({"CREATED AT": obj["metadata"]["creationTimestamp"]}, {}),
+    "VolumeAttachment": _volume_attachment,
+}
+"""The printer of each kind. Other kinds have only NAME and AGE. AGE comes last unless a printer reserves its place."""

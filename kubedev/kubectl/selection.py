@@ -1,0 +1,241 @@
+"""Work out which objects a command line refers to: by name, by label, by field or from a file."""
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from kubedev.api.matching.label_selector import Requirement, Selector, SelectorError, new_requirement
+from kubedev.api.parsing.kinds import flatten, name_of
+from kubedev.api.parsing.yaml_reader import YAMLError, documents
+from kubedev.console import read_file
+from kubedev.kubectl.client import Client, not_found
+from kubedev.kubectl.command_line import Arguments
+from kubedev.kubectl.errors import KubectlError
+from kubedev.kubectl.objects.values import Json, dig
+from kubedev.kubectl.resources import BY_KIND, CATEGORY_ALL, Resource, find_resource
+
+__all__ = ["ManifestFile", "Selection", "namespace_of", "read_files", "select"]
+
+LABEL_TERM = re.compile(
+    r"\s*(?:!\s*(?P<absent>[^\s=!<>(),]+)|(?P<key>[^\s=!<>(),]+)"
+    r"(?:\s*(?P<sign>==|!=|[=<>])\s*(?P<value>[^\s=!<>(),]*)|\s+(?P<word>in|notin)\s*\((?P<values>[^()]*)\))?)"
+    r"\s*(?:,(?!$)|$)"
+)
+OPERATORS = {"=": "In", "==": "In", "in": "In", "!=": "NotIn", "notin": "NotIn", ">": "Gt", "<": "Lt"}
+SELECTABLE_FIELDS = {
+    "Pod": (
+        *("spec.nodeName", "spec.restartPolicy", "spec.schedulerName", "spec.serviceAccountName"),
+        *("status.phase", "status.nominatedNodeName"),
+    ),
+    "Node": ("spec.unschedulable",),
+    "Namespace": ("status.phase",),
+    "Event": (
+        *("involvedObject.kind", "involvedObject.name", "involvedObject.namespace", "involvedObject.uid"),
+        *("involvedObject.fieldPath", "reason", "reportingComponent", "type"),
+    ),
+    "ResourceSlice": ("spec.nodeName", "spec.driver"),
+}
+"""The fields that `--field-selector` accepts, besides `metadata.name` and `metadata.namespace`."""
+
+
+@dataclass
+class Selection:
+    """The objects that a command refers to.
+
+    `missing` holds an error message for each named object that doesn't exist. `single` is true if the command named
+    exactly one object.
+    """
+
+    resources: list[Resource] = field(default_factory=list)
+    items: list[Json] = field(default_factory=list)
+    missing: list[str] = field(default_factory=list)
+    named: bool = False
+    single: bool = False
+
+    def finish(self, output: str) -> str:
+        """Return a command's output, or raise KubectlError with it if some objects were missing."""
+        if self.missing:
+            raise KubectlError("\n".join(self.missing), output=output)
+        return output
+
+
+@dataclass(frozen=True, slots=True)
+class ManifestFile:
+    """The text and the objects of a file given with `-f`. `source` is its name in messages."""
+
+    source: str
+    text: str
+    objects: tuple[Json, ...]
+
+
+def select(client: Client, arguments: Arguments, words: Sequence[str], stdin: str = "") -> Selection:
+    """Find the objects that `words` and the flags `-f`, `-l`, `--field-selector`, `-n` and `-A` refer to."""
+    if "filename" in arguments.flags:
+        if words:
+            raise KubectlError(
+                "error: when paths, URLs, or stdin is provided as input, you may not specify resource arguments as well"
+            )
+        return _select_from_files(client, arguments, stdin)
+    resources, names = _parse_targets(words)
+    for resource in resources:
+        client.check_served(resource)
+    selection = Selection(resources, named=bool(names), single=len(names) == 1)
+    everywhere = arguments.is_on("all-namespaces")
+    if not names:
+        for resource in resources:
+            found = client.list_json(resource, None if everywhere else arguments.namespace)
+            selection.items += filter(_matcher(resource, arguments), found)
+        return selection
+    if arguments.value("selector") or arguments.value("field-selector") or arguments.is_on("all"):
+        raise KubectlError("error: name cannot be provided when a selector is specified")
+    if everywhere and any(resource.namespaced for resource in resources):
+        raise KubectlError("error: a resource cannot be retrieved by name across all namespaces")
+    for resource, name in names:
+        if item := client.get_json(resource, arguments.namespace, name):
+            selection.items.append(item)
+        elif resource.namespaced and not client.find(BY_KIND["Namespace"], "", arguments.namespace):
+            selection.missing.append(not_found(BY_KIND["Namespace"], arguments.namespace))
+        else:
+            selection.missing.append(not_found(resource, name))
+    return selection
+
+
+def _parse_targets(words: Sequence[str]) -> tuple[list[Resource], list[tuple[Resource, str]]]:
+    """Parse `TYPE[,TYPE] [NAME...]` or `TYPE/NAME...`."""
+    if not words:
+        raise KubectlError(
+            "error: You must specify the type of resource, as in 'pods' or 'pod/NAME'.",
+            "kubectl api-resources lists the types that kubedev simulates.",
+        )
+    if not any("/" in word for word in words):
+        types = [CATEGORY_ALL if name == "all" else (find_resource(name),) for name in words[0].split(",")]
+        resources = list(dict.fromkeys(resource for group in types for resource in group))
+        return resources, [(resource, name) for resource in resources for name in words[1:]]
+    if not all("/" in word for word in words):
+        raise KubectlError(
+            "error: there is no need to specify a resource type as a separate argument when passing arguments in "
+            "resource/name form (e.g. 'kubectl get resource/<resource_name>' instead of "
+            "'kubectl get resource resource/<resource_name>'"
+        )
+    if not all(re.fullmatch("[^/]+/[^/]+", word) for word in words):
+        raise KubectlError("error: arguments in resource/name form must have a single resource and name")
+    names = [(find_resource(word.partition("/")[0]), word.partition("/")[2]) for word in words]
+    return list(dict.fromkeys(resource for resource, _ in names)), names
+
+
+def _select_from_files(client: Client, arguments: Arguments, stdin: str) -> Selection:
+    selection = Selection(named=True)
+    files = read_files(arguments, stdin)
+    for file in files:
+        for values in file.objects:
+            resource = BY_KIND.get(str(values.get("kind")))
+            if resource is None:
+                selection.missing.append(
+                    f"error: kubedev doesn't simulate objects of kind {values.get('kind')}"
+                )
+                continue
+            selection.resources += [] if resource in selection.resources else [resource]
+            item = client.get_json(resource, namespace_of(values, arguments), name_of(values))
+            if item is None:
+                selection.missing.append(not_found(resource, name_of(values)))
+            elif _matcher(resource, arguments)(item):
+                selection.items.append(item)
+    selection.single = sum(len(file.objects) for file in files) == 1
+    return selection
+
+
+def namespace_of(values: Json, arguments: Arguments) -> str:
+    """Return the namespace for an object in a manifest. It must not contradict `-n`."""
+    own, given = dig(values, "metadata.namespace"), arguments.value("namespace")
+    if own and given and own != given:
+        raise KubectlError(
+            f'error: the namespace from the provided object "{own}" does not match the namespace "{given}". '
+            f"You must pass '--namespace={own}' to perform this operation."
+        )
+    return str(own or arguments.namespace)
+
+
+def read_files(arguments: Arguments, stdin: str) -> list[ManifestFile]:
+    """Read every file and directory given with `-f`. The name `-` stands for `stdin`."""
+    files = []
+    for name in arguments.flags["filename"]:
+        for source, text in [("STDIN", stdin)] if name == "-" else _read_path(name):
+            try:
+                objects = tuple(dict(one) for doc in documents(text) for _, one in flatten(doc.value))
+            except YAMLError as error:
+                raise KubectlError(
+                    f"error: error parsing {source}: error converting YAML to JSON: yaml: {error}",
+                    "This looks like a Helm template. Render it first with helm template."
+                    if "{{" in text
+                    else "",
+                ) from None
+            except RecursionError:
+                raise KubectlError(f"error: error parsing {source}: the YAML is nested too deeply") from None
+            except ValueError as error:
+                raise KubectlError(f'error: error validating "{source}": {error}') from None
+            files.append(ManifestFile(source, text, objects))
+    return files
+
+
+def _read_path(name: str) -> Iterator[tuple[str, str]]:
+    if "://" in name:
+        raise KubectlError(f"error: kubedev doesn't download manifests. Save {name} to a file first.")
+    try:
+        paths = [Path(name)]
+        if paths[0].is_dir():
+            paths = sorted(path for path in paths[0].iterdir() if path.suffix in (".json", ".yaml", ".yml"))
+        for path in paths:
+            yield str(path), read_file(path)
+    except FileNotFoundError:
+        raise KubectlError(f'error: the path "{name}" does not exist') from None
+    except (OSError, ValueError) as error:
+        raise KubectlError(f'error: the path "{name}" cannot be read: {error}') from None
+
+
+def _matcher(resource: Resource, arguments: Arguments) -> Callable[[Json], bool]:
+    labels = Selector(tuple(_parse_labels(arguments.value("selector"))))
+    fields = list(_parse_fields(resource, arguments.value("field-selector")))
+
+    def field_value(item: Json, path: str) -> str:
+        value = dig(item, path, False if path == "spec.unschedulable" else "")
+        return str(value).lower() if isinstance(value, bool) else str(value)
+
+    return lambda item: (
+        labels.matches(dig(item, "metadata.labels", {}))
+        and all((field_value(item, path) == value) == equal for path, equal, value in fields)
+    )
+
+
+def _parse_labels(text: str) -> Iterator[Requirement]:
+    position = 0
+    while position < len(text.rstrip()):
+        term = LABEL_TERM.match(text, position)
+        if term is None:
+            raise KubectlError(
+                f"error: unable to parse requirement: {text[position:]}",
+                "A label selector looks like app=web, app!=web, 'app in (web,api)', app or '!app'.",
+            )
+        position = term.end()
+        values = term["value"] if term["sign"] else term["values"]
+        operator = OPERATORS.get(term["sign"] or term["word"], "DoesNotExist" if term["absent"] else "Exists")
+        try:
+            listed = () if values is None else tuple(value.strip() for value in values.split(","))
+            yield new_requirement(term["absent"] or term["key"], operator, listed)
+        except SelectorError as error:
+            raise KubectlError(f"error: unable to parse requirement: {error}") from None
+
+
+def _parse_fields(resource: Resource, text: str) -> Iterator[tuple[str, bool, str]]:
+    """Yield each term as the field's path, whether it must be equal, and the value."""
+    allowed = ("metadata.name", "metadata.namespace", *SELECTABLE_FIELDS.get(resource.kind, ()))
+    for term in filter(None, text.split(",")):
+        parts = re.fullmatch(r"([^=!]*)(!=|==|=)(.*)", term)
+        if parts is None:
+            raise KubectlError(f"error: invalid selector: '{text}'; can't understand '{term}'")
+        if parts[1] not in allowed:
+            raise KubectlError(
+                f"error: field label not supported: {parts[1]}",
+                f"For {resource.plural}, kubedev supports {', '.join(allowed)}.",
+            )
+        yield parts[1], parts[2] != "!=", parts[3]

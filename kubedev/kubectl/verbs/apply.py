@@ -1,0 +1,260 @@
+"""`kubectl apply`.
+
+Real kubectl sends one object at a time and continues after an error. This one checks the whole manifest first, so
+that a mistake leaves the cluster as it was.
+"""
+
+import json
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field, replace
+
+from kubedev.api.defaults import PriorityError
+from kubedev.api.field_errors import Problem
+from kubedev.api.field_reader import FieldError
+from kubedev.api.manifests import CONFIGURATIONS, ManifestError
+from kubedev.api.objects import Pod
+from kubedev.api.parsing.decode_object import RefusedError, notes_on, read
+from kubedev.api.parsing.kinds import VERSIONS, header_hint, is_of_devices, known_type, name_of
+from kubedev.api.switches import CLAIMS_GATE
+from kubedev.api.types.cluster_objects import Namespace, PriorityClass
+from kubedev.api.validators.admission import admit_pod
+from kubedev.cluster import events as e
+from kubedev.cluster.recorder import reference_to
+from kubedev.cluster.simulation import ClusterError
+from kubedev.cluster.store import Object
+from kubedev.kubectl.client import Client
+from kubedev.kubectl.command_line import Arguments
+from kubedev.kubectl.errors import KubectlError, invalid_object
+from kubedev.kubectl.objects.values import Json, dig
+from kubedev.kubectl.resources import BY_KIND
+from kubedev.kubectl.selection import ManifestFile, namespace_of, read_files
+from kubedev.kubectl.verbs.delete import delete_objects
+from kubedev.kubectl.verbs.updates import Update, plan_update
+
+__all__ = ["apply"]
+
+
+@dataclass
+class Item:
+    """One object of a manifest, and what applying it involves.
+
+    `obj` is None for a kind that isn't an API object here. `pods` are the pods of a workload, or the pod itself.
+    `update` is None if the object has to be created, which with `replaces` comes after deleting that object.
+    """
+
+    source: str
+    values: Json
+    obj: Object | None = None
+    pods: Sequence[Pod] = ()
+    update: Update | None = None
+    replaces: Object | None = None
+    warnings: list[str] = field(default_factory=list)
+
+    @property
+    def is_configuration(self) -> bool:
+        """Whether this is the configuration of the kubelets or the scheduler."""
+        return (self.values["apiVersion"], self.values["kind"]) in CONFIGURATIONS
+
+
+def apply(client: Client, arguments: Arguments, stdin: str) -> str:
+    """Create the objects in a manifest, or update those that exist."""
+    if arguments.words:
+        raise KubectlError(f"error: Unexpected args: [{' '.join(arguments.words)}]")
+    if "filename" not in arguments.flags:
+        raise KubectlError("error: must specify one of -f and -k")
+    files = read_files(arguments, stdin)
+    count = sum(len(file.objects) for file in files)
+    if not count:
+        hint = "Put the manifest in a cell that starts with %%kubectl apply -f -"
+        raise KubectlError(
+            "error: no objects passed to apply", hint if "-" in arguments.flags["filename"] else ""
+        )
+    try:
+        items = [_decode(client, arguments, file.source, values) for file in files for values in file.objects]
+        _admit(client, items)
+        for item in items:
+            _plan(client, item, force=arguments.is_on("force"))
+        notes = _create(client, [one for one in items if not one.update and not one.replaces], files)
+    except KubectlError as error:
+        unapplied = f"None of the {count} objects was applied." if count > 1 else ""
+        raise KubectlError(error.message, *error.hints, unapplied) from None
+    notes += _update(client, items)
+    return "".join(f"{line}\n" for line in _report(items, notes))
+
+
+def _decode(client: Client, arguments: Arguments, source: str, values: Json) -> Item:
+    """Validate one object, and report problems in the words of kubectl and the API server."""
+    unset = [
+        f"{name} not set"
+        for name in ("apiVersion", "kind")
+        if not isinstance(values.get(name), str) or not values[name]
+    ]
+    if unset:
+        problems = unset[0] if len(unset) == 1 else f"[{', '.join(unset)}]"
+        raise KubectlError(
+            f'error: error validating "{source}": error validating data: {problems}; '
+            "if you choose to ignore these errors, turn validation off with --validate=false",
+            header_hint(values),
+        )
+    kind, version = values["kind"], values["apiVersion"]
+    try:
+        known = known_type(values, client.dra_enabled)
+    except ValueError:
+        raise _no_such_kind(source, values, f"Write apiVersion: {VERSIONS[kind]}") from None
+    if is_of_devices(version) and not client.dra_enabled:
+        raise _no_such_kind(source, values, f"The {CLAIMS_GATE} feature gate is off in this cluster.")
+    if known is None:
+        if meant := next((one for one in VERSIONS if one.lower() == kind.lower() and one != kind), None):
+            raise _no_such_kind(source, values, f"Write kind: {meant}")
+        return Item(source, values)
+    if not name_of(values) and (prefix := dig(values, "metadata.generateName")):
+        raise KubectlError(f"error: from {prefix}: cannot use generate name with apply", "Set metadata.name.")
+
+    if BY_KIND[kind].namespaced and isinstance(values.get("metadata"), dict):
+        namespace = namespace_of(values, arguments)
+        if namespace != dig(values, "metadata.namespace", "default"):
+            values = {**values, "metadata": {**values["metadata"], "namespace": namespace}}
+    if kind == "Pod":  # the API server ignores the status of a pod that it receives
+        values = {key: value for key, value in values.items() if key != "status"}
+    try:
+        obj, *pods = read(values, known, 0, client.dra_enabled)
+        warnings = [] if kind == "DaemonSet" else list(notes_on(values, client.dra_enabled))
+    except RefusedError as error:
+        raise _rejection(source, values, error.problems) from None
+    except FieldError as error:
+        raise _rejection(source, values, [Problem(error.field, error.problem)]) from None
+    return Item(source, values, obj, [one for one in (obj, *pods) if isinstance(one, Pod)], warnings=warnings)
+
+
+def _no_such_kind(source: str, values: Json, hint: str) -> KubectlError:
+    which = f'name: "{name_of(values)}" namespace: "{dig(values, "metadata.namespace", "")}"'
+    return KubectlError(
+        f'error: resource mapping not found for {which} from "{source}": no matches for kind "{values["kind"]}" '
+        f'in version "{values["apiVersion"]}"\nensure CRDs are installed first',
+        hint,
+    )
+
+
+def _rejection(source: str, values: Json, problems: Sequence[Problem]) -> KubectlError:
+    kind, version = values["kind"], values["apiVersion"].rpartition("/")[2]
+    unknown = sorted((one for one in problems if one.message == "unknown field"), key=lambda one: one.field)
+    hints = dict.fromkeys(one.advice[0].upper() + one.advice[1:] for one in unknown or problems if one.advice)
+    if not unknown:
+        return invalid_object(kind, name_of(values), list(map(str, problems)), *hints)
+    fields = ", ".join(f'unknown field "{one.field}"' for one in unknown)
+    return KubectlError(
+        f'Error from server (BadRequest): error when creating "{source}": {kind} in version "{version}" '
+        f"cannot be handled as a {kind}: strict decoding error: {fields}",
+        *hints,
+    )
+
+
+def _admit(client: Client, items: Sequence[Item]) -> None:
+    """Check names and namespaces, and give the pods that don't exist yet their priority and default tolerations."""
+    namespaces = {one.name for one in client.objects(BY_KIND["Namespace"])}
+    classes = [*client.state.store.priority_classes.values()]
+    classes += [item.obj for item in items if isinstance(item.obj, PriorityClass)]
+    seen = set()
+    for item in items:
+        if item.obj is None:
+            continue
+        reference, creating = reference_to(item.obj), f'error when creating "{item.source}"'
+        if reference in seen:
+            raise KubectlError(
+                f'error: the manifest has more than one {reference.kind} named "{reference.name}"'
+            )
+        seen.add(reference)
+        if isinstance(item.obj, Namespace):
+            namespaces.add(item.obj.name)
+        if reference.namespace and reference.namespace not in namespaces:
+            raise KubectlError(
+                f'Error from server (NotFound): {creating}: namespaces "{reference.namespace}" not found',
+                "Create the namespace first, by applying an object of kind Namespace.",
+            )
+        try:
+            item.pods = [admit_pod(pod, classes) for pod in item.pods]
+        except PriorityError as error:
+            problem = f'pods "{item.pods[0].name}" is forbidden: {error}'
+            raise KubectlError(f"Error from server (Forbidden): {creating}: {problem}") from None
+
+
+def _plan(client: Client, item: Item, force: bool) -> None:
+    if item.obj is None:
+        return
+    reference = reference_to(item.obj)
+    live = client.find(BY_KIND[reference.kind], reference.namespace, reference.name)
+    try:
+        item.update = live and plan_update(client, live, item.obj)
+    except KubectlError:
+        if not force:
+            raise
+        item.replaces = live
+
+
+def _create(client: Client, items: Sequence[Item], files: Sequence[ManifestFile] = ()) -> list[str]:
+    """Create objects in one go, and return the cluster's notes about them."""
+    if not any(item.obj or item.is_configuration for item in items):
+        return []
+    objects = tuple(item.values for item in items)
+    as_written = len(files) == 1 and files[0].objects == objects
+    text = (
+        f"{files[0].text}\n"
+        if as_written
+        else json.dumps({"apiVersion": "v1", "kind": "List", "items": objects})
+    )
+    try:
+        loaded = client.cluster.apply(text, items[0].source)
+    except ManifestError as error:
+        raise KubectlError(f"error: {error.problem}") from None
+    except (ValueError, ClusterError) as error:
+        raise KubectlError(f"error: {error}") from None
+    about_one_object = re.compile(
+        rf"{re.escape(items[0].source)}, document \d+: "
+    )  # those are in Item.warnings
+    return [note for note in loaded.notes if not about_one_object.match(note)]
+
+
+def _update(client: Client, items: Sequence[Item]) -> list[str]:
+    """Update or replace the objects that exist, and return notes about that."""
+    cluster, updates = client.cluster, [item.update for item in items if item.update]
+    if events := [event for update in updates for event in update.events]:
+        cluster.do(*events)
+    if stale := [pod for update in updates for pod in update.stale_pods]:
+        delete_objects(Client(cluster), stale)
+    current = Client(cluster)
+    missing = [
+        replace(pod, creation_timestamp=current.state.now)
+        for item in items
+        if item.update
+        for pod in item.pods
+        if current.find(BY_KIND["Pod"], pod.namespace, pod.name) is None and not isinstance(item.obj, Pod)
+    ]
+    if missing:
+        cluster.do(*map(e.PodCreated, missing))
+    replaced = [item for item in items if item.replaces]
+    notes = (
+        delete_objects(Client(cluster), [item.replaces for item in replaced if item.replaces])
+        if replaced
+        else []
+    )
+    return notes + _create(Client(cluster), replaced)
+
+
+def _report(items: Sequence[Item], notes: Sequence[str]) -> Iterator[str]:
+    for item in items:
+        kind, name = item.values["kind"], name_of(item.values)
+        yield from (
+            f"Warning: {text}" for text in (*item.warnings, *(item.update.warnings if item.update else ()))
+        )
+        if item.is_configuration:
+            component = "every kubelet" if kind == "KubeletConfiguration" else "the scheduler"
+            yield f"Warning: A real cluster reads a {kind} from a file, and kubectl can't apply it."
+            yield f"kubedev restarted {component} with this configuration."
+        elif item.obj is None:
+            yield f'Warning: The {kind} "{name}" was skipped, because kubedev doesn\'t simulate this kind.'
+        elif item.update is None:
+            yield f"{BY_KIND[kind].singular_name}/{name} {'configured' if item.replaces else 'created'}"
+        else:
+            yield f"{BY_KIND[kind].singular_name}/{name} {'configured' if item.update.changed else 'unchanged'}"
+    yield from (f"Warning: {note}" for note in notes)

@@ -1,0 +1,210 @@
+"""The commands that look inside a container: `logs` and `exec`."""
+
+import re
+
+from kubedev.api.objects import Pod
+from kubedev.api.types.cluster_objects import Workload
+from kubedev.cluster.state import passable
+from kubedev.kubectl.client import Client, not_found
+from kubedev.kubectl.command_line import Arguments
+from kubedev.kubectl.errors import KubectlError
+from kubedev.kubectl.objects.values import Json, dig
+from kubedev.kubectl.objects.workloads import owned_pods
+from kubedev.kubectl.printers.describe_pod import resource_field_value
+from kubedev.kubectl.resources import BY_KIND, find_resource
+
+__all__ = ["execute", "logs"]
+
+DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container"
+DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+BAD_REQUEST = "Error from server (BadRequest):"
+
+
+def logs(client: Client, arguments: Arguments, _stdin: str) -> str:
+    """Print what a container has written."""
+    if not 1 <= len(arguments.words) <= 2:
+        raise KubectlError(
+            "error: expected 'logs [-f] [-p] (POD | TYPE/NAME) [-c CONTAINER]'.\n"
+            "POD or TYPE/NAME is a required argument for the logs command"
+        )
+    if len(arguments.words) == 2 and arguments.value("container"):
+        raise KubectlError("error: only one of -c or an inline [CONTAINER] arg is allowed")
+    wanted = arguments.value("container") or "".join(arguments.words[1:])
+    tail = arguments.integer("tail", -1)
+    if tail < -1:
+        raise KubectlError("error: --tail must be greater than or equal to -1")
+    try:
+        pod = _find_pod(client, arguments)
+    except LookupError as error:
+        problem = f'{str(error.args[0]).replace("Error", "error", 1)} in namespace "{arguments.namespace}"'
+        raise KubectlError(f"error: {problem}") from None
+    names = [container.name for container in (*pod.init_containers, *pod.containers)]
+    notice = ""
+    if not arguments.is_on("all-containers"):
+        name, notice = (wanted, "") if wanted else _default_container(pod)
+        if name not in names:
+            raise KubectlError(f"error: container {name} is not valid for pod {pod.name}")
+        names = [name]
+    elif wanted:
+        raise KubectlError(
+            f"error: --all-containers=true should not be specified with container name {wanted}"
+        )
+    if not pod.node_name:  # the API server has no kubelet to ask, and answers with an empty log
+        return notice
+    _check_reachable(client, pod)
+    outputs = [_output(client, pod, name, arguments.is_on("previous")) for name in names]
+    kept = [lines if tail < 0 else lines[max(len(lines) - tail, 0) :] for lines in outputs]
+    return notice + "".join(f"{line}\n" for lines in kept for line in lines)
+
+
+def _output(client: Client, pod: Pod, name: str, previous: bool) -> tuple[str, ...]:
+    """Return a container's log. Go: `pkg/kubelet/kubelet_pods.go: validateContainerLogStatus`."""
+    status = client.to_json(pod)["status"]
+    statuses = (*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ()))
+    container = next((one for one in statuses if one["name"] == name), None)
+    which = f'container "{name}" in pod "{pod.name}"'
+    if container is None:
+        raise KubectlError(f"{BAD_REQUEST} {which} is not available")
+    finished = [run for run in client.recording.runs.get((pod.uid, name), ()) if run.finished is not None]
+    waiting = dig(container, "state.waiting.reason")
+    if previous and not container["lastState"]:
+        raise KubectlError(f"{BAD_REQUEST} previous terminated {which} not found")
+    if waiting and not container["lastState"]:
+        raise KubectlError(f"{BAD_REQUEST} {which} is waiting to start: {waiting}")
+    if previous and "terminated" in container["state"]:
+        return finished[0].output
+    return finished[-1].output if previous or waiting else client.state.containers[pod.uid, name].output
+
+
+def execute(client: Client, arguments: Arguments, _stdin: str) -> str:
+    """Print a container's environment. `env` and `printenv` are the only programs that can be run."""
+    if not arguments.words:
+        raise KubectlError("error: pod, type/name or --filename must be specified")
+    if len(arguments.words) > 1:
+        raise KubectlError(
+            "error: exec [POD] [COMMAND] is not supported anymore. Use exec [POD] -- [COMMAND] instead"
+        )
+    if not arguments.command:
+        raise KubectlError("error: you must specify at least one command for the container")
+    program, *names = arguments.command
+    if program not in ("env", "printenv") or (program == "env" and names) or any(n[:1] == "-" for n in names):
+        raise KubectlError(
+            f"error: kubedev's kubectl exec can't run {' '.join(arguments.command)}",
+            "The simulated containers have no image, so the only commands are env and printenv [NAME...].",
+        )
+    try:
+        pod = _find_pod(client, arguments)
+    except LookupError as error:
+        raise KubectlError(error.args[0]) from None
+    if pod.phase in ("Succeeded", "Failed"):
+        raise KubectlError(
+            f"error: cannot exec into a container in a completed pod; current phase is {pod.phase}"
+        )
+    name, notice = (
+        (arguments.value("container"), "") if arguments.value("container") else _default_container(pod)
+    )
+    if name not in [container.name for container in (*pod.init_containers, *pod.containers)]:
+        raise KubectlError(f"{BAD_REQUEST} container {name} is not valid for pod {pod.name}")
+    if not pod.node_name:
+        raise KubectlError(f"{BAD_REQUEST} pod {pod.name} does not have a host assigned", output=notice)
+    _check_reachable(client, pod)
+    process = client.state.containers.get((pod.uid, name))
+    if process is None or process.phase != "running":
+        problem = f'unable to upgrade connection: container not found ("{name}")'
+        raise KubectlError(f"error: Internal error occurred: {problem}", output=notice)
+    variables, warnings = _environment(client, pod, name, dict(process.envs))
+    if not names:
+        return notice + warnings + "".join(f"{key}={value}\n" for key, value in variables.items())
+    output = notice + warnings + "".join(f"{variables[key]}\n" for key in names if key in variables)
+    if not variables.keys() >= set(names):
+        unset = ", ".join(key for key in names if key not in variables)
+        raise KubectlError(
+            "command terminated with exit code 1", f"The container doesn't have {unset}.", output=output
+        )
+    return output
+
+
+def _environment(client: Client, pod: Pod, name: str, given: dict[str, str]) -> tuple[dict[str, str], str]:
+    """Return the variables from the kubelet and the runtime, and a warning about any that can't be resolved."""
+    obj = client.to_json(pod)
+    container = next(
+        one
+        for one in (*obj["spec"].get("initContainers", ()), *obj["spec"]["containers"])
+        if one["name"] == name
+    )
+    variables = {"PATH": DEFAULT_PATH, "HOSTNAME": obj["spec"].get("hostname", pod.name), **passable(given)}
+    unresolved = ["envFrom"] if "envFrom" in container else []
+    defined: dict[str, str] = {}
+    for variable in container.get("env", ()):
+        key = variable.get("name", "")
+        value: str | None = _expand(variable.get("value", ""), defined)
+        if "valueFrom" in variable:
+            value = _resolve(obj, container, variable["valueFrom"])
+        if value is None:
+            unresolved.append(key)
+            variables.pop(key, None)
+        elif key in variables:
+            variables[key] = defined[key] = value
+    variables.setdefault("HOME", "/root")
+    warning = f"Warning: kubedev doesn't simulate the source of these variables: {', '.join(unresolved)}\n"
+    return variables, warning if unresolved else ""
+
+
+def _expand(value: str, defined: dict[str, str]) -> str:
+    """Replace `$(NAME)` with an earlier variable, as the kubelet does."""
+    return re.sub(
+        r"\$\$|\$\(([^)]*)\)", lambda one: "$" if one[1] is None else defined.get(one[1], one[0]), value
+    )
+
+
+def _resolve(pod: Json, container: Json, source: Json) -> str | None:
+    if reference := source.get("resourceFieldRef"):
+        value = resource_field_value(container, reference)
+        needs_more = "containerName" in reference or (
+            value == "0" and dig(reference, "resource", "")[:6] == "limits"
+        )
+        return None if needs_more else value
+    path = dig(source, "fieldRef.fieldPath", "")
+    if entry := re.fullmatch(r"(metadata\.\w+)\['(.*)'\]", path):
+        return str(dig(pod, entry[1], {}).get(entry[2], ""))
+    found = dig(pod, path)
+    return found if isinstance(found, str) else None
+
+
+def _find_pod(client: Client, arguments: Arguments) -> Pod:
+    """Find the pod that `POD` or `TYPE/NAME` refers to. Raises LookupError with the API server's message."""
+    type_name, _, name = arguments.words[0].rpartition("/")
+    resource = find_resource(type_name) if type_name else BY_KIND["Pod"]
+    found = client.find(resource, arguments.namespace, name)
+    if found is None:
+        raise LookupError(not_found(resource, name))
+    if isinstance(found, Workload):
+        pods = sorted(owned_pods(found, client.state), key=lambda pod: pod.phase != "Running")
+        if not pods:
+            raise KubectlError(f"error: {resource.singular_name}/{name} has no pods")
+        return pods[0]
+    if not isinstance(found, Pod):
+        raise KubectlError(f"error: {resource.singular_name}/{name} has no containers", "Name a pod instead.")
+    return found
+
+
+def _default_container(pod: Pod) -> tuple[str, str]:
+    """Return the container to use without `-c`, and the notice that kubectl prints if it had to choose."""
+    names = [container.name for container in pod.containers]
+    init_names = [container.name for container in pod.init_containers]
+    if pod.annotations.get(DEFAULT_CONTAINER) in (*names, *init_names):
+        return pod.annotations[DEFAULT_CONTAINER], ""
+    choices = [*names, *(f"{name} (init)" for name in init_names)]
+    return names[0], f'Defaulted container "{names[0]}" out of: {", ".join(choices)}\n' if len(
+        choices
+    ) > 1 else ""
+
+
+def _check_reachable(client: Client, pod: Pod) -> None:
+    if pod.node_name not in client.state.store.nodes:
+        raise KubectlError(not_found(BY_KIND["Node"], pod.node_name))
+    if pod.node_name in client.state.silent:
+        raise KubectlError(
+            "Error from server: error dialing backend: i/o timeout",
+            f"The API server can't reach the kubelet on {pod.node_name}.",
+        )

@@ -1,0 +1,186 @@
+"""The commands that change one field of an object: `label`, `taint`, `cordon` and `uncordon`."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from kubedev.api.field_errors import invalids
+from kubedev.api.names import label_value_problems, qualified_name_problems
+from kubedev.api.objects import Node, Pod
+from kubedev.api.selectors import Taint
+from kubedev.api.types.cluster_objects import Namespace
+from kubedev.cluster import events as e
+from kubedev.kubectl.client import Client
+from kubedev.kubectl.command_line import Arguments
+from kubedev.kubectl.errors import KubectlError, invalid_object
+from kubedev.kubectl.resources import BY_KIND
+from kubedev.kubectl.selection import select
+
+__all__ = ["cordon", "label", "taint", "uncordon"]
+
+EFFECTS = ("NoSchedule", "PreferNoSchedule", "NoExecute")
+
+
+def label(client: Client, arguments: Arguments, _stdin: str) -> str:
+    """Add, change or remove labels."""
+    targets, changes = _split(arguments.words, "=", "label")
+    added = dict(change.split("=", 1) for change in changes if "=" in change)
+    removed = {change[:-1] for change in changes if "=" not in change}
+    for key, value in added.items():
+        if not key or "=" in value:
+            raise KubectlError(f"error: invalid label spec: {key}={value}")
+        if problems := label_value_problems(value):
+            raise KubectlError(f'error: invalid label value: "{key}={value}": {";".join(problems)}')
+    if removed & added.keys():
+        raise KubectlError("error: can not both modify and remove a label in the same command")
+
+    lines: list[str] = []
+    events: list[e.Event] = []
+    for obj in _targets(client, arguments, targets, ("Pod", "Node", "Namespace")):
+        kind = type(obj).__name__
+        for key, value in added.items():
+            if obj.labels.get(key, value) != value and not arguments.is_on("overwrite"):
+                raise KubectlError(
+                    f"error: '{key}' already has a value ({obj.labels[key]}), and --overwrite is false"
+                )
+            if problems := [
+                str(one) for one in invalids("metadata.labels", key, qualified_name_problems(key))
+            ]:
+                raise invalid_object(kind, obj.name, problems)
+        labels = {key: value for key, value in {**obj.labels, **added}.items() if key not in removed}
+        lines += [f'label "{key}" not found.' for key in sorted(removed - obj.labels.keys())]
+        result = (
+            "not labeled"
+            if labels == obj.labels
+            else "unlabeled"
+            if len(labels) < len(obj.labels)
+            else "labeled"
+        )
+        lines.append(f"{kind.lower()}/{obj.name} {result}")
+        if labels != obj.labels:
+            patch = isinstance(obj, Node) and not removed
+            events.append(
+                e.NodePatched(obj.name, labels=added)
+                if patch
+                else e.ObjectApplied(replace(obj, labels=labels))
+            )
+    return _finish(client, events, lines)
+
+
+def taint(client: Client, arguments: Arguments, _stdin: str) -> str:
+    """Add, change or remove taints."""
+    targets, changes = _split(arguments.words, "=:", "taint")
+    added = [_parse_taint(change) for change in changes if not change.endswith("-")]
+    removed = [_parse_taint(change[:-1]) for change in changes if change.endswith("-")]
+    for one in added:
+        if not one.effect:
+            raise KubectlError(f"error: invalid taint spec: {one.key}={one.value}", "Write KEY=VALUE:EFFECT.")
+        if sum(_matches(one, other) for other in added) > 1:
+            raise KubectlError(
+                f"error: duplicated taints with the same key and effect: {one.key}:{one.effect}"
+            )
+        if any(_matches(other, one) for other in removed):
+            raise KubectlError(
+                f"error: can not both modify and remove the taint {one.key} in the same command"
+            )
+
+    lines: list[str] = []
+    events: list[e.Event] = []
+    for node in _targets(client, arguments, targets, ("Node",)):
+        assert isinstance(node, Node)
+        existing = [one.key for one in added if any(_matches(one, old) for old in node.taints)]
+        if existing and not arguments.is_on("overwrite"):
+            raise KubectlError(
+                f"error: node {node.name} already has {','.join(existing)} taint(s) with same effect(s) "
+                "and --overwrite is false"
+            )
+        for one in removed:
+            if not any(_matches(one, old) for old in node.taints):
+                value = f"={one.value}" if one.value else ""
+                raise KubectlError(
+                    f'error: taint "{one.key}{value}{":" if one.effect else ""}{one.effect}" not found'
+                )
+        gone = tuple(old for old in node.taints if any(_matches(one, old) for one in removed))
+        events.append(e.NodePatched(node.name, add=tuple(added), remove=gone))
+        modified = arguments.is_on("overwrite") or (added and removed)
+        lines.append(f"node/{node.name} {'modified' if modified else 'tainted' if added else 'untainted'}")
+    return _finish(client, events, lines)
+
+
+def _parse_taint(text: str) -> Taint:
+    """Parse `key=value:Effect`, `key:Effect` or `key`. Go: `k8s.io/kubectl/pkg/cmd/taint/utils.go: parseTaint`."""
+    pair, colon, effect = text.partition(":")
+    key, _, value = pair.partition("=")
+    if ":" in effect or "=" in value:
+        raise KubectlError(f"error: invalid taint spec: {text}")
+    if colon and effect not in EFFECTS:
+        raise KubectlError(
+            f"error: invalid taint effect: {effect}, unsupported taint effect",
+            f"The effects are {', '.join(EFFECTS)}.",
+        )
+    if problems := label_value_problems(value) or qualified_name_problems(key if colon else pair):
+        raise KubectlError(
+            f"error: invalid taint spec: {text}, {'; '.join(problems)}", "Write KEY=VALUE:EFFECT."
+        )
+    return Taint(key, value, effect)
+
+
+def _matches(pattern: Taint, taint: Taint) -> bool:
+    return pattern.key == taint.key and pattern.effect in ("", taint.effect)
+
+
+def cordon(client: Client, arguments: Arguments, _stdin: str) -> str:
+    """Mark nodes as unschedulable."""
+    return _set_unschedulable(client, arguments, True, "cordon")
+
+
+def uncordon(client: Client, arguments: Arguments, _stdin: str) -> str:
+    """Mark nodes as schedulable again."""
+    return _set_unschedulable(client, arguments, False, "uncordon")
+
+
+def _set_unschedulable(client: Client, arguments: Arguments, unschedulable: bool, verb: str) -> str:
+    if not arguments.words and not arguments.value("selector"):
+        raise KubectlError(f"error: USAGE: {verb} NODE [flags]")
+    words = [word if "/" in word else f"node/{word}" for word in arguments.words] or ["nodes"]
+    lines: list[str] = []
+    events: list[e.Event] = []
+    for node in _targets(client, arguments, words, ("Node",)):
+        assert isinstance(node, Node)
+        already = node.unschedulable == unschedulable
+        lines.append(f"node/{node.name} {'already ' if already else ''}{verb}ed")
+        events += [] if already else [e.NodePatched(node.name, unschedulable=unschedulable)]
+    return _finish(client, events, lines)
+
+
+def _split(words: Sequence[str], separators: str, what: str) -> tuple[Sequence[str], Sequence[str]]:
+    """Split the arguments into those that name objects and those that describe changes."""
+    is_change = [word.endswith("-") or any(one in word for one in separators) for word in words]
+    if True not in is_change:
+        raise KubectlError(f"error: at least one {what} update is required")
+    first = is_change.index(True)
+    if False in is_change[first:]:
+        late = words[is_change.index(False, first)]
+        raise KubectlError(f"error: all resources must be specified before {what} changes: {late}")
+    return words[:first], words[first:]
+
+
+def _targets(
+    client: Client, arguments: Arguments, words: Sequence[str], kinds: Sequence[str]
+) -> list[Pod | Node | Namespace]:
+    selection = select(client, arguments, words)
+    for resource in selection.resources:
+        if resource.kind not in kinds:
+            supported = ", ".join(BY_KIND[kind].plural for kind in kinds)
+            raise KubectlError(
+                f"error: this command doesn't support {resource.plural}", f"It works on {supported}."
+            )
+    if not (selection.named or arguments.is_on("all") or arguments.value("selector")):
+        raise KubectlError("error: resource(s) were provided, but no name was specified")
+    selection.finish("")
+    return [obj for obj in map(client.from_json, selection.items) if isinstance(obj, Pod | Node | Namespace)]
+
+
+def _finish(client: Client, events: Sequence[e.Event], lines: Sequence[str]) -> str:
+    if events:
+        client.cluster.do(*events)
+    return "".join(f"{line}\n" for line in lines or ["No resources found"])

@@ -1,0 +1,148 @@
+"""The commands that only read: `get`, `describe`, `events` and `api-resources`."""
+
+from kubedev.api.objects import Pod
+from kubedev.kubectl.client import Client
+from kubedev.kubectl.command_line import Arguments
+from kubedev.kubectl.errors import KubectlError
+from kubedev.kubectl.objects.values import Json, dig, timestamp
+from kubedev.kubectl.printers.describe import describe_events, describe_generic
+from kubedev.kubectl.printers.describe_node import describe_node
+from kubedev.kubectl.printers.describe_pod import describe_pod
+from kubedev.kubectl.printers.formats import print_objects, sort_objects
+from kubedev.kubectl.printers.tables import event_interval
+from kubedev.kubectl.printers.text import align, table
+from kubedev.kubectl.resources import BY_KIND, RESOURCES, find_resource
+from kubedev.kubectl.selection import Selection, select
+
+__all__ = ["api_resources", "describe", "events", "get"]
+
+DESCRIBED = ("Pod", "Node", "ResourceClaim", "ResourceClaimTemplate", "ResourceSlice", "DeviceClass")
+
+
+def get(client: Client, arguments: Arguments, stdin: str) -> str:
+    """Print objects as a table, or in the format that `-o` names."""
+    output = arguments.value("output")
+    is_table = output in ("", "wide")
+    for flag in ("show-labels", "label-columns"):
+        if flag in arguments.flags and not is_table:
+            raise KubectlError(f"error: --{flag} option cannot be used with {output} printer")
+    selection = select(client, arguments, arguments.words, stdin)
+    items = selection.items
+    if arguments.is_on("ignore-not-found"):
+        selection.missing.clear()
+    if not items and (selection.named or arguments.is_on("ignore-not-found")):
+        return selection.finish("")
+    if not items and is_table:
+        return _nothing_found(selection, arguments)
+    if expression := arguments.value("sort-by"):
+        items = sort_objects(items, expression)
+    return selection.finish(print_objects(items, selection.single, arguments, client.state.now))
+
+
+def _nothing_found(selection: Selection, arguments: Arguments) -> str:
+    if arguments.is_on("all-namespaces") or not all(resource.namespaced for resource in selection.resources):
+        return "No resources found\n"
+    return f"No resources found in {arguments.namespace} namespace.\n"
+
+
+def describe(client: Client, arguments: Arguments, stdin: str) -> str:
+    """Print objects in detail, with their Events."""
+    selection = select(client, arguments, arguments.words, stdin)
+    for resource in selection.resources:
+        if resource.kind not in DESCRIBED:
+            raise KubectlError(
+                f"error: kubedev's kubectl can't describe {resource.plural}",
+                f"It describes {', '.join(BY_KIND[kind].plural for kind in DESCRIBED)}. "
+                f"For other types, use kubectl get {resource.plural} -o yaml.",
+            )
+    items = selection.items
+    if selection.single and selection.missing and arguments.words:  # a name may also be a prefix
+        prefix = arguments.words[-1].rpartition("/")[2]
+        candidates = client.list_json(selection.resources[0], arguments.namespace)
+        if items := [item for item in candidates if item["metadata"]["name"].startswith(prefix)]:
+            selection.missing.clear()
+    if not items and not selection.named:
+        return _nothing_found(selection, arguments)
+    all_events = client.events() if arguments.is_on("show-events", default=True) else None
+    return selection.finish("\n\n".join(_describe(client, item, all_events) for item in items))
+
+
+def _describe(client: Client, obj: Json, all_events: list[Json] | None) -> str:
+    state, name = client.state, obj["metadata"]["name"]
+    if obj["kind"] == "Pod":
+        lines = list(describe_pod(obj, state.now))
+    elif obj["kind"] == "Node":
+        pods = [
+            client.to_json(pod)
+            for pod in client.objects(BY_KIND["Pod"])
+            if isinstance(pod, Pod) and pod.node_name == name and pod.phase not in ("Succeeded", "Failed")
+        ]
+        lines = list(describe_node(obj, pods, timestamp(state.silent.get(name, state.now)), state.now))
+    else:
+        lines = list(describe_generic(obj))
+    if all_events is not None:
+        lines += describe_events([event for event in all_events if _is_about(event, obj)], state.now)
+    return align(lines)
+
+
+def _is_about(event: Json, obj: Json) -> bool:
+    about = event["involvedObject"]
+    keys = ("namespace", "name", "uid") if obj["kind"] == "Pod" else ("namespace", "name")
+    return about["kind"] == obj["kind"] and all(about.get(key) == obj["metadata"].get(key) for key in keys)
+
+
+def events(client: Client, arguments: Arguments, _stdin: str) -> str:
+    """Print Events, oldest first."""
+    if arguments.words:
+        raise KubectlError(
+            f"error: unexpected argument: {arguments.words[0]}",
+            "To see the Events of one object, write kubectl events --for pod/NAME.",
+        )
+    everywhere = arguments.is_on("all-namespaces")
+    found = client.events(None if everywhere else arguments.namespace)
+    if "for" in arguments.flags:
+        type_name, slash, name = arguments.value("for").partition("/")
+        if not slash or "/" in name:
+            raise KubectlError("error: --for must be in resource/name form")
+        resource = find_resource(type_name)
+        found = [
+            one
+            for one in found
+            if (dig(one, "involvedObject.kind"), dig(one, "involvedObject.name")) == (resource.kind, name)
+        ]
+    if "types" in arguments.flags:
+        types = {one.title() for value in arguments.flags["types"] for one in value.split(",")}
+        if not types <= {"Normal", "Warning"}:
+            raise KubectlError("error: valid --types are Normal or Warning")
+        found = [one for one in found if one["type"] in types]
+    if not found:
+        return (
+            "No events found.\n" if everywhere else f"No events found in {arguments.namespace} namespace.\n"
+        )
+    now = client.state.now
+    if arguments.value("output") == "wide":
+        raise KubectlError("error: kubectl events has no wide output", "Use kubectl get events -o wide.")
+    if arguments.value("output"):
+        return print_objects(found, False, arguments, now)
+    rows = (
+        []
+        if arguments.is_on("no-headers")
+        else [["NAMESPACE", "LAST SEEN", "TYPE", "REASON", "OBJECT", "MESSAGE"]]
+    )
+    for event in found:
+        about = "{kind}/{name}".format_map(event["involvedObject"])
+        cells = event_interval(event, now), event["type"], event["reason"], about, event["message"].strip()
+        rows.append([event["metadata"]["namespace"], *cells])
+    return table(rows if everywhere else (row[1:] for row in rows))
+
+
+def api_resources(client: Client, arguments: Arguments, _stdin: str) -> str:
+    """List the resource types that this cluster has."""
+    if arguments.words:
+        raise KubectlError(f"error: unexpected arguments: [{' '.join(arguments.words)}]")
+    rows = [
+        (one.plural, one.short_name, one.api_version, str(one.namespaced).lower(), one.kind)
+        for one in RESOURCES
+        if client.dra_enabled or one.group != "resource.k8s.io"
+    ]
+    return table([("NAME", "SHORTNAMES", "APIVERSION", "NAMESPACED", "KIND"), *rows])

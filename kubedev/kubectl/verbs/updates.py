@@ -1,0 +1,249 @@
+"""Work out what applying a manifest changes in an object that already exists.
+
+Like `kubectl apply`, this compares three versions: the manifest applied last time, the new manifest and the live
+object. So a label that was added with `kubectl label` survives, and one that was removed from the manifest doesn't.
+"""
+
+import difflib
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from kubedev.api.defaults import default_pod
+from kubedev.api.objects import Container, Node, Pod
+from kubedev.api.types.cluster_objects import Namespace, Workload
+from kubedev.api.types.resource_claims import ResourceClaim
+from kubedev.api.types.storage import PersistentVolume, PersistentVolumeClaim
+from kubedev.api.types.workloads import number_of_pods, pod_from_template, template_path
+from kubedev.api.validators.admission import with_default_tolerations, with_match_labels
+from kubedev.cluster import events as e
+from kubedev.cluster.recorder import reference_to
+from kubedev.cluster.store import Object
+from kubedev.kubectl.client import Client
+from kubedev.kubectl.errors import invalid_object
+from kubedev.kubectl.objects.pod_spec import pod_spec
+from kubedev.kubectl.objects.values import Json, dig
+from kubedev.kubectl.objects.workloads import owned_pods
+from kubedev.kubectl.printers.formats import to_yaml
+
+__all__ = ["Update", "plan_update"]
+
+POD_IS_IMMUTABLE = (
+    "spec: Forbidden: pod updates may not change fields other than `spec.containers[*].image`,"
+    "`spec.initContainers[*].image`,`spec.activeDeadlineSeconds`,`spec.tolerations` (only additions to existing "
+    "tolerations),`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)"
+)
+RECREATE = "To replace it, delete it first with kubectl delete {} {}, or apply it with --force."
+IMMUTABLE = "Invalid value: ...: field is immutable"
+IMMUTABLE_FIELDS: Mapping[str, Mapping[str, str]] = {
+    **{
+        kind: {"spec.selector": IMMUTABLE}
+        for kind in ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet")
+    },
+    "Job": {"spec.template": IMMUTABLE, "spec.completions": IMMUTABLE},
+    "PriorityClass": {
+        "value": "Forbidden: may not be changed in an update.",
+        "preemptionPolicy": IMMUTABLE,
+    },
+    "ResourceClaim": {"spec": IMMUTABLE},
+    "ResourceClaimTemplate": {"spec": IMMUTABLE},
+    "ResourceSlice": dict.fromkeys(("spec.driver", "spec.nodeName", "spec.pool.name"), IMMUTABLE),
+    "StorageClass": {
+        **{
+            name: f"Forbidden: updates to {name} are forbidden."
+            for name in ("parameters", "provisioner", "reclaimPolicy")
+        },
+        "volumeBindingMode": IMMUTABLE,
+    },
+}
+"""The fields that an update may not change, with the API server's message. `...` stands for its dump of a Go value."""
+
+
+@dataclass
+class Update:
+    """How to update one object.
+
+    `events` change it, and `stale_pods` must be deleted.
+    """
+
+    changed: bool = False
+    events: list[e.Event] = field(default_factory=list)
+    stale_pods: list[Pod] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+
+
+def plan_update(client: Client, live: Object, new: Object) -> Update:
+    """Return what it takes to turn `live` into `new`. Raises KubectlError if the API server would reject that."""
+    if isinstance(live, Pod) and isinstance(new, Pod):
+        return _update_pod(live, new)
+    if isinstance(live, Node) and isinstance(new, Node):
+        return _update_node(live, new)
+    kind, before, after = reference_to(live).kind, client.to_json(live), client.to_json(new)
+    problems = [
+        f"{path}: {message}"
+        for path, message in IMMUTABLE_FIELDS.get(kind, {}).items()
+        if dig(before, path) != dig(after, path)
+    ]
+    if problems:
+        raise invalid_object(kind, live.name, problems, RECREATE.format(kind.lower(), live.name))
+    if isinstance(live, Workload) and isinstance(new, Workload):
+        path = template_path(new)
+        return _update_workload(client, live, new, dig(before, path) != dig(after, path))
+    if isinstance(live, PersistentVolume | PersistentVolumeClaim):
+        _check_volume_spec(live, new)
+    if isinstance(live, Namespace | ResourceClaim | PersistentVolume | PersistentVolumeClaim):
+        new = _with_metadata(live, new)  # controllers have written the rest
+    return _update_to(live, new)
+
+
+def _update_to(live: Any, new: Any) -> Update:
+    changed = new != live or new.manifest != live.manifest
+    return Update(changed, [e.ObjectApplied(new)] if changed else [])
+
+
+def _with_metadata(live: Any, new: Any) -> Any:
+    """Return the live object with the labels and annotations of the new manifest merged in."""
+    merged = {}
+    for name in ("labels", "annotations"):
+        if hasattr(live, name):
+            dropped = dig(live.manifest, f"metadata.{name}", {}).keys() - getattr(new, name).keys()
+            kept = {key: value for key, value in getattr(live, name).items() if key not in dropped}
+            merged[name] = {**kept, **getattr(new, name)}
+    return replace(live, manifest=new.manifest, **merged)
+
+
+def _check_volume_spec(live: PersistentVolume | PersistentVolumeClaim, new: Any) -> None:
+    if live.manifest.get("spec") != new.manifest.get("spec"):
+        kind = type(live).__name__
+        problem = "spec: Forbidden: spec is immutable after creation"
+        hint = "Kubernetes allows a few changes, such as resizing a bound claim, but kubedev doesn't simulate them."
+        raise invalid_object(kind, live.name, [problem], hint, RECREATE.format(kind.lower(), live.name))
+
+
+def _update_node(live: Node, new: Node) -> Update:
+    updated = _with_metadata(live, new)
+    old_spec, new_spec = dig(live.manifest, "spec", {}), dig(new.manifest, "spec", {})
+    for name in ("taints", "unschedulable"):
+        if name in old_spec or name in new_spec:
+            updated = replace(updated, **{name: getattr(new, name)})
+    status_changed = bool(new.manifest.get("status")) and new.manifest["status"] != live.manifest.get(
+        "status"
+    )
+    update = _update_to(
+        live, replace(updated, manifest={**new.manifest, "status": live.manifest.get("status")})
+    )
+    if {**live.manifest, "status": None} == {**new.manifest, "status": None} and updated == live:
+        update = Update()
+    if status_changed:
+        update.warnings.append(
+            f"The status of node/{live.name} was ignored, because only its kubelet can change that."
+        )
+    return update
+
+
+def _update_workload(client: Client, live: Workload, new: Workload, new_template: bool) -> Update:
+    update = Update(changed=live.manifest != new.manifest)
+    pods = owned_pods(live, client.state)
+    if update.changed:
+        update.events.append(e.ObjectApplied(new) if new.kind == "DaemonSet" else e.WorkloadRecorded(new))
+    if new_template:
+        update.stale_pods = pods
+        if pods:
+            update.warnings.append(
+                f"kubedev replaced all pods of the {new.kind} {new.name} at once. It doesn't simulate rolling updates."
+            )
+    elif new.kind != "DaemonSet":
+        wanted = {pod_from_template(new, number).name for number in range(number_of_pods(new))}
+        update.stale_pods = [pod for pod in pods if pod.name not in wanted]
+    return update
+
+
+def _update_pod(live: Pod, new: Pod) -> Update:
+    """Go: `pkg/apis/core/validation/validation.go: ValidatePodUpdate`."""
+    new = with_default_tolerations(with_match_labels(default_pod(new)))
+    last_applied = dig(live.manifest, "spec", {})
+    # Admission and the scheduler filled in these fields, so a manifest that doesn't mention them leaves them alone.
+    new = replace(
+        new,
+        node_name=new.node_name or ("" if "nodeName" in last_applied else live.node_name),
+        priority=live.priority if new.priority is None else new.priority,
+        priority_class_name=new.priority_class_name
+        or ("" if "priorityClassName" in last_applied else live.priority_class_name),
+        preemption_policy=new.preemption_policy or live.preemption_policy,
+    )
+    problems = list(_pod_problems(live, new))
+    if problems:
+        raise invalid_object("Pod", live.name, problems, RECREATE.format("pod", live.name))
+    updated = replace(
+        _with_metadata(live, new),
+        **{name: getattr(new, name) for name in MUTABLE_POD_FIELDS},
+    )
+    update = _update_to(live, updated)
+    if live.node_name and _images(live) != _images(new):
+        update.warnings.append(
+            "A real kubelet would restart the container with its new image. kubedev doesn't."
+        )
+    return update
+
+
+MUTABLE_POD_FIELDS = (
+    "containers",
+    "init_containers",
+    "tolerations",
+    "scheduling_gates",
+    "node_selector",
+    "affinity",
+)
+
+
+def _pod_problems(live: Pod, new: Pod) -> list[str]:
+    for path, old, now in (
+        ("containers", live.containers, new.containers),
+        ("initContainers", live.init_containers, new.init_containers),
+    ):
+        if len(old) != len(now):
+            return [f"spec.{path}: Forbidden: pod updates may not add or remove containers"]
+    problems = []
+    kept = {replace(one, toleration_seconds=None) for one in new.tolerations}
+    if not {replace(one, toleration_seconds=None) for one in live.tolerations} <= kept:
+        problems.append(
+            "spec.tolerations: Forbidden: existing toleration can not be modified except its tolerationSeconds"
+        )
+    problems += [
+        f"spec.schedulingGates[{index}].name: Forbidden: only deletion is allowed, "
+        f"but found new scheduling gate '{gate}'"
+        for index, gate in enumerate(new.scheduling_gates)
+        if gate not in live.scheduling_gates
+    ]
+    if live.scheduling_gates and (live.node_selector or {}).items() <= (new.node_selector or {}).items():
+        live = replace(
+            live, node_selector=new.node_selector
+        )  # a gated pod may narrow down its choice of nodes
+    before, after = _immutable_part(live), _immutable_part(new)
+    if before != after:
+        diff = difflib.unified_diff(to_yaml(before).splitlines(), to_yaml(after).splitlines(), lineterm="")
+        problems.append("\n".join([POD_IS_IMMUTABLE, *list(diff)[2:]]))
+    return problems
+
+
+def _immutable_part(pod: Pod) -> Json:
+    spec = pod_spec(pod)
+    for container in (*spec.get("containers", ()), *spec.get("initContainers", ())):
+        container.pop("image", None)
+        if not any(
+            "imagePullPolicy" in one
+            for one in _written_containers(pod)
+            if one.get("name") == container["name"]
+        ):
+            del container["imagePullPolicy"]  # its default depends on the image
+    mutable = ("activeDeadlineSeconds", "tolerations", "schedulingGates")
+    return {key: value for key, value in spec.items() if key not in mutable}
+
+
+def _written_containers(pod: Pod) -> list[Json]:
+    return [*dig(pod.manifest, "spec.containers", []), *dig(pod.manifest, "spec.initContainers", [])]
+
+
+def _images(pod: Pod) -> list[str]:
+    containers: tuple[Container, ...] = (*pod.init_containers, *pod.containers)
+    return [container.image for container in containers]

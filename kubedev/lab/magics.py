@@ -1,0 +1,59 @@
+"""The `%kubectl` and `%%kubectl` magics, which `%load_ext kubedev` adds to a notebook."""
+
+import sys
+from collections.abc import Mapping
+from typing import Any
+
+from IPython.core.magic import no_var_expand
+
+from kubedev.kubectl import KubectlError, run
+from kubedev.kubectl.command_line import split_words, take_context
+from kubedev.lab.cluster import Cluster
+
+__all__ = ["load"]
+
+DEFAULT_CONTEXT = "cluster"
+
+
+def load(ipython: Any) -> None:
+    """Register the magics with an IPython shell."""
+
+    def kubectl(line: str, cell: str | None = None) -> None:
+        """Run kubectl against the simulated cluster in the variable `cluster`.
+
+            %kubectl get pods -o wide
+            %kubectl --context other_cluster get nodes
+
+        A cell that starts with `%%kubectl apply -f -` passes the rest of the cell as the manifest.
+        `%kubectl help` lists the commands.
+        """
+        try:
+            context, words = take_context(split_words(line))
+            output = run(_find_cluster(ipython.user_ns, context), words, cell or "")
+        except KubectlError as error:  # labs show rejected commands on purpose, so this must not stop Run All
+            if error.output:
+                print(error.output.removesuffix("\n"), flush=True)
+            print(error, file=sys.stderr, flush=True)
+        else:
+            if output:
+                print(output)
+
+    ipython.register_magic_function(no_var_expand(kubectl), "line_cell")
+
+
+def _find_cluster(variables: Mapping[str, Any], context: str | None) -> Cluster:
+    name = DEFAULT_CONTEXT if context is None else context
+    found = variables.get(name)
+    if isinstance(found, Cluster):
+        return found
+    others = sorted(key for key, value in variables.items() if isinstance(value, Cluster) and key[0] != "_")
+    hints = [f"Choose a cluster with --context. This notebook has: {', '.join(others)}."] if others else []
+    if name in variables:
+        raise KubectlError(
+            f"error: the variable {name} holds a {type(found).__name__}, not a Cluster", *hints
+        )
+    if context is not None:
+        hint = "A context is the name of a notebook variable that holds a Cluster."
+        raise KubectlError(f'error: context "{context}" does not exist', hint, *hints)
+    hint = "Run the cell that creates the cluster first, such as cluster = Cluster(nodes=1)."
+    raise KubectlError("error: this notebook has no variable named cluster", hint, *hints)
