@@ -1,0 +1,287 @@
+"""Draw a machine's NUMA nodes with their memory, CPUs and devices."""
+
+import math
+from collections.abc import Collection, Sequence
+
+from kubedev.api.names import CPU
+from kubedev.views.diagrams.numa.machine import Hardware, Part, count_text, resource_label
+from kubedev.views.drawing import Box, Canvas, Point, spread, text_width
+from kubedev.views.drawing.canvas import MARKS
+
+__all__ = ["BOARD_HEIGHT", "MAX_DETAILED_NODES", "draw_hardware", "draw_node_cards"]
+
+MAX_DETAILED_NODES = 2
+BOARD_HEIGHT = 282
+_LINK_Y, _PCIE_Y, _DEVICES_Y = 128, 204, 221
+
+
+def draw_hardware(
+    canvas: Canvas,
+    x: float,
+    y: float,
+    width: float,
+    hardware: Hardware,
+    *,
+    only: int | None = None,
+    control: str | None = None,
+) -> Box:
+    """Draw the machine, with the path from the pod's memory to its devices. `width` must be at least 492.
+
+    One or two NUMA nodes are drawn as hardware, and more as compact cards along the interconnect. `only` hides all
+    but one node of a small machine. A click on a device picks it in the explorer's control named `control`.
+    """
+    if len(hardware.nodes) > MAX_DETAILED_NODES:
+        return _draw_large_machine(canvas, x, y, width, hardware, control)
+    gap = max(88, width * 0.14)
+    size = (width - gap) / 2
+    lefts = [x, x + size + gap] if len(hardware.nodes) == 2 else [x + (width - size) / 2]
+    boards = {
+        node: Box(left, y, size, BOARD_HEIGHT)
+        for node, left in zip(hardware.nodes, lefts, strict=True)
+        if only in (None, node)
+    }
+    # On a narrow board, the bus moves toward the interconnect to leave room for the labels.
+    shift = 17 if size < 260 else 0
+    buses = {n: board.cx + (shift if board.x == lefts[0] else -shift) for n, board in boards.items()}
+    half = min(130, size / 2 - 39)
+    for node, board in boards.items():
+        canvas.rect(board.x, y, size, BOARD_HEIGHT, stroke="line", stroke_width=1.2, radius=12)
+        canvas.text(board.x + 12, y + 17, f"NUMA node {node}", size=13, bold=True)
+    ends: dict[tuple[int, Part], Point] = {}
+    for node, board in boards.items():
+        side = -1 if board.x == lefts[0] else 1
+        _draw_processor(canvas, buses[node], y, half, hardware, node, side)
+        found = _draw_devices(canvas, board, buses[node], hardware.devices(node), side, control)
+        ends |= {(node, part): point for part, point in found.items()}
+    if len(boards) == 2:
+        left, right = buses.values()
+        canvas.rect(left, y + _LINK_Y - 3, right - left, 6, fill="line")
+    for source, target, device in hardware.routes:
+        if source in boards and target in boards:
+            _draw_route(canvas, y, buses[source], buses[target], ends[target, device])
+    if len(boards) == 2:
+        directions = {target > source for source, target, _ in hardware.routes if source != target}
+        _draw_link(canvas, left + half + 4, right - half - 4, y + _LINK_Y, directions)
+    bottom = _draw_unplaced(canvas, x, y + BOARD_HEIGHT, width, hardware, control)
+    return Box(x, y, width, bottom - y)
+
+
+def _draw_processor(
+    canvas: Canvas, bus: float, y: float, half: float, hardware: Hardware, node: int, side: int
+) -> None:
+    """Draw a NUMA node's memory and processor around its bus, with the labels on the left (-1) or right (1)."""
+    _draw_memory(canvas, bus, y + 32, node in hardware.memory)
+    pins = "".join(
+        f"M{x:g} {y + 82:g}v4m0 84v4" for x in spread(int(half / 4.6), bus - half + 4, bus + half - 4)
+    )
+    pins += "".join(f"M{bus - half - 4:g} {y + 101 + 9 * row:g}h4m{2 * half:g} 0h4" for row in range(7))
+    canvas.path(pins, stroke="edge", stroke_width=1.5)
+    canvas.rect(bus - half, y + 86, 2 * half, 84, fill="panel", stroke="edge", radius=7)
+    canvas.rect(bus - 3, y + 56, 6, (_PCIE_Y if hardware.devices(node) else 170) - 56, fill="line")
+    cpus = hardware.cpus(node)
+    share = max(math.ceil(len(cpus) / 4), 1)
+    size, columns = _fit_grid(share, half - 11, 34, (28, 22, 14, 9, 6, 4, 2))
+    for index, cpu in enumerate(cpus):
+        quarter, place = divmod(index, share)
+        center = bus + (half / 2 + 1) * (1 if quarter > 1 else -1), y + (150 if quarter % 2 else 106)
+        _draw_cpu(canvas, _grid_points(share, columns, size, center)[place], cpu, size)
+    _draw_label(canvas, bus, side * 11, y + 70, "Memory (RAM)")
+    _draw_label(canvas, bus, side * (half + 9), y + _LINK_Y, "CPUs")
+
+
+def _draw_label(canvas: Canvas, bus: float, offset: float, y: float, text: str) -> None:
+    canvas.text(bus + offset, y, text, size=13, color="muted", anchor="end" if offset < 0 else "start")
+
+
+def _draw_memory(canvas: Canvas, x: float, y: float, used: bool, chips: int = 6) -> None:
+    width = 19 * chips + 10
+    with canvas.group(tooltip="Memory that holds the pod's data" if used else "Memory"):
+        canvas.rect(x - width / 2 + 4, y + 20, width - 8, 6, fill="line", radius=1)
+        canvas.rect(x - width / 2, y, width, 22, stroke="edge", stroke_width=1.3, radius=3)
+        for chip in range(chips):
+            fill = "accent" if used and chip < chips / 2 else "line"
+            canvas.rect(x - width / 2 + 6.5 + 19 * chip, y + 5, 16, 12, fill=fill, radius=1.5)
+
+
+def _draw_cpu(canvas: Canvas, center: Point, cpu: Part, size: float, *, dot: bool = False) -> None:
+    fill, outline, ink, _ = MARKS[cpu.mark]
+    if cpu.mark == "free" and not dot:
+        outline, ink = "edge", "muted"
+    if cpu.mark == "unknown" and size < 20:
+        fill = outline = "other"
+    x, y = center
+    with canvas.group(tooltip=f"CPU {cpu.name}: {cpu.status}"):
+        canvas.rect(
+            x - size / 2,
+            y - size / 2,
+            size,
+            size,
+            fill=fill,
+            stroke=outline,
+            stroke_width=1.5 if dot else 1.1,
+            radius=size / (2 if dot else 5),
+            dashed=cpu.mark == "unknown" and size >= 20,
+        )
+        if size >= 20 and text_width(cpu.name, 13) < size:
+            canvas.text(x, y, cpu.name, size=13, color=ink, anchor="middle")
+
+
+def _draw_devices(
+    canvas: Canvas, board: Box, bus: float, devices: Sequence[Part], side: int, control: str | None
+) -> dict[Part, Point]:
+    """Draw devices as cards if they fit, or else as a grid. Return the point where data enters each one."""
+    if not devices:
+        return {}
+    top, branch = board.y + _DEVICES_Y, board.y + _PCIE_Y
+    gpus = all(resource_label(device.resource) == "GPU" for device in devices)
+    _draw_label(canvas, bus, side * 11, branch - 15, "GPUs on PCIe" if gpus else "PCIe devices")
+    if gpus and 96 * len(devices) <= board.width - 8:
+        centers = spread(len(devices), board.x + 7, board.right - 3, max_step=110)
+        for center in centers:
+            canvas.line((bus, branch), (center - 18, branch), (center - 18, top), color="line", width=6)
+        for device, center in zip(devices, centers, strict=True):
+            canvas.gpu(center, top + 23.5, device.name, device.mark, control=control)
+        return {device: (center - 18, top + 7) for device, center in zip(devices, centers, strict=True)}
+    canvas.rect(bus - 3, branch, 6, 12, fill="line")
+    tray = canvas.rect(board.x + 8, top - 6, board.width - 16, 59, fill="panel", stroke="line", radius=8)
+    size, columns = _fit_grid(len(devices), tray.width - 6, tray.height - 4, (32, 24, 14, 9, 6, 4, 2))
+    for device, (x, y) in zip(
+        devices, _grid_points(len(devices), columns, size, (tray.cx, tray.cy)), strict=True
+    ):
+        canvas.device(x, y, device.name, device.mark, size=size, control=control)
+    return dict.fromkeys(devices, (bus, tray.y + 2))
+
+
+def _draw_route(canvas: Canvas, y: float, source: float, target: float, end: Point) -> None:
+    points = [(source, y + 57)]
+    if source != target:
+        points += [(source, y + _LINK_Y), (target, y + _LINK_Y)]
+    if end[0] != target:
+        points += [(target, y + _PCIE_Y), (end[0], y + _PCIE_Y)]
+    canvas.circle(source, y + 57, 5, fill="accent")
+    canvas.line(*points, end, color="accent", width=4.5, arrow=True)
+
+
+def _draw_link(canvas: Canvas, left: float, right: float, y: float, directions: Collection[bool]) -> None:
+    """Draw the interconnect. `directions` holds True if data crosses it to the right, and False if to the left."""
+    canvas.rect(left, y - 7, right - left, 14, fill="unhealthy" if directions else "line")
+    steps = spread(int((right - left) / 25), left, right)
+    for index, x in enumerate(steps if directions else ()):
+        tip = 5 if sorted(directions)[index * len(directions) // len(steps)] else -5
+        canvas.path(f"M{x - tip / 2:g} {y - 4:g}l{tip} 4l{-tip} 4", stroke="on-accent", stroke_width=1.8)
+    color = "unhealthy" if directions else "muted"
+    canvas.text((left + right) / 2, y - 19, "interconnect", size=13, color=color, anchor="middle")
+
+
+def _draw_large_machine(
+    canvas: Canvas, x: float, y: float, width: float, hardware: Hardware, control: str | None
+) -> Box:
+    centers = dict(zip(hardware.nodes, spread(len(hardware.nodes), x, x + width), strict=True))
+    crossings = {(source, target) for source, target, _ in hardware.routes if source != target}
+    first, *_, last = centers.values()
+    canvas.text(x + width / 2, y + 8, "interconnect", size=13, color="muted", anchor="middle")
+    canvas.line((first, y + 28), (last, y + 28), color="line", width=10)
+    for center in centers.values():
+        canvas.line((center, y + 28), (center, y + 56), color="line", width=6)
+    for source, target in sorted(crossings):
+        start, end = centers[source], centers[target]
+        points = (start, y + 56), (start, y + 28), (end, y + 28), (end, y + 56)
+        canvas.line(*points, color="unhealthy", width=5, arrow=True)
+    cards = draw_node_cards(canvas, x, y + 56, width, hardware, memory=True, control=control)
+    return Box(x, y, width, cards.bottom - y)
+
+
+def draw_node_cards(
+    canvas: Canvas,
+    x: float,
+    y: float,
+    width: float,
+    hardware: Hardware,
+    *,
+    resources: Sequence[str] = (),
+    highlight: Collection[int] = (),
+    memory: bool = False,
+    control: str | None = None,
+) -> Box:
+    """Draw one compact card per NUMA node, centered on `spread(len(nodes), x, x + width)`.
+
+    A card has a row for each of `resources`, or for every resource. The nodes in `highlight` are outlined.
+    """
+    resources = resources or list(dict.fromkeys(part.resource for part in hardware.parts))
+    size = min(width / len(hardware.nodes) - (14 if len(hardware.nodes) <= 4 else 6), 340)
+    counted = size >= 190 and not memory
+    room = size - (94 if counted else 14)
+    rows = []
+    for resource in resources:
+        parts = {
+            node: [part for part in hardware.parts if part.resource == resource and node in part.nodes]
+            for node in hardware.nodes
+        }
+        most = max(1, *map(len, parts.values()))
+        sizes = (11, 8, 5, 3) if resource == CPU else (28, 16, 11, 7, 4)
+        mark_size, columns = _fit_grid(most, room, 34 if resource == CPU else 66 if memory else 42, sizes)
+        rows.append((resource, parts, mark_size, columns, math.ceil(most / columns) * _step(mark_size) + 5))
+    top = 64 if memory else 30
+    height = top + sum(row[-1] for row in rows) + 3
+    for node, center in zip(hardware.nodes, spread(len(hardware.nodes), x, x + width), strict=True):
+        left, row_top = center - size / 2, y + top
+        stroke = "mask" if node in highlight else "line"
+        canvas.rect(
+            left, y, size, height, stroke=stroke, stroke_width=3 if node in highlight else 1.2, radius=10
+        )
+        name = f"NUMA node {node}" if size >= 125 else f"NUMA {node}"
+        canvas.text(left + 10, y + 16, name, size=13, bold=True, max_width=size - 12)
+        if counted:
+            canvas.text(left + size - 10, y + 16, "free", size=13, color="muted", anchor="end")
+        if memory:
+            _draw_memory(canvas, center, y + 31, node in hardware.memory, min(6, int((size - 26) / 19)))
+        for resource, parts, mark_size, columns, row_height in rows:
+            step = _step(mark_size)
+            for index, part in enumerate(parts[node]):
+                point = left + 8 + step * (index % columns + 0.5), row_top + step * (index // columns + 0.5)
+                if resource == CPU:
+                    _draw_cpu(canvas, point, part, mark_size, dot=True)
+                else:
+                    canvas.device(*point, part.name, part.mark, size=mark_size, control=control)
+            if counted:
+                free = count_text(hardware.free(resource, [node]), resource)
+                middle = row_top + (row_height - 5) / 2
+                canvas.text(left + size - 10, middle, free, size=13, anchor="end", max_width=72)
+            row_top += row_height
+    return Box(x, y, width, _draw_unplaced(canvas, x, y + height, width, hardware, control) - y)
+
+
+def _draw_unplaced(
+    canvas: Canvas, x: float, y: float, width: float, hardware: Hardware, control: str | None
+) -> float:
+    """Draw the devices that have no topology below `y`, and return the new bottom."""
+    devices = hardware.devices(None)
+    if not devices:
+        return y
+    box = canvas.rect(x + 3, y + 8, width - 6, 40, fill="none", stroke="edge", radius=10, dashed=True)
+    canvas.text(box.x + 12, box.cy, "No topology", size=13, bold=True)
+    size, columns = _fit_grid(len(devices), box.width - 124, 38, (28, 14, 9, 6, 4, 2))
+    center = box.x + 114 + min(columns, len(devices)) * _step(size) / 2, box.cy
+    for device, point in zip(devices, _grid_points(len(devices), columns, size, center), strict=True):
+        canvas.device(*point, device.name, device.mark, size=size, control=control)
+    return box.bottom
+
+
+def _step(size: float) -> float:
+    return size + (3 if size < 24 else 4)
+
+
+def _fit_grid(count: int, width: float, height: float, sizes: Sequence[float]) -> tuple[float, int]:
+    """Return the first of `sizes` at which `count` squares fit in an area, and the number of columns."""
+    for size in sizes:
+        columns = max(int(width // _step(size)), 1)
+        if math.ceil(count / columns) * _step(size) <= height:
+            break
+    return size, columns
+
+
+def _grid_points(count: int, columns: int, size: float, center: Point) -> list[Point]:
+    step, rows = _step(size), math.ceil(count / columns)
+    columns = math.ceil(count / rows)
+    left, top = center[0] - (columns - 1) * step / 2, center[1] - (rows - 1) * step / 2
+    return [(left + step * (index % columns), top + step * (index // columns)) for index in range(count)]

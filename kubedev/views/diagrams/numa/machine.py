@@ -1,0 +1,179 @@
+"""A machine's NUMA nodes, CPUs and devices as the diagrams see them, and as a networkx graph."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from kubedev.api.messages import HEALTHY
+from kubedev.api.names import CPU
+from kubedev.core.holdings import who_holds
+from kubedev.kubelet.kubelet_state import KubeletState
+from kubedev.views.drawing import DeviceMark, Table
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+__all__ = ["Hardware", "Part", "count_text", "mask_label", "nodes_text", "read_hardware", "resource_label"]
+
+
+def resource_label(resource: str) -> str:
+    """Return a short name for a resource, such as "GPU" for nvidia.com/gpu."""
+    name = resource.rpartition("/")[2]
+    return name.upper() if len(name) <= 4 else name
+
+
+def count_text(count: int, resource: str) -> str:
+    """Return an amount such as "1 GPU" or "4 CPUs"."""
+    label = resource_label(resource)
+    return f"{count} {label}{'s' if count != 1 and label.isupper() else ''}"
+
+
+def mask_label(nodes: Iterable[int], separator: str = ", ") -> str:
+    """Return a set of NUMA nodes as `{0, 1}`, with a run of four or more shortened to `{0-7}`."""
+    runs: list[list[int]] = []
+    for node in sorted(nodes):
+        if not runs or runs[-1][-1] != node - 1:
+            runs.append([])
+        runs[-1].append(node)
+    parts = (f"{run[0]}-{run[-1]}" if len(run) > 3 else separator.join(map(str, run)) for run in runs)
+    return "{" + separator.join(parts) + "}"
+
+
+def nodes_text(nodes: Iterable[int]) -> str:
+    """Return "NUMA node 0" or "NUMA nodes 0, 1 and 2"."""
+    names = [str(node) for node in sorted(nodes)]
+    if len(names) < 2:
+        return f"NUMA node {names[0]}" if names else "no known NUMA node"
+    return f"NUMA nodes {', '.join(names[:-1])} and {names[-1]}"
+
+
+@dataclass(frozen=True, slots=True)
+class Part:
+    """A CPU or a device. A CPU that is reserved for the system has the mark "unknown"."""
+
+    name: str
+    resource: str
+    nodes: tuple[int, ...]
+    mark: DeviceMark
+    status: str
+
+
+@dataclass(frozen=True, slots=True)
+class Hardware:
+    """A machine from one pod's point of view. Its own parts are "taken", and those of other pods are "other".
+
+    `memory` holds the NUMA nodes with the pod's memory. The threads of one core are next to each other in `parts`.
+    """
+
+    nodes: tuple[int, ...]
+    parts: tuple[Part, ...]
+    memory: frozenset[int] = frozenset()
+    distances: Mapping[int, Sequence[int]] = field(default_factory=dict)
+
+    def cpus(self, node: int) -> list[Part]:
+        """Return the CPUs of a NUMA node."""
+        return [part for part in self.parts if part.resource == CPU and node in part.nodes]
+
+    def devices(self, node: int | None) -> list[Part]:
+        """Return the devices of a NUMA node. For None, return those that are on none of the machine's nodes."""
+        devices = [part for part in self.parts if part.resource != CPU]
+        if node is None:
+            return [part for part in devices if not set(part.nodes) & set(self.nodes)]
+        return [part for part in devices if node in part.nodes]
+
+    def free(self, resource: str, nodes: Iterable[int]) -> int:
+        """Count a resource's free parts on some NUMA nodes."""
+        wanted = set(nodes)
+        return sum(
+            p.resource == resource and p.mark == "free" and bool(wanted & {*p.nodes}) for p in self.parts
+        )
+
+    @property
+    def taken(self) -> list[Part]:
+        """The pod's CPUs and devices."""
+        return [part for part in self.parts if part.mark in ("taken", "unhealthy-taken")]
+
+    @property
+    def routes(self) -> list[tuple[int, int, Part]]:
+        """Each way from the pod's memory to one of its devices, as (memory's node, device's node, device)."""
+        return [
+            (source, source if source in device.nodes else known[0], device)
+            for device in self.taken
+            if device.resource != CPU and (known := [node for node in device.nodes if node in self.nodes])
+            for source in sorted(self.memory)
+        ]
+
+    def graph(self) -> "nx.Graph[str]":
+        """Return a graph that joins each NUMA node to its memory, CPUs and devices, and to the other nodes."""
+        import networkx as nx
+
+        graph: nx.Graph[str] = nx.Graph()
+        crossed = {frozenset(route[:2]) for route in self.routes}
+        for node in self.nodes:
+            name, cpus = f"NUMA {node}", self.cpus(node)
+            graph.add_node(name, kind="numa", layer=1)
+            own = {"memory": node in self.memory, "cpu": any(cpu.mark == "taken" for cpu in cpus)}
+            for kind, label in (("memory", "RAM"), ("cpu", "CPUs")):
+                color = "accent" if own[kind] else None
+                graph.add_node(f"{label} {node}", kind=kind, label=label, layer=0, color=color)
+                graph.add_edge(name, f"{label} {node}", color=color)
+            for other in self.nodes[: self.nodes.index(node)]:
+                color = "unhealthy" if {node, other} in crossed else None
+                graph.add_edge(name, f"NUMA {other}", color=color)
+                if self.distances:
+                    graph.edges[name, f"NUMA {other}"]["distance"] = self.distances[node][other]
+        for part in self.parts:
+            if part.resource != CPU:
+                name = part.name if part.name not in graph else f"{part.resource} {part.name}"
+                graph.add_node(name, kind="device", label=part.name, mark=part.mark, layer=2)
+                for node in set(part.nodes) & set(self.nodes):
+                    graph.add_edge(f"NUMA {node}", name, color="accent" if part.mark == "taken" else None)
+        return graph
+
+    def table(self, title: str = "CPUs and devices") -> Table:
+        """Return one row for each CPU and device."""
+        rows = tuple(
+            (resource_label(part.resource), part.name, ", ".join(map(str, part.nodes)) or "none", part.status)
+            for part in self.parts
+        )
+        return Table(title, ("Resource", "ID", "NUMA node", "Status"), rows)
+
+
+def read_hardware(kubelet: KubeletState, pod_uid: str = "") -> Hardware:
+    """Describe a kubelet's machine, with the parts of one pod marked.
+
+    Unless the Memory Manager has placed the pod's memory, it is assumed to be next to the pod's exclusive CPUs,
+    which is where Linux puts it by default.
+    """
+
+    def owned(uid: str | None) -> tuple[DeviceMark, str]:
+        if uid not in kubelet.pods or not kubelet.pods[uid].active:
+            return "free", "free"
+        return "taken" if uid == pod_uid else "other", f"used by {kubelet.pods[uid].pod.name}"
+
+    parts = []
+    cpu_owners = {
+        cpu: uid for uid, held in kubelet.cpus.assignments.items() for cpus in held.values() for cpu in cpus
+    }
+    reserved = kubelet.cpus.policy.reserved if kubelet.cpus.policy else frozenset()
+    infos = kubelet.config.cpus_of_machine.details.infos
+    for cpu in sorted(infos, key=lambda cpu: (infos[cpu].core, cpu)):
+        mark, status = owned(cpu_owners.get(cpu))
+        if cpu in reserved:
+            mark, status = "unknown", "reserved for the system"
+        parts.append(Part(str(cpu), CPU, (infos[cpu].numa_node,), mark, status))
+    next_to_cpus = {node for part in parts if part.mark == "taken" for node in part.nodes}
+
+    owners = {(held.resource, held.device): held.pod_uid for held in who_holds(kubelet.devices)}
+    for resource, devices in sorted(kubelet.devices.all_devices.items()):
+        for name, device in devices.items():
+            mark, status = owned(owners.get((resource, name)))
+            if device.health != HEALTHY:
+                status = "unhealthy" if mark == "free" else f"unhealthy, {status}"
+                mark = "unhealthy-taken" if mark == "taken" else "unhealthy"
+            parts.append(Part(name, resource, device.numa_nodes or (), mark, status))
+
+    blocks = kubelet.memory.assignments.get(pod_uid, {}).values()
+    placed = {node for of_container in blocks for block in of_container for node in block.numa_affinity}
+    numa = kubelet.config.numa
+    return Hardware(numa.nodes, tuple(parts), frozenset(placed or next_to_cpus), numa.distances)
