@@ -11,8 +11,8 @@ from kubedev.views.texts import ui_text
 from tests.browser.jupyterlab import SHOWN
 from tests.browser.panel import SECONDS, CellPage
 from tests.browser.site_page import SitePage, alone, built, served
+from tests.compatibility.old_labs.exercises import answers
 from tests.conftest import ROOT
-from tests.notebooks.exercises import answers
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 

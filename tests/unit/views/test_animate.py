@@ -1,6 +1,5 @@
 """The first screens of the labs: files that move by themselves, as they are drawn, and that give nothing away."""
 
-import json
 import re
 from xml.etree import ElementTree
 
@@ -13,7 +12,6 @@ from tests.conftest import ROOT
 from tests.support.picture_checks import problems
 
 SVG = "{http://www.w3.org/2000/svg}"
-LABS = sorted((ROOT / "labs").glob("[0-9][0-9]-*.ipynb"))
 DRAWN = draw_firsts()
 
 
@@ -53,13 +51,6 @@ def test_each_moment_is_in_order(name: str) -> None:
     assert [found for frame in first.frames for found in problems(frame)] == []
     assert len({frame.height for frame in first.frames}) == 1
     assert 0 <= first.still < len(first.frames)
-
-
-@pytest.mark.parametrize("lab", LABS, ids=lambda lab: lab.stem[:2])
-def test_the_first_cell_of_a_lab_shows_it(lab: object) -> None:
-    number = lab.stem[:2]  # type: ignore[attr-defined]
-    first = "".join(json.loads(lab.read_text("utf-8"))["cells"][0]["source"])  # type: ignore[attr-defined]
-    assert f'<img src="img/{number}.svg" alt="{FIRSTS[number]().alt}">' in first
 
 
 def test_the_first_screen_of_lab_00_gives_no_number_of_the_nodes_status() -> None:

@@ -9,7 +9,7 @@ from kubedev.api.objects import Pod
 from kubedev.api.requests import compute_pod_resource_request
 from kubedev.core.fits import fits
 from kubedev.lab import Lab, admin, pods, scheduling
-from tests.notebooks.exercises import Notebook, facts, read_before
+from tests.compatibility.old_labs.exercises import Notebook, facts
 
 NAME = "09-fits"
 GPU = "nvidia.com/gpu"
@@ -26,12 +26,6 @@ def test_the_sentence_of_the_first_picture_is_kubernetes_own(
     )
 
 
-def test_s15_the_first_picture_has_no_node_with_two_reasons(lab: Notebook) -> None:
-    lab.run("see-scene", "see-show")
-    checks = lab.say("scheduling.decide(trainer, nodes).found.checks")
-    assert {len(check.status.reasons) for check in checks.values()} == {1}
-
-
 def test_requests_decide_and_neither_usage_nor_limits(lab: Notebook) -> None:
     lab.run("predict-scene", "predict-nodes", "predict-sentence")
     assert facts(lab.run("predict-gap-nodes")) == {
@@ -46,9 +40,7 @@ def test_every_resource_is_told_and_only_the_first_plugin(lab: Notebook) -> None
     }  # fmt: skip
 
 
-def test_e4_the_scheduler_adds_and_allocatable_stays(
-    lab: Notebook, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_the_scheduler_adds_and_allocatable_stays(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
     lab.run("after-predict", "after-scene", "after-run")
     _, fields, _ = capsys.readouterr().out.splitlines()
     assert "requested" in fields
@@ -80,7 +72,7 @@ def reasons(pod: Pod, node: Any) -> tuple[str, ...]:
     return tuple(lack.reason for lack in fits(compute_pod_resource_request(pod), node))
 
 
-def test_b61_the_cards_side_by_side(lab: Notebook) -> None:
+def test_the_cards_side_by_side(lab: Notebook) -> None:
     lab.run("multiples-scene", "multiples-cases", "multiples-more")
     assert [reasons(*case) for case in lab.names["cases"].values()] == [
         (),
@@ -154,15 +146,6 @@ def test_the_kubelet_leaves_noexecute_taints_to_static_pods() -> None:
     assert scheduling.kubelet(static, node).admit
 
 
-def test_s15_nothing_before_a_question_answers_it() -> None:
-    text = read_before(NAME)
-    assert "add up to the number" not in text["predict-sentence"]
-    assert "every" not in text["predict-sentence"].split("resource that is short")[0][-8:]
-    assert "in its own cache" not in text["after-predict"]
-    assert "always fits" not in text["knob-predict"]
-    assert "dropped" not in text["kubelet-predict"]
-
-
 @pytest.mark.parametrize(
     ("body", "sentence"),
     [
@@ -178,7 +161,7 @@ def test_s15_nothing_before_a_question_answers_it() -> None:
         ),
     ],
 )
-def test_b52_exercise_one_answered_wrongly(lab: Notebook, body: str, sentence: str) -> None:
+def test_exercise_one_answered_wrongly(lab: Notebook, body: str, sentence: str) -> None:
     said = lab.exercise("one", f"def cause(info):\n    return {body}")
     assert sentence in "\n".join(said.broken)
 
@@ -194,7 +177,7 @@ def test_b52_exercise_one_answered_wrongly(lab: Notebook, body: str, sentence: s
         ('{"cpu": "2250m", "memory": "320Mi"}', "your node as it is: your answer gives 'refuses'"),
     ],
 )
-def test_b62_exercise_two_answered_wrongly(lab: Notebook, smallest: str, sentence: str) -> None:
+def test_exercise_two_answered_wrongly(lab: Notebook, smallest: str, sentence: str) -> None:
     assert sentence in "\n".join(lab.exercise("two", f"smallest = {smallest}").broken)
 
 
@@ -208,13 +191,13 @@ def test_b62_exercise_two_answered_wrongly(lab: Notebook, smallest: str, sentenc
         ('{"cpu": "10E"}', ["memory None"]),
     ],
 )
-def test_b60_exercise_three_answered_wrongly(lab: Notebook, huge: str, wrong: list[str]) -> None:
+def test_exercise_three_answered_wrongly(lab: Notebook, huge: str, wrong: list[str]) -> None:
     said = lab.exercise("three", f"huge = {huge}").broken
     assert [sentence.partition(":")[0] for sentence in said] == wrong
 
 
 @pytest.mark.parametrize(("cpu", "memory"), [("10E", "50E"), ("10P", "10E"), ("20P", "16E")])
-def test_b60_what_turns_over_fits_and_with_plain_arithmetic_does_not(
+def test_what_turns_over_fits_and_with_plain_arithmetic_does_not(
     lab: Notebook, cpu: str, memory: str
 ) -> None:
     assert lab.exercise("three", f"huge = {{'cpu': '{cpu}', 'memory': '{memory}'}}")

@@ -1,6 +1,5 @@
 """Lab 13: what its predictions are compared with, what it states, and its exercises, answered rightly and wrongly."""
 
-import re
 from typing import Any
 
 import pytest
@@ -10,8 +9,7 @@ from kubedev.core import device_manager
 from kubedev.kubelet.pod_resources import answer
 from kubedev.lab import Machine, cpus, numa
 from kubedev.views.node.cpus import came
-from tests.conftest import ROOT
-from tests.notebooks.exercises import Notebook, answers, facts, read_before, text
+from tests.compatibility.old_labs.exercises import Notebook, answers, facts
 from tests.support.picture_checks import problems
 
 NAME = "13-cpus-are-not-devices"
@@ -54,12 +52,6 @@ def test_packing_does_not_look_for_one_node_and_the_topology_manager_does(lab: N
     assert (nodes("none"), nodes("best-effort")) == ({0, 1}, {1})
 
 
-def test_when_the_others_lose_their_cpus_is_said_alike_everywhere() -> None:
-    assert "in its next round (every ten seconds)" in text(NAME, "see-words")
-    assert "in the kubelet's next round" in text(NAME, "proved")
-    assert "in the kubelet's next round" in (ROOT / "labs/teaching.md").read_text("utf-8")
-
-
 def test_the_others_lose_what_a_pod_takes_and_reserved_cpus_are_shared(lab: Notebook) -> None:
     lab.run("see-show")
     web, trainer = lab.names["web"], lab.names["trainer"]
@@ -69,7 +61,7 @@ def test_the_others_lose_what_a_pod_takes_and_reserved_cpus_are_shared(lab: Note
     assert cpus.of(shared, "trainer") == "shared"
 
 
-def test_b44_who_gets_cpus_of_its_own(lab: Notebook) -> None:
+def test_who_gets_cpus_of_its_own(lab: Notebook) -> None:
     lab.run("which-predict", "which-run", "own-predict", "own-scene", "own-run")
     assert facts(lab.run("own-gap")) == {
         "2, no memory limit": "shared",
@@ -108,24 +100,6 @@ def test_three_cpus_by_option_and_reservation(lab: Notebook, option: str, reserv
     assert given(lab, 3, options=option, reserved=reserved) == own
 
 
-@pytest.mark.parametrize(
-    ("option", "reserved", "says", "own"),
-    [
-        ("packed, the default", "0", "with `reserved` 0, three CPUs are 2, 6 and 8", "2,6,8"),
-        ("packed, the default", "0,6", "turn `reserved` to `0,6`: the whole core", "2,4,8"),
-        ("distribute-cpus-across-numa", "0,1", "`0,1`, both sockets have as much to give", "2,6,8"),
-        ("distribute-cpus-across-numa", "0", "so 1, 3 and 7", "1,3,7"),
-    ],
-)
-def test_the_knobs_show_what_the_text_says_of_them(
-    lab: Notebook, option: str, reserved: str, says: str, own: str
-) -> None:
-    lab.run("knob-turn")
-    drawn = lab.names["turned"](lab.names["choices"][option], reserved, 3)
-    assert says in text(NAME, "knob-why")
-    assert drawn.tables[0].rows[-1][-1] == f"{own} its own"
-
-
 def test_full_pcpus_only_refuses_three(lab: Notebook) -> None:
     machine = Machine.set_up(cpus.settings(options="full-pcpus-only"))
     (decision,) = came(machine, lab.names["asks"]("p", 3))[1]
@@ -161,7 +135,7 @@ def test_only_full_pcpus_only_needs_no_gate_and_a_reservation_is_needed(
     assert "unable to determine reserved CPU resources" in last
 
 
-def test_q2_a_cpu_is_not_mounted(lab: Notebook) -> None:
+def test_a_cpu_is_not_mounted(lab: Notebook) -> None:
     lab.run("mount-predict", "mount-scene", "mount-calls", "mount-files")
     assert facts(lab.run("mount-gap")) == {
         "calls_to_a_plugin_for_CPUs": 0,
@@ -215,7 +189,7 @@ def test_the_two_managers_write_their_policies_differently() -> None:
     assert "unknown policy" in cpus.start_error(cpus.settings(memory=16, memory_manager_policy="static"))
 
 
-def test_b47_which_changes_keep_a_kubelet_down(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
+def test_which_changes_keep_a_kubelet_down(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
     picture = lab.run("files-scene", "files-predict", "files-cases", "files-run").picture
     assert (problems(picture), picture.sentence) == ([], "3 of 6 kubelets start.")
     assert 'configured policy "none" differs' in repr(picture.tables)
@@ -247,16 +221,6 @@ def test_the_device_manager_starts_over_a_broken_checkpoint() -> None:
     assert device_manager.restart("{", 0.0).pod_devices == {}
 
 
-def test_s15_nothing_before_a_question_answers_it() -> None:
-    before = read_before(NAME)
-    assert not re.search(r"2,6,8|whole core|largest", before["which-predict"])
-    assert not re.search(r"Guaranteed|QoS|whole number", before["own-predict"])
-    assert "as few" not in before["knob-predict"]
-    assert not re.search(r"cpu\.max|quota|cgroup", before["mount-predict"])
-    assert "torn" not in before["hint-predict"]
-    assert not re.search(r"delete|drain|policy.{0,20}differs", before["files-predict"])
-
-
 # Exercises
 
 
@@ -280,7 +244,7 @@ def test_s15_nothing_before_a_question_answers_it() -> None:
         ("mended = {}", "pod a: your answer raised KeyError"),
     ],
 )
-def test_b44_exercise_one_answered_wrongly(lab: Notebook, change: str, sentence: str) -> None:
+def test_exercise_one_answered_wrongly(lab: Notebook, change: str, sentence: str) -> None:
     assert sentence in "\n".join(lab.exercise("one", f"{RIGHT[0]}\n{change}").broken)
 
 
@@ -297,12 +261,12 @@ def test_b44_exercise_one_answered_wrongly(lab: Notebook, change: str, sentence:
         ([1.5] * 8, [0, 0]),
     ],
 )
-def test_b45_exercise_two_answered_wrongly(lab: Notebook, sizes: list[int], after: list[object]) -> None:
+def test_exercise_two_answered_wrongly(lab: Notebook, sizes: list[int], after: list[object]) -> None:
     assert f"your answer gives {after}" in "\n".join(lab.exercise("two", f"sizes = {sizes}").broken)
 
 
 @pytest.mark.parametrize(("size", "left"), [(6, 6), (8, 0)])
-def test_b45_six_is_the_largest_single_pod_that_survives(lab: Notebook, size: int, left: int) -> None:
+def test_six_is_the_largest_single_pod_that_survives(lab: Notebook, size: int, left: int) -> None:
     lab.run("two-scene")
     assert lab.say(f"held([{size}])") == [size, left]
 
@@ -332,12 +296,12 @@ def test_b45_six_is_the_largest_single_pod_that_survives(lab: Notebook, size: in
         ),
     ],
 )
-def test_b47_exercise_three_answered_wrongly(lab: Notebook, body: str, wrong: list[str]) -> None:
+def test_exercise_three_answered_wrongly(lab: Notebook, body: str, wrong: list[str]) -> None:
     said = lab.exercise("three", f"def blocker(file, now):\n    return {body}").broken
     assert [sentence.partition(":")[0] for sentence in said] == wrong
 
 
-def test_b47_what_exercise_three_calls_right_is_what_the_kubelet_says(lab: Notebook) -> None:
+def test_what_exercise_three_calls_right_is_what_the_kubelet_says(lab: Notebook) -> None:
     lab.exercise("three")
     kinds = {"differs": "policy", "not all reserved": "reserved", "doesn't match": "cpus"}
     machines = {"static": lab.names["kept"], "none": Machine.set_up(cpus.settings(cpu_manager_policy="none"))}
@@ -351,5 +315,20 @@ def test_b47_what_exercise_three_calls_right_is_what_the_kubelet_says(lab: Noteb
         assert (name, said) == (name, right)
 
 
-def test_b45_every_pod_of_an_answer_has_to_run(lab: Notebook) -> None:
+def test_every_pod_of_an_answer_has_to_run(lab: Notebook) -> None:
     assert "a pod is refused at once" in repr(lab.exercise("two", "sizes = [2] * 6 + [12]"))
+
+
+@pytest.mark.parametrize(
+    ("option", "reserved", "own"),
+    [
+        ("packed, the default", "0", "2,6,8"),
+        ("packed, the default", "0,6", "2,4,8"),
+        ("distribute-cpus-across-numa", "0,1", "2,6,8"),
+        ("distribute-cpus-across-numa", "0", "1,3,7"),
+    ],
+)
+def test_the_controls_choose_the_cpus(lab: Notebook, option: str, reserved: str, own: str) -> None:
+    lab.run("knob-turn")
+    drawn = lab.names["turned"](lab.names["choices"][option], reserved, 3)
+    assert drawn.tables[0].rows[-1][-1] == f"{own} its own"

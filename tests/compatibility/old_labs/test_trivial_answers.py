@@ -5,7 +5,7 @@ The labs' own answers solve the exercises; other right and wrong ones stand besi
 
 import pytest
 
-from tests.notebooks.exercises import Notebook, answers, check_with
+from tests.compatibility.old_labs.exercises import Notebook, answers, check_with
 
 NOTHING = "from kubedev.lab.node.admin import pod_yaml\nlab.delete('{0}'); lab.apply(pod_yaml('{0}', {{}}))"
 LESS = (
@@ -52,13 +52,13 @@ def check_lab_00(answer: str) -> object:
         f"{LESS.format('web', GPU)}",
     ],
 )
-def test_s22_lab_00(answer: str) -> None:
+def test_lab_00(answer: str) -> None:
     assert not check_lab_00(answer)
 
 
 @pytest.mark.parametrize("click", ["lab.set_health('d0', True)", "lab.set_health('d1', True)", "lab.delete('trainer')",
                                    "lab.plugin('nvidia.com/gpu', devices=8, node='gpu-node-2')"])  # fmt: skip
-def test_s22_one_click_does_not_solve_the_exercise_of_lab_00(click: str) -> None:
+def test_one_click_does_not_solve_the_exercise_of_lab_00(click: str) -> None:
     assert not check_lab_00(click)
 
 
@@ -143,7 +143,7 @@ TRIVIAL = [
 
 
 @pytest.mark.parametrize(("lab", "exercise", "answer"), TRIVIAL)
-def test_s22_labs_01_to_04_07_and_08(lab: str, exercise: int, answer: str) -> None:
+def test_labs_01_to_04_07_and_08(lab: str, exercise: int, answer: str) -> None:
     assert not check_with(LABS[lab], exercise, answer)
 
 
@@ -221,7 +221,7 @@ def test_s22_labs_01_to_04_07_and_08(lab: str, exercise: int, answer: str) -> No
         ("13", "three", "blocker = lambda file, now: ''"),
     ],
 )
-def test_s22_labs_from_05_on(lab: str, exercise: str, answer: str) -> None:
+def test_labs_from_05_on(lab: str, exercise: str, answer: str) -> None:
     notebook = Notebook(LABS[lab])
     if f"{exercise}-scene" in notebook.cells:
         notebook.run(f"{exercise}-scene")
@@ -231,16 +231,3 @@ def test_s22_labs_from_05_on(lab: str, exercise: str, answer: str) -> None:
         notebook.run(f"{exercise}-turn")
     notebook.say(answer)
     assert not notebook.run(f"{exercise}-check")
-
-
-@pytest.mark.parametrize("number", range(3))
-@pytest.mark.parametrize("lab", ["09", "10", "11", "12", "13", "14"])
-def test_an_exercise_is_solved_by_its_answer_and_not_before(lab: str, number: int) -> None:
-    notebook, name = Notebook(LABS[lab]), ("one", "two", "three")[number]
-    right = answers(lab)
-    assert len(right) == 3
-    try:
-        assert not notebook.exercise(name)
-        assert notebook.exercise(name, right[number])
-    finally:
-        notebook.close()

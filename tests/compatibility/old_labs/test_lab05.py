@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.notebooks.exercises import Notebook, answers
+from tests.compatibility.old_labs.exercises import Notebook, answers
 
 NAME = "05-numa-hints"
 
@@ -14,7 +14,7 @@ def test_the_request_that_is_spread_is_no_better_for_want_of_another(lab: Notebo
     assert lab.say('numa.verdicts(whole.taken("a0"), gpu=3)["{0,1}"]') == "preferred"
 
 
-def test_q11_one_device_with_a_node_switches_the_resource(lab: Notebook) -> None:
+def test_one_device_with_a_node_switches_the_resource(lab: Notebook) -> None:
     silent = lab.run("knob-scene")
     try:
         assert silent == "null: it does not care"
@@ -58,7 +58,7 @@ def test_exercise_one_answered_wrongly(lab: Notebook, wrong: str, sentence: str)
 
 
 @pytest.mark.parametrize("pods", ["one='a0', two='a1'", "one='b1', two='b0'"])
-def test_b36_exercise_two(lab: Notebook, pods: str) -> None:
+def test_exercise_two(lab: Notebook, pods: str) -> None:
     lab.run("two-scene")
     assert lab.run("two-check").broken == [
         "policy restricted refuses pod new with TopologyAffinityError: the hints merge to {0,1}, not preferred",
@@ -69,7 +69,7 @@ def test_b36_exercise_two(lab: Notebook, pods: str) -> None:
     assert lab.run("two-check")
 
 
-def test_b36_exercise_two_with_one_device_for_both_pods(lab: Notebook) -> None:
+def test_exercise_two_with_one_device_for_both_pods(lab: Notebook) -> None:
     lab.run("two-scene")
     lab.say("holders.turn(one='b0')")
     assert lab.run("two-check").broken == ["pods one and two hold the same device b0"]
@@ -78,7 +78,7 @@ def test_b36_exercise_two_with_one_device_for_both_pods(lab: Notebook) -> None:
 @pytest.mark.parametrize(
     "change", ['x2="no topology"', 'x2="topology without nodes"', 'x0="NUMA 0"', 'x1="NUMA 0 and 1"']
 )
-def test_b39_exercise_three(lab: Notebook, change: str) -> None:
+def test_exercise_three(lab: Notebook, change: str) -> None:
     lab.run("three-scene")
     assert not lab.run("three-check")
     lab.say(f"listing.turn({change})")
@@ -94,7 +94,7 @@ def test_b39_exercise_three(lab: Notebook, change: str) -> None:
         ('x0="NUMA 0", x1="NUMA 0"', "2 devices were changed (x0, x1); one is allowed"),
     ],
 )
-def test_b39_exercise_three_answered_wrongly(lab: Notebook, wrong: str, sentence: str) -> None:
+def test_exercise_three_answered_wrongly(lab: Notebook, wrong: str, sentence: str) -> None:
     lab.run("three-scene")
     lab.say(f"listing.turn({wrong})")
     assert sentence in "\n".join(lab.run("three-check").broken)
@@ -124,7 +124,7 @@ def test_exercise_four_answered_wrongly(lab: Notebook, wrong: str, sentence: str
     assert sentence in "\n".join(lab.run("four-check").broken)
 
 
-def test_s19_what_the_text_says_of_four_and_five(lab: Notebook) -> None:
+def test_what_the_text_says_of_four_and_five(lab: Notebook) -> None:
     lab.run("see-scene")
     four, five, six = (lab.say(f"numa.verdicts(eight, gpu={count})") for count in (4, 5, 6))
     assert "preferred" not in four.values()
@@ -132,7 +132,7 @@ def test_s19_what_the_text_says_of_four_and_five(lab: Notebook) -> None:
     assert six == {}
 
 
-def test_s19_what_the_text_says_of_six_machines(lab: Notebook) -> None:
+def test_what_the_text_says_of_six_machines(lab: Notebook) -> None:
     lab.run("multiples-scene")
     rows = [lab.say(f"numa.verdicts(machines[{name!r}], gpu=2)") for name in lab.names["machines"]]
     assert [row["{0,1}"] == "preferred" for row in rows] == [False, False, False, False, True, False]
@@ -140,7 +140,7 @@ def test_s19_what_the_text_says_of_six_machines(lab: Notebook) -> None:
     assert [mask.counts.all for mask in hints.masks] == [3, 3, 4]
 
 
-def test_s19_what_the_text_says_of_the_staircase(lab: Notebook) -> None:
+def test_what_the_text_says_of_the_staircase(lab: Notebook) -> None:
     lab.run("large-scene")
     bright = [
         count
@@ -150,7 +150,7 @@ def test_s19_what_the_text_says_of_the_staircase(lab: Notebook) -> None:
     assert bright == list(range(1, 16))
 
 
-def test_s19_null_is_admitted_by_all_and_no_place_by_two(
+def test_null_is_admitted_by_all_and_no_place_by_two(
     lab: Notebook, capsys: pytest.CaptureFixture[str]
 ) -> None:
     lab.run("knob-scene")

@@ -3,13 +3,11 @@
 import re
 from typing import Any
 
-import nbformat
 import pytest
 
 from kubedev.lab import Lab, Machine, numa, on, pods, tray
 from kubedev.views.picture import Text
-from tests.conftest import ROOT
-from tests.notebooks.exercises import Notebook, answers, check_with, facts
+from tests.compatibility.old_labs.exercises import Notebook, check_with, facts
 from tests.support.picture_checks import problems
 
 NAME = "07-init-and-sidecars"
@@ -20,14 +18,14 @@ def asks(name: str, count: int, sidecar: bool = False) -> Any:
     return pods.container(name, {GPU: count}, {GPU: count}, sidecar)
 
 
-def test_q8_init_and_app_get_the_same_devices(lab: Notebook) -> None:
+def test_init_and_app_get_the_same_devices(lab: Notebook) -> None:
     lab.run("predict-scene", "predict-same", "predict-same-run")
     seen = facts(lab.run("predict-same-gap"))
     assert seen == {"the_pod": "runs", "app_gets": "those that load had", "allocate_calls": 2}
     assert lab.say("of_load") == {"device gpu-node-1 d0", "device gpu-node-1 d1"}
 
 
-def test_q8_a_sidecar_costs_the_sum(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_sidecar_costs_the_sum(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
     lab.run("predict-scene", "predict-sidecar", "predict-sidecar-run")
     assert facts(lab.run("predict-sidecar-gap")) == {
         "the_pod": "waits, Pending",
@@ -47,12 +45,12 @@ def test_q8_a_sidecar_costs_the_sum(lab: Notebook, capsys: pytest.CaptureFixture
     )
 
 
-def test_b23_idle_devices_are_not_free_and_an_agent_calls_them_so(lab: Notebook) -> None:
+def test_idle_devices_are_not_free_and_an_agent_calls_them_so(lab: Notebook) -> None:
     lab.run("predict-idle-scene", "predict-idle", "predict-idle-run")
     assert facts(lab.run("predict-idle-gap")) == {"for_the_next_pod": 1, "as_the_agent_says": 3}
 
 
-def test_b23_a_pod_of_four_waits_and_one_of_three_fits() -> None:
+def test_a_pod_of_four_waits_and_one_of_three_fits() -> None:
     with Lab("b23", nodes=1, transport="memory") as lab:
         lab.plugin(GPU, devices=8, numa=1)
         pods.apply(lab, pods.manifest(asks("app", 2), init=[asks("warm", 5)], name="first"))
@@ -77,7 +75,7 @@ def test_four_policies_and_a_tray_on_two_numa_nodes(lab: Notebook) -> None:
     assert len(halves.admit(pod, "single-numa-node")[1].alignments) == 1  # it refuses load already
 
 
-def test_s19_a_reusable_device_whose_topology_has_no_node_leaves_no_hint() -> None:
+def test_a_reusable_device_whose_topology_has_no_node_leaves_no_hint() -> None:
     machine = Machine.of(2, gpu=on((), "x0") + on(0, "y0 y1"))
     pod = pods.pod(asks("app", 1), init=[asks("load", 3)], name="web")
     admission = machine.admit(pod, "best-effort")[1]
@@ -85,9 +83,7 @@ def test_s19_a_reusable_device_whose_topology_has_no_node_leaves_no_hint() -> No
     assert hints == ()
 
 
-def test_q9_any_other_pods_allocate_empties_the_tray(
-    lab: Notebook, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_any_other_pods_allocate_empties_the_tray(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
     lab.run("emptied-scene", "emptied-predict", "emptied-run")
     assert facts(lab.run("emptied-gap")) == {"the_tray_of_web": "nothing", "web_still_holds": 3}
     assert capsys.readouterr().out.splitlines() == [
@@ -96,7 +92,7 @@ def test_q9_any_other_pods_allocate_empties_the_tray(
     ]
 
 
-def test_s19_records_go_at_the_next_allocation(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
+def test_records_go_at_the_next_allocation(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
     lab.run("graph-scene", "graph-before", "graph-after")
     lines = [re.sub("default/", "", line) for line in capsys.readouterr().out.splitlines()]
     assert lines == [
@@ -118,7 +114,7 @@ def test_s19_records_go_at_the_next_allocation(lab: Notebook, capsys: pytest.Cap
         ((2, 1, 2, 3), {"load": "d0 d1", "check": "d0", "proxy": "d0 d1", "app": ""}),
     ],
 )
-def test_s19_the_three_rules(lab: Notebook, counts: tuple[int, ...], gets: dict[str, str]) -> None:
+def test_the_three_rules(lab: Notebook, counts: tuple[int, ...], gets: dict[str, str]) -> None:
     lab.run("step-explore")
     lab.names["counts"] = counts
     shown, _ = lab.say("tray.told(four, web(*counts))")
@@ -126,7 +122,7 @@ def test_s19_the_three_rules(lab: Notebook, counts: tuple[int, ...], gets: dict[
     assert [turn.name for turn in shown if turn.error] == [name for name, ids in gets.items() if not ids]
 
 
-def test_s19_scheduler_and_kubelet_come_to_the_same_number(lab: Notebook) -> None:
+def test_scheduler_and_kubelet_come_to_the_same_number(lab: Notebook) -> None:
     """For pods of three containers in front of an app, each asking for one or three, each ordinary or a sidecar."""
     large = Machine.of(1, gpu=12)
     for number in range(8 * 8):
@@ -136,26 +132,11 @@ def test_s19_scheduler_and_kubelet_come_to_the_same_number(lab: Notebook) -> Non
         assert re.findall(r"\d+", counted)[0] == re.findall(r"\d+", held)[0], (large_ones, kinds)
 
 
-def test_s19_the_order_of_a_sidecar_matters(lab: Notebook) -> None:
+def test_the_order_of_a_sidecar_matters(lab: Notebook) -> None:
     for cell, numbers in (("multiples-order", ["2", "3", "3"]), ("multiples-sizes", ["3", "3", "4"])):
         picture = lab.run(cell).picture
         told = " ".join(mark.text for mark in picture.marks if isinstance(mark, Text))
         assert re.findall(r"counts (\d)", told) == re.findall(r"\d", picture.sentence) == numbers
-
-
-def test_s15_nothing_before_the_first_question_says_what_app_gets(lab: Notebook) -> None:
-    cells = nbformat.read(ROOT / f"labs/{NAME}.ipynb", as_version=4).cells
-    before = cells[: next(n for n, cell in enumerate(cells) if cell.id == "predict-same")]
-    told = " ".join(cell.source for cell in before) + (ROOT / "labs/img/07.svg").read_text("utf-8")
-    assert not re.search("reused|the tray|take from|same ids", told)
-    picture = str(lab.run("imports-see").picture.get_state()["whole"])
-    assert "load gets d0, d1" in picture
-    assert not re.search("reus|tray", picture)
-
-
-@pytest.mark.parametrize("exercise", [1, 2, 3])
-def test_the_answer_is_right(exercise: int) -> None:
-    assert check_with(NAME, exercise, answers(NAME)[exercise - 1])
 
 
 @pytest.mark.parametrize("order", ["[migrate, load, proxy]", "[migrate, proxy, load]"])

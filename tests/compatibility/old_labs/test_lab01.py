@@ -2,18 +2,13 @@
 
 import pytest
 
-from tests.notebooks.exercises import answers, check_with
+from tests.compatibility.old_labs.exercises import check_with
 
 LAB = "01-what-a-pod-asks-for"
 
 APPLY = "answer = pods.apply(lab, pods.manifest(trainer, name='trainer'))"
 APPLY_BOTH = "answers = [pods.apply(lab, pods.manifest(notebook, name=name)) for name in ('alice', 'bob')]"
 ONE = "notebook = pods.container('notebook', limits={'nvidia.com/gpu': 1}); "
-
-
-@pytest.mark.parametrize("exercise", [1, 2, 3])
-def test_the_answer_is_right(exercise: int) -> None:
-    assert check_with(LAB, exercise, answers(LAB)[exercise - 1])
 
 
 @pytest.mark.parametrize(

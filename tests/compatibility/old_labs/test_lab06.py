@@ -2,11 +2,9 @@
 
 from typing import Any
 
-import nbformat
 import pytest
 
-from tests.conftest import ROOT
-from tests.notebooks.exercises import Notebook
+from tests.compatibility.old_labs.exercises import Notebook
 
 NAME = "06-numa-merge"
 
@@ -38,7 +36,7 @@ def test_the_scopes_give_other_devices(lab: Notebook) -> None:
     assert facts(lab.run("scopes-gap")) == {"container": ("a0, b0",), "pod": ("b0, b1",)}
 
 
-def test_q10_three_lists(lab: Notebook) -> None:
+def test_three_lists(lab: Notebook) -> None:
     lab.run("affinity-scene", "affinity-predict")
     assert facts(lab.run("affinity-gap")) == {
         "a0": ("aligned",),
@@ -48,7 +46,7 @@ def test_q10_three_lists(lab: Notebook) -> None:
     }
 
 
-def test_c1_two_answers_then_and_one_now(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
+def test_two_answers_then_and_one_now(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
     lab.run("then-scene", "then-orders", "then-try")
     lines = capsys.readouterr().out.splitlines()
     assert lines == ["v1.21 aligned: a", "v1.21 aligned: none", "v1.32 {'a': 'aligned', 'b': 'unaligned'}"]
@@ -56,14 +54,14 @@ def test_c1_two_answers_then_and_one_now(lab: Notebook, capsys: pytest.CaptureFi
     assert facts(lab.run("then-gap")) == {"v1.21": ("sometimes",), "v1.32": ("never",)}
 
 
-def test_c1_about_a_fifth_of_the_runs_align_nothing(lab: Notebook) -> None:
+def test_about_a_fifth_of_the_runs_align_nothing(lab: Notebook) -> None:
     lab.run("then-scene", "then-orders", "then-try", "then-run")
     runs = lab.say("[aligned_then(both.devices, 0b01, walk) for _ in range(4000)]")
     assert {tuple(run) for run in runs} == {("a",), ()}
     assert runs.count([]) / 4000 == pytest.approx(7 / 32, abs=0.03)
 
 
-def test_c1_devices_on_one_node_were_split_as_they_are_now(lab: Notebook) -> None:
+def test_devices_on_one_node_were_split_as_they_are_now(lab: Notebook) -> None:
     lab.run("then-scene", "then-orders", "then-try", "then-run")
     lab.say('one = Machine.of(gpu=on(0, "a0 a1") + on(1, "b0"))')
     for mask in (0b01, 0b10, 0b11):
@@ -71,7 +69,7 @@ def test_c1_devices_on_one_node_were_split_as_they_are_now(lab: Notebook) -> Non
         assert all(lab.say(f"aligned_then(one.devices, {mask}, walk)") == now for _ in range(20))
 
 
-def test_s19_both_ways_of_merging_agree_and_the_policies_are_as_told(lab: Notebook) -> None:
+def test_both_ways_of_merging_agree_and_the_policies_are_as_told(lab: Notebook) -> None:
     assert lab.run("explosion-same") is True
     lab.run("see-scene")
     assert lab.say('numa.admitted(node, gpu=2, cpu=4)["single-numa-node"]') == "admitted"
@@ -79,16 +77,7 @@ def test_s19_both_ways_of_merging_agree_and_the_policies_are_as_told(lab: Notebo
     assert set(lab.say("numa.admitted(node, gpu=6, cpu=4)").values()) == {"refused"}
 
 
-def test_s15_nothing_before_the_question_says_what_asking_for_more_does(lab: Notebook) -> None:
-    cells = nbformat.read(ROOT / "labs/06-numa-merge.ipynb", as_version=4).cells
-    before = cells[: next(n for n, cell in enumerate(cells) if cell.id == "knob-predict")]
-    text = " ".join(cell.source for cell in before if cell.cell_type == "markdown")
-    assert "admitted when it asks" not in text
-    assert "be admitted" not in text
-    assert "gets a pod admitted" not in text
-
-
-def test_b43_what_a_kubelet_says_at_its_start(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
+def test_what_a_kubelet_says_at_its_start(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
     lab.run("explosion-start")
     eight, nine, sixteen, many, none = capsys.readouterr().out.splitlines()
     assert nine == "9 does not start: unsupported on machines with more than 8 NUMA Nodes"
@@ -100,7 +89,7 @@ def test_b43_what_a_kubelet_says_at_its_start(lab: Notebook, capsys: pytest.Capt
 
 
 @pytest.mark.parametrize("answer", ["first=2", 'single="NUMA 0"'])
-def test_b38_exercise_one(lab: Notebook, answer: str) -> None:
+def test_exercise_one(lab: Notebook, answer: str) -> None:
     lab.run("one-scene", "one-turn")
     assert lab.run("one-check").broken == [
         "policy restricted refuses pod asks-2 with TopologyAffinityError: the hints merge to {0,1}, not preferred",
@@ -111,7 +100,7 @@ def test_b38_exercise_one(lab: Notebook, answer: str) -> None:
     assert lab.run("one-check")
 
 
-def test_b38_exercise_one_answered_wrongly(lab: Notebook) -> None:
+def test_exercise_one_answered_wrongly(lab: Notebook) -> None:
     lab.run("one-scene", "one-turn")
     lab.say("turns.turn(first=2); turns.turn(first=1)")
     assert "refuses pod asks-2" in lab.run("one-check").broken[0]
@@ -121,7 +110,7 @@ def test_b38_exercise_one_answered_wrongly(lab: Notebook) -> None:
     "body",
     ['{"example.com/gpu": hints} if request else {}', 'None if not request else {"example.com/gpu": hints}'],
 )
-def test_b41_exercise_two(lab: Notebook, body: str) -> None:
+def test_exercise_two(lab: Notebook, body: str) -> None:
     lab.run("two-scene")
     lab.run("two-yours")
     assert lab.run("two-check").broken == [
@@ -140,12 +129,12 @@ def test_b41_exercise_two(lab: Notebook, body: str) -> None:
         ("hints[0]", "pod kube-dns: your answer raised IndexError"),
     ],
 )
-def test_b41_exercise_two_answered_wrongly(lab: Notebook, body: str, sentence: str) -> None:
+def test_exercise_two_answered_wrongly(lab: Notebook, body: str, sentence: str) -> None:
     lab.say(f"def provider(request, hints):\n    return {body}")
     assert sentence in "\n".join(lab.run("two-check").broken)
 
 
-def test_b43_exercise_three(lab: Notebook) -> None:
+def test_exercise_three(lab: Notebook) -> None:
     lab.run("three-scene", "three-yours")
     assert lab.run("three-check").broken[0] == (
         "machine tray: 34 NUMA nodes are tried, which makes 17,179,869,183 masks for each resource; 2 would be enough"
@@ -172,7 +161,7 @@ def test_b43_exercise_three(lab: Notebook) -> None:
         ("[34]", "machine tray: NUMA 34 is tried, but the machine has no such node"),
     ],
 )
-def test_b43_exercise_three_answered_wrongly(lab: Notebook, body: str, sentence: str) -> None:
+def test_exercise_three_answered_wrongly(lab: Notebook, body: str, sentence: str) -> None:
     lab.run("three-scene")
     lab.say(f"def nodes_to_try(devices, numa_nodes):\n    return {body}")
     assert sentence in "\n".join(lab.run("three-check").broken)

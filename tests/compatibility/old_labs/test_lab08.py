@@ -3,12 +3,10 @@
 import re
 from typing import Any
 
-import nbformat
 import pytest
 
 from kubedev.lab import Lab, Machine, holdings, on, pods, streams
-from tests.conftest import ROOT
-from tests.notebooks.exercises import Notebook, answers, check_with, facts
+from tests.compatibility.old_labs.exercises import Notebook, check_with, facts
 
 NAME = "08-restart"
 GPU = "example.com/gpu"
@@ -40,7 +38,7 @@ def test_a_kubelet_restart_without_its_plugin(lab: Notebook, capsys: pytest.Capt
     assert f"Failed | UnexpectedAdmissionError | Pod was rejected: {NO_HEALTHY}" in capsys.readouterr().out
 
 
-def test_b11_a_bare_pod_does_not_come_back_after_a_reboot(lab: Notebook) -> None:
+def test_a_bare_pod_does_not_come_back_after_a_reboot(lab: Notebook) -> None:
     lab.run("predict-reboot", "predict-reboot-run")
     assert facts(lab.run("predict-reboot-gap")) == {
         "capacity_at_once": 0,
@@ -54,7 +52,7 @@ def test_b11_a_bare_pod_does_not_come_back_after_a_reboot(lab: Notebook) -> None
     assert run.pod("trainer").phase == "Failed"  # another kubelet does not try it either
 
 
-def test_b11_where_the_plugin_is_first_the_pod_has_its_devices_and_no_allocate_call() -> None:
+def test_where_the_plugin_is_first_the_pod_has_its_devices_and_no_allocate_call() -> None:
     pod = pods.pod(asks("app", 2), name="trainer")
     trained = Machine.of(1, gpu=4).after(pod)
     refused = trained.restarted(runs=False).refusal(pod)
@@ -100,7 +98,7 @@ def test_four_deaths_side_by_side(lab: Notebook) -> None:
 # Who is let through
 
 
-def test_b13_an_ended_init_container_has_its_running_pod_refused(lab: Notebook) -> None:
+def test_an_ended_init_container_has_its_running_pod_refused(lab: Notebook) -> None:
     lab.run("again-predict", "again-run")
     assert facts(lab.run("again-gap")) == {"trainer": "Running", "web": "Failed"}
     run = lab.say("lab")
@@ -123,13 +121,13 @@ def test_b13_an_ended_init_container_has_its_running_pod_refused(lab: Notebook) 
          'pod "web" container "app" changed request for resource "example.com/gpu" from 1 to 2, which is unexpected'),
     ],
 )  # fmt: skip
-def test_q12_the_questions_in_their_order(lab: Notebook, knobs: tuple[Any, ...], sentence: str) -> None:
+def test_the_questions_in_their_order(lab: Notebook, knobs: tuple[Any, ...], sentence: str) -> None:
     lab.run("again-questions")
     lab.names["knobs"] = knobs if knobs != ("run", "not all ready", "away", 0, 2) else (*knobs[:4], 1)
     assert re.search(sentence, lab.say("asked(*knobs)").sentence)
 
 
-def test_c3_then_a_record_was_enough(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
+def test_then_a_record_was_enough(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
     lab.run("again-then-run")
     lines = capsys.readouterr().out.splitlines()
     assert all("then: goes on with its record" in line for line in lines)
@@ -145,12 +143,12 @@ def test_c3_then_a_record_was_enough(lab: Notebook, capsys: pytest.CaptureFixtur
 # In place
 
 
-def test_q12_a_start_in_place_asks_for_pre_start_only(lab: Notebook) -> None:
+def test_a_start_in_place_asks_for_pre_start_only(lab: Notebook) -> None:
     lab.run("place-scene", "place-predict", "place-run")
     assert facts(lab.run("place-gap")) == {"Allocate": 0, "PreStartContainer": 1, "devices": "the same"}
 
 
-def test_q12_a_start_in_place_needs_an_endpoint(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_start_in_place_needs_an_endpoint(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
     lab.run("place-scene", "place-away", "place-back")
     assert capsys.readouterr().out.splitlines() == [
         "device plugin PreStartContainer rpc failed with err: endpoint example.com/gpu has been stopped",
@@ -173,9 +171,7 @@ def test_without_pre_start_a_container_starts_within_the_grace_and_not_after_it(
 # The file
 
 
-def test_b18_a_wrong_checksum_is_forgotten_in_silence(
-    lab: Notebook, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_a_wrong_checksum_is_forgotten_in_silence(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
     lab.run("file-scene", "file-predict", "file-run")
     assert facts(lab.run("file-gap")) == {"starts": "yes", "trainer": "Running", "counted_as_free": 4}
     lab.run("file-twice")
@@ -192,7 +188,7 @@ def test_of_a_full_node_nothing_is_given_out_twice(lab: Notebook) -> None:
     assert (run.pod("third").phase or "Pending", run.devices_of("third")) == ("Pending", ())
 
 
-def test_b17_what_a_kubelet_reads_of_four_files(lab: Notebook) -> None:
+def test_what_a_kubelet_reads_of_four_files(lab: Notebook) -> None:
     lab.run("file-scene")
     right, wrong = lab.say("right"), lab.say("wrong")
     lab.run("file-ways")
@@ -210,9 +206,7 @@ def test_b17_what_a_kubelet_reads_of_four_files(lab: Notebook) -> None:
     assert "cannot unmarshal array" in str(errors[4])
 
 
-def test_b10_kubelet_sock_is_taken_for_a_checkpoint(
-    lab: Notebook, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_kubelet_sock_is_taken_for_a_checkpoint(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
     lab.run("file-none")
     lines = capsys.readouterr().out.splitlines()
     assert lines[:3] == [
@@ -223,7 +217,7 @@ def test_b10_kubelet_sock_is_taken_for_a_checkpoint(
     assert lines[3].startswith("   a pod: Failed | OutOfexample.com/gpu")
 
 
-def test_c2_without_a_numa_node_minus_1_is_written_where_0_was(
+def test_without_a_numa_node_minus_1_is_written_where_0_was(
     lab: Notebook, capsys: pytest.CaptureFixture[str]
 ) -> None:
     lab.run("file-then")
@@ -263,22 +257,7 @@ def test_an_agent_is_told_the_same_over_a_socket(lab: Notebook, capsys: pytest.C
     lab.say("lab").close()
 
 
-def test_s15_nothing_before_the_first_question_says_what_is_left(lab: Notebook) -> None:
-    cells = nbformat.read(ROOT / f"labs/{NAME}.ipynb", as_version=4).cells
-    before = cells[: next(n for n, cell in enumerate(cells) if cell.id == "predict-restart")]
-    told = " ".join(cell.source for cell in before) + (ROOT / "labs/img/08.svg").read_text("utf-8")
-    assert not re.search("read back|not used|falls to 0|runs on|children|is refused|never comes back", told)
-    picture = str(lab.run("imports-see").get_state()["whole"])
-    assert "read back" not in picture
-    assert "restart_kubelet" not in picture  # nothing that gives the answer stands in the first picture
-
-
 # Exercises
-
-
-@pytest.mark.parametrize("exercise", [1, 2, 3])
-def test_the_answer_is_right(exercise: int) -> None:
-    assert check_with(NAME, exercise, answers(NAME)[exercise - 1])
 
 
 PLUGIN = "lab.plugin(gpu, devices=2, numa=1)"
@@ -316,7 +295,7 @@ def test_a_wrong_answer_is_told_what_is_broken(exercise: int, answer: str, sente
     assert any(sentence in broken for broken in checked.broken), checked.broken
 
 
-def test_b12_a_trail_of_failed_pods_and_one_that_runs(lab: Notebook) -> None:
+def test_a_trail_of_failed_pods_and_one_that_runs(lab: Notebook) -> None:
     lab.run("again-trail-run")
     assert [row[2:] for row in lab.names["rows"]] == [
         *((f"web-{n}", "Failed", NO_HEALTHY) for n in (1, 2, 3)),

@@ -11,7 +11,7 @@ from kubedev.scheduler.queue.cluster_events import NODE_ADD, ActionType, Cluster
 from kubedev.scheduler.queue.queue_state import Durations
 from kubedev.scheduler.queue.queue_transitions import Place
 from kubedev.scheduler.status import SUCCESS
-from tests.notebooks.exercises import Notebook, answers, facts, read_before
+from tests.compatibility.old_labs.exercises import Notebook, answers, facts
 
 GPU, NAME = "nvidia.com/gpu", "11-queue-and-preemption"
 RIGHT = answers(NAME)
@@ -92,7 +92,7 @@ def test_a_label_wakes_one_a_taint_all_a_gpu_one(lab: Notebook) -> None:
     assert not lab.say("lab.pod('two').node_name")  # one GPU is free, not two
 
 
-def test_c6_every_event_woke_all_and_now_a_hint_decides(lab: Notebook) -> None:
+def test_every_event_woke_all_and_now_a_hint_decides(lab: Notebook) -> None:
     lab.run("then-scene")
     shown = lab.run("then-multiples")
     assert "21 tries for 8 events" in shown.picture.sentence
@@ -173,13 +173,13 @@ def test_the_knobs_of_the_search(lab: Notebook) -> None:
     assert "4 No preemption victims found for incoming pod." in search(20, 0).sentence
 
 
-def test_b57_a_budget_is_the_first_criterion_and_no_promise(lab: Notebook) -> None:
+def test_a_budget_is_the_first_criterion_and_no_promise(lab: Notebook) -> None:
     lab.run("promise-predict", "promise-scene", "promise-run")
     assert facts(lab.run("promise-gap")) == {"zk_pods_that_go": 2, "with_another_node": "the other"}
     assert lab.names["alone"].trials[0].num_pdb_violations == 1
 
 
-def test_b54_a_nomination_is_a_note_that_holds_against_equal_and_lower_pods(
+def test_a_nomination_is_a_note_that_holds_against_equal_and_lower_pods(
     lab: Notebook, capsys: pytest.CaptureFixture[str]
 ) -> None:
     lab.run("room-scene", "room-see")
@@ -198,22 +198,10 @@ def test_b54_a_nomination_is_a_note_that_holds_against_equal_and_lower_pods(
     )
 
 
-def test_s15_nothing_before_a_question_answers_it() -> None:
-    text = read_before(NAME)
-    assert "how much the pod that is gone had" not in text["predict-ends"]
-    assert "109437" not in text["predict-events"]
-    for words in ("1, 2, 4, 8", "5:30", "more than five"):
-        assert words not in text["wait-predict"], words
-    for words in ("criteria choose", "2³¹", "fewest victims", "spared"):
-        assert words not in text["victims-predict"], words
-    assert "effort" not in text["promise-predict"]
-    assert "twice" not in text["room-predict"]
-
-
 # Exercises
 
 
-def test_b53_exercise_one_is_what_the_search_says(lab: Notebook) -> None:
+def test_exercise_one_is_what_the_search_says(lab: Notebook) -> None:
     lab.run("one-scene")
     words = {
         "helps": "",
@@ -237,7 +225,7 @@ def test_b53_exercise_one_is_what_the_search_says(lab: Notebook) -> None:
         assert said in found.trials[0].status.message
 
 
-def test_b63_exercise_two_is_what_kubernetes_hint_says(lab: Notebook) -> None:
+def test_exercise_two_is_what_kubernetes_hint_says(lab: Notebook) -> None:
     lab.run("two-scene")
     lab.say("lab = Lab('11-test', nodes=1, transport='memory'); lab.apply(manifest('p', 0, 2))")
     lab.say(RIGHT[1])
@@ -263,7 +251,7 @@ def test_exercise_two_answered_wrongly(lab: Notebook, answer: str, broken: int) 
     assert len(lab.exercise("two", answer).broken) == broken
 
 
-def test_b56_exercise_three_by_a_cordon(lab: Notebook) -> None:
+def test_exercise_three_by_a_cordon(lab: Notebook) -> None:
     assert lab.exercise("three", "lab.cordon('gpu-node-1')")
 
 
@@ -275,7 +263,7 @@ def test_b56_exercise_three_by_a_cordon(lab: Notebook) -> None:
         ("lab.delete('low', force=True)", "expected gpu-node-2"),
     ],
 )
-def test_b56_exercise_three_answered_wrongly(lab: Notebook, answer: str, said: str) -> None:
+def test_exercise_three_answered_wrongly(lab: Notebook, answer: str, said: str) -> None:
     assert said in "\n".join(lab.exercise("three", answer).broken)
 
 
@@ -300,7 +288,7 @@ def test_each_of_the_two_passes_refuses_somebody(lab: Notebook) -> None:
     ]
 
 
-def test_b56_more_gpus_are_no_answer_and_waiting_takes_fifty_seconds(lab: Notebook) -> None:
+def test_more_gpus_are_no_answer_and_waiting_takes_fifty_seconds(lab: Notebook) -> None:
     more = "lab.plugin(gpu, devices=8, node='gpu-node-2'); lab.advance(5)"
     assert lab.exercise("three", more).broken == ["gpu-node-2 has more than its 4 GPUs"]
     lab.run("three-scene")

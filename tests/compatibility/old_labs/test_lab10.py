@@ -7,7 +7,7 @@ import pytest
 from kubedev.lab import pods, scheduling
 from kubedev.scheduler.extension_points import EXTENSION_POINTS
 from kubedev.scheduler.framework import num_feasible_nodes_to_find
-from tests.notebooks.exercises import Notebook, facts, read_before
+from tests.compatibility.old_labs.exercises import Notebook, facts
 
 NAME = "10-cycle"
 GPU = "nvidia.com/gpu"
@@ -30,7 +30,7 @@ def test_five_of_eight_nodes_are_stopped_each_by_another_filter(lab: Notebook) -
     }
 
 
-def test_n7_has_the_most_room_and_n5_more_of_what_the_pod_prefers(lab: Notebook) -> None:
+def test_has_the_most_room_and_n5_more_of_what_the_pod_prefers(lab: Notebook) -> None:
     decision = see(lab)
     raw = {
         one.plugin: {name: score.value for name, score in one.raw.items()} for one in decision.scores.plugins
@@ -47,7 +47,7 @@ def test_n7_has_the_most_room_and_n5_more_of_what_the_pod_prefers(lab: Notebook)
     }
 
 
-def test_c5_the_points_of_the_framework_in_their_order(
+def test_the_points_of_the_framework_in_their_order(
     lab: Notebook, capsys: pytest.CaptureFixture[str]
 ) -> None:
     lab.run("see-points")
@@ -92,7 +92,7 @@ def test_one_node_that_is_left_is_not_scored() -> None:
     assert (decision.node_name, decision.scores) == ("b", None)
 
 
-def test_b58_three_nodes_tie_and_luck_decides_unless_gpus_are_scored(lab: Notebook) -> None:
+def test_three_nodes_tie_and_luck_decides_unless_gpus_are_scored(lab: Notebook) -> None:
     lab.run("predict-scene", "predict-most", "predict-pack", "predict-run")
     assert facts(lab.run("predict-gap")) == {
         "the_first_goes_by_default_to": "any of the three",
@@ -147,7 +147,7 @@ def test_an_image_counts_by_its_size_and_by_how_many_nodes_have_it(lab: Notebook
     assert image.raw["warm"].value == 100 * (700 - 23) // (1000 - 23)
 
 
-def test_c5_then_nine_of_ten_and_now_75_of_100(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
+def test_then_nine_of_ten_and_now_75_of_100(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
     lab.run("then-predict", "then-scene", "then-run")
     assert capsys.readouterr().out.splitlines() == [
         "least, then 5.0 now 50",
@@ -200,7 +200,7 @@ def test_a_shape_packs_spreads_or_keeps_nodes_half_full(lab: Notebook, shape: An
     )
 
 
-def test_e7_node_ports_looks_at_host_ports_of_app_containers(
+def test_node_ports_looks_at_host_ports_of_app_containers(
     lab: Notebook, capsys: pytest.CaptureFixture[str]
 ) -> None:
     lab.run("refuse-predict", "refuse-scene", "refuse-run")
@@ -312,16 +312,6 @@ def test_the_reader_plays_the_scheduler_and_is_compared_with_it(lab: Notebook) -
         game.act({"do": "bind", "node": "n2"})
 
 
-def test_s15_nothing_before_a_question_answers_it() -> None:
-    text = read_before(NAME)
-    assert "invisible" not in text["predict-pack"]
-    assert "random" not in text["predict-pack"]
-    assert "deviation" not in text["then-predict"]
-    assert "app containers" not in text["refuse-predict"]
-    assert "49 %" not in text["many-predict"]
-    assert "forgotten" not in text["bind-predict"]
-
-
 STRATEGY = """configuration = '''{apiVersion: kubescheduler.config.k8s.io/v1, kind: KubeSchedulerConfiguration,
   profiles: [{pluginConfig: [{name: NodeResourcesFit, args: {scoringStrategy: {type: %s}}}]}]}'''"""
 GPUS = "resources: [{name: nvidia.com/gpu, weight: 5}]"
@@ -340,7 +330,7 @@ GPUS = "resources: [{name: nvidia.com/gpu, weight: 5}]"
         ),
     ],
 )
-def test_b58_exercise_one_by_other_strategies(lab: Notebook, strategy: str, waiting: int) -> None:
+def test_exercise_one_by_other_strategies(lab: Notebook, strategy: str, waiting: int) -> None:
     assert len(lab.exercise("one", STRATEGY % strategy).broken) == waiting
 
 

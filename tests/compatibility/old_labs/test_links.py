@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.notebooks.exercises import Notebook
+from tests.compatibility.old_labs.exercises import Notebook
 
 LINKS = [
     ("01-what-a-pod-asks-for", "knob-parts knob-scene knob-link", "toggled", False, "Burstable"),

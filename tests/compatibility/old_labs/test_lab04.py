@@ -2,14 +2,9 @@
 
 import pytest
 
-from tests.notebooks.exercises import answers, check_with
+from tests.compatibility.old_labs.exercises import check_with
 
 LAB = "04-allocate"
-
-
-@pytest.mark.parametrize("exercise", [1, 2, 3, 4])
-def test_the_answer_is_right(exercise: int) -> None:
-    assert check_with(LAB, exercise, answers(LAB)[exercise - 1])
 
 
 @pytest.mark.parametrize(

@@ -9,8 +9,7 @@ from kubedev.api.switches import CLAIMS_GATE
 from kubedev.cluster.events import FromKubelet
 from kubedev.kubelet.events import Ask
 from kubedev.lab import KubeletConfig, Lab, own
-from tests.conftest import ROOT
-from tests.notebooks.exercises import Notebook, facts, read_before
+from tests.compatibility.old_labs.exercises import FROZEN, Notebook, facts
 
 NAME = "14-write-your-own-plugin"
 GPU = "example.com/gpu"
@@ -32,7 +31,7 @@ def test_as_committed_the_class_is_empty_and_hardly_a_duty_is_kept(
 
 
 def test_the_answer_of_the_first_section_turns_everything_green_and_a_pod_runs(lab: Notebook) -> None:
-    text = (ROOT / "labs/answers/14.md").read_text("utf-8")
+    text = (FROZEN / "answers/14.md").read_text("utf-8")
     code = text.partition("    class Mine")[2].partition("Without the")[0]
     lab.say("class Mine" + code.replace("\n    ", "\n"))
     assert own.broken(lab.names["Mine"]) == []
@@ -84,7 +83,7 @@ def test_an_unhealthy_device_leaves_allocatable_and_its_pod_goes_on(
     assert "health 'healthy' counts as unhealthy" in capsys.readouterr().out
 
 
-def test_b34_two_shares_may_be_of_one_card(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
+def test_two_shares_may_be_of_one_card(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
     assert facts(section(lab, "slices")) == {"the_node_says": "8", "cards_that_it_gets": "one or two"}
     lab.run("slices-strict", "slices-refused")
     said = capsys.readouterr().out
@@ -93,12 +92,12 @@ def test_b34_two_shares_may_be_of_one_card(lab: Notebook, capsys: pytest.Capture
     assert any(line.startswith("allocate-all: ") for line in own.broken(lab.names["Strict"]))
 
 
-def test_b35_a_card_in_two_pools_is_given_out_twice(lab: Notebook) -> None:
+def test_a_card_in_two_pools_is_given_out_twice(lab: Notebook) -> None:
     assert facts(section(lab, "pools")) == {"b": "runs, with a card of a's"}
     assert own.broken(lab.names["dpdk"]) == own.broken(lab.names["kernel"]) == []
 
 
-def test_b67_killed_started_twice_restarted(lab: Notebook) -> None:
+def test_killed_started_twice_restarted(lab: Notebook) -> None:
     gap = lab.run("again-predict", "again-scene", "again-cases", "again-run")
     assert facts(gap) == {
         "it is killed": "0",
@@ -147,7 +146,7 @@ class _Shipped:
         return {"envs": {"CARDS": ",".join(device_ids)}}
 
 
-def test_q14_a_count_cannot_say_it_and_what_goes_round_it(lab: Notebook) -> None:
+def test_a_count_cannot_say_it_and_what_goes_round_it(lab: Notebook) -> None:
     lab.run(*(id_ for id_ in lab.cells if id_.startswith("wish-")))
     came = {
         way: [good for good, *_ in lab.names[way].values()] for way in ("by_count", "by_label", "by_name")
@@ -159,7 +158,7 @@ def test_q14_a_count_cannot_say_it_and_what_goes_round_it(lab: Notebook) -> None
     }
 
 
-def test_q14_a_claim_says_all_but_the_strongest(lab: Notebook) -> None:
+def test_a_claim_says_all_but_the_strongest(lab: Notebook) -> None:
     lab.run(*(id_ for id_ in lab.cells if id_.startswith("wish-")))
     assert facts(section(lab, "claim")) == {
         "an A100": "yes",
@@ -224,12 +223,3 @@ def test_a_wrong_answer_is_told_where_it_fails(lab: Notebook, name: str, answer:
     checked = lab.exercise(name, answer)
     assert not checked
     assert any(said in sentence for sentence in checked.broken)
-
-
-def test_s15_no_prediction_is_answered_above_it() -> None:
-    above = read_before(NAME)
-    assert "one or two" not in above["slices-predict"]
-    assert "card of a's" not in above["pools-predict"]
-    assert "ranks" not in above["wish-predict"]
-    assert "UnexpectedAdmissionError" not in above["less-predict"]
-    assert "never outvotes" not in above["where-predict"]

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.notebooks.exercises import Notebook
+from tests.compatibility.old_labs.exercises import Notebook
 
 
 @pytest.fixture

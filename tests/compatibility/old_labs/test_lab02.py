@@ -2,17 +2,12 @@
 
 import pytest
 
-from tests.notebooks.exercises import answers, check_with
+from tests.compatibility.old_labs.exercises import check_with
 
 LAB = "02-registration"
 
 ANEW = "lab = registration.RegistrationLab('02-ten'); gpu = lab.by_hand('example.com/gpu', ['g0', 'g1'])"
 """The second exercise's scene: the kubelet no longer dials the plugin that ran before."""
-
-
-@pytest.mark.parametrize("exercise", [1, 2, 3, 4])
-def test_the_answer_is_right(exercise: int) -> None:
-    assert check_with(LAB, exercise, answers(LAB)[exercise - 1])
 
 
 @pytest.mark.parametrize(

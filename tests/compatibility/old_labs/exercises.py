@@ -1,4 +1,4 @@
-"""A lab's cells, run one after another in this process, so that a test can answer its exercises."""
+"""Runs cells of a released notebook in this process, so that a test can answer its exercises."""
 
 import ast
 import re
@@ -8,16 +8,16 @@ from typing import Any
 import nbformat
 
 from kubedev.lab import Lab
-from tests.conftest import ROOT
+from tests.compatibility.releases import RELEASED
 
-__all__ = ["Notebook", "answers", "check_with", "facts", "read_before", "text"]
+FROZEN = RELEASED / "e818866" / "labs"
 
 
 class Notebook:
     """The code cells of a lab by their ids, and the names that they have made so far."""
 
     def __init__(self, name: str) -> None:
-        path = Path(ROOT / "labs" / f"{name}.ipynb")
+        path = Path(FROZEN / f"{name}.ipynb")
         cells = nbformat.read(path, as_version=4).cells
         self.cells = {cell.id: cell.source for cell in cells if cell.cell_type == "code"}
         self.names: dict[str, Any] = {}
@@ -62,25 +62,9 @@ def facts(gap: Any) -> dict[str, object]:
     return {name: right[0] for name, _, right, _ in gap.rows}
 
 
-def text(lab: str, cell: str) -> str:
-    """The words of a cell of a lab."""
-    cells = nbformat.read(ROOT / f"labs/{lab}.ipynb", as_version=4).cells
-    return next(str(each.source) for each in cells if each.id == cell)
-
-
-def read_before(lab: str) -> dict[str, str]:
-    """For each code cell of a lab, by its id, what stands above it, code too, but for what is folded."""
-    read, above = "", {}
-    for cell in nbformat.read(ROOT / "labs" / f"{lab}.ipynb", as_version=4).cells:
-        if cell.cell_type == "code":
-            above[cell.id] = read
-        read += re.sub("<details>.*?</details>", "", cell.source, flags=re.S) + " "
-    return above
-
-
 def answers(lab: str) -> list[str]:
     """The code of a lab's answers, exercise by exercise."""
-    return re.findall(r"```python\n(.*?)```", (ROOT / f"labs/answers/{lab[:2]}.md").read_text("utf-8"), re.S)
+    return re.findall(r"```python\n(.*?)```", (FROZEN / f"answers/{lab[:2]}.md").read_text("utf-8"), re.S)
 
 
 def check_with(lab: str, exercise: int, answer: str = "") -> Any:

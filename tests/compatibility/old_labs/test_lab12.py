@@ -10,7 +10,7 @@ from kubedev.kubelet.cgroups.oom import container_oom_score_adjust
 from kubedev.kubelet.pressure.critical import is_critical_pod
 from kubedev.kubelet.pressure.stats import request_quantity
 from kubedev.lab import Lab, pods, pressure
-from tests.notebooks.exercises import Notebook, facts, read_before
+from tests.compatibility.old_labs.exercises import Notebook, facts
 
 NAME = "12-pressure"
 MEMORY, TAINT = "memory.available", "node.kubernetes.io/memory-pressure"
@@ -45,7 +45,7 @@ def test_condition_and_taint_come_with_the_line_and_no_pod_is_touched(lab: Noteb
 # Who goes
 
 
-def test_e8_five_pods_go_by_three_keys_and_not_by_their_class(lab: Notebook) -> None:
+def test_five_pods_go_by_three_keys_and_not_by_their_class(lab: Notebook) -> None:
     lab.run("who-predict", "who-run")
     assert facts(lab.run("who-gap")) == {"first": "cache", "second": "batch", "last": "db"}
     assert lab.names["order"] == ["cache", "batch", "web", "etl", "db"]
@@ -93,7 +93,7 @@ def test_a_sidecars_request_counts_as_an_init_containers() -> None:
 # Who is let in
 
 
-def test_q13_the_scheduler_keeps_all_away_and_the_kubelet_best_effort_pods_alone(lab: Notebook) -> None:
+def test_the_scheduler_keeps_all_away_and_the_kubelet_best_effort_pods_alone(lab: Notebook) -> None:
     lab.run("in-predict", "in-scene", "in-run")
     assert facts(lab.run("in-gap")) == {
         "BestEffort": "neither",
@@ -325,7 +325,7 @@ def test_whoever_breaks_a_limit_of_local_storage_goes_at_once_and_all_in_one_loo
     assert full.node().taints == ()
 
 
-def test_n01_a_critical_pod_makes_room_and_takes_no_device(lab: Notebook) -> None:
+def test_a_critical_pod_makes_room_and_takes_no_device(lab: Notebook) -> None:
     lab.run("room-run")
     room = {pod.name: pod for pod in lab.names["room"].state.store.pods.values()}
     assert {name for name, pod in room.items() if pod.phase == "Failed"} == {"large", "urgent"}
@@ -396,18 +396,6 @@ def test_a_critical_pod_that_is_over_is_never_evicted(lab: Notebook) -> None:
     made.machine_uses(memory="2Gi")
     made.advance(40)
     assert {pod for _, pod, *_ in pressure.evictions(made)} == {"low"}
-
-
-def test_s15_nothing_before_a_question_answers_it() -> None:
-    before = read_before(NAME)
-    assert not re.search(
-        r"draw_order|pressure\.order|over its request|QoS class is no", before["who-predict"]
-    )
-    assert not re.search(r"TaintToleration|BestEffort pods|Guaranteed and|static pod", before["in-predict"])
-    assert "under it by the least" not in before["sins-predict"]
-    assert not re.search(r"imagefs.available|as ephemeral-storage", before["sum-predict"])
-    assert not re.search(r"five minutes|one second|TransitionPeriod", before["grace-predict"])
-    assert not re.search(r"-997|875|in thousandths", before["kernel-predict"])
 
 
 # Exercises

@@ -1,0 +1,1 @@
+"""Tests of the helper functions that released notebooks use, driven by the frozen notebooks."""

@@ -1,0 +1,108 @@
+"""The helpers of labs 00 to 04 give the results that the released notebooks describe."""
+
+import re
+from dataclasses import replace
+
+import pytest
+
+from kubedev.api.messages import PreferredAllocationResponse
+from kubedev.core.allocation import devices_to_allocate
+from kubedev.lab import Lab, allocate, pods, streams
+from tests.compatibility.old_labs.exercises import Notebook
+
+GPU, NVIDIA = "example.com/gpu", "nvidia.com/gpu"
+
+
+def test_the_first_screen_of_lab_00_hides_the_node_status() -> None:
+    notebook = Notebook("00-one-pod-one-gpu")
+    stage = notebook.names["lab"]._panel
+    notebook.names["lab"].close()
+    told = str(stage.get_state()["whole"]) + str(stage._repr_mimebundle_())
+    assert "trainer is Running" in told
+    assert not re.search("capacity|allocatable", told)
+
+
+@pytest.mark.parametrize("needed", [2, 3, 4])
+def test_the_plugin_is_asked_below_and_above_the_edge_and_not_at_it(needed: int) -> None:
+    decision = allocate.decide(allocate.scene(needed, in_use=1), 0b01)
+    assert len(decision.sets.aligned) == 3
+    assert (decision.asked is not None) == (needed != 3)
+
+
+def test_a_device_that_turns_unhealthy_during_the_question_is_still_handed_out() -> None:
+    scene = allocate.scene(2)
+    talk = devices_to_allocate(scene.state, scene.request, scene.reusable, None)
+    state, call = next(talk)
+    unhealthy = frozenset({"d0"})
+    state = replace(
+        state,
+        healthy_devices={GPU: state.healthy_devices[GPU] - unhealthy},
+        unhealthy_devices={GPU: unhealthy},
+    )
+    answer = PreferredAllocationResponse((("d0", "d1"),))
+    with pytest.raises(StopIteration) as end:
+        talk.send((state, answer))
+    assert end.value.value[1].devices == {"d0", "d1"}
+    assert call.method == "GetPreferredAllocation"
+
+
+def test_lab_00_states_what_is_so() -> None:
+    with Lab("statements", nodes=1, transport="memory") as lab:
+        gpu = "nvidia.com/gpu"
+        lab.plugin(gpu, devices=4, numa=2)
+        lab.apply("one-gpu")
+        lab.set_health("d0", healthy=False)
+        assert (lab.pod("trainer").phase, lab.node().allocatable[gpu].value()) == ("Running", 3)
+        lab.kill_plugin(gpu)
+        assert (lab.node().capacity[gpu].value(), lab.node().allocatable[gpu].value()) == (4, 0)
+        lab.advance(301)
+        assert (lab.node().capacity[gpu].value(), lab.node().allocatable[gpu].value()) == (0, 0)
+
+
+def test_lab_01_states_what_is_so_of_quantities() -> None:
+    read = pods.Quantity.parse
+    assert 0.065 < 1 - read("1G").value() / read("1Gi").value() < 0.075  # 7 % smaller
+    assert read("100m").value() == 1  # memory: 100m is a byte when somebody counts
+    assert read("1e-12") == read("1n")  # nothing is finer than a billionth
+    tenth = read("0.1")
+    assert tenth + tenth + tenth == read("0.3")
+
+
+def test_lab_01_states_what_is_so_of_classes() -> None:
+    def stored(**limits: str) -> str:
+        return pods.compute_pod_qos(
+            pods.default_pod(pods.pod(pods.container("app", limits=limits)))
+        ).qos_class
+
+    assert stored(cpu="1", memory="1Gi") == "Guaranteed"  # the API server copies limits to requests
+    written = pods.pod(pods.container("app", limits={"cpu": "1", "memory": "1Gi"}))
+    assert pods.compute_pod_qos(written).qos_class == "Burstable"
+    full = pods.container("app", limits={"cpu": "1", "memory": "1Gi"})
+    spoiled = pods.default_pod(pods.pod(full, init=[pods.container("init")]))
+    assert pods.compute_pod_qos(spoiled).qos_class == "Burstable"  # also one that ends in a second
+    eight = pods.pod(pods.container("main", limits={NVIDIA: 8}))
+    assert pods.compute_pod_qos(pods.default_pod(eight)).qos_class == "BestEffort"
+
+
+def test_lab_03_states_what_is_so_of_the_whole_list_and_of_silence() -> None:
+    with Lab("statements", nodes=1, transport="memory") as lab:
+        lab.plugin(NVIDIA, devices=8, numa=2)
+        lab.set_health("d4", healthy=False)
+        told = [message.text for message in lab.log().messages]
+        assert any("8, 1 Unhealthy (d4 Unhealthy)" in text for text in told)
+        said = streams.lists(lab, NVIDIA)
+        lab.advance(3600)
+        assert streams.lists(lab, NVIDIA) == said  # an hour of silence is an hour without a message
+
+
+def test_the_label_of_a_list_is_the_whole_list_in_short() -> None:
+    with Lab("label", nodes=1, transport="memory") as lab:
+        lab.plugin(NVIDIA, devices=8, numa=2)
+        lab.set_health("d4", healthy=False)
+        assert "8 devices, 1 Unhealthy" in [message.label for message in lab.log().messages]
+
+
+@pytest.mark.parametrize(("away", "least"), [(0, 8), (240, 8), (300, 8), (320, 0), (600, 0)])
+def test_capacity_falls_after_more_than_five_minutes(away: int, least: int) -> None:
+    counts = [row[1] for row in streams.draw_absence(away).tables[0].rows]
+    assert min(int(count) for count in counts if count != "absent") == least
