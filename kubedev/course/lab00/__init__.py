@@ -1,0 +1,305 @@
+"""Lab 00: follow one pod from `kubectl apply` to a container that can use a GPU."""
+
+from collections.abc import Iterable, Mapping
+from random import Random
+from typing import Any
+
+from kubedev.api.messages import HEALTHY, UNHEALTHY, Device
+from kubedev.core.capacity import get_capacity
+from kubedev.core.device_state import DeviceManagerState
+from kubedev.core.list_and_watch import with_plugin
+from kubedev.course.lab00.overview import overview_steps
+from kubedev.course.pod_manifest import GPU, pod_manifest
+from kubedev.lab import (
+    Choice,
+    Cluster,
+    Exercise,
+    Goal,
+    Lesson,
+    Mistake,
+    Question,
+    Scenario,
+    Selection,
+    Stepper,
+)
+from kubedev.views.diagrams.node_devices import DeviceUse, NodeDevices, draw_node_devices
+from kubedev.views.drawing import WIDTH, Diagram
+
+__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+
+lesson = Lesson("00")
+tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+lesson.add_tour()(overview_steps)
+
+FIRST_NODE, SECOND_NODE = "gpu-node-1", "gpu-node-2"
+DEVICES = ("d0", "d1", "d2", "d3")
+
+
+def cover() -> Diagram:
+    """Return the last step of the tour."""
+    return overview_steps()[-1].diagram
+
+
+def _start_cluster(pods: Iterable[str] = ("trainer",), failed: Iterable[str] = ()) -> Cluster:
+    """Start a node with four GPUs and one-GPU pods, and then let some of the GPUs fail."""
+    cluster = Cluster(nodes=1, transport="memory")
+    cluster.start_plugin(GPU, devices=len(DEVICES))
+    for name in pods:
+        cluster.apply(pod_manifest(name, {GPU: 1}))
+    for device in failed:
+        cluster.set_health(device, healthy=False)
+    return cluster
+
+
+def _gpus(cluster: Cluster, node: str = FIRST_NODE) -> NodeDevices:
+    return NodeDevices.of(cluster.state, node, GPU)
+
+
+@lesson.add_question("allocatable-after-one-pod")
+def allocatable_after_one_pod() -> Question:
+    """Ask whether allocating a device changes the node's status."""
+    with _start_cluster() as cluster:
+        node = _gpus(cluster)
+    return Question(
+        "How many GPUs does this node report as allocatable?",
+        context="The node has four GPUs, and all of them work. The pod `trainer` is using d0.",
+        data=draw_node_devices(node, "A node with four GPUs, one of which trainer uses", counts=False),
+        choices=[
+            Choice(1, "1 GPU", "You counted the GPUs that are already allocated."),
+            Choice(3, "3 GPUs", "You counted the free GPUs. The node's status doesn't include that number."),
+            Choice(4, "4 GPUs"),
+        ],
+        answer=node.allocatable,
+        explanation="**Allocatable counts every healthy GPU**, whether or not a pod is using it.",
+        after=draw_node_devices(node, "Three GPUs are free, but allocatable and capacity are both 4"),
+    )
+
+
+@lesson.add_question("pod-on-unhealthy-device")
+def pod_on_unhealthy_device() -> Question:
+    """Ask what happens to a pod whose device fails."""
+    with _start_cluster(failed=["d0"]) as cluster:
+        failed = _gpus(cluster)
+        cluster.advance(600)
+        outcome = cluster.pod("trainer").phase, cluster.devices_of("trainer") == ("d0",)
+    return Question(
+        "What does Kubernetes do with the pod?",
+        context="`trainer` is using d0, which the plugin has just reported as unhealthy. The other GPUs are free.",
+        data=draw_node_devices(
+            failed, "trainer uses the unhealthy GPU d0, and three GPUs are free", counts=False
+        ),
+        choices=[
+            Choice(
+                ("Running", False),
+                "It gives the pod a healthy GPU",
+                "A pod gets its devices before it starts, and the kubelet doesn't swap them later.",
+            ),
+            Choice(
+                ("Failed", False),
+                "It stops the pod",
+                "The kubelet knows that d0 has failed, but it doesn't stop a pod for that reason.",
+            ),
+            Choice(("Running", True), "Nothing"),
+        ],
+        answer=outcome,
+        explanation="**The pod keeps running, and it keeps d0.** The kubelet only stops giving d0 to new pods.",
+    )
+
+
+@lesson.add_question("room-after-a-failure")
+def room_after_a_failure() -> Question:
+    """Ask how many pods the scheduler still places while a pod holds an unhealthy device."""
+    workers = [f"worker-{n}" for n in range(1, 5)]
+    with _start_cluster(failed=["d0"]) as cluster:
+        before = _gpus(cluster)
+        for name in workers:
+            cluster.apply(pod_manifest(name, {GPU: 1}))
+        started = sum(cluster.pod(name).phase == "Running" for name in workers)
+        after = _gpus(cluster)
+    return Question(
+        "How many of the new pods start?",
+        context="`trainer` still holds the unhealthy d0. You create four more pods that each request one GPU.",
+        data=draw_node_devices(
+            before, "trainer uses the unhealthy GPU d0, and three GPUs are free", counts=False
+        ),
+        choices=[
+            Choice(2, "2 pods"),
+            Choice(3, "3 pods", "Three healthy GPUs are free, but the scheduler never sees individual GPUs."),
+            Choice(4, "4 pods", "Only three GPUs are healthy, and pods don't share them."),
+        ],
+        answer=started,
+        explanation=(
+            f"**The scheduler only compares numbers.** Allocatable is now {before.allocatable}, and `trainer` "
+            f"requests {before.requested}, which leaves room for {before.room}. The scheduler doesn't know that "
+            "the GPU in use and the failed GPU are the same one, so a healthy GPU stays idle."
+        ),
+        after=draw_node_devices(after, f"{started} workers run, and one healthy GPU stays free"),
+    )
+
+
+@lesson.add_explorer(
+    "node-status",
+    pods=Stepper("Pods with one GPU each", 0, len(DEVICES), value=1),
+    failed=Selection("Unhealthy GPUs", DEVICES, value=["d0"]),
+)
+def node_status_explorer(pods: int, failed: frozenset[str]) -> Diagram:
+    """Start some pods, let some GPUs fail afterward, and show the numbers that result."""
+    with _start_cluster([f"worker-{n + 1}" for n in range(pods)], sorted(failed)) as cluster:
+        node = _gpus(cluster)
+    room = {0: "no more GPU pods", 1: "1 more GPU pod"}.get(node.room, f"{node.room} more GPU pods")
+    caption = (
+        f"Allocatable is {node.allocatable}, and the running pods request {node.requested}. "
+        "Click a GPU to change its health."
+    )
+    return draw_node_devices(
+        node, f"The scheduler sees room for {room}", caption, width=WIDTH, control="failed"
+    )
+
+
+def node_status(devices: dict[str, str]) -> tuple[int, int]:
+    """Return (capacity, allocatable) for the devices that a plugin reports."""
+    healthy = [device for device, health in devices.items() if health == "Healthy"]
+    return len(devices), len(healthy)
+
+
+def _kubelet_status(devices: Mapping[str, str]) -> tuple[int, int]:
+    listed = [Device(device, health) for device, health in devices.items()]
+    _, status = get_capacity(with_plugin(DeviceManagerState(), GPU, listed), now=0)
+    return status.capacity[GPU], status.allocatable[GPU]
+
+
+def _draw_case(case: Mapping[str, Any], expected: tuple[int, int], _actual: object) -> Diagram:
+    devices = tuple(DeviceUse(device, health == HEALTHY) for device, health in case["devices"].items())
+    node = NodeDevices(FIRST_NODE, devices, *expected, requested=0)
+    return draw_node_devices(node, "What the kubelet reports")
+
+
+@lesson.add_exercise("node_status")
+def node_status_exercise() -> Exercise:
+    """Have the reader count capacity and allocatable."""
+
+    def random_case(random: Random) -> dict[str, object]:
+        health = random.choices([HEALTHY, UNHEALTHY], weights=[3, 1], k=random.randint(1, 8))
+        return {"devices": {f"d{n}": value for n, value in enumerate(health)}}
+
+    return Exercise(
+        solution=node_status,
+        reference=_kubelet_status,
+        random_case=random_case,
+        examples=[{"devices": {}}, {"devices": {"d0": HEALTHY, "d1": UNHEALTHY}}],
+        count=40,
+        size=lambda case: (not case["devices"], len(case["devices"])),
+        hints=[
+            "Which of the two numbers changed when d0 failed?",
+            'Capacity is the number of entries in the dict. Allocatable is the number of values that are `"Healthy"`.',
+        ],
+        mistakes=[
+            Mistake(
+                lambda devices: (len(devices), len(devices)),
+                'Should an unhealthy GPU be allocatable? Compare each value with `"Healthy"`.',
+            ),
+            Mistake(
+                lambda devices: (node_status(devices)[1],) * 2,
+                "An unhealthy GPU is still installed in the node. Which number still counts it?",
+            ),
+            Mistake(
+                lambda devices: node_status(devices)[::-1],
+                "Both numbers are right. Which one should come first?",
+            ),
+        ],
+        describe=lambda _case, value: f"Capacity is {value[0]}, and allocatable is {value[1]}.",
+        diagram=_draw_case,
+    )
+
+
+def _start_broken_cluster() -> Cluster:
+    cluster = Cluster(nodes=2, name="broken", transport="memory")
+    cluster.start_plugin(GPU, devices=2, node=FIRST_NODE)
+    cluster.apply(pod_manifest("trainer", {GPU: 1}))
+    cluster.set_health("d0", healthy=False)
+    cluster.apply(pod_manifest("inference", {GPU: 2}))
+    return cluster
+
+
+def _runs_on_healthy_gpus(cluster: Cluster, name: str, count: int) -> bool:
+    pod = cluster.pod(name)
+    if pod.phase != "Running":
+        return False
+    held = [device for device in _gpus(cluster, pod.node_name).devices if device.pod == name]
+    return len(held) == count and all(device.healthy for device in held)
+
+
+def _hardware_is_unchanged(cluster: Cluster) -> bool:
+    nodes = cluster.state.store.nodes
+    health = {device.id: device.healthy for device in _gpus(cluster).devices}
+    return (
+        set(nodes) == {FIRST_NODE, SECOND_NODE}
+        and all(_gpus(cluster, node).capacity <= 2 for node in nodes)
+        and not health.get("d0", False)
+    )
+
+
+@lesson.add_scenario("two-pods")
+def two_pods() -> Scenario:
+    """Have the reader find a missing plugin and move a pod off a failed GPU."""
+
+    def solution(broken: Cluster) -> None:
+        # gpu-node-2 reports no GPUs because its device plugin isn't running.
+        broken.start_plugin("nvidia.com/gpu", devices=2, node="gpu-node-2")
+
+        # A pod keeps its devices, so only a new trainer pod gets a healthy GPU.
+        broken.kubectl("delete pod trainer")
+        manifest = """
+        apiVersion: v1
+        kind: Pod
+        metadata:
+          name: trainer
+        spec:
+          containers:
+            - name: main
+              image: example.com/trainer:1
+              resources:
+                limits:
+                  nvidia.com/gpu: 1
+        """
+        broken.kubectl("apply -f -", stdin=manifest)
+
+    def start_plugin_only(broken: Cluster) -> None:
+        broken.start_plugin(GPU, devices=2, node=SECOND_NODE)
+
+    def pretend_the_gpu_works(broken: Cluster) -> None:
+        start_plugin_only(broken)
+        broken.set_health("d0", healthy=True, node=FIRST_NODE)
+
+    return Scenario(
+        start=_start_broken_cluster,
+        goals=[
+            Goal(
+                "`inference` is running with two healthy GPUs.",
+                lambda cluster: _runs_on_healthy_gpus(cluster, "inference", 2),
+                "Run `%kubectl --context broken describe nodes`. How many GPUs does each node report?",
+            ),
+            Goal(
+                "`trainer` is running with one healthy GPU.",
+                lambda cluster: _runs_on_healthy_gpus(cluster, "trainer", 1),
+                "Which GPU does `trainer` have? When does the kubelet choose a GPU for a pod?",
+            ),
+            Goal(
+                "The hardware is the same: no extra GPUs, and the failed GPU is still unhealthy.",
+                _hardware_is_unchanged,
+                "Each node has only two GPUs, and d0 on gpu-node-1 can't be repaired. "
+                "To start over, run the cell that creates `broken` again.",
+            ),
+        ],
+        hints=[
+            'A node reports no GPUs until its plugin runs. `broken.start_plugin` takes a `node="..."` argument.',
+            "Delete `trainer`, and then apply its manifest again with `%%kubectl --context broken apply -f -`.",
+        ],
+        solution=solution,
+        mistakes=[
+            start_plugin_only,
+            pretend_the_gpu_works,
+            lambda broken: broken.start_plugin(GPU, devices=4, node=FIRST_NODE),
+            lambda broken: broken.delete("trainer"),
+        ],
+    )
