@@ -11,7 +11,7 @@ from importlib.machinery import ModuleSpec, PathFinder
 from types import CodeType, ModuleType
 
 from kubedev.compat.modules import MOVED
-from kubedev.compat.names import RENAMED
+from kubedev.compat.names import PATCHED, RENAMED
 
 __all__ = ["install"]
 
@@ -32,7 +32,7 @@ class _Finder:
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        if name not in MOVED and name not in RENAMED and name not in _PARENTS:
+        if not any(name in table for table in (MOVED, RENAMED, PATCHED, _PARENTS)):
             return None
         spec = PathFinder.find_spec(name, path)
         # A folder that only holds a stale __pycache__ is found too, but it has no loader.
@@ -56,6 +56,8 @@ class _LoaderWithOldNames:
     def exec_module(self, module: ModuleType) -> None:
         self._loader.exec_module(module)  # type: ignore[attr-defined]
         _add_old_names(module)
+        if patch := PATCHED.get(module.__name__):
+            getattr(import_module("kubedev.compat.arguments"), patch)(module)
 
 
 class _AliasLoader:

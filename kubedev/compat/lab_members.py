@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from kubedev.cluster.events import Event
 from kubedev.cluster.simulation import Simulation
 from kubedev.lab.cluster import Cluster
 from kubedev.lab.run.actions import ACTIONS, Action
@@ -44,6 +45,14 @@ class OldLabMembers(Cluster):
     resting = property(lambda self: self.suspended)
     samples = property(lambda self: self._samples)
     shown_mode = property(lambda self: self._shown_mode)
+
+    def do(self, *events: Event, event: Event | None = None) -> None:
+        """Apply events and wait until the cluster is idle."""
+        super().do(*events, *([event] if event else []))
+
+    def post(self, *events: Event, event: Event | None = None) -> None:
+        """Apply events without waiting."""
+        super().post(*events, *([event] if event else []))
 
     def rest(self) -> None:
         """Call `suspend`."""

@@ -1,38 +1,15 @@
-"""Help with an exercise: three steps, then the answer, where the labs have their folder of answers.
+"""Render the hints and the answer below a check in a released notebook.
 
-Each is folded into the one before it, so that it takes a press each, by mouse or by keyboard, with or without a kernel.
+Each one is nested inside the previous one, so that the reader opens them one at a time, with or without a kernel.
 """
 
 import re
 from html import escape
-from pathlib import Path
 
-from kubedev.console import read_file
-from kubedev.views.texts import TEXTS, ui_text
+from kubedev.compat.exercises import answer, exercises, steps
+from kubedev.views.texts import ui_text
 
 __all__ = ["answer", "exercises", "folded", "steps"]
-
-ANSWERS = Path("answers")
-"""Relative to the notebook's folder; a student's copy has none."""
-
-
-def exercises(lab: str) -> list[str]:
-    """Return the checks' cells of a lab (`04-exercise-1-check`) for which there is help, as its exercises follow."""
-    return [key.split(".")[1] for key in TEXTS if re.fullmatch(rf"help\.{lab}-.+\.1", key)]
-
-
-def steps(cell: str) -> list[str]:
-    """Return the steps of help with a check's cell: where to look, the rule, what to change; none for another cell."""
-    return [ui_text(f"help.{cell}.{step}") for step in (1, 2, 3)] if f"help.{cell}.1" in TEXTS else []
-
-
-def answer(cell: str, folder: Path = ANSWERS) -> str:
-    """Return the answer to a check's cell as it stands in the folder, in Markdown; empty where it has none."""
-    try:
-        parts = re.split(r"^## .*★.*\n", read_file(folder / f"{cell[:2]}.md"), flags=re.M)[1:]
-    except (OSError, ValueError):
-        return ""
-    return dict(zip(exercises(cell[:2]), parts, strict=False)).get(cell, "").strip()
 
 
 def folded(cell: str, solved: bool) -> str:

@@ -37,7 +37,6 @@ MAY_IMPORT = {
 COMPAT_HOOKS = {  # the only places outside kubedev/__init__.py that call into compat
     "kubedev.cluster.history": ("kubedev.compat.history", "kubedev.compat.replay"),
     "kubedev.lab.exercise_help": ("kubedev.compat.exercises",),
-    "kubedev.tools.plugin": ("kubedev.compat.first_release.plugin_child",),
 }
 JUPYTER = {
     "IPython",

@@ -38,8 +38,8 @@ __all__ = [
 RESOURCE = "nvidia.com/gpu"
 
 
-def timeline(resource: str) -> Draw:
-    """The picture of a resource of the first node over time, for `lab.show`."""
+def timeline(resource: str, node: str = "") -> Draw:
+    """The picture of a resource over time, for `lab.show`. `node` defaults to the first node."""
 
     def draw(lab: Branches, step: int, width: int = WIDTH) -> Picture:
         state = lab.history[step].state
@@ -54,17 +54,17 @@ def timeline(resource: str) -> Draw:
         )
         asking = (pod for pod in state.store.pods.values() if resource in asked_resources([pod]))
         pods = tuple((pod.name, pod.phase or "Pending") for pod in asking)
-        return timeline_picture(replace(timeline_of(lab, resource, step), news=news, pods=pods), width)
+        return timeline_picture(replace(timeline_of(lab, resource, step, node), news=news, pods=pods), width)
 
     return draw
 
 
-def timeline_of(lab: Branches, resource: str, step: int | None = None) -> Timeline:
-    """A resource of the first node from the start up to a step of the history, by default the one that is shown."""
+def timeline_of(lab: Branches, resource: str, step: int | None = None, node: str = "") -> Timeline:
+    """A resource of a node from the start up to a step of the history, by default the one that is shown."""
     last = lab.position if step is None else step
     states = [lab.history[i].state for i in range(last + 1)]
     now = states[-1]
-    name = next(iter(now.kubelets), "")
+    name = node or next(iter(now.kubelets), "")
     plugin = f"plugin/{name}/{resource}"
     told = [m for m in now.messages if plugin in (m.source, m.target) or m.target == f"kubelet/{name}"]
     stops = list(_absences(told, plugin))
@@ -89,9 +89,9 @@ def timeline_of(lab: Branches, resource: str, step: int | None = None) -> Timeli
     )
 
 
-def lists(lab: Lab, resource: str) -> int:
+def lists(lab: Lab, resource: str, node: str = "") -> int:
     """How many ListAndWatch messages have come so far."""
-    return len(timeline_of(lab, resource).messages)
+    return len(timeline_of(lab, resource, node=node).messages)
 
 
 def chart(lab: Lab, resource: str, theme: Theme = "light") -> "Figure":
@@ -101,9 +101,9 @@ def chart(lab: Lab, resource: str, theme: Theme = "light") -> "Figure":
     return timeline_figure(timeline_of(lab, resource), theme)
 
 
-def numbers(lab: Lab, resource: str) -> tuple[int | None, int | None]:
+def numbers(lab: Lab, resource: str, node: str = "") -> tuple[int | None, int | None]:
     """Capacity and allocatable of a resource, as a node's status has them; None where there is no such key."""
-    return sample_of(lab.node(), resource)
+    return sample_of(lab.node(node), resource)
 
 
 def over_time(lab: Lab, resource: str) -> LivePicture:
@@ -134,13 +134,13 @@ def entry_fields() -> list[str]:
     return [field.name for field in Device.DESCRIPTOR.fields]
 
 
-def capacity_kept(lab: Lab, resource: str) -> Invariant:
+def capacity_kept(lab: Lab, resource: str, node: str = "") -> Invariant:
     """From the plugin's first list up to what is shown, the node's capacity never fell, and devices are healthy now."""
 
     def rows(state: ClusterState) -> Iterator[Row]:
-        name = next(iter(state.kubelets))
+        name = node or next(iter(state.kubelets))
         about = {"resource": resource, "node": name}
-        for before, after in pairwise(timeline_of(lab, resource).samples):
+        for before, after in pairwise(timeline_of(lab, resource, node=node).samples):
             if (after.capacity or 0) < (before.capacity or 0):
                 yield {**about, "at": f"{after.at:g}", "least": after.capacity or 0}
         capacity, allocatable = sample_of(state.store.nodes[name], resource)

@@ -1,0 +1,30 @@
+"""Stand in for `kubedev.lab.timeline_scene`, which lab 03 imported."""
+
+from dataclasses import replace
+
+from kubedev.api.messages import HEALTHY, UNHEALTHY, Device
+from kubedev.lab.devices.streams import timeline_of
+from kubedev.lab.session import Lab
+from kubedev.views.devices.timeline import timeline_picture
+from kubedev.views.picture import Picture
+
+_RESOURCE = "example.com/gpu"
+_KILLED_AT = 60
+
+
+def draw_absence(away: int = 180, devices: int = 8, sick: int = 0, until: int = 780) -> Picture:
+    """Draw a node's capacity while its plugin is down for `away` seconds."""
+    listed = [
+        Device(f"d{n}", UNHEALTHY if n < sick else HEALTHY, (2 * n // devices,)) for n in range(devices)
+    ]
+    with Lab("absence", nodes=1, transport="memory") as lab:
+        lab.plugin(_RESOURCE, listed)
+        for now in range(10, until + 1, 10):
+            lab.advance(10)
+            if away and now == _KILLED_AT:
+                lab.kill_plugin(_RESOURCE)
+            elif away and now == _KILLED_AT + away:
+                lab.plugin(_RESOURCE, listed)
+        timeline = timeline_of(lab, _RESOURCE)
+    since_first_list = tuple(sample for sample in timeline.samples if sample.capacity is not None)
+    return timeline_picture(replace(timeline, samples=since_first_list, node=""))
