@@ -8,7 +8,7 @@ import json
 import pytest
 
 from kubedev.cluster.history import History, HistoryError
-from kubedev.cluster.serialize import field_names, stored_class
+from kubedev.cluster.serialize import decode, encode, field_names, stored_class
 from kubedev.compat.history import RENAMED_FIELDS, stored_name
 from kubedev.lab import Lab
 from kubedev.lab.panel import draw_path
@@ -50,6 +50,14 @@ def test_a_released_run_can_be_exported_again_without_module_paths(run):
     again = History.from_json(text)
     assert (again.first, len(again), again.state) == (history.first, len(history), history.state)
     assert '"kubedev.' not in text
+
+
+@each_run
+def test_any_step_of_a_run_can_be_the_start_of_a_long_runs_export(run):
+    history = History.from_json(text_of(run))
+    states = [history[step].state for step in range(history.first, len(history))]
+    for state in {id(state.decision): state for state in states}.values():
+        assert decode(encode(state)) == state
 
 
 def test_named_tuples_that_format_1_wrote_as_lists_have_their_names_again():

@@ -1,22 +1,38 @@
 """The names, signatures, commands, and flags of each release still work."""
 
 import argparse
+import importlib
+import re
+import subprocess
+import sys
 
 import pytest
 
+import kubedev
+import kubedev.lab
+from kubedev.compat.modules import MOVED
+from kubedev.compat.names import RENAMED
 from tests.compatibility import surface
 from tests.compatibility.releases import RELEASED, each_release
+from tests.conftest import ROOT
+
+BROWSER_ONLY = ("kubedev.tools.site.lazy_imports",)
 
 
 def released_lines(commit):
     return (RELEASED / commit / "surface.txt").read_text("utf-8").splitlines()
 
 
+# The two releases' signatures conflict here, so no single signature matches both. test_adapters.py makes the calls.
+ADAPTED = ("reserved_cpu='1'", "Lab.do(event)", "Lab.post(event)")
+
+
 def broken_lines(commit):
-    return [f"{line}: {why}" for line in released_lines(commit) if (why := surface.problem(line))]
+    lines = (line for line in released_lines(commit) if not any(part in line for part in ADAPTED))
+    return [f"{line}: {why}" for line in lines if (why := surface.problem(line))]
 
 
-@pytest.mark.parametrize("commit", ["e818866"])
+@each_release
 def test_released_names_signatures_and_flags_still_work(commit):
     broken = broken_lines(commit)
     assert not broken, "\n".join(["See labs/docs/compatibility.md for how to keep these working:", *broken])
@@ -25,6 +41,48 @@ def test_released_names_signatures_and_flags_still_work(commit):
 @each_release
 def test_released_commands_require_no_new_flag(commit):
     assert surface.newly_required_flags(released_lines(commit)) == []
+
+
+@each_release
+@pytest.mark.parametrize("package", ["kubedev", "kubedev.lab"])
+def test_import_star_still_provides_the_released_names(commit, package):
+    names = {}
+    exec(f"from {package} import *", names)
+    exports = (re.match(r"export ([\w.]+)\.(\w+)", line) for line in released_lines(commit))
+    assert {found[2] for found in exports if found and found[1] == package} <= names.keys()
+
+
+def modules_with_old_names():
+    return [importlib.import_module(path) for path in RENAMED if path not in BROWSER_ONLY]
+
+
+def test_every_moved_module_leads_to_a_current_file():
+    for old, current in MOVED.items():
+        path = ROOT.joinpath(*current.split("."))
+        assert path.with_suffix(".py").is_file() or (path / "__init__.py").is_file(), (
+            f"update the line of {old}"
+        )
+
+
+def test_every_old_name_resolves_but_stays_out_of_tab_completion():
+    for module in modules_with_old_names():
+        for name in RENAMED[module.__name__]:
+            assert hasattr(module, name), f"{module.__name__}.{name}"
+            assert name not in dir(module), module.__name__
+    assert "reserved_cpu" not in dir(kubedev.lab.KubeletConfig())
+
+
+def test_the_guard_fails_when_an_alias_is_removed():
+    script = """
+from kubedev.compat.modules import MOVED
+from kubedev.compat.names import RENAMED
+del MOVED["kubedev.lab.node_scene"], RENAMED["kubedev"]["converse"]
+from tests.compatibility.test_surface import broken_lines
+print(*broken_lines("9a68219"), *broken_lines("e818866"), sep="\\n")
+"""
+    run = subprocess.run([sys.executable, "-c", script], cwd=ROOT, capture_output=True, text=True, check=True)
+    assert "used kubedev.lab.node_scene.pod_yaml(" in run.stdout
+    assert "export kubedev.converse(" in run.stdout
 
 
 @pytest.mark.parametrize(

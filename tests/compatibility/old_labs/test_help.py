@@ -1,4 +1,4 @@
-"""Checks in released notebooks offer three hints, and the answer if the answers folder exists."""
+"""Checks in released notebooks offer three hints, and the answer unless the folder is a student copy."""
 
 from pathlib import Path
 from typing import Any
@@ -38,7 +38,8 @@ def test_a_check_folds_each_step_into_the_one_before_it_and_the_answer_into_the_
     assert "The answer" in solved
 
 
-def test_a_folder_without_answers_offers_only_hints(in_cell: Any, tmp_path: Path) -> None:
+def test_a_student_copy_offers_only_hints(in_cell: Any, tmp_path: Path) -> None:
+    (tmp_path / ".kubedev-student").touch()
     in_cell("02-exercise-2-check", tmp_path)
     said = Checked(["a dial fails"])._repr_html_()
     assert "Help 3 of 3" in said

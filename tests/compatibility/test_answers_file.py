@@ -1,0 +1,40 @@
+"""A reader's `.kubedev-answers.json` from a release is still read, and is written in the same format."""
+
+import json
+import shutil
+
+import pytest
+
+from kubedev.__main__ import main
+from kubedev.lab import predict, progress_file, tried
+from tests.compatibility.releases import RELEASED
+
+SAVED = RELEASED / "e818866" / "kubedev-answers.json"
+
+
+@pytest.fixture
+def file(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    return shutil.copyfile(SAVED, tmp_path / ".kubedev-answers.json")
+
+
+def test_saved_choices_are_offered_again(file):
+    question = predict("00-numbers", "What does the node report?", capacity=range(9), allocatable=range(9))
+    assert question.answers == {"capacity": 8, "allocatable": 7}
+
+
+def test_progress_counts_the_saved_results(file, capsys):
+    assert main(["progress", str(file.parent)]) == 0
+    assert capsys.readouterr().out.count("1 of 2") == 2
+
+
+def test_new_results_are_added_in_the_released_format(file, monkeypatch):
+    question = predict("04-who", "Who performs the mount?", who=["the kubelet", "the container runtime"])
+    question.choose(who="the kubelet")
+    question.compare(who="the container runtime")
+    monkeypatch.setattr(progress_file, "cell", lambda: "09-one-check")
+    assert tried(abs, {"negative": (-1, 1)})
+    expected = json.loads(SAVED.read_text("utf-8"))
+    expected["04-who"] = {"who": "the kubelet"}
+    expected["progress"] |= {"04-who": False, "09-one-check": True}
+    assert json.loads(file.read_text("utf-8")) == expected

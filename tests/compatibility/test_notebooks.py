@@ -1,0 +1,101 @@
+"""Released notebooks run unchanged, with the same correct answers and verdicts as on the released code.
+
+Select one with `-k`, for example `pytest tests/compatibility/test_notebooks.py -k e818866-04`.
+"""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from kubedev.compat import exercises
+from kubedev.lab import manifests
+from kubedev.tools.lab import student_labs
+from tests.compatibility.releases import RELEASED, each_release
+from tests.conftest import ROOT
+
+NOTEBOOKS = sorted(RELEASED.glob("*/labs/*.ipynb"))
+LATEST = RELEASED / "e818866" / "labs"
+
+
+def name_of(notebook):
+    return f"{notebook.parents[1].name}-{notebook.name[:2]}"
+
+
+def run_in(folder, notebook):
+    # Each plugin is a new process, which would take a second to compile kubedev if it couldn't cache bytecode.
+    environment = {key: value for key, value in os.environ.items() if key != "PYTHONDONTWRITEBYTECODE"}
+    environment["IPYTHONDIR"] = str(folder / ".ipython")
+    script, output = Path(__file__).with_name("run_notebook.py"), folder / "result.json"
+    subprocess.run([sys.executable, "-P", script, notebook, output], cwd=folder, env=environment, check=True)
+    return json.loads(output.read_text("utf-8"))
+
+
+def assert_same_as_released(notebook, result):
+    assert not result["errors"], "\n".join(result["errors"])
+    recorded = json.loads((notebook.parents[1] / "notebooks.json").read_text("utf-8"))[notebook.name]
+    if name_of(notebook) == "9a68219-04":
+        # This exercise relied on two resources getting the same environment variable, which e818866 fixed.
+        recorded["checks"]["exercise-3-check"]["unsolved"] = True
+    assert result["predictions"] == recorded["predictions"]
+    assert result["checks"] == recorded["checks"]
+    if name_of(notebook) != "9a68219-00":  # it shows the later answers to its one exercise
+        assert result["no answer"] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("notebook", NOTEBOOKS, ids=name_of)
+def test_a_released_notebook_works_alone_in_an_empty_folder(notebook, tmp_path):
+    assert_same_as_released(notebook, run_in(tmp_path, notebook))
+
+
+@pytest.mark.slow
+def test_a_released_notebook_works_inside_todays_labs(tmp_path):
+    """A notebook reads only manifests and answers from its folder, and the next two tests cover those for all."""
+    notebook = LATEST / "00-one-pod-one-gpu.ipynb"
+    labs = shutil.copytree(ROOT / "labs", tmp_path / "labs", ignore=shutil.ignore_patterns(".*"))
+    assert_same_as_released(notebook, run_in(labs, notebook))
+
+
+@each_release
+def test_released_manifests_are_the_same_files_in_an_empty_folder_and_in_todays_labs(
+    commit, tmp_path, monkeypatch
+):
+    names = [path.stem for path in (RELEASED / commit / "labs/manifests").iterdir()]
+    monkeypatch.chdir(tmp_path)
+    alone = [manifests()[name].resolve() for name in names]
+    monkeypatch.chdir(ROOT / "labs")
+    assert [manifests()[name].resolve() for name in names] == alone
+
+
+def check_cells():
+    return [
+        f"{notebook.name[:2]}-{cell['id']}"
+        for notebook in sorted(LATEST.glob("*.ipynb"))
+        for cell in json.loads(notebook.read_text("utf-8"))["cells"]
+        if cell["id"].endswith("-check")
+    ]
+
+
+def test_every_released_check_has_its_hints_and_its_answer_inside_todays_labs():
+    for cell in check_cells():
+        released = exercises.answer(cell, LATEST / "answers")
+        assert "```python" in released, cell
+        assert exercises.answer(cell, ROOT / "labs/answers") == released, cell
+        assert len(exercises.steps(cell)) == 3, cell
+
+
+def test_an_instructors_own_answers_come_first(tmp_path):
+    (tmp_path / "00.md").write_text("## Exercise ★\n\nAsk me.\n", "utf-8")
+    assert exercises.answer("00-exercise-check", tmp_path) == "Ask me."
+
+
+def test_student_copies_still_hide_the_answers(tmp_path):
+    for_instructors = shutil.ignore_patterns("answers", "teaching.md")
+    released_copy = shutil.copytree(LATEST, tmp_path / "released", ignore=for_instructors)
+    for folder in (released_copy, student_labs(tmp_path / "today")):
+        assert exercises.answer("00-exercise-check", folder / "answers") == "", folder.name
