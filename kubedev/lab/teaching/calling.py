@@ -1,5 +1,6 @@
 """Call the reader's function so that its errors, prints and endless loops don't disturb the notebook."""
 
+import dis
 import io
 import linecache
 import sys
@@ -8,7 +9,8 @@ from collections.abc import Callable, Sequence
 from contextlib import redirect_stderr, redirect_stdout
 from copy import deepcopy
 from dataclasses import dataclass
-from types import FrameType
+from functools import lru_cache
+from types import CodeType, FrameType
 from typing import Any
 
 __all__ = ["MAX_STEPS", "Call", "EndlessLoopError", "call"]
@@ -42,23 +44,44 @@ class _Output(io.StringIO):
         return len(text)
 
 
-def call(function: Callable[..., Any], arguments: Sequence[Any]) -> Call:
-    """Call a function on a copy of the arguments."""
-    copies, output, steps = deepcopy(list(arguments)), _Output(), 0
+@lru_cache(256)
+def _jumps_to_itself(code: CodeType) -> bool:
+    """Return whether the code has a loop like `while True: pass`, for which Python 3.11 reports no lines."""
+    return any("JUMP" in each.opname and each.argval == each.offset for each in dis.get_instructions(code))
 
-    def count_steps(frame: FrameType, _event: str, _argument: object) -> Any:
+
+def _step_counter() -> Callable[[FrameType, str, object], Any]:
+    """Return a trace function that raises EndlessLoopError once the code has run for too long."""
+    steps = 0
+    positions: dict[FrameType, int] = {}
+
+    def trace(frame: FrameType, event: str, _argument: object) -> Any:
         nonlocal steps
-        if frame.f_code.co_filename == __file__:
-            return None
+        if event == "call":
+            if frame.f_code.co_filename == __file__:
+                return None
+            if _jumps_to_itself(frame.f_code):
+                frame.f_trace_opcodes = True
         steps += 1
         if steps > MAX_STEPS:
-            raise EndlessLoopError
-        return count_steps
+            # Raising ends the tracing, so do it at the top of a loop, outside any bare `except:` in its body.
+            looped = event in ("line", "opcode") and frame.f_lasti <= positions.get(frame, -1)
+            if looped or steps > 2 * MAX_STEPS:
+                raise EndlessLoopError
+            if event in ("line", "opcode"):
+                positions[frame] = frame.f_lasti
+        return trace
 
+    return trace
+
+
+def call(function: Callable[..., Any], arguments: Sequence[Any]) -> Call:
+    """Call a function on a copy of the arguments."""
+    copies, output = deepcopy(list(arguments)), _Output()
     previous = sys.gettrace()
     try:
         with redirect_stdout(output), redirect_stderr(output):
-            sys.settrace(count_steps)
+            sys.settrace(_step_counter())
             try:
                 value = function(*copies)
             finally:

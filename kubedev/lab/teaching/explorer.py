@@ -78,7 +78,8 @@ class Explorer:
         diagram = self.diagram
         controls = self._controls_html(more=False)
         if more := self._controls_html(more=True):
-            controls += folded_html("More options", f'<div class="kdl-controls">{more}</div>')
+            # The panel follows the toggle instead of being inside it, so the toggle stays in the first row.
+            controls += folded_html("More options", "") + f'<div class="kdl-controls">{more}</div>'
         problem = f'<div class="kdl-error" role="alert">{escape(error)}</div>' if error else ""
         note = (
             '<div class="kdl-waiting" role="status" hidden>The diagram is waiting for Python. '

@@ -96,7 +96,7 @@ def _try(
             problem += " Does every path end with a `return` statement?"
         return _Trial(case, expected, result, problem)
     for (name, before), after in zip(case.items(), result.arguments, strict=True):
-        if not exercise.may_mutate and before != after:
+        if not exercise.may_mutate and before != after and before == deepcopy(before):
             problem = (
                 f"Your function changed its argument `{name}`, which the caller still needs. Work on a copy."
             )
@@ -140,7 +140,9 @@ def _unfinished(
         message = "It returns `None` for every case. Make sure that it ends with a `return` statement."
     else:
         message = f"It returns `{format_value(first.value)}` for every case. Finish it, and then run the cell again."
-    example = failures[len(failures) // 4]  # the very smallest cases are often empty, and so explain little
+    # The very smallest cases are often empty, so they explain little.
+    candidates = [trial for trial in failures if trial.expected] or failures
+    example = candidates[len(candidates) // 4]
     return CheckResult(
         status="unfinished",
         title=f"`{name}()` isn't finished yet",
@@ -172,7 +174,7 @@ def _failed(name: str, exercise: Exercise, trials: list[_Trial], shown: _Trial) 
     return CheckResult(
         status="failed" if error is None else "error",
         title=f"{sum(cases)} of {len(cases)} cases {'passes' if sum(cases) == 1 else 'pass'}",
-        message=f"We compared your `{name}()` with the simulator. Edit it, and then run the cell again.",
+        message=f"Edit `{name}()`, and then run the cell again.",
         cases=cases,
         case_title="Smallest failing case",
         facts=[*facts, *_printed(shown)],

@@ -15,6 +15,27 @@ def _source(function: Callable[..., Any]) -> str:
     return textwrap.dedent(inspect.getsource(function)).strip()
 
 
+def _without_annotations(source: str) -> str:
+    """Remove type annotations, which the reader's own function doesn't have either. Comments stay."""
+    lines = source.encode().split(b"\n")  # the columns in a syntax tree count bytes
+    nodes = (
+        node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.FunctionDef | ast.AnnAssign)
+    )
+    for node in sorted(nodes, key=lambda node: node.lineno, reverse=True):
+        first = node.lineno - 1
+        if isinstance(node, ast.AnnAssign):
+            if node.value is not None and node.annotation.end_lineno == node.lineno:
+                line = lines[first]
+                lines[first] = line[: node.target.end_col_offset] + line[node.annotation.end_col_offset :]
+        elif node.returns is not None and (node.returns.end_lineno or 0) < node.body[0].lineno:
+            for argument in ast.walk(node.args):
+                if isinstance(argument, ast.arg):
+                    argument.annotation = None
+            header = f"{' ' * node.col_offset}def {node.name}({ast.unparse(node.args)}):"
+            lines[first : node.returns.end_lineno] = [header.encode()]
+    return b"\n".join(lines).decode()
+
+
 def solution_source(function: Callable[..., Any]) -> str:
     """Return a function's source, preceded by the imports, constants and helpers it needs to run by itself."""
     imports: set[str] = set()
@@ -23,7 +44,7 @@ def solution_source(function: Callable[..., Any]) -> str:
     seen = {function.__name__}
 
     def add(current: Callable[..., Any]) -> None:
-        source = _source(current)
+        source = _without_annotations(_source(current))
         tree = ast.parse(source)
         nonlocals = inspect.getclosurevars(current).nonlocals
         scope = {**current.__globals__, **nonlocals}
