@@ -1,0 +1,217 @@
+"""Lab 09: how the scheduler decides that a pod doesn't fit, and how to read its message."""
+
+from collections.abc import Collection
+from dataclasses import replace
+from functools import cache
+
+from kubedev.api.selectors import Taint
+from kubedev.core.node_info import NodeInfo
+from kubedev.course.lab09.clusters import (
+    BUSY_PODS,
+    TRAINER,
+    decide,
+    nodes_of,
+    requests,
+    start_cluster,
+)
+from kubedev.course.lab09.exercises import fits_exercise, stuck_trainer
+from kubedev.course.pod_manifest import GPU, pod_manifest
+from kubedev.lab import Choice, Cluster, Lesson, Question, Selection, Slider
+from kubedev.views.diagrams.fits import draw_fits, read_node_fits
+from kubedev.views.diagrams.node_devices import NodeDevices, draw_node_devices
+from kubedev.views.drawing import Canvas, Diagram
+
+__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+
+lesson = Lesson("09")
+tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+lesson.add_exercise("fits")(fits_exercise)
+lesson.add_scenario("stuck-trainer")(stuck_trainer)
+
+RESOURCES = ("cpu", "memory", GPU)
+NODES = ("gpu-node-1", "gpu-node-2", "gpu-node-3")
+TAINT = Taint("team", "research", "NoSchedule")
+
+
+def cover() -> Diagram:
+    """Return the three cards for the lab's Pending pod."""
+    return three_nodes(cpus=4, memory=16, gpus=2, tainted=frozenset())
+
+
+@lesson.add_explorer("busy-cluster")
+def busy_cluster() -> Cluster:
+    """Return the lab's main cluster, which has three nodes and five running pods."""
+    return start_cluster(BUSY_PODS)
+
+
+@cache
+def _busy_nodes() -> tuple[NodeInfo, ...]:
+    with busy_cluster() as cluster:
+        return nodes_of(cluster)
+
+
+def _with_taints(tainted: Collection[str]) -> list[NodeInfo]:
+    return [
+        info.with_node(replace(info.node, taints=(TAINT,))) if info.name in tainted else info
+        for info in _busy_nodes()
+    ]
+
+
+def _count(number: int, noun: str) -> str:
+    return f"{number} {noun}{'' if number == 1 else 's'}"
+
+
+@lesson.add_explorer(
+    "one-node",
+    cpus=Slider("CPUs for the pod", 1, 8, value=4),
+    gpus=Slider("GPUs for the pod", 1, 5, value=2),
+    memory=Slider("Memory for the pod", 4, 64, value=16, step=4, unit="GiB", more=True),
+)
+def one_node(cpus: int, gpus: int, memory: int) -> Diagram:
+    """Show the three sums on the first node of the main cluster."""
+    nodes = _busy_nodes()[:1]
+    decision = decide(requests(cpus, memory, gpus), nodes)
+    (node,) = read_node_fits(decision, nodes)
+    names = {"cpu": "CPU", "memory": "memory", GPU: "GPUs"}
+    short = " and ".join(names[one.resource] for one in node.sums if one.short)
+    title = f"The pod doesn't fit, because the node is short of {short}" if short else "The pod fits"
+    caption = "Each bar adds the pod's request to the requests of the pods that are already on the node."
+    return draw_fits(decision, nodes, title, caption, message=False)
+
+
+@lesson.add_explorer(
+    "three-nodes",
+    cpus=Slider("CPUs", 0, 8, value=4),
+    gpus=Slider("GPUs", 0, 4, value=2),
+    memory=Slider("Memory", 0, 48, value=16, step=4, unit="GiB", more=True),
+    tainted=Selection("Tainted nodes", NODES, more=True),
+)
+def three_nodes(cpus: int, gpus: int, memory: int, tainted: frozenset[str]) -> Diagram:
+    """Show every node's verdict, and the message that they add up to."""
+    nodes = _with_taints(tainted)
+    decision = decide(requests(cpus, memory, gpus), nodes)
+    verdicts = read_node_fits(decision, nodes)
+    wants = f"The pod requests {_count(cpus, 'CPU')}, {memory} GiB of memory and {_count(gpus, 'GPU')}"
+    if feasible := [node.name for node in verdicts if not node.reasons]:
+        title = f"{wants}, and it fits on {_count(len(feasible), 'node')}"
+        caption = f"One node is enough, so the scheduler binds the pod to {decision.node_name}."
+    else:
+        title = f"{wants}, and no node can take it"
+        reasons = sum(len(node.reasons) for node in verdicts)
+        caption = (
+            f"The {len(nodes)} nodes give {reasons} reasons, and the message counts how often each occurs."
+        )
+    return draw_fits(decision, nodes, title, caption, resources=RESOURCES)
+
+
+def _draw_memory(rows: list[tuple[str, int, str]], allocatable: int) -> Diagram:
+    """Draw amounts of memory in GiB on one scale."""
+    height = 62 + 50 * len(rows)
+    canvas = Canvas(480, height)
+    canvas.panel(0, 0, 480, height, f"Node gpu-node-1, {allocatable} GiB allocatable", icon="node")
+    for index, (label, amount, color) in enumerate(rows):
+        y = 60 + 50 * index
+        canvas.paragraph(18, y - 10, 340, label)
+        canvas.text(462, y, f"{amount} GiB", bold=True, anchor="end")
+        canvas.rect(18, y + 12, 444, 16, stroke="line", stroke_width=1)
+        canvas.rect(18, y + 12, 444 * amount / allocatable, 16, fill=color)
+    return Diagram(canvas, ", ".join(f"{label} {amount} GiB" for label, amount, _ in rows))
+
+
+@lesson.add_question("memory-in-use")
+def memory_in_use() -> Question:
+    """Ask whether the scheduler looks at actual usage."""
+    requested, used, wanted = 16, 48, 32
+    request = requests(0, wanted, 0)
+    with start_cluster([pod_manifest("cache", requests(0, requested, 0))], nodes=1) as cluster:
+        cluster.set_usage("cache", memory=f"{used}Gi")
+        cluster.advance(20)
+        nodes = nodes_of(cluster)
+        cluster.apply(pod_manifest("batch-job", request))
+        scheduled = bool(cluster.pod("batch-job").node_name)
+    allocatable = nodes[0].allocatable.memory >> 30
+    rows = [
+        ("`cache` requests", requested, "other"),
+        ("`cache` really uses", used, "reusable"),
+        ("`batch-job` requests", wanted, "accent"),
+    ]
+    return Question(
+        "Does the new pod fit on this node?",
+        context=f"The only pod on the node is `cache`, which uses {used} GiB of memory although it requested "
+        f"{requested} GiB. The new pod `batch-job` requests {wanted} GiB.",
+        data=_draw_memory(rows, allocatable),
+        choices=[
+            Choice(True, "Yes"),
+            Choice(
+                False,
+                "No, it stays Pending",
+                f"You added {used} and {wanted}, but {used} GiB is usage and not a request.",
+            ),
+        ],
+        answer=scheduled,
+        explanation=f"**The scheduler adds up requests and never looks at usage.** {requested} + {wanted} is less "
+        f"than {allocatable}, so the pod fits. If it then uses what it requested, the node runs out of memory.",
+        after=draw_fits(decide(request, nodes), nodes, "The pod fits", width=480, message=False),
+    )
+
+
+@lesson.add_question("more-requested-than-allocatable")
+def more_requested_than_allocatable() -> Question:
+    """Ask whether a shortage matters to a pod that doesn't request that resource."""
+    pods = {"web": requests(2, 0, 0), "notebook": requests(2, 0, 1)}
+    with start_cluster([pod_manifest("fine-tune", requests(4, 0, 4))], nodes=1) as cluster:
+        cluster.set_health("d3", healthy=False)
+        nodes, devices = nodes_of(cluster), NodeDevices.of(cluster.state, NODES[0], GPU)
+        for name, request in pods.items():
+            cluster.apply(pod_manifest(name, request))
+        scheduled = tuple(name for name in pods if cluster.pod(name).node_name)
+    decision = decide(pods["web"], nodes, "web")
+    return Question(
+        "Which of the new pods fit on this node?",
+        context=f"A GPU has failed, so {devices.requested} GPUs are requested and only {devices.allocatable} are "
+        "allocatable. The node has plenty of CPU. You create `web`, which requests 2 CPUs, and `notebook`, which "
+        "requests 2 CPUs and a GPU.",
+        data=draw_node_devices(devices, "fine-tune holds all four GPUs, and one is unhealthy", counts=False),
+        choices=[
+            Choice(
+                (),
+                "Neither",
+                f"{devices.requested} + 0 is more than {devices.allocatable}, but the scheduler skips that sum "
+                "for `web`.",
+            ),
+            Choice(("web",), "Only web"),
+            Choice(
+                ("web", "notebook"),
+                "Both",
+                f"`notebook` needs a GPU, and {devices.requested} + 1 is more than {devices.allocatable}.",
+            ),
+        ],
+        answer=scheduled,
+        explanation="**The scheduler only checks the resources that a pod requests.** "
+        "A shortage of GPUs doesn't matter to `web`, which needs none.",
+        after=draw_fits(decision, nodes, "web fits", resources=("cpu", GPU), width=480, message=False),
+    )
+
+
+@lesson.add_question("message-with-a-taint")
+def message_with_a_taint() -> Question:
+    """Ask whether a node reports the reasons of every filter that it would fail."""
+    before, after = _with_taints(()), _with_taints(["gpu-node-2"])
+    decision = decide(TRAINER, after)
+    verdicts = read_node_fits(decision, after)
+    return Question(
+        "After you taint gpu-node-2, how many nodes report Insufficient cpu?",
+        context="`trainer` doesn't tolerate the taint. No pod moves, so gpu-node-2 is just as full as before.",
+        data=draw_fits(decide(TRAINER, before), before, "The three nodes before the taint", message=False),
+        choices=[
+            Choice(
+                0, "No node", "A taint only affects its own node, so gpu-node-1 still reaches the Fits check."
+            ),
+            Choice(1, "1 node"),
+            Choice(2, "2 nodes", "gpu-node-2 is still short of CPU, but the scheduler never finds that out."),
+        ],
+        answer=sum("Insufficient cpu" in node.reasons for node in verdicts),
+        explanation="**The scheduler stops at the first filter that a node fails.** The taint filter comes before "
+        "Fits, so the taint replaces both of gpu-node-2's earlier reasons.",
+        after=draw_fits(decision, after, "The taint hides both shortages of gpu-node-2"),
+    )

@@ -1,0 +1,372 @@
+"""One card per node that shows whether a pod fits, and how the nodes' reasons add up to the scheduler's message."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from decimal import Decimal
+from typing import TYPE_CHECKING
+
+from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY, PODS
+from kubedev.api.requests import compute_pod_resource_request
+from kubedev.core.fits import fits, wanted
+from kubedev.core.node_info import NodeInfo
+from kubedev.scheduler.cycle import Decision
+from kubedev.views.drawing import WIDTH, Box, Canvas, Diagram, Point, Table, spread, text_width
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+__all__ = ["NodeFit", "Sum", "draw_fits", "read_node_fits"]
+
+FITS_PLUGIN = "NodeResourcesFit"
+MAX_CARDS = 3
+
+_LABELS = {CPU: "CPU", MEMORY: "Memory", EPHEMERAL_STORAGE: "Storage", PODS: "Pods", "nvidia.com/gpu": "GPU"}
+_BYTE_UNITS = ((1 << 30, " GiB"), (1 << 20, " MiB"), (1, " B"))
+_ROW_HEIGHT = 56
+_PILL_STEP = 28
+_OVERFLOW_SHARE = 1 / 3  # the part of a bar's room that lies beyond the allocatable line
+_MAX_CHIPS = 5
+_MAX_TICKS = 24
+
+
+@dataclass(frozen=True, slots=True)
+class Sum:
+    """One resource on one node, in the scheduler's units. `short` is the simulator's verdict."""
+
+    resource: str
+    requested: int
+    request: int
+    allocatable: int
+    short: bool
+
+    @property
+    def unit(self) -> tuple[int, str]:
+        """The divisor and the suffix of the largest unit that shows all three amounts exactly."""
+        if self.resource not in (MEMORY, EPHEMERAL_STORAGE):
+            return (1000 if self.resource == CPU else 1), ""
+        amounts = (self.requested, self.request, self.allocatable)
+        return next(unit for unit in _BYTE_UNITS if not any(4 * amount % unit[0] for amount in amounts))
+
+    def number(self, amount: int) -> str:
+        """Format an amount without its unit."""
+        return f"{(Decimal(amount) / self.unit[0]).normalize():f}"
+
+    @property
+    def arithmetic(self) -> str:
+        """The comparison, such as `14 + 4 > 16`."""
+        if self.request <= 0:
+            return "not requested"
+        terms = f"{self.number(self.requested)} + {self.number(self.request)}"
+        return f"{terms} {'>' if self.short else '≤'} {self.number(self.allocatable)}{self.unit[1]}"
+
+    @property
+    def shortfall(self) -> str:
+        """The amount that is missing, with its unit."""
+        return self.number(self.requested + self.request - self.allocatable) + self.unit[1]
+
+
+@dataclass(frozen=True, slots=True)
+class NodeFit:
+    """The scheduler's verdict on one node. `checked` is false if it never compared the node's resources."""
+
+    name: str
+    sums: tuple[Sum, ...]
+    reasons: tuple[str, ...]
+    checked: bool
+
+    @property
+    def verdict(self) -> str:
+        """The verdict in a few words."""
+        if not self.checked:
+            return "Fits is skipped."
+        if any(one.short for one in self.sums):
+            return "The pod doesn't fit."
+        return "A later filter fails." if self.reasons else "The pod fits."
+
+
+def read_node_fits(
+    decision: Decision, nodes: Sequence[NodeInfo], resources: Sequence[str] = ()
+) -> list[NodeFit]:
+    """Return each node's verdict, with a sum for the given resources and for all that the pod requests."""
+    request = compute_pod_resource_request(decision.pod)
+    shortages = [{one.resource_name for one in fits(request, info)} for info in nodes]
+    names = dict.fromkeys([*resources, *(name for name, _ in wanted(request))])
+    found = []
+    for info, short in zip(nodes, shortages, strict=True):
+        sums = [
+            Sum(name, info.requested.get(name), request.get(name), info.allocatable.get(name), name in short)
+            for name in names
+        ]
+        if not names or any(PODS in each for each in shortages):
+            sums.append(Sum(PODS, len(info.pods), 1, info.allocatable.allowed_pod_number, PODS in short))
+        status = decision.status(info.name)
+        answers = decision.answers(info.name)
+        checked = any(answer.plugin == FITS_PLUGIN and answer.status is not None for answer in answers)
+        found.append(NodeFit(info.name, tuple(sums), tuple(status.reasons) if status else (), checked))
+    return found
+
+
+def draw_fits(
+    decision: Decision,
+    nodes: Sequence[NodeInfo],
+    title: str,
+    caption: str = "",
+    *,
+    resources: Sequence[str] = (),
+    width: float = WIDTH,
+    message: bool = True,
+) -> Diagram:
+    """Draw a card for each of up to three nodes. A resource has the same scale on every card.
+
+    `resources` get a bar even if the pod doesn't request them. With `message`, arrows lead from each node's reasons
+    to the scheduler's message.
+    """
+    verdicts = read_node_fits(decision, nodes, resources)
+    shown = _pick_cards(verdicts, min(MAX_CARDS, max(int(width // 340), 1)))
+    canvas = Canvas(width)
+    legend = [
+        ("other", "other pods"),
+        ("accent", "this pod"),
+        ("unhealthy", "shortfall"),
+    ]
+    top = _draw_legend(canvas, legend)
+    if len(shown) < len(verdicts):
+        note = f"These are {len(shown)} of the {len(verdicts)} nodes. The table has all of them."
+        top = canvas.paragraph(0, top - 4, width, note, size=13, color="muted").bottom + 8
+    card_width = (width - 16 * (len(shown) - 1)) / max(len(shown), 1)
+    pill_rows = [_pill_rows(node.reasons, card_width - 8) for node in shown]
+    bars_height = 54 + _ROW_HEIGHT * max((len(node.sums) for node in shown), default=0)
+    height = bars_height + 22 + _PILL_STEP * (max([1, *map(len, pill_rows)]) - 1)
+    scales = _scales(shown, card_width - 32)
+    outlets: list[tuple[str, Point]] = []
+    for index, (node, rows) in enumerate(zip(shown, pill_rows, strict=True)):
+        card = Box(index * (card_width + 16), top, card_width, height)
+        _draw_card(canvas, card, node, scales)
+        outlets += _draw_reasons(canvas, card, rows, with_lines=message and not decision.node_name)
+    if message:
+        _draw_message(canvas, top + height + 58, decision, outlets)
+    alt = " ".join([f"{title}.", *(f"{node.name}: {', '.join(node.reasons) or 'fits'}." for node in shown)])
+    return Diagram(
+        canvas, title, caption, alt=alt, tables=[_table(verdicts)], graph=_graph(decision, verdicts)
+    )
+
+
+def _pick_cards(nodes: Sequence[NodeFit], most: int) -> list[NodeFit]:
+    """Choose the nodes to draw, and prefer those with reasons that no earlier node has."""
+    first_with = {node.reasons: index for index, node in reversed(list(enumerate(nodes)))}
+    ranked = sorted(range(len(nodes)), key=lambda index: first_with[nodes[index].reasons] != index)
+    return [nodes[index] for index in sorted(ranked[:most])]
+
+
+def _draw_legend(canvas: Canvas, entries: Sequence[tuple[str, str]]) -> float:
+    """Draw the legend, and return the y coordinate at which the cards start."""
+    x, y = 0.0, 10.0
+    for color, meaning in (*entries, ("ink", "allocatable")):
+        needed = 26 + text_width(meaning, 13)
+        if x + needed > canvas.width:
+            x, y = 0, y + 24
+        if color == "ink":
+            canvas.rect(x + 15, y - 10, 3, 20, fill=color)
+        else:
+            canvas.rect(x, y - 7, 20, 14, fill=color, radius=2)
+        canvas.text(x + 26, y, meaning, size=13, color="muted")
+        x += needed + 22
+    return y + 20
+
+
+def _scales(nodes: Sequence[NodeFit], room: float) -> dict[str, float]:
+    """Return pixels per unit for each resource, so that the longest bar fits and nothing is cut off."""
+    scales: dict[str, float] = {}
+    for one in (one for node in nodes for one in node.sums):
+        scale = min(
+            room * (1 - _OVERFLOW_SHARE) / max(one.allocatable, 1), room / max(one.requested + one.request, 1)
+        )
+        scales[one.resource] = min(scale, scales.get(one.resource, scale))
+    return scales
+
+
+def _draw_card(canvas: Canvas, card: Box, node: NodeFit, scales: dict[str, float]) -> None:
+    passed = node.checked and not node.reasons
+    outline, weight = ("free", 2.2) if passed else ("edge", 1.3)
+    canvas.rect(card.x, card.y, card.width, card.height, stroke=outline, stroke_width=weight, radius=12)
+    canvas.icon(card.x + 27, card.y + 25, "node", scale=0.8)
+    color = "free" if passed else "unhealthy" if node.reasons else "muted"
+    verdict = canvas.text(
+        card.right - 16, card.y + 25, node.verdict, size=13, color=color, bold=True, anchor="end"
+    )
+    canvas.text(card.x + 46, card.y + 25, node.name, size=16, bold=True, max_width=verdict.x - card.x - 52)
+    for row, one in enumerate(node.sums):
+        area = Box(card.x + 16, card.y + 73 + _ROW_HEIGHT * row, card.width - 32, 24)
+        with canvas.group(opacity=None if node.checked else 0.35):
+            _draw_bar(canvas, area, one, scales[one.resource])
+        _draw_labels(canvas, area, one, node.checked)
+
+
+def _draw_bar(canvas: Canvas, area: Box, one: Sum, scale: float) -> None:
+    def segment(start: int, end: int, color: str) -> None:
+        if end > start:
+            canvas.rect(area.x + start * scale, area.y, (end - start) * scale, area.height, fill=color)
+
+    total = one.requested + one.request
+    limit = area.x + max(one.allocatable, 0) * scale
+    canvas.rect(area.x, area.y, limit - area.x, area.height, fill="panel", stroke="line", stroke_width=1)
+    segment(0, one.requested, "other")
+    segment(one.requested, min(total, one.allocatable), "accent")
+    segment(max(one.requested, one.allocatable), total, "unhealthy")
+    if one.resource not in (CPU, MEMORY, EPHEMERAL_STORAGE, PODS) and total <= _MAX_TICKS and scale >= 8:
+        for unit in range(1, total):
+            canvas.rect(area.x + unit * scale - 0.75, area.y, 1.5, area.height, fill="card")
+    canvas.rect(limit - 1.5, area.y - 4, 3, area.height + 8, fill="ink")
+
+
+def _draw_labels(canvas: Canvas, area: Box, one: Sum, checked: bool) -> None:
+    overflow = area.width * _OVERFLOW_SHARE
+    y, line = area.y - 13, area.right - overflow
+    short = checked and one.short
+    label = _LABELS.get(one.resource, one.resource)
+    name = canvas.text(area.x, y, label, size=13, bold=True, max_width=(line - area.x) / 2)
+    color = "unhealthy" if short else "muted"
+    room = line - name.right - 10
+    if text_width(one.arithmetic, 13, bold=short) > room + 2:  # long numbers also take the shortfall's place
+        room += overflow
+        canvas.text(
+            area.right, y, one.arithmetic, size=13, color=color, bold=short, anchor="end", max_width=room
+        )
+        return
+    canvas.text(line - 6, y, one.arithmetic, size=13, color=color, bold=short, anchor="end")
+    if short:
+        missing = f"{one.shortfall} short"
+        canvas.text(line + 8, y, missing, size=13, color=color, bold=True, max_width=overflow + 4)
+    elif checked and one.request > 0:
+        canvas.icon(line + 17, area.cy, "check", color="free", scale=0.7)
+
+
+def _pill_width(reason: str, room: float) -> float:
+    return min(text_width(reason, 13) + 16, room)
+
+
+def _pill_rows(reasons: Sequence[str], room: float) -> list[list[str]]:
+    rows: list[list[str]] = []
+    for reason in reasons:
+        if not rows or sum(_pill_width(one, room) + 6 for one in rows[-1]) + _pill_width(reason, room) > room:
+            rows.append([])
+        rows[-1].append(reason)
+    return rows
+
+
+def _draw_reasons(
+    canvas: Canvas, card: Box, rows: list[list[str]], with_lines: bool
+) -> list[tuple[str, Point]]:
+    """Draw a node's reasons on its card's bottom edge. Return the point at which each one's arrow starts."""
+    room = card.width - 8
+    pills: list[tuple[str, Box]] = []
+    for index, row in enumerate(rows):
+        widths = [_pill_width(reason, room) for reason in row]
+        x = card.cx - (sum(widths) + 6 * (len(row) - 1)) / 2
+        for reason, width in zip(row, widths, strict=True):
+            pills.append((reason, Box(x, card.bottom - 12 - _PILL_STEP * (len(rows) - 1 - index), width, 24)))
+            x += width + 6
+    outlets = []
+    for reason, pill in pills:
+        below = [other for _, other in pills if other.y > pill.y]
+        choices = (pill.cx, pill.x + 14, pill.right - 14)
+        x = next((x for x in choices if not any(box.x - 4 < x < box.right + 4 for box in below)), pill.cx)
+        outlets.append((reason, (x, card.bottom + 12)))
+        if below and with_lines:
+            canvas.line((x, pill.bottom), (x, card.bottom + 12), color="unhealthy", width=1.8)
+    for reason, pill in pills:
+        canvas.rect(pill.x, pill.y, pill.width, 24, fill="unhealthy-soft", stroke="unhealthy", radius=12)
+        canvas.text(
+            pill.cx, pill.cy, reason, size=13, color="unhealthy", anchor="middle", max_width=room - 12
+        )
+    return outlets
+
+
+def _counted_reasons(decision: Decision) -> dict[str, str]:
+    """Map each reason to its part of the message, such as `2 Insufficient cpu`, in the message's order."""
+    counts = decision.found.statuses.reasons(decision.num_all_nodes) if decision.found else {}
+    return dict(sorted(((reason, f"{n} {reason}") for reason, n in counts.items()), key=lambda item: item[1]))
+
+
+def _draw_message(
+    canvas: Canvas, top: float, decision: Decision, outlets: Sequence[tuple[str, Point]]
+) -> None:
+    if decision.node_name:
+        canvas.panel(0, top, canvas.width, 84)
+        _draw_event_name(canvas, top, "Scheduled", "free")
+        pod = f"{decision.pod.namespace}/{decision.pod.name}"
+        text = f"Successfully assigned {pod} to {decision.node_name}"
+        canvas.text(156, top + 28, text, mono=True, max_width=canvas.width - 170)
+        return
+    parts = _counted_reasons(decision)
+    prefix = f"0/{decision.num_all_nodes} nodes are available:"
+    head = f"{prefix} {', '.join(parts.values())}."
+    left = 156 + text_width(prefix, 14, mono=True) + 8
+    room = canvas.width - left - 16 * len(parts)
+    as_chips = decision.message.startswith(head) and 0 < len(parts) <= min(_MAX_CHIPS, room // 130)
+    widths = _share([text_width(part, 14, bold=True, mono=True) + 18 for part in parts.values()], room)
+    rest = decision.message.removeprefix(head).strip() if as_chips else decision.message
+
+    ruler = Canvas(canvas.width)  # the panel goes behind the text, so measure the text first
+    heights = [
+        ruler.paragraph(0, 0, width - 16, part, bold=True, mono=True).height + 10
+        for part, width in zip(parts.values(), widths, strict=True)
+        if as_chips
+    ]
+    rest_top = top + 13 + (max(heights) + 8 if heights else 0)
+    rest_height = ruler.paragraph(0, 0, canvas.width - 170, rest, size=13, mono=True).height
+    canvas.panel(0, top, canvas.width, max(rest_top - top + rest_height + 13, 84))
+    _draw_event_name(canvas, top, "FailedScheduling", "unhealthy")
+    canvas.paragraph(156, rest_top, canvas.width - 170, rest, size=13, mono=True, color="muted")
+    if not as_chips:
+        return
+    canvas.text(156, top + 28, prefix, mono=True)
+    for index, ((reason, part), width, height) in enumerate(zip(parts.items(), widths, heights, strict=True)):
+        chip = canvas.rect(left, top + 13, width, height, fill="unhealthy-soft", stroke="unhealthy", radius=6)
+        canvas.paragraph(left + 9, chip.y + 5, width - 16, part, color="unhealthy", bold=True, mono=True)
+        canvas.text(chip.right + 1, top + 28, "," if index < len(parts) - 1 else ".", mono=True)
+        starts = sorted(point for name, point in outlets if name == reason)
+        for start, x in zip(starts, spread(len(starts), chip.x, chip.right, max_step=60), strict=True):
+            canvas.curve(start, (x, chip.y - 1), color="unhealthy", width=1.8, arrow=True, vertical=True)
+        left = chip.right + 16
+
+
+def _draw_event_name(canvas: Canvas, top: float, name: str, color: str) -> None:
+    canvas.text(16, top + 28, name, size=13, color=color, bold=True, mono=True)
+    canvas.text(16, top + 47, "event message", size=13, color="muted")
+
+
+def _share(wanted_widths: Sequence[float], room: float) -> list[float]:
+    """Shrink the widest items until they all fit into `room`."""
+    for index, width in enumerate(sorted(wanted_widths)):
+        fair = room / (len(wanted_widths) - index)
+        if width > fair:
+            return [min(each, fair) for each in wanted_widths]
+        room -= width
+    return list(wanted_widths)
+
+
+def _table(nodes: Sequence[NodeFit]) -> Table:
+    resources = tuple(one.resource for node in nodes[:1] for one in node.sums)
+    rows = tuple(
+        (node.name, *(one.arithmetic for one in node.sums), node.verdict, ", ".join(node.reasons) or "none")
+        for node in nodes
+    )
+    caption = "Other pods' requests + this pod's request, compared with allocatable"
+    return Table(caption, ("Node", *resources, "Result", "Reasons"), rows)
+
+
+def _graph(decision: Decision, nodes: Sequence[NodeFit]) -> "nx.DiGraph[str]":
+    """Link the pod to each node, and each node to its reasons. A reason's in-degree is its count in the message."""
+    import networkx as nx
+
+    graph: nx.DiGraph[str] = nx.DiGraph()
+    pod = f"pod {decision.pod.name}"
+    graph.add_node(pod, label=decision.pod.name, kind="pod", layer=0)
+    for node in nodes:
+        graph.add_node(node.name, kind="node", layer=1)
+        graph.add_edge(pod, node.name)
+        for reason in node.reasons:
+            graph.add_node(reason, kind="reason", color="unhealthy", layer=2)
+            graph.add_edge(node.name, reason, color="unhealthy")
+    return graph
