@@ -103,4 +103,4 @@ def _comparable(value: Any) -> Hashable:
         return frozenset(map(_comparable, value))
     if isinstance(value, Mapping):
         return dict, frozenset((_comparable(key), _comparable(item)) for key, item in value.items())
-    return value if isinstance(value, Hashable) else (type(value), repr(value))
+    return value if isinstance(value, Hashable) else (type(value).__name__, repr(value))

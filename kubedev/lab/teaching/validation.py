@@ -110,7 +110,8 @@ def _exercise_problems(lesson: Lesson, name: str) -> Iterator[str]:
             yield f"the judge rejects the simulator's answer to {case}: {verdict}"
             break
     first = exercise.cases[0][1]
-    for constant in (None, 0, False, True, "", [], set(), {}, first, exercise.cases[-1][1]):
+    constants: list[Any] = [None, 0, False, True, "", [], set(), {}, first, exercise.cases[-1][1]]
+    for constant in constants:
         if grade(name, exercise, partial(lambda value, *_: value, constant)).passed:
             yield f"a function that always returns {constant!r} passes"
     yield from _mistake_problems(name, exercise)
