@@ -32,7 +32,7 @@ def encode(value: Any) -> Any:
     if isinstance(value, LazyValue):
         return encode(value.now())
     if dataclasses.is_dataclass(value) or (isinstance(value, tuple) and hasattr(value, "_fields")):
-        cls = type(value)
+        cls: Any = type(value)
         return {"type": _stored_name(cls), "fields": {f: encode(getattr(value, f)) for f in field_names(cls)}}
     if isinstance(value, bytes):
         return {"bytes": value.hex()}
