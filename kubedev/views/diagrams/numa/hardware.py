@@ -107,8 +107,6 @@ def _draw_cpu(canvas: Canvas, center: Point, cpu: Part, size: float, *, dot: boo
     fill, outline, ink, _ = MARKS[cpu.mark]
     if cpu.mark == "free" and not dot:
         outline, ink = "edge", "muted"
-    if cpu.mark == "unknown" and size < 20:
-        fill = outline = "other"
     x, y = center
     with canvas.group(tooltip=f"CPU {cpu.name}: {cpu.status}"):
         canvas.rect(
@@ -120,7 +118,7 @@ def _draw_cpu(canvas: Canvas, center: Point, cpu: Part, size: float, *, dot: boo
             stroke=outline,
             stroke_width=1.5 if dot else 1.1,
             radius=size / (2 if dot else 5),
-            dashed=cpu.mark == "unknown" and size >= 20,
+            dashed=cpu.mark == "unknown",
         )
         if size >= 20 and text_width(cpu.name, 13) < size:
             canvas.text(x, y, cpu.name, size=13, color=ink, anchor="middle")
@@ -144,7 +142,7 @@ def _draw_devices(
         return {device: (center - 18, top + 7) for device, center in zip(devices, centers, strict=True)}
     canvas.rect(bus - 3, branch, 6, 12, fill="line")
     tray = canvas.rect(board.x + 8, top - 6, board.width - 16, 59, fill="panel", stroke="line", radius=8)
-    size, columns = _fit_grid(len(devices), tray.width - 6, tray.height - 4, (32, 24, 14, 9, 6, 4, 2))
+    size, columns = _fit_grid(len(devices), tray.width - 6, tray.height - 4, _device_sizes(devices))
     for device, (x, y) in zip(
         devices, _grid_points(len(devices), columns, size, (tray.cx, tray.cy)), strict=True
     ):
@@ -218,7 +216,7 @@ def draw_node_cards(
             for node in hardware.nodes
         }
         most = max(1, *map(len, parts.values()))
-        sizes = (11, 8, 5, 3) if resource == CPU else (28, 16, 11, 7, 4)
+        sizes = (11, 8, 5, 3) if resource == CPU else _device_sizes(hardware.parts)
         mark_size, columns = _fit_grid(most, room, 34 if resource == CPU else 66 if memory else 42, sizes)
         rows.append((resource, parts, mark_size, columns, math.ceil(most / columns) * _step(mark_size) + 5))
     top = 64 if memory else 30
@@ -260,11 +258,18 @@ def _draw_unplaced(
         return y
     box = canvas.rect(x + 3, y + 8, width - 6, 40, fill="none", stroke="edge", radius=10, dashed=True)
     canvas.text(box.x + 12, box.cy, "No topology", size=13, bold=True)
-    size, columns = _fit_grid(len(devices), box.width - 124, 38, (28, 14, 9, 6, 4, 2))
+    size, columns = _fit_grid(len(devices), box.width - 124, 38, _device_sizes(devices))
     center = box.x + 114 + min(columns, len(devices)) * _step(size) / 2, box.cy
     for device, point in zip(devices, _grid_points(len(devices), columns, size, center), strict=True):
         canvas.device(*point, device.name, device.mark, size=size, control=control)
     return box.bottom
+
+
+def _device_sizes(parts: Sequence[Part]) -> list[float]:
+    """Return the sizes to try for devices. A size that shows a label is only offered if every label fits."""
+    needed = max((text_width(part.name, 13, bold=True) for part in parts if part.resource != CPU), default=0)
+    labeled = [size for size in (28, 34) if needed <= size - 2]
+    return [*labeled[:1], 21, 16, 11, 8, 6, 4, 2]
 
 
 def _step(size: float) -> float:
@@ -277,11 +282,10 @@ def _fit_grid(count: int, width: float, height: float, sizes: Sequence[float]) -
         columns = max(int(width // _step(size)), 1)
         if math.ceil(count / columns) * _step(size) <= height:
             break
-    return size, columns
+    return size, math.ceil(count / math.ceil(count / columns))
 
 
 def _grid_points(count: int, columns: int, size: float, center: Point) -> list[Point]:
     step, rows = _step(size), math.ceil(count / columns)
-    columns = math.ceil(count / rows)
     left, top = center[0] - (columns - 1) * step / 2, center[1] - (rows - 1) * step / 2
     return [(left + step * (index % columns), top + step * (index // columns)) for index in range(count)]

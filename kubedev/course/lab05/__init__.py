@@ -1,0 +1,93 @@
+"""Lab 05: what NUMA is, and the topology hints that the Device Manager gives for a request."""
+
+from dataclasses import replace
+
+from kubedev.cluster.machine import pod_asking
+from kubedev.course.lab05 import questions
+from kubedev.course.lab05.exercises import still_slow, topology_hints_exercise
+from kubedev.course.lab05.machines import build_machine, exclusive_pod, gpu_names, kubelet_yaml, placement_in
+from kubedev.course.lab05.overview import overview_steps
+from kubedev.course.pod_manifest import GPU
+from kubedev.lab import Cluster, Lesson, Options, Selection, Slider, Stepper
+from kubedev.views.diagrams.numa.alignment import draw_placement
+from kubedev.views.diagrams.numa.hints import draw_hints
+from kubedev.views.diagrams.numa.machine import read_hardware
+from kubedev.views.drawing import Diagram
+
+__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+
+lesson = Lesson("05")
+tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+
+lesson.add_tour()(overview_steps)
+lesson.add_question("one-free-on-each")(questions.one_free_on_each)
+lesson.add_question("three-gpus")(questions.three_gpus)
+lesson.add_question("one-gpu-reports-topology")(questions.one_gpu_reports_topology)
+lesson.add_question("unhealthy-or-unlisted")(questions.unhealthy_or_unlisted)
+lesson.add_exercise("topology_hints")(topology_hints_exercise)
+lesson.add_scenario("still-slow")(still_slow)
+
+REPLICAS = ("trainer-0", "trainer-1", "trainer-2")
+
+
+def cover() -> Diagram:
+    """Return the aligned and the misaligned pod side by side."""
+    return overview_steps()[-1].diagram
+
+
+@lesson.add_explorer(
+    "replicas",
+    pod=Options("Pod", REPLICAS, value="trainer-2"),
+    policy=Options("Topology Manager policy", ["none", "best-effort"]),
+)
+def replicas_explorer(pod: str, policy: str) -> Diagram:
+    """Start the notebook's three replicas, and show where one of them runs."""
+    with Cluster(nodes=1, transport="memory", config=kubelet_yaml(policy)) as cluster:
+        cluster.start_plugin(GPU, devices=4, numa=2)
+        for name in REPLICAS:
+            cluster.apply(exclusive_pod(name, {"cpu": 2, GPU: 1}))
+        return draw_placement(placement_in(cluster, pod), pod)
+
+
+@lesson.add_explorer(
+    "hints",
+    request=Stepper("GPUs requested", 1, 6, value=2),
+    in_use=Selection("GPUs in use", gpu_names(6), value=["d0"]),
+    unhealthy=Selection("Unhealthy GPUs", gpu_names(6), more=True),
+    without_topology=Selection("GPUs without topology", gpu_names(6), more=True),
+)
+def hints_explorer(
+    request: int, in_use: frozenset[str], unhealthy: frozenset[str], without_topology: frozenset[str]
+) -> Diagram:
+    """Show the hints on a machine with three NUMA nodes."""
+    machine = build_machine(3, 6, in_use=in_use, unhealthy=unhealthy, without_topology=without_topology)
+    return draw_hints(read_hardware(machine.kubelet), *machine.hints(gpu=request), control="in_use")
+
+
+@lesson.add_explorer(
+    "large-machine",
+    nodes=Stepper("NUMA nodes", 1, 8, value=4),
+    gpus=Slider("GPUs", 1, 64, value=8),
+    request=Slider("GPUs requested", 1, 64, value=3),
+    view=Options("Show", {"The hints": "hints", "Where the pod ends up": "placement"}, more=True),
+    in_use=Slider("GPUs in use", 0, 100, value=20, step=5, unit="%", more=True),
+    without_topology=Slider("GPUs without topology", 0, 100, step=5, unit="%", more=True),
+)
+def large_machine_explorer(
+    nodes: int, gpus: int, request: int, view: str, in_use: int, without_topology: int
+) -> Diagram:
+    """Show the hints on a machine of any size, or what `best-effort` makes of them."""
+    names = gpu_names(gpus)
+    machine = build_machine(
+        nodes,
+        gpus,
+        in_use=names[: gpus * in_use // 100],
+        without_topology=names[gpus - gpus * without_topology // 100 :],
+    )
+    if view == "hints":
+        return draw_hints(read_hardware(machine.kubelet), *machine.hints(gpu=request))
+    after, admission = machine.admit(pod_asking("trainer", {"cpu": 2, "gpu": request}), "best-effort")
+    diagram = draw_placement(read_hardware(after.kubelet, "trainer"), "trainer")
+    if admission.refusal:
+        return replace(diagram, caption="The machine doesn't have that many free GPUs.")
+    return replace(diagram, caption=f"{diagram.caption} The policy is `best-effort`.")

@@ -1,0 +1,222 @@
+"""Lab 05's function to write and cluster to fix."""
+
+from collections.abc import Mapping
+from random import Random
+from typing import Any
+
+from kubedev.api.messages import Device
+from kubedev.course.lab05.machines import exclusive_pod, gpu_names, kubelet_yaml, placement_in
+from kubedev.course.pod_manifest import GPU
+from kubedev.kubelet.topology.bitmask import iterate_bit_masks, nodes_of
+from kubedev.kubelet.topology.hints import device_hints, written_out
+from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
+from kubedev.views.diagrams.numa.alignment import is_aligned
+from kubedev.views.diagrams.numa.hardware import draw_node_cards
+from kubedev.views.diagrams.numa.machine import Hardware, Part, mask_label
+from kubedev.views.drawing import Canvas, Diagram
+
+__all__ = ["describe_hints", "still_slow", "topology_hints", "topology_hints_exercise"]
+
+_WIRING = {"d0": (0,), "d1": (0,), "d2": (1,), "d3": (1,)}
+
+
+def topology_hints(
+    request: int, devices: dict[str, int | None], free: set[str], masks: list[set[int]]
+) -> list[tuple[set[int], bool]] | None:
+    """Return a (mask, preferred) pair for each mask that can provide the request."""
+    if all(node is None for node in devices.values()):
+        return None
+
+    usable = []
+    sizes = []  # The sizes of the masks that would work on an idle machine
+    for mask in masks:
+        inside = {device for device, node in devices.items() if node in mask}
+        if len(inside) >= request:
+            sizes.append(len(mask))
+        if len(inside & free) >= request:
+            usable.append(mask)
+    return [(mask, len(mask) == min(sizes)) for mask in usable]
+
+
+def _kubelet_hints(
+    request: int, devices: dict[str, int | None], free: set[str], masks: list[set[int]]
+) -> list[tuple[set[int], bool]] | None:
+    listed = {
+        name: Device(name, numa_nodes=None if node is None else (node,)) for name, node in devices.items()
+    }
+    hints = device_hints(GPU, request, listed, free, sorted(masks[-1])).hints
+    if hints is None:
+        return None
+    return [(set(nodes_of(hint.numa_node_affinity or 0)), hint.preferred) for hint in written_out(hints)]
+
+
+def _case(request: int, places: list[int | None], used: set[str], nodes: int = 2) -> dict[str, Any]:
+    devices = dict(zip(gpu_names(len(places)), places, strict=True))
+    masks = [set(nodes_of(mask)) for mask in iterate_bit_masks(range(nodes))]
+    return {"request": request, "devices": devices, "free": devices.keys() - used, "masks": masks}
+
+
+def _random_case(random: Random) -> dict[str, Any]:
+    nodes, count = random.choice([2, 2, 3]), random.randint(3, 6)
+    places: list[int | None] = [*sorted(random.choices(range(nodes), k=count))]
+    if random.random() < 0.15:
+        places[-1] = None
+    used = {name for name in gpu_names(count) if random.random() < 0.25}
+    return _case(random.choice([1, 2, 2, 3, 3]), places, used, nodes)
+
+
+def describe_hints(_case: object, hints: Any) -> str:
+    """Summarize a list of (mask, preferred) pairs in a sentence."""
+    if not hints:
+        return "The resource has no preference." if hints is None else "No mask works."
+    preferred = list(dict.fromkeys(mask_label(mask) for mask, is_preferred in hints if is_preferred))
+    if not preferred:
+        return "No mask is preferred."
+    return f"{' and '.join(preferred)} {'is' if len(preferred) == 1 else 'are'} preferred."
+
+
+def _draw_case(case: Mapping[str, Any], _expected: object, _actual: object) -> Diagram:
+    parts = tuple(
+        Part(name, GPU, () if node is None else (node,), "free" if name in case["free"] else "other", "")
+        for name, node in case["devices"].items()
+    )
+    canvas = Canvas(500)
+    box = draw_node_cards(canvas, 0, 2, 500, Hardware(tuple(sorted(case["masks"][-1])), parts))
+    canvas.legend(8, box.bottom + 20, [("free", "free"), ("other", "in use")])
+    return Diagram(canvas, "The machine in this case")
+
+
+def topology_hints_exercise() -> Exercise:
+    """Have the reader compute the Device Manager's hints."""
+
+    def narrowest_free(*case: Any) -> object:
+        hints = topology_hints(*case)
+        return hints and [(mask, len(mask) == min(len(other) for other, _ in hints)) for mask, _ in hints]
+
+    def single_node(*case: Any) -> object:
+        hints = topology_hints(*case)
+        return hints and [(mask, len(mask) == 1) for mask, _ in hints]
+
+    def only_preferred(*case: Any) -> object:
+        hints = topology_hints(*case)
+        return hints and [hint for hint in hints if hint[1]]
+
+    return Exercise(
+        solution=topology_hints,
+        reference=_kubelet_hints,
+        random_case=_random_case,
+        examples=[
+            _case(1, [0, 1], set()),
+            _case(2, [0, 1], set()),
+            _case(1, [0, 1], {"d0"}),
+            _case(2, [0, 0, 1], {"d0"}),
+            _case(1, [None, None], set()),
+            _case(2, [0, None], set()),
+        ],
+        ordered=False,
+        hints=[
+            "For each mask, which devices are inside it? How many of those are free?",
+            "A mask gets a hint if it has enough free devices. It counts toward the minimum if it has enough "
+            "devices of any kind.",
+            "Collect the usable masks and find the minimum in one loop. Decide which are preferred after that loop.",
+        ],
+        mistakes=[
+            Mistake(narrowest_free, "Does the minimum come from the free devices, or from all of them?"),
+            Mistake(single_node, "What if the request can't fit on one NUMA node, even on an idle machine?"),
+            Mistake(only_preferred, "A mask that fits gets a hint even if it isn't preferred."),
+            Mistake(
+                lambda request, devices, _free, masks: topology_hints(request, devices, set(devices), masks),
+                "Can a mask provide a device that isn't in `free`?",
+            ),
+            Mistake(
+                lambda *case: topology_hints(*case) or [],
+                "What does the Device Manager return when no device reports a NUMA node?",
+            ),
+        ],
+        describe=describe_hints,
+        diagram=_draw_case,
+    )
+
+
+def _start_broken_cluster() -> Cluster:
+    cluster = Cluster(nodes=1, name="broken", transport="memory", config=kubelet_yaml("best-effort"))
+    cluster.start_plugin(GPU, devices=4, numa=0)
+    cluster.apply(exclusive_pod("inference", {GPU: 2}))
+    cluster.apply(exclusive_pod("trainer", {"cpu": 2, GPU: 1}))
+    return cluster
+
+
+def _reports_the_wiring(cluster: Cluster) -> bool:
+    devices = cluster.state.kubelets["gpu-node-1"].devices.all_devices[GPU]
+    return {name: device.numa_nodes for name, device in devices.items()} == _WIRING
+
+
+def _is_running_aligned(cluster: Cluster) -> bool:
+    return cluster.pod("trainer").phase == "Running" and is_aligned(placement_in(cluster, "trainer")) is True
+
+
+def still_slow() -> Scenario:
+    """Have the reader give the kubelet the topology, and then recreate the pod that was placed without it."""
+
+    def solution(broken: Cluster) -> None:
+        # The plugin reported no topology, so the Device Manager had no preference.
+        broken.start_plugin("nvidia.com/gpu", devices=4, numa=2)
+
+        # Hints are only used when a pod is admitted, so trainer has to be created again.
+        broken.kubectl("delete pod trainer")
+        manifest = """
+        apiVersion: v1
+        kind: Pod
+        metadata:
+          name: trainer
+        spec:
+          containers:
+            - name: main
+              image: example.com/trainer:1
+              resources:
+                limits:
+                  cpu: 2
+                  memory: 8Gi
+                  nvidia.com/gpu: 1
+        """
+        broken.kubectl("apply -f -", stdin=manifest)
+
+    def recreate(broken: Cluster) -> None:
+        broken.delete("trainer")
+        broken.apply(exclusive_pod("trainer", {"cpu": 2, GPU: 1}))
+
+    def take_the_other_pods_gpu(broken: Cluster) -> None:
+        broken.delete("inference")
+        solution(broken)
+
+    return Scenario(
+        start=_start_broken_cluster,
+        goals=[
+            Goal(
+                "The kubelet knows that d0 and d1 are on NUMA node 0, and that d2 and d3 are on NUMA node 1.",
+                _reports_the_wiring,
+                "The kubelet has recorded every GPU under NUMA node -1. What does the plugin need to report?",
+            ),
+            Goal(
+                "`trainer` is running with its exclusive CPUs and its GPU on the same NUMA node.",
+                _is_running_aligned,
+                "When does the kubelet ask for hints? Does a running pod ever get different CPUs?",
+            ),
+            Goal(
+                "`inference` is still running on d0 and d1.",
+                lambda cluster: cluster.devices_of("inference") == ("d0", "d1"),
+                "Leave `inference` alone. To start over, run the cell that creates `broken` again.",
+            ),
+        ],
+        hints=[
+            'Replace the plugin with `broken.start_plugin("nvidia.com/gpu", devices=4, numa=2)`.',
+            "After that, delete `trainer` and create it again.",
+        ],
+        solution=solution,
+        mistakes=[
+            recreate,
+            take_the_other_pods_gpu,
+            lambda broken: broken.start_plugin(GPU, devices=4, numa=2),
+            lambda broken: broken.start_plugin(GPU, devices=4, numa=1),
+        ],
+    )

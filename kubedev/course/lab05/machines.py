@@ -1,0 +1,99 @@
+"""The machines of labs 05 and 06. Each has eight CPUs per NUMA node, and CPU 0 is reserved for the system."""
+
+from collections.abc import Iterable, Mapping
+
+from kubedev.api.messages import HEALTHY, UNHEALTHY, Device
+from kubedev.cluster.machine import Machine
+from kubedev.core.plugin import make_devices
+from kubedev.kubelet.config import KubeletConfig
+from kubedev.kubelet.cpu.cpu_topology import CPUTopology
+from kubedev.kubelet.topology.merge import NUMAInfo
+from kubedev.lab import Cluster
+from kubedev.views.diagrams.numa.hardware import draw_hardware
+from kubedev.views.diagrams.numa.machine import Hardware, read_hardware
+from kubedev.views.drawing import Canvas, Diagram
+
+__all__ = [
+    "QUESTION_WIDTH",
+    "build_machine",
+    "draw_machine",
+    "exclusive_pod",
+    "gpu_names",
+    "kubelet_yaml",
+    "placement_in",
+]
+
+QUESTION_WIDTH = 496
+LOCAL_DISTANCE, REMOTE_DISTANCE = 10, 21
+_MEANINGS = {"other": "used by another pod", "unhealthy": "unhealthy", "free": "free", "unknown": "reserved"}
+
+
+def gpu_names(count: int) -> list[str]:
+    """Return d0, d1 and so on."""
+    return [f"d{number}" for number in range(count)]
+
+
+def build_machine(
+    nodes: int = 2,
+    gpus: int = 4,
+    *,
+    in_use: Iterable[str] = (),
+    unhealthy: Iterable[str] = (),
+    without_topology: Iterable[str] = (),
+) -> Machine:
+    """Return a machine whose GPUs are spread evenly over its NUMA nodes."""
+    distances = {
+        node: [LOCAL_DISTANCE if node == other else REMOTE_DISTANCE for other in range(nodes)]
+        for node in range(nodes)
+    }
+    config = KubeletConfig(
+        NUMAInfo(tuple(range(nodes)), distances),
+        cpu_manager_policy="static",
+        cpu_topology=CPUTopology.regular(sockets=nodes, cores=8, threads=1),
+        reserved_system_cpus=frozenset({0}),
+    )
+    failed, unplaced = set(unhealthy), set(without_topology)
+    devices = [
+        Device(
+            gpu.id, UNHEALTHY if gpu.id in failed else HEALTHY, None if gpu.id in unplaced else gpu.numa_nodes
+        )
+        for gpu in make_devices(gpus, nodes)
+    ]
+    return Machine.set_up(config).listed("gpu", devices).taken(" ".join(sorted(in_use)), by="inference")
+
+
+def draw_machine(machine: Machine, title: str) -> Diagram:
+    """Draw a machine at the size of a question's data."""
+    hardware, canvas = read_hardware(machine.kubelet), Canvas(QUESTION_WIDTH)
+    box = draw_hardware(canvas, 0, 0, QUESTION_WIDTH, hardware)
+    marks = {part.mark for part in hardware.parts}
+    canvas.legend(4, box.bottom + 18, [entry for entry in _MEANINGS.items() if entry[0] in marks])
+    return Diagram(canvas, title)
+
+
+def kubelet_yaml(policy: str) -> str:
+    """Return the KubeletConfiguration that the notebooks use, with a Topology Manager policy."""
+    return (
+        "apiVersion: kubelet.config.k8s.io/v1beta1\n"
+        "kind: KubeletConfiguration\n"
+        "cpuManagerPolicy: static\n"
+        'reservedSystemCPUs: "0"\n'
+        f"topologyManagerPolicy: {policy}\n"
+    )
+
+
+def exclusive_pod(name: str, limits: Mapping[str, int | str]) -> str:
+    """Return a Guaranteed pod if `limits` includes CPUs, so that whole CPUs are exclusive."""
+    lines = "".join(
+        f"          {resource}: {amount}\n" for resource, amount in {**limits, "memory": "8Gi"}.items()
+    )
+    return (
+        f"apiVersion: v1\nkind: Pod\nmetadata:\n  name: {name}\nspec:\n  containers:\n    - name: main\n"
+        f"      image: example.com/{name}:1\n      resources:\n        limits:\n{lines}"
+    )
+
+
+def placement_in(cluster: Cluster, name: str) -> Hardware:
+    """Return the machine that a pod runs on, with the pod's CPUs and devices marked."""
+    pod = cluster.pod(name)
+    return read_hardware(cluster.state.kubelets[pod.node_name], pod.uid)

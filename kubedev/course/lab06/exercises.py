@@ -1,0 +1,257 @@
+"""Lab 06's functions to write and cluster to fix."""
+
+from collections.abc import Mapping
+from itertools import product
+from random import Random
+from typing import Any
+
+from kubedev.api.names import CPU
+from kubedev.cluster.machine import POLICIES
+from kubedev.course.lab05.exercises import describe_hints
+from kubedev.course.lab05.machines import exclusive_pod, kubelet_yaml
+from kubedev.course.pod_manifest import GPU
+from kubedev.kubelet.topology.bitmask import mask_of, nodes_of
+from kubedev.kubelet.topology.hint import TopologyHint
+from kubedev.kubelet.topology.hints import generate_topology_hints, written_out
+from kubedev.kubelet.topology.merge import NUMAInfo, filter_providers_hints, merge_at_once
+from kubedev.kubelet.topology.topology import TopologyManager, decide
+from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
+from kubedev.views.diagrams.numa.machine import mask_label
+
+__all__ = ["admits", "admits_exercise", "idle_node", "merge_hints", "merge_hints_exercise"]
+
+_NUMA = NUMAInfo((0, 1, 2))
+_Hints = list[tuple[set[int], bool]]
+
+
+def merge_hints(
+    cpu_hints: list[tuple[set[int], bool]], gpu_hints: list[tuple[set[int], bool]]
+) -> list[tuple[set[int], bool]]:
+    """Return the merged hint of each combination whose masks have a NUMA node in common."""
+    merged = []
+    for cpu_mask, cpu_preferred in cpu_hints:
+        for gpu_mask, gpu_preferred in gpu_hints:
+            mask = cpu_mask & gpu_mask
+            if mask:
+                preferred = cpu_preferred and gpu_preferred and cpu_mask == gpu_mask
+                merged.append((mask, preferred))
+    return merged
+
+
+def admits(policy: str, merged: list[tuple[set[int], bool]]) -> bool:
+    """Return whether a policy admits a pod with these merged hints."""
+    preferred_masks = [mask for mask, preferred in merged if preferred]
+    if policy == "restricted":
+        return len(preferred_masks) > 0
+    if policy == "single-numa-node":
+        return any(len(mask) == 1 for mask in preferred_masks)
+    return True
+
+
+def _provider(hints: _Hints) -> dict[str, tuple[TopologyHint, ...]]:
+    return {"resource": tuple(TopologyHint(mask_of(mask), preferred) for mask, preferred in hints)}
+
+
+def _pairs(hints: Any) -> _Hints:
+    return [(set(nodes_of(hint.numa_node_affinity)), hint.preferred) for hint in hints]
+
+
+def _kubelet_merge(cpu_hints: _Hints, gpu_hints: _Hints) -> _Hints:
+    merge = merge_at_once(filter_providers_hints([_provider(cpu_hints), _provider(gpu_hints)]), _NUMA)
+    return _pairs(candidate.hint for candidate in merge.candidates)
+
+
+def _kubelet_admits(policy: str, merged: _Hints) -> bool:
+    return decide(TopologyManager.new(policy, "container", _NUMA), [_provider(merged)]).admit
+
+
+def _random_hints(random: Random, nodes: int) -> _Hints:
+    """Return the hints of a resource that has two units per NUMA node and enough of them free."""
+    places = {unit: (unit // 2,) for unit in range(2 * nodes)}
+    request = random.choice([1, 1, 2, 2, 3])
+    free = set(random.sample(sorted(places), random.randint(request, len(places))))
+    return _pairs(written_out(generate_topology_hints(CPU, request, places, free, set(), range(nodes)).hints))
+
+
+def _random_pair(random: Random) -> dict[str, _Hints]:
+    nodes = random.choice([2, 2, 2, 3])
+    return {"cpu_hints": _random_hints(random, nodes), "gpu_hints": _random_hints(random, nodes)}
+
+
+def _judge_merge(case: Mapping[str, Any], actual: Any) -> str | None:
+    """Accept the merged hints in any order, with or without duplicates."""
+    wanted, given = (
+        {(frozenset(mask), bool(preferred)) for mask, preferred in hints}
+        for hints in (_kubelet_merge(**case), actual)
+    )
+    for hints, problem in ((given - wanted, "shouldn't be in the list"), (wanted - given, "is missing")):
+        if hints:
+            mask, preferred = min(hints, key=lambda hint: (len(hint[0]), sorted(hint[0]), hint[1]))
+            return f"The hint `({mask_label(mask) if mask else 'set()'}, {preferred})` {problem}."
+    return None
+
+
+def merge_hints_exercise() -> Exercise:
+    """Have the reader merge the hints of two resources."""
+
+    def overlap_is_enough(cpu_hints: _Hints, gpu_hints: _Hints) -> _Hints:
+        return [
+            (a & b, first and second) for (a, first), (b, second) in product(cpu_hints, gpu_hints) if a & b
+        ]
+
+    def keeps_empty_masks(cpu_hints: _Hints, gpu_hints: _Hints) -> _Hints:
+        return [(a & b, one and two and a == b) for (a, one), (b, two) in product(cpu_hints, gpu_hints)]
+
+    def takes_the_union(cpu_hints: _Hints, gpu_hints: _Hints) -> _Hints:
+        return [(a | b, one and two and a == b) for (a, one), (b, two) in product(cpu_hints, gpu_hints)]
+
+    def one_star_is_enough(cpu_hints: _Hints, gpu_hints: _Hints) -> _Hints:
+        return [
+            (a & b, (one or two) and a == b) for (a, one), (b, two) in product(cpu_hints, gpu_hints) if a & b
+        ]
+
+    return Exercise(
+        solution=merge_hints,
+        reference=_kubelet_merge,
+        random_case=_random_pair,
+        count=50,
+        ordered=False,
+        judge=_judge_merge,
+        describe=describe_hints,
+        hints=[
+            "Which NUMA nodes suit both resources? Python's `&` operator gives the intersection of two sets.",
+            "Three things must be true of a preferred result. Two are about the flags, and one is about the masks.",
+        ],
+        mistakes=[
+            Mistake(
+                overlap_is_enough, "Both hints are preferred here. What else must be true of their masks?"
+            ),
+            Mistake(
+                keeps_empty_masks, "What happens to a combination whose masks have no NUMA node in common?"
+            ),
+            Mistake(takes_the_union, "Does the merged mask hold the NUMA nodes of either mask, or of both?"),
+            Mistake(one_star_is_enough, "Is it enough for one of the two hints to be preferred?"),
+        ],
+    )
+
+
+def admits_exercise() -> Exercise:
+    """Have the reader apply the four policies."""
+
+    def random_case(random: Random) -> dict[str, object]:
+        return {"policy": random.choice(POLICIES), "merged": _kubelet_merge(**_random_pair(random))}
+
+    return Exercise(
+        solution=admits,
+        reference=_kubelet_admits,
+        random_case=random_case,
+        examples=[
+            {"policy": policy, "merged": merged}
+            for policy in POLICIES
+            for merged in ([({0, 1}, True)], [({0}, False), ({0, 1}, False)], [({0, 1}, False), ({1}, True)])
+        ],
+        count=40,
+        describe=lambda _case, admitted: f"The pod is {'admitted' if admitted else 'rejected'}.",
+        hints=[
+            "Which two policies never reject a pod?",
+            "The other two both need a preferred hint. What else does `single-numa-node` need from that same hint?",
+        ],
+        mistakes=[
+            Mistake(
+                lambda policy, merged: admits(policy.replace("restricted", "single-numa-node"), merged),
+                "Does `restricted` care how many NUMA nodes a preferred mask has?",
+            ),
+            Mistake(
+                lambda policy, merged: admits(policy.replace("single-numa-node", "restricted"), merged),
+                "Does `single-numa-node` accept every preferred mask?",
+            ),
+            Mistake(
+                lambda policy, merged: admits(
+                    policy, [(mask, good or policy == "single-numa-node") for mask, good in merged]
+                ),
+                "A merged mask can have one NUMA node without being preferred. Does everything fit on that node?",
+            ),
+        ],
+    )
+
+
+def _start_broken_cluster() -> Cluster:
+    cluster = Cluster(nodes=1, name="broken", transport="memory", config=kubelet_yaml("restricted"))
+    cluster.start_plugin(GPU, devices=4, numa=2)
+    cluster.apply(exclusive_pod("trainer", {CPU: 4, GPU: 3}))
+    return cluster
+
+
+def _requests_enough_cpu(cluster: Cluster) -> bool:
+    requests = [container.requests for container in cluster.pod("trainer").containers]
+    return sum(request[CPU].milli_value() for request in requests if CPU in request) >= 4000
+
+
+def _node_is_unchanged(cluster: Cluster) -> bool:
+    (kubelet,) = cluster.state.kubelets.values()
+    wiring = [device.numa_nodes for device in kubelet.devices.all_devices[GPU].values()]
+    policies = kubelet.config.topology_manager_policy, kubelet.config.cpu_manager_policy
+    return policies == ("restricted", "static") and wiring == [(0,), (0,), (1,), (1,)]
+
+
+def idle_node() -> Scenario:
+    """Have the reader change a request so that `restricted` admits it."""
+
+    def solution(broken: Cluster) -> None:
+        # Nine CPUs can't fit on one NUMA node, so the CPUs now prefer {0, 1}, as the GPUs do.
+        # Another answer is cpu: 4500m. A fractional amount isn't exclusive, so it has no hints.
+        manifest = """
+        apiVersion: v1
+        kind: Pod
+        metadata:
+          name: trainer
+        spec:
+          containers:
+            - name: main
+              image: example.com/trainer:1
+              resources:
+                limits:
+                  cpu: 9
+                  memory: 8Gi
+                  nvidia.com/gpu: 3
+        """
+        broken.kubectl("apply --force -f -", stdin=manifest)
+
+    def recreate(broken: Cluster, cpus: int, gpus: int) -> None:
+        broken.delete("trainer")
+        broken.apply(exclusive_pod("trainer", {CPU: cpus, GPU: gpus}))
+
+    def relax_the_policy(broken: Cluster) -> None:
+        broken.apply(kubelet_yaml("best-effort"))
+        recreate(broken, 4, 3)
+
+    return Scenario(
+        start=_start_broken_cluster,
+        goals=[
+            Goal(
+                "`trainer` is running with three GPUs.",
+                lambda cluster: (
+                    cluster.pod("trainer").phase == "Running" and len(cluster.devices_of("trainer")) == 3
+                ),
+                "The GPUs prefer only {0, 1}. For which CPU requests is that mask preferred too?",
+            ),
+            Goal(
+                "`trainer` requests at least 4 CPUs.", _requests_enough_cpu, "The job needs at least 4 CPUs."
+            ),
+            Goal(
+                "The kubelet's policies and the GPUs' topology are unchanged.",
+                _node_is_unchanged,
+                "Change only the pod. To start over, run the cell that creates `broken` again.",
+            ),
+        ],
+        hints=[
+            "Each NUMA node has eight CPUs, and the minimum counts all of them, including the reserved one.",
+            "There is a second way. Which containers get no CPU hints at all?",
+        ],
+        solution=solution,
+        mistakes=[
+            relax_the_policy,
+            lambda broken: recreate(broken, 8, 3),
+            lambda broken: recreate(broken, 4, 2),
+        ],
+    )

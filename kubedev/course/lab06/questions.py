@@ -1,0 +1,116 @@
+"""Lab 06's predictions about the Topology Manager's policies."""
+
+from kubedev.cluster.machine import POLICIES, Machine
+from kubedev.course.lab05.machines import (
+    QUESTION_WIDTH,
+    build_machine,
+    draw_machine,
+    exclusive_pod,
+    kubelet_yaml,
+)
+from kubedev.course.pod_manifest import GPU
+from kubedev.lab import Choice, Cluster, Question
+from kubedev.views.diagrams.numa.lattice import draw_lattice
+from kubedev.views.diagrams.numa.machine import read_hardware
+from kubedev.views.drawing import Canvas, Diagram
+
+__all__ = ["after_the_rejection", "cpus_and_three_gpus", "start_busy_cluster", "three_gpus"]
+
+
+def _draw_answer(machine: Machine, title: str, **request: int) -> Diagram:
+    canvas = Canvas(QUESTION_WIDTH)
+    hints = machine.hints(**request)[::-1]  # CPUs first
+    draw_lattice(canvas, QUESTION_WIDTH, 226, read_hardware(machine.kubelet), hints)
+    return Diagram(canvas, title)
+
+
+def three_gpus() -> Question:
+    """Ask how `restricted` and `single-numa-node` differ."""
+    machine = build_machine()
+    return Question(
+        "Which policies reject a pod that requests 3 GPUs?",
+        context="The machine is idle, and the pod has no exclusive CPUs, so only the GPUs have hints.",
+        data=draw_machine(machine, "An idle machine with two NUMA nodes and two GPUs on each"),
+        choices=[
+            Choice(
+                (), "All four admit it", "Three GPUs need two NUMA nodes, and one policy never allows that."
+            ),
+            Choice(("single-numa-node",), "Only `single-numa-node`"),
+            Choice(
+                ("restricted", "single-numa-node"),
+                "`restricted` and `single-numa-node`",
+                "`restricted` needs a preferred hint, and a preferred hint can have more than one NUMA node.",
+            ),
+        ],
+        answer=tuple(policy for policy in POLICIES if not machine.decide(policy, gpu=3).admit),
+        explanation=(
+            "**`restricted` lets a pod span NUMA nodes if the hardware leaves no other way.** Three GPUs can't fit "
+            "on one node, so {0, 1} is preferred. `single-numa-node` will never admit this pod on this machine."
+        ),
+        after=_draw_answer(machine, "The only hint is {0, 1}, and it is preferred", gpu=3),
+    )
+
+
+def cpus_and_three_gpus() -> Question:
+    """Ask what happens when the preferred masks of two resources have different sizes."""
+    machine = build_machine()
+    decision = machine.decide("restricted", cpu=4, gpu=3)
+    return Question(
+        "Does `restricted` admit a pod with 3 GPUs and 4 exclusive CPUs?",
+        context="This is the same idle machine. The pod now has hints for its CPUs as well.",
+        data=draw_machine(machine, "An idle machine with two NUMA nodes, each with eight CPUs and two GPUs"),
+        choices=[
+            Choice(
+                0b11,
+                "Yes, with {0, 1}",
+                "Four CPUs fit on one NUMA node, so {0, 1} isn't preferred for them.",
+            ),
+            Choice(
+                0b01, "Yes, with {0}", "The preferred hints {0} and {0, 1} do overlap, but they aren't equal."
+            ),
+            Choice("rejected", "No"),
+        ],
+        answer=decision.hint.numa_node_affinity if decision.admit else "rejected",
+        explanation=(
+            "**No mask is preferred by both resources.** The CPUs prefer {0} or {1}, and the GPUs prefer {0, 1}. "
+            "So the kubelet rejects this pod even though the whole machine is free."
+        ),
+        after=_draw_answer(machine, "No mask is preferred for both CPUs and GPUs", cpu=4, gpu=3),
+    )
+
+
+def start_busy_cluster() -> Cluster:
+    """Return the notebook's cluster, in which `trainer` has just been rejected."""
+    cluster = Cluster(nodes=1, transport="memory", config=kubelet_yaml("single-numa-node"))
+    cluster.start_plugin(GPU, devices=4, numa=2)
+    cluster.apply(exclusive_pod("inference", {GPU: 2}))
+    cluster.apply(exclusive_pod("preprocess", {"cpu": 8}))
+    cluster.apply(exclusive_pod("trainer", {"cpu": 4, GPU: 2}))
+    return cluster
+
+
+def after_the_rejection() -> Question:
+    """Ask whether a rejected pod gets another chance."""
+    with start_busy_cluster() as cluster:
+        pods = str(cluster.kubectl("get pods"))
+        cluster.delete("preprocess")
+        cluster.advance(600)
+        phase = cluster.pod("trainer").phase
+    return Question(
+        "What happens to `trainer`?",
+        context="You delete `preprocess`, so NUMA node 1 now has eight free CPUs and two free GPUs.",
+        data=pods,
+        choices=[
+            Choice(
+                "Running", "It starts", "A `Pending` pod would, but the kubelet never retries a rejected pod."
+            ),
+            Choice(
+                "Pending",
+                "It goes back to the scheduler",
+                "The scheduler assigns a pod to a node only once, and this pod already has its node.",
+            ),
+            Choice("Failed", "It stays rejected"),
+        ],
+        answer=phase,
+        explanation="**A rejection is final.** The pod's phase is `Failed`, and only a new pod gets another chance.",
+    )

@@ -1,0 +1,143 @@
+"""The topology hints that one resource returns for a request."""
+
+from collections.abc import Sequence
+
+from kubedev.kubelet.topology.bitmask import nodes_of
+from kubedev.kubelet.topology.hint import TopologyHint
+from kubedev.kubelet.topology.hints import ResourceHints, written_out
+from kubedev.views.diagrams.numa.lattice import draw_lattice, draw_legend, mask_table, with_devices
+from kubedev.views.diagrams.numa.machine import Hardware, count_text, mask_label, resource_label
+from kubedev.views.drawing import WIDTH, Box, Canvas, Diagram, text_width
+
+__all__ = [
+    "LATTICE_HEIGHT",
+    "LATTICE_WIDTH",
+    "PANEL",
+    "draw_hint",
+    "draw_hint_list",
+    "draw_hints",
+    "hint_label",
+    "hint_width",
+]
+
+LATTICE_WIDTH, LATTICE_HEIGHT = 684, 312
+PANEL = Box(698, 0, WIDTH - 698, 266)
+_ROW = 27
+
+
+def hint_label(hint: TopologyHint, separator: str = ",") -> str:
+    """Return a hint's mask, such as `{0,1}`, or "any" if it has none."""
+    mask = hint.numa_node_affinity
+    return "any" if mask is None else mask_label(nodes_of(mask), separator)
+
+
+def hint_width(hint: TopologyHint) -> float:
+    """Return the width that `draw_hint` needs."""
+    return text_width(hint_label(hint), 13, bold=True) + (16 if hint.preferred else 0) + 14
+
+
+def draw_hint(
+    canvas: Canvas, x: float, y: float, hint: TopologyHint, *, picked: bool = False, dropped: bool = False
+) -> None:
+    """Draw a hint that starts at `x`, with a star if it is preferred."""
+    width = hint_width(hint)
+    if picked:
+        canvas.rect(x + 1, y - 12, width - 2, 24, fill="accent-soft", stroke="mask", stroke_width=2, radius=8)
+    if hint.preferred:
+        canvas.icon(x + 13, y, "star", color="muted" if dropped else "preferred", scale=0.66)
+    color = "muted" if dropped else "ink"
+    canvas.text(x + width - 7, y, hint_label(hint), size=13, color=color, bold=not dropped, anchor="end")
+    if dropped:
+        canvas.line((x + 5, y + 1), (x + width - 5, y + 1), color="muted", width=1.2)
+
+
+def draw_hint_list(
+    canvas: Canvas,
+    area: Box,
+    hints: Sequence[TopologyHint],
+    *,
+    picked: TopologyHint | None = None,
+    dropped: Sequence[TopologyHint] = (),
+) -> None:
+    """Fill an area with rows of hints, and say how many didn't fit. The `picked` one is always shown."""
+    rows = int(area.height // _ROW)
+
+    def place(listed: Sequence[TopologyHint], spare: float) -> list[tuple[TopologyHint, float, int]]:
+        places, x, row = [], area.x, 0
+        for hint in listed:
+            if x + hint_width(hint) > area.right and row + 1 < rows:
+                x, row = area.x, row + 1
+            if x + hint_width(hint) > area.right - (spare if row + 1 == rows else 0):
+                break
+            places.append((hint, x, row))
+            x += hint_width(hint)
+        return places
+
+    places = place(hints, 0)
+    if len(places) < len(hints):
+        places = place(sorted(hints, key=lambda hint: hint != picked), 78)
+        more = f"+{len(hints) - len(places)} more"
+        canvas.text(area.right, area.y + (rows - 0.5) * _ROW, more, size=13, color="muted", anchor="end")
+    for hint, x, row in places:
+        draw_hint(
+            canvas, x, area.y + (row + 0.5) * _ROW, hint, picked=hint == picked, dropped=hint in dropped
+        )
+
+
+def draw_hints(hardware: Hardware, hints: ResourceHints, *, control: str | None = None) -> Diagram:
+    """Draw every mask with one resource's hint for it. A click on a device picks it in `control`."""
+    canvas = Canvas()
+    graph = draw_lattice(canvas, LATTICE_WIDTH, LATTICE_HEIGHT, hardware, [hints], control=control)
+    title, reason = _explain(hardware, hints)
+    canvas.panel(PANEL.x, 0, PANEL.width, PANEL.height)
+    inner = PANEL.inset(16)
+    canvas.text(inner.x, 24, f"{resource_label(hints.resource)} hints", bold=True, max_width=inner.width)
+    if hints.hints:
+        draw_hint_list(canvas, Box(inner.x - 6, 40, inner.width + 6, 4 * _ROW), written_out(hints.hints))
+    else:
+        canvas.text(inner.x, 54, "no preference" if hints.hints is None else "an empty list", color="muted")
+    canvas.line((inner.x, 156), (inner.right, 156), color="line")
+    canvas.paragraph(inner.x, 168, inner.width, reason)
+    draw_legend(canvas, PANEL.x, PANEL.bottom + 16, PANEL.width, hardware, [hints])
+    listed = ", ".join(
+        f"{hint_label(h)}{' (preferred)' * h.preferred}" for h in written_out(hints.hints)[:16]
+    )
+    return Diagram(
+        canvas,
+        title,
+        "Each mask is a set of NUMA nodes. It gets a hint if enough devices are free on those nodes.",
+        alt=f"{title}. {reason} {f'The first hints are {listed}.' * bool(listed)}".strip(),
+        tables=[mask_table(graph, [hints]), hardware.table()],
+        graph=with_devices(graph, hardware),
+    )
+
+
+def _explain(hardware: Hardware, hints: ResourceHints) -> tuple[str, str]:
+    """Return the finding, and the reason for it."""
+    request, label = count_text(hints.request, hints.resource), resource_label(hints.resource)
+    if hints.hints is None:
+        reason = f"No {label} reports a NUMA node, so the Device Manager returns no preference."
+        return f"Any mask will do for {request}", reason
+    listed = written_out(hints.hints)
+    if not listed:
+        free = hardware.free(hints.resource, hardware.nodes)
+        reason = f"All NUMA nodes together have {count_text(free, hints.resource)} free."
+        if any(part.resource == hints.resource for part in hardware.devices(None)):
+            reason += " Devices without topology don't count in any mask."
+        return f"No mask can provide {request}", reason
+    preferred = [hint_label(hint, ", ") for hint in listed if hint.preferred]
+    size = hints.min_affinity_size or 0
+    reason = (
+        f"On this hardware, the request needs at least {size} NUMA node{'s' * (size > 1)}. "
+        "Only masks of that size can be preferred."
+    )
+    if not preferred:
+        return f"A request for {request} fits, but no mask is preferred", reason
+    if len(preferred) == 1:
+        return f"For {request}, the only preferred mask is {preferred[0]}", reason
+    names = (
+        f"{', '.join(preferred[:-1])} and {preferred[-1]}"
+        if len(preferred) <= 3
+        else f"{len(preferred)} masks"
+    )
+    return f"For {request}, {names} are preferred", reason

@@ -1,0 +1,319 @@
+"""Draw every mask of a machine, with each resource's hint for it, on top of the NUMA nodes."""
+
+import math
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Literal
+
+from kubedev.api.names import CPU
+from kubedev.kubelet.topology.bitmask import iterate_bit_masks, nodes_of
+from kubedev.kubelet.topology.hint import TopologyHint
+from kubedev.kubelet.topology.hints import ResourceHints, written_out
+from kubedev.views.diagrams.numa.hardware import draw_node_cards
+from kubedev.views.diagrams.numa.machine import Hardware, count_text, mask_label, resource_label
+from kubedev.views.drawing import Box, Canvas, Color, Point, Table, layered_positions, spread, text_width
+from kubedev.views.drawing.geometry import layers_of
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+__all__ = [
+    "MAX_LATTICE_NODES",
+    "MAX_NODES",
+    "draw_lattice",
+    "draw_legend",
+    "mask_graph",
+    "mask_table",
+    "with_devices",
+]
+
+MAX_LATTICE_NODES = 4
+"""With more NUMA nodes than this, each mask shrinks to a small column and the lines are left out."""
+
+MAX_NODES = 8
+
+Verdict = Literal["preferred", "possible", "impossible", "any"]
+_Mask = Mapping[str, Any]
+
+_STYLES: dict[Verdict, tuple[Color, Color]] = {
+    "preferred": ("preferred", "preferred"),
+    "possible": ("preferred-soft", "preferred"),
+    "impossible": ("card", "muted"),
+    "any": ("panel", "muted"),
+}
+_WORDS = {
+    "preferred": "preferred",
+    "possible": "not preferred",
+    "impossible": "no hint",
+    "any": "no preference",
+}
+_LEGEND: dict[Verdict, str] = {
+    "preferred": "**Preferred:** The request fits, on as few NUMA nodes as the hardware allows.",
+    "possible": "**Not preferred:** The request fits, but the mask is wider than that minimum.",
+    "impossible": "**No hint:** The request doesn't fit.",
+    "any": "**No preference:** Any mask will do.",
+}
+
+
+def mask_graph(hardware: Hardware, hints: Sequence[ResourceHints]) -> "nx.DiGraph[str]":
+    """Return a graph with a node for each mask, and an edge to each mask that has one more NUMA node.
+
+    A node is named like "{0, 1}". Its `hints` attribute says for each resource whether the mask is "preferred",
+    "possible" or "impossible", or "any" if the resource has no topology. `free` counts what is free in the mask.
+    """
+    import networkx as nx
+
+    if len(hardware.nodes) > MAX_NODES:
+        raise ValueError(
+            f"can only draw the masks of up to {MAX_NODES} NUMA nodes, got {len(hardware.nodes)}"
+        )
+    offered = [{hint.numa_node_affinity: hint.preferred for hint in written_out(one.hints)} for one in hints]
+    counted = [{m.counts.mask: m.counts.available + m.counts.reusable for m in one.masks} for one in hints]
+    graph: nx.DiGraph[str] = nx.DiGraph()
+    for mask in iterate_bit_masks(hardware.nodes):
+        nodes = nodes_of(mask)
+        verdicts, free = {}, {}
+        for one, listed, counts in zip(hints, offered, counted, strict=True):
+            verdict = {True: "preferred", False: "possible", None: "impossible"}[listed.get(mask)]
+            verdicts[one.resource] = "any" if one.hints is None else verdict
+            # The kubelet doesn't count any mask if the whole machine has too little.
+            free[one.resource] = counts[mask] if counts else hardware.free(one.resource, nodes)
+        best = "preferred" in verdicts.values() and set(verdicts.values()) <= {"preferred", "any"}
+        name = mask_label(nodes)
+        graph.add_node(name, mask=mask, layer=len(nodes), hints=verdicts, free=free)
+        if best:
+            graph.nodes[name].update(kind="star", color="preferred")
+        graph.add_edges_from((mask_label(set(nodes) - {node}), name) for node in nodes if len(nodes) > 1)
+    return graph
+
+
+def with_devices(graph: "nx.DiGraph[str]", hardware: Hardware) -> "nx.DiGraph[str]":
+    """Return a graph of masks together with the devices, each of which points to the masks of its NUMA nodes."""
+    graph = graph.copy()
+    for part in hardware.parts:
+        if part.resource != CPU:
+            name = part.name if part.name not in graph else f"{part.resource} {part.name}"
+            graph.add_node(name, kind="device", label=part.name, mark=part.mark, layer=0)
+            graph.add_edges_from((name, mask_label([node])) for node in part.nodes if node in hardware.nodes)
+    return graph
+
+
+def mask_table(graph: "nx.DiGraph[str]", hints: Sequence[ResourceHints]) -> Table:
+    """Return one row for each mask."""
+    header = [f"{resource_label(one.resource)} {column}" for one in hints for column in ("free", "hint")]
+    rows = []
+    for name, data in graph.nodes(data=True):
+        row = [name]
+        for resource, verdict in data["hints"].items():
+            row += [str(data["free"][resource]), _WORDS[verdict]]
+        rows.append(tuple(row))
+    return Table("Masks", ("Mask", *header), tuple(rows))
+
+
+def draw_lattice(
+    canvas: Canvas,
+    width: float,
+    height: float,
+    hardware: Hardware,
+    hints: Sequence[ResourceHints],
+    *,
+    best: TopologyHint | None = None,
+    control: str | None = None,
+) -> "nx.DiGraph[str]":
+    """Draw the masks in the top left `width` x `height` of the canvas, and the NUMA nodes below them.
+
+    `best` is the merged hint to highlight. Return the graph that the drawing was made from.
+    """
+    graph = mask_graph(hardware, hints)
+    chosen = best.numa_node_affinity if best else None
+    if len(hardware.nodes) > MAX_LATTICE_NODES:
+        _draw_summary(canvas, width, height, graph, hints, chosen)
+    else:
+        _draw_masks(canvas, width, height, graph, hints, chosen)
+    resources = [one.resource for one in hints]
+    highlight = nodes_of(chosen or 0)
+    draw_node_cards(
+        canvas, 0, height, width, hardware, resources=resources, highlight=highlight, control=control
+    )
+    return graph
+
+
+def _draw_masks(
+    canvas: Canvas,
+    width: float,
+    height: float,
+    graph: "nx.DiGraph[str]",
+    hints: Sequence[ResourceHints],
+    chosen: int | None,
+) -> None:
+    layers = layers_of(graph)
+    small = len(layers) == MAX_LATTICE_NODES
+    radius = 19 if small else 38
+    bottom = height - radius - 30
+    step = min((bottom - radius - 6) / max(len(layers) - 1, 1), 150)
+    area = Box(0, bottom + step / 2 - step * len(layers), width, step * len(layers))
+    at = layered_positions(graph, area, "up")
+    if small:  # The widest row needs room for its first label.
+        at |= {name: (at[name][0] + 14, at[name][1]) for name in layers[1]}
+    for source, target in graph.edges:
+        canvas.line(at[source], at[target], color="line" if small else "other")
+    for single in layers[0]:
+        mine = chosen is not None and graph.nodes[single]["mask"] & chosen
+        x = at[single][0]
+        canvas.line(
+            (x, bottom),
+            (x, height),
+            color="mask" if mine else "edge",
+            width=3 if mine else 1.3,
+            dashed=not mine,
+        )
+    for name, data in graph.nodes(data=True):
+        x, y = at[name]
+        picked = data["mask"] == chosen
+        with canvas.group(tooltip=_tooltip(name, data)):
+            canvas.circle(
+                x, y, radius + 5, fill="ground", stroke="mask" if picked else "none", stroke_width=3
+            )
+            _draw_circle(canvas, (x, y), radius, data["hints"], named=not small and len(hints) <= 2)
+        label, margin = name.replace(" ", "") if small else name, radius + (9 if picked or not small else 4)
+        _draw_backed(
+            canvas, x - margin, y, label, "accent" if picked else "ink", size=13 if small else 15, left=True
+        )
+        counted = [one for one in hints if one.hints is not None]
+        for one, row in zip(counted, spread(len(counted), y - 90, y + 90, max_step=17), strict=True):
+            free = data["free"][one.resource]
+            text = str(free) if small else count_text(free, one.resource)[:9]
+            _draw_backed(canvas, x + margin, row, text, "unhealthy" if free < one.request else "muted")
+        if picked:
+            canvas.pill(x, y + radius + 13, "best hint")
+    if width >= 600:
+        order = " and ".join(f"{resource_label(one.resource)[:8]}s" for one in hints if one.hints is not None)
+        note = "Each line adds one NUMA node. " * (
+            len(layers) > 1
+        ) + f"The numbers count free {order}." * bool(order)
+        canvas.paragraph(0, 0, width / 2 - 140, note, size=13, color="muted")
+
+
+def _draw_backed(
+    canvas: Canvas, x: float, y: float, text: str, color: Color, *, size: float = 13, left: bool = False
+) -> None:
+    """Draw a label that hides the lines behind it. With `left`, it ends at `x`."""
+    bold = color != "muted"
+    width = text_width(text, size, bold=bold)
+    start = x - width if left else x
+    canvas.rect(start - 1, y - 8.5, width + 2, 17, fill="ground", radius=4)
+    canvas.text(start, y, text, size=size, color=color, bold=bold)
+
+
+def _draw_circle(
+    canvas: Canvas, center: Point, radius: float, verdicts: Mapping[str, Verdict], *, named: bool = False
+) -> None:
+    """Draw a circle with one sector for each resource, going counterclockwise from the top."""
+    count = len(verdicts)
+
+    def toward(turns: float, distance: float, origin: Point = center) -> Point:
+        angle = 2 * math.pi * turns / count
+        return origin[0] - distance * math.sin(angle), origin[1] - distance * math.cos(angle)
+
+    for index, (resource, verdict) in enumerate(verdicts.items()):
+        fill, stroke = _STYLES[verdict]
+        dashed = verdict == "impossible"
+        if count == 1:
+            canvas.circle(*center, radius, fill=fill, stroke=stroke, dashed=dashed)
+        else:
+            tip = toward(index + 0.5, 1.8)
+            corners = tip, toward(index, radius - 1, tip), toward(index + 1, radius - 1, tip)
+            first, second, third = (f"{x:.2f} {y:.2f}" for x, y in corners)
+            outline = f"M{first}L{second}A{radius - 1} {radius - 1} 0 0 0 {third}Z"
+            canvas.path(outline, fill=fill, stroke=stroke, dashed=dashed)
+        x, y = toward(index + 0.5, radius * 0.51 if count > 1 else 0)
+        ink = {"preferred": "on-accent", "possible": "ink"}.get(verdict, "muted")
+        if named:
+            room = radius * (1.7 if count == 1 else 0.92)
+            canvas.text(
+                x,
+                y - 9,
+                resource_label(resource),
+                size=13,
+                color=ink,
+                bold=True,
+                anchor="middle",
+                max_width=room,
+            )
+            y += 13
+        if verdict == "any":
+            canvas.line((x - 4, y), (x + 4, y), color=ink, width=2)
+        elif verdict == "preferred":
+            canvas.icon(x, y, "star", color=ink, scale=0.9 if named else 0.75)
+        else:
+            canvas.icon(x, y, "cross" if dashed else "check", color=ink, scale=0.65)
+
+
+def _draw_summary(
+    canvas: Canvas,
+    width: float,
+    height: float,
+    graph: "nx.DiGraph[str]",
+    hints: Sequence[ResourceHints],
+    chosen: int | None,
+) -> None:
+    order = " above ".join(resource_label(one.resource) for one in hints) if len(hints) > 1 else ""
+    note = f"There are too many masks to draw as circles, so each of the {len(graph)} is a small column"
+    top = canvas.paragraph(
+        0, 0, width, f"{note}{f' ({order})' * bool(order)}.", size=13, color="muted"
+    ).bottom
+    layers = layers_of(graph)
+    step = min((width - 112) / max(map(len, layers)), 26)
+    for layer, y in zip(layers, spread(len(layers), height - 8, top + 4), strict=True):
+        size = graph.nodes[layer[0]]["layer"]
+        canvas.text(0, y, f"{size} NUMA node{'s' * (size > 1)}", size=13, color="muted")
+        for name, x in zip(layer, spread(len(layer), 112, width, max_step=step), strict=True):
+            data = graph.nodes[name]
+            with canvas.group(tooltip=_tooltip(str(name), data)):
+                rows = spread(len(hints), y - 12, y + 12)
+                for verdict, row in zip(data["hints"].values(), rows, strict=True):
+                    _draw_cell(canvas, Box.around(x, row, step - 3, 24 / len(hints) - 2.5), verdict)
+            if data["mask"] == chosen:
+                canvas.rect(
+                    x - step / 2 - 1,
+                    y - 14,
+                    step + 2,
+                    28,
+                    fill="none",
+                    stroke="mask",
+                    stroke_width=3,
+                    radius=4,
+                )
+
+
+def _draw_cell(canvas: Canvas, box: Box, verdict: Verdict) -> None:
+    fill, stroke = _STYLES[verdict]
+    if verdict == "impossible":
+        canvas.rect(box.x, box.y, box.width, box.height, fill="ground")  # keeps the tooltip easy to hit
+        canvas.circle(box.cx, box.cy, 1.5, fill="muted")
+    else:
+        canvas.rect(box.x, box.y, box.width, box.height, fill=fill, stroke=stroke, stroke_width=1, radius=1.5)
+
+
+def _tooltip(name: str, data: _Mask) -> str:
+    facts = (
+        f"{count_text(data['free'][resource], resource)} free, {_WORDS[verdict]}"
+        for resource, verdict in data["hints"].items()
+    )
+    return f"{name}: {'; '.join(facts)}"
+
+
+def draw_legend(
+    canvas: Canvas, x: float, y: float, width: float, hardware: Hardware, hints: Sequence[ResourceHints]
+) -> None:
+    """Explain the marks of `draw_lattice`."""
+    indifferent = [one.hints is None for one in hints]
+    for verdict, meaning in _LEGEND.items():
+        if not any(indifferent) if verdict == "any" else all(indifferent):
+            continue
+        box = canvas.paragraph(x + 38, y, width - 38, meaning, size=13)
+        middle = y + max(box.height, 20) / 2
+        if len(hardware.nodes) > MAX_LATTICE_NODES:
+            _draw_cell(canvas, Box.around(x + 14, middle, 10, 20), verdict)
+        else:
+            _draw_circle(canvas, (x + 14, middle), 13, {"": verdict})
+        y += max(box.height, 24) + 8
