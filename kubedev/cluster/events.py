@@ -311,10 +311,7 @@ class MachineUsageSet:
 
 @dataclass(frozen=True, slots=True)
 class ClockAdvanced:
-    """The simulated clock moves on.
-
-    `asked` is what you asked for where this is a part of it, and 0 where the lab goes on by itself.
-    """
+    """The simulated clock advances. `asked` is the total that the user asked for, or 0 for an automatic step."""
 
     seconds: float
     asked: float | None = None

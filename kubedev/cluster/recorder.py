@@ -138,7 +138,7 @@ class Recording:
                 self._container_changed(after, (uid, name))
             case e.FromKubelet(node, effect) if node not in after.silent:
                 self._kubelet_acted(before, node, effect)
-            case e.OnKubelet(node, k.FiguresTaken()) if node not in after.silent:
+            case e.OnKubelet(node, k.StatsCollected()) if node not in after.silent:
                 self._eviction_checked(before, after, node)
             case e.ControllerWants(controller, wanted):
                 self._controller_acted(before, after, controller, wanted)

@@ -17,7 +17,24 @@ from kubedev.api.types.resource_slices import ResourceSlice
 from kubedev.api.types.storage import StorageObject
 from kubedev.scheduler.cache.storage import STORAGE_KINDS, Storage, key_of
 
-__all__ = ["Object", "Store", "WatchEvent", "deleted", "find", "listed", "new_uid", "put"]
+__all__ = [
+    "MAX_CONTAINERS",
+    "MAX_OBJECTS",
+    "Object",
+    "Store",
+    "WatchEvent",
+    "deleted",
+    "find",
+    "listed",
+    "new_uid",
+    "put",
+]
+
+MAX_OBJECTS = 5_000
+"""The number of objects that one manifest may create."""
+
+MAX_CONTAINERS = 100
+"""The number of containers that one pod may have. Kubernetes has no such limit, but here each can be a process."""
 
 Object = (
     Node

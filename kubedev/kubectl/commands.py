@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from kubedev.cluster.simulation import ClusterError
-from kubedev.console import visible
+from kubedev.console import escape_control_chars
 from kubedev.kubectl.client import Client, Cluster
 from kubedev.kubectl.command_line import Arguments, describe_flags, parse_flags, split_words, take_context
 from kubedev.kubectl.errors import KubectlError
@@ -96,7 +96,7 @@ def run(cluster: Cluster, command: str | Sequence[str], stdin: str = "") -> Outp
         output = COMMANDS[verb].execute(Client(cluster), arguments, stdin)
     except ClusterError as error:
         raise KubectlError(f"error: {error}") from None
-    return Output(visible(output).removesuffix("\n"))
+    return Output(escape_control_chars(output).removesuffix("\n"))
 
 
 def _take_verb(words: list[str]) -> str:

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from kubedev.console import visible
+from kubedev.console import escape_control_chars
 
 __all__ = ["KubectlError", "invalid_object"]
 
@@ -15,8 +15,14 @@ class KubectlError(ValueError):
     """
 
     def __init__(self, message: str, *hints: str, output: str = "") -> None:
-        self.message, self.hints, self.output = message, tuple(filter(None, hints)), visible(output)
-        super().__init__(visible("\n".join((message, *(f"Hint: {hint}" for hint in self.hints)))))
+        self.message, self.hints, self.output = (
+            message,
+            tuple(filter(None, hints)),
+            escape_control_chars(output),
+        )
+        super().__init__(
+            escape_control_chars("\n".join((message, *(f"Hint: {hint}" for hint in self.hints))))
+        )
 
 
 def invalid_object(kind: str, name: str, problems: Sequence[str], *hints: str) -> KubectlError:

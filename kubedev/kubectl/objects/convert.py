@@ -47,7 +47,12 @@ def to_json(obj: Object, state: ClusterState, recording: Recording) -> Json:
             return {**header_and_metadata, **_node(obj, manifest, state)}
         case Workload():
             return {**header_and_metadata, **workload_body(obj, state)}
-    return {**without_empty({**manifest, **_body(obj, manifest, state)}), **header_and_metadata}
+    body = without_empty({**manifest, **_body(obj, manifest, state)})
+    for result in (
+        dig(body, "status.allocation.devices.results", []) if isinstance(obj, ResourceClaim) else ()
+    ):
+        result.setdefault("adminAccess", None)  # the API server includes this field even when it is unset
+    return {**body, **header_and_metadata}
 
 
 def _metadata(obj: Object, manifest: Json, state: ClusterState, recording: Recording) -> Json:

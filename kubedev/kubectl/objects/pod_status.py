@@ -47,7 +47,7 @@ def pod_status(pod: Pod, state: ClusterState, recording: Recording) -> Json:
             ("containerStatuses", pod.containers),
         ):
             status[key] = [_container_status(pod, container, state, recording) for container in containers]
-    status = without_empty(status)
+    status = dict(without_empty(status))
     if pod.conditions:
         status["conditions"] = [{"lastProbeTime": None, **one} for one in conditions(pod.conditions)]
     for container_status in (*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())):

@@ -62,7 +62,7 @@ def plain(value: Any) -> Any:
     if isinstance(value, Mapping):
         return {key: plain(item) for key, item in value.items()}
     if isinstance(value, list | tuple):
-        return [plain(item) for item in value]
+        return [plain(item) for item in value if item is not None]
     if not dataclasses.is_dataclass(value):
         return value
     fields = {_camel_case(one.name): plain(getattr(value, one.name)) for one in dataclasses.fields(value)}

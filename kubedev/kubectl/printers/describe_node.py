@@ -49,8 +49,8 @@ def describe_node(node: Json, pods: Sequence[Json], heartbeat: str | None, now: 
     for condition in status.get("conditions", ()):
         times = date(condition.get("lastHeartbeatTime")), date(condition.get("lastTransitionTime"))
         cells = (
-            condition["type"],
-            condition["status"],
+            condition.get("type", ""),
+            condition.get("status", ""),
             *times,
             condition.get("reason", ""),
             condition.get("message", ""),

@@ -54,7 +54,7 @@ def event_interval(event: Json, now: float) -> str:
 
 def _node(node: Json, _now: float) -> Columns:
     ready = next(
-        (one["status"] for one in dig(node, "status.conditions", []) if one["type"] == "Ready"), None
+        (one.get("status") for one in dig(node, "status.conditions", []) if one.get("type") == "Ready"), None
     )
     status = "Unknown" if ready is None else "Ready" if ready == "True" else "NotReady"
     addresses = {dig(one, "type"): dig(one, "address") for one in reversed(dig(node, "status.addresses", []))}

@@ -17,15 +17,17 @@ from kubedev.api.objects import Pod
 from kubedev.api.parsing.decode_object import RefusedError, notes_on, read
 from kubedev.api.parsing.kinds import VERSIONS, header_hint, is_of_devices, known_type, name_of
 from kubedev.api.switches import CLAIMS_GATE
-from kubedev.api.types.cluster_objects import Namespace, PriorityClass
+from kubedev.api.types.cluster_objects import Namespace, PriorityClass, Workload
+from kubedev.api.types.workloads import pod_from_template
 from kubedev.api.validators.admission import admit_pod
 from kubedev.cluster import events as e
 from kubedev.cluster.recorder import reference_to
 from kubedev.cluster.simulation import ClusterError
-from kubedev.cluster.store import Object
+from kubedev.cluster.store import MAX_CONTAINERS, MAX_OBJECTS, Object
 from kubedev.kubectl.client import Client
 from kubedev.kubectl.command_line import Arguments
 from kubedev.kubectl.errors import KubectlError, invalid_object
+from kubedev.kubectl.objects.field_types import check_field_types
 from kubedev.kubectl.objects.values import Json, dig
 from kubedev.kubectl.resources import BY_KIND
 from kubedev.kubectl.selection import ManifestFile, namespace_of, read_files
@@ -33,6 +35,8 @@ from kubedev.kubectl.verbs.delete import delete_objects
 from kubedev.kubectl.verbs.updates import Update, plan_update
 
 __all__ = ["apply"]
+
+KINDS_BY_LOWERCASE = {kind.lower(): kind for kind in VERSIONS}
 
 
 @dataclass
@@ -72,6 +76,7 @@ def apply(client: Client, arguments: Arguments, stdin: str) -> str:
         )
     try:
         items = [_decode(client, arguments, file.source, values) for file in files for values in file.objects]
+        _check_size(items)
         _admit(client, items)
         for item in items:
             _plan(client, item, force=arguments.is_on("force"))
@@ -105,8 +110,9 @@ def _decode(client: Client, arguments: Arguments, source: str, values: Json) -> 
     if is_of_devices(version) and not client.dra_enabled:
         raise _no_such_kind(source, values, f"The {CLAIMS_GATE} feature gate is off in this cluster.")
     if known is None:
-        if meant := next((one for one in VERSIONS if one.lower() == kind.lower() and one != kind), None):
-            raise _no_such_kind(source, values, f"Write kind: {meant}")
+        if (meant := KINDS_BY_LOWERCASE.get(kind.lower(), kind)) != kind:
+            problem = f'no kind "{kind}" is registered for version "{version}"'
+            raise _bad_request(source, values, problem, f"Write kind: {meant}")
         return Item(source, values)
     if not name_of(values) and (prefix := dig(values, "metadata.generateName")):
         raise KubectlError(f"error: from {prefix}: cannot use generate name with apply", "Set metadata.name.")
@@ -118,12 +124,15 @@ def _decode(client: Client, arguments: Arguments, source: str, values: Json) -> 
     if kind == "Pod":  # the API server ignores the status of a pod that it receives
         values = {key: value for key, value in values.items() if key != "status"}
     try:
+        check_field_types(values)
+        if isinstance(parsed := known.parse(values), Workload):
+            pod_from_template(parsed, 0)  # a wrong type in the template is a decoding error too
         obj, *pods = read(values, known, 0, client.dra_enabled)
         warnings = [] if kind == "DaemonSet" else list(notes_on(values, client.dra_enabled))
     except RefusedError as error:
         raise _rejection(source, values, error.problems) from None
     except FieldError as error:
-        raise _rejection(source, values, [Problem(error.field, error.problem)]) from None
+        raise _wrong_type(source, values, error) from None
     return Item(source, values, obj, [one for one in (obj, *pods) if isinstance(one, Pod)], warnings=warnings)
 
 
@@ -137,17 +146,36 @@ def _no_such_kind(source: str, values: Json, hint: str) -> KubectlError:
 
 
 def _rejection(source: str, values: Json, problems: Sequence[Problem]) -> KubectlError:
-    kind, version = values["kind"], values["apiVersion"].rpartition("/")[2]
     unknown = sorted((one for one in problems if one.message == "unknown field"), key=lambda one: one.field)
     hints = dict.fromkeys(one.advice[0].upper() + one.advice[1:] for one in unknown or problems if one.advice)
     if not unknown:
-        return invalid_object(kind, name_of(values), list(map(str, problems)), *hints)
+        return invalid_object(values["kind"], name_of(values), list(map(str, problems)), *hints)
     fields = ", ".join(f'unknown field "{one.field}"' for one in unknown)
+    return _bad_request(source, values, f"strict decoding error: {fields}", *hints)
+
+
+def _wrong_type(source: str, values: Json, error: FieldError) -> KubectlError:
+    if bad_quantity := re.search(r"quantities must match the regular expression '.*'", error.problem):
+        hint = f"{error.field} must be a number with an optional suffix, such as 500m, 2 or 1.5Gi."
+        return _bad_request(source, values, bad_quantity[0], hint)
+    return _bad_request(source, values, f"{error.field}: {error.problem}")
+
+
+def _bad_request(source: str, values: Json, problem: str, *hints: str) -> KubectlError:
+    kind, version = values["kind"], values["apiVersion"].rpartition("/")[2]
     return KubectlError(
         f'Error from server (BadRequest): error when creating "{source}": {kind} in version "{version}" '
-        f"cannot be handled as a {kind}: strict decoding error: {fields}",
+        f"cannot be handled as a {KINDS_BY_LOWERCASE.get(kind.lower(), kind)}: {problem}",
         *hints,
     )
+
+
+def _check_size(items: Sequence[Item]) -> None:
+    pods = [pod for item in items for pod in item.pods]
+    if len(pods) + sum(not isinstance(item.obj, Pod) for item in items) > MAX_OBJECTS:
+        raise KubectlError(f"error: kubedev can create at most {MAX_OBJECTS} objects at once")
+    if any(len(pod.init_containers) + len(pod.containers) > MAX_CONTAINERS for pod in pods):
+        raise KubectlError(f"error: kubedev can run at most {MAX_CONTAINERS} containers in one pod")
 
 
 def _admit(client: Client, items: Sequence[Item]) -> None:
@@ -185,7 +213,7 @@ def _plan(client: Client, item: Item, force: bool) -> None:
     reference = reference_to(item.obj)
     live = client.find(BY_KIND[reference.kind], reference.namespace, reference.name)
     try:
-        item.update = live and plan_update(client, live, item.obj)
+        item.update = None if live is None else plan_update(client, live, item.obj)
     except KubectlError:
         if not force:
             raise
@@ -244,9 +272,9 @@ def _update(client: Client, items: Sequence[Item]) -> list[str]:
 def _report(items: Sequence[Item], notes: Sequence[str]) -> Iterator[str]:
     for item in items:
         kind, name = item.values["kind"], name_of(item.values)
-        yield from (
-            f"Warning: {text}" for text in (*item.warnings, *(item.update.warnings if item.update else ()))
-        )
+        warnings = item.warnings if item.update is None or item.update.changed else []
+        warnings = [*warnings, *(item.update.warnings if item.update else ())]
+        yield from (f"Warning: {text}" for text in warnings)
         if item.is_configuration:
             component = "every kubelet" if kind == "KubeletConfiguration" else "the scheduler"
             yield f"Warning: A real cluster reads a {kind} from a file, and kubectl can't apply it."

@@ -45,6 +45,8 @@ def delete(client: Client, arguments: Arguments, stdin: str) -> str:
     objects = [client.from_json(item) for item in selection.items]
     warnings = delete_objects(client, objects, grace_seconds)
     lines = [FORCE_WARNING] if grace_seconds == 0 else []
+    if "namespace" in arguments.flags and not all(resource.namespaced for resource in selection.resources):
+        lines.append("Warning: deleting cluster-scoped resources, not scoped to the provided namespace")
     for obj in objects:
         resource = BY_KIND[reference_to(obj).kind]
         lines.append(

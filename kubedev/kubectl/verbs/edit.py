@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kubedev.api.field_errors import invalids
+from kubedev.api.field_errors import invalid_each
 from kubedev.api.names import label_value_problems, qualified_name_problems
 from kubedev.api.objects import Node, Pod
 from kubedev.api.selectors import Taint
@@ -43,7 +43,7 @@ def label(client: Client, arguments: Arguments, _stdin: str) -> str:
                     f"error: '{key}' already has a value ({obj.labels[key]}), and --overwrite is false"
                 )
             if problems := [
-                str(one) for one in invalids("metadata.labels", key, qualified_name_problems(key))
+                str(one) for one in invalid_each("metadata.labels", key, qualified_name_problems(key))
             ]:
                 raise invalid_object(kind, obj.name, problems)
         labels = {key: value for key, value in {**obj.labels, **added}.items() if key not in removed}

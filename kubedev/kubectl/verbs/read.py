@@ -1,6 +1,5 @@
 """The commands that only read: `get`, `describe`, `events` and `api-resources`."""
 
-from kubedev.api.objects import Pod
 from kubedev.kubectl.client import Client
 from kubedev.kubectl.command_line import Arguments
 from kubedev.kubectl.errors import KubectlError
@@ -72,11 +71,8 @@ def _describe(client: Client, obj: Json, all_events: list[Json] | None) -> str:
     if obj["kind"] == "Pod":
         lines = list(describe_pod(obj, state.now))
     elif obj["kind"] == "Node":
-        pods = [
-            client.to_json(pod)
-            for pod in client.objects(BY_KIND["Pod"])
-            if isinstance(pod, Pod) and pod.node_name == name and pod.phase not in ("Succeeded", "Failed")
-        ]
+        active = (pod for pod in state.store.pods_on(name) if pod.phase not in ("Succeeded", "Failed"))
+        pods = [client.to_json(pod) for pod in sorted(active, key=lambda pod: f"{pod.namespace}/{pod.name}")]
         lines = list(describe_node(obj, pods, timestamp(state.silent.get(name, state.now)), state.now))
     else:
         lines = list(describe_generic(obj))

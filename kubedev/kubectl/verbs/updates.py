@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from kubedev.api.defaults import default_pod
-from kubedev.api.objects import Container, Node, Pod
+from kubedev.api.objects import Node, Pod
 from kubedev.api.types.cluster_objects import Namespace, Workload
 from kubedev.api.types.resource_claims import ResourceClaim
 from kubedev.api.types.storage import PersistentVolume, PersistentVolumeClaim
@@ -219,23 +219,21 @@ def _pod_problems(live: Pod, new: Pod) -> list[str]:
         live = replace(
             live, node_selector=new.node_selector
         )  # a gated pod may narrow down its choice of nodes
-    before, after = _immutable_part(live), _immutable_part(new)
+    before, after = _immutable_part(live, new), _immutable_part(new, live)
     if before != after:
         diff = difflib.unified_diff(to_yaml(before).splitlines(), to_yaml(after).splitlines(), lineterm="")
         problems.append("\n".join([POD_IS_IMMUTABLE, *list(diff)[2:]]))
     return problems
 
 
-def _immutable_part(pod: Pod) -> Json:
+def _immutable_part(pod: Pod, other: Pod) -> Json:
     spec = pod_spec(pod)
+    written = (*_written_containers(pod), *_written_containers(other))
+    with_pull_policy = {one.get("name") for one in written if "imagePullPolicy" in one}
     for container in (*spec.get("containers", ()), *spec.get("initContainers", ())):
         container.pop("image", None)
-        if not any(
-            "imagePullPolicy" in one
-            for one in _written_containers(pod)
-            if one.get("name") == container["name"]
-        ):
-            del container["imagePullPolicy"]  # its default depends on the image
+        if container["name"] not in with_pull_policy:  # its default depends on the image, which may change
+            del container["imagePullPolicy"]
     mutable = ("activeDeadlineSeconds", "tolerations", "schedulingGates")
     return {key: value for key, value in spec.items() if key not in mutable}
 
@@ -245,5 +243,4 @@ def _written_containers(pod: Pod) -> list[Json]:
 
 
 def _images(pod: Pod) -> list[str]:
-    containers: tuple[Container, ...] = (*pod.init_containers, *pod.containers)
-    return [container.image for container in containers]
+    return [container.image for container in (*pod.init_containers, *pod.containers)]

@@ -23,7 +23,7 @@ from kubedev.api.validators.admission import (
 from kubedev.cluster.handlers.apiserver import grace_period
 from kubedev.cluster.simulation import ClusterError
 from kubedev.cluster.state import ClusterState
-from kubedev.cluster.store import Store, find
+from kubedev.cluster.store import MAX_CONTAINERS, MAX_OBJECTS, Store, find
 from kubedev.console import read_file
 from kubedev.kubelet.initial_node import registered_node
 from kubedev.views.texts import ui_text
@@ -41,13 +41,6 @@ __all__ = [
     "new_pods",
     "read_text",
 ]
-
-MAX_OBJECTS = 5_000
-"""How many objects a lab creates at once."""
-
-MAX_CONTAINERS = 100
-"""How many containers of one pod a lab runs, init containers included. Kubernetes has no such limit; here each one is a
-process where the lab is real, and the QoS class of the whole pod is looked at for each."""
 
 MAX_DEVICES = 10_000
 """A node that declares more devices of a resource gets no plugin for it: they are a number to the scheduler."""
