@@ -13,16 +13,10 @@ __all__ = ["main", "with_address"]
 
 
 def with_address(readme: str, address: str) -> str:
-    """Return README with badge and link below its first line in bold, and with the sentence that points at them."""
-    head, said, rest = readme.partition(".**\n\n")
-    rest = re.sub(r"^\[!\[Open lab 00 on Binder\].*\n\n", "", rest)
-    rest = re.sub(
-        r"a badge opens lab 00 on Binder as soon as .*?into `pyproject\.toml`\.",
-        "press the Binder badge above.",
-        rest,
-        flags=re.S,
-    )
-    return f"{head}{said}{badge(address)} {page(address)}\n\n{rest}"
+    """Return the README with the Binder badge and the link to the browser-only version below its title."""
+    title, _, rest = readme.partition("\n\n")
+    rest = re.sub(r"^\[!\[Open lab 00 on Binder\].*\n\n", "", rest, flags=re.M)
+    return f"{title}\n\n{badge(address)} {page(address)}\n\n{rest}"
 
 
 def main(argv: Sequence[str] | None = None) -> int:

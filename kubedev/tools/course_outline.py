@@ -1,8 +1,4 @@
-"""The course, read from the labs themselves: what each is called, how long it takes and what it needs before it.
-
-Whatever lists the labs (the course page, `kubedev course`, the plan of slides) is made from this, so that a lab that is
-added appears by itself.
-"""
+"""The outline of the course, read from the notebooks, so that a new lab appears in every list by itself."""
 
 import re
 from dataclasses import dataclass
@@ -10,14 +6,20 @@ from pathlib import Path
 
 from nbformat import NotebookNode
 
-from kubedev.tools.notebooks import all_labs, is_note, read_notebook
+from kubedev.tools.notebooks import BadNotebookError, all_labs, is_note, read_notebook
 
 __all__ = ["Outline", "Section", "course", "outlined"]
+
+FIRST = "Introduction"
+OPTIONAL = "Going deeper"
+"""This section and those after it don't count toward a lab's stated time."""
+_WORDS_PER_MINUTE = 150
+_CELL_MINUTES = ((r"\bcheck\w*\(", 5.0), (r"\b(tour|ask|predict|explore)\(", 1.5), ("", 0.5))
 
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """A part of a lab from one heading to the next: the id of its first cell, and its minutes."""
+    """The part of a lab between two headings. `cell` is the ID of its first cell, and `minutes` is an estimate."""
 
     title: str
     cell: str
@@ -26,21 +28,18 @@ class Section:
 
 @dataclass(frozen=True, slots=True)
 class Outline:
-    """What is to be known of a lab before it is opened; `needs` is the sentence that it begins with.
-
-    `minutes` are for its pictures and predictions with somebody who leads, `alone` for all of it with its exercises.
-    """
+    """A lab's title, its time in minutes (0 if it doesn't state one), and the numbers of the labs it builds on."""
 
     name: str
     title: str
     minutes: int
-    alone: int
-    needs: str
+    prerequisites: tuple[str, ...]
+    summary: str
     sections: tuple[Section, ...]
 
     @property
     def number(self) -> str:
-        """Two digits, as in the file's name."""
+        """The two digits at the start of the file name."""
         return self.name[:2]
 
 
@@ -50,47 +49,49 @@ def course(folder: Path) -> list[Outline]:
 
 
 def outlined(name: str, notebook: NotebookNode) -> Outline:
-    """Return the outline of a notebook; 0 minutes where it does not say how long it takes."""
-    text = "\n".join(cell.source for cell in notebook.cells[:1])
-    title = re.search(r"^# +(.+)", text, re.M)
-    time = re.search(r"^\*(\d+) minutes[^.*]*\. ?([^*]*)\*", text, re.M)
-    minutes = int(time[1]) if time else 0
-    sections = _sections(notebook)
-    whole = sum(section.minutes for section in sections)
-    alone = max(minutes, 5 * round(whole / 5))
-    return Outline(
-        name, title[1].strip() if title else name, minutes, alone, time[2].strip() if time else "", sections
+    """Return a notebook's outline. Raises BadNotebookError if its `kubedev` metadata is invalid."""
+    intro = notebook.cells[0].source if notebook.cells else ""
+    title = re.search(r"^# +(.+)", intro, re.M)
+    match notebook.metadata.get("kubedev", {}):
+        case dict(metadata):
+            facts = {"minutes": 0, "prerequisites": [], "summary": ""} | metadata | _stated_in(intro)
+        case _:
+            facts = {}
+    match facts:
+        case {"minutes": int(minutes), "prerequisites": list(labs), "summary": str(summary)} if minutes >= 0:
+            sections = _sections(notebook, minutes)
+            return Outline(
+                name, title[1].strip() if title else name, minutes, tuple(map(str, labs)), summary, sections
+            )
+    raise BadNotebookError(
+        f'{name} has invalid "kubedev" metadata: expected something like '
+        '{"minutes": 30, "prerequisites": ["00"], "summary": "One sentence."}'
     )
 
 
-def _sections(notebook: NotebookNode) -> tuple[Section, ...]:
-    """The sections, with minutes reckoned from what there is to read, to run, to predict and to solve."""
+def _stated_in(intro: str) -> dict[str, object]:
+    """Read the time and prerequisites from a line like `*30 minutes. Lab 00 first.*`, as earlier releases have it."""
+    line = re.search(r"^\*(\d+) minutes[^.*]*\. ?([^*]*)\*", intro, re.M)
+    return {"minutes": int(line[1]), "prerequisites": re.findall(r"\b\d\d\b", line[2])} if line else {}
+
+
+def _sections(notebook: NotebookNode, minutes: int) -> tuple[Section, ...]:
+    """Split a lab at its headings, and divide its time among the sections by how much there is to read and do."""
     efforts: dict[str, float] = {}
-    begins: dict[str, str] = {}
-    now = ""
+    first_cells: dict[str, str] = {}
+    title, main_path, optional = FIRST, 0.0, False
     for cell in notebook.cells:
-        heading = re.search(r"^## +(.+)", cell.source, re.M) if cell.cell_type == "markdown" else None
-        now = heading[1].strip() if heading else now or FIRST
-        begins.setdefault(now, cell.id)
-        extra = _EXERCISE if heading and now.startswith("Exercise") else 0
-        efforts[now] = efforts.get(now, 0) + _effort(cell) + extra
-    return tuple(Section(title, begins[title], effort) for title, effort in efforts.items())
-
-
-FIRST = "The first picture"
-_EXERCISE = 5
-_WRITING = 10
-"""A class from an empty one: as many minutes as two exercises."""
-_WORDS_A_MINUTE = 150
+        if cell.cell_type == "markdown" and (heading := re.search(r"^## +(.+)", cell.source, re.M)):
+            title = heading[1].strip()
+        optional = optional or title.startswith(OPTIONAL)
+        first_cells.setdefault(title, cell.get("id", ""))
+        efforts[title] = efforts.get(title, 0) + _effort(cell)
+        main_path += 0 if optional else _effort(cell)
+    scale = minutes / main_path if minutes and main_path else 1
+    return tuple(Section(title, first_cells[title], effort * scale) for title, effort in efforts.items())
 
 
 def _effort(cell: NotebookNode) -> float:
-    """Minutes, roughly: reading, half a minute a cell with code, a whole one where a reader predicts or turns knobs.
-
-    Whoever writes a plugin has most of the work there.
-    """
     if cell.cell_type == "markdown":
-        return 0 if is_note(cell) else len(cell.source.split()) / _WORDS_A_MINUTE
-    if cell.source.startswith("# Your plugin"):
-        return _WRITING
-    return 1.0 if re.search(r"\b(predict|explore)\(", cell.source) else 0.5
+        return 0 if is_note(cell) else len(cell.source.split()) / _WORDS_PER_MINUTE
+    return next(minutes for pattern, minutes in _CELL_MINUTES if re.search(pattern, cell.source))

@@ -1,9 +1,7 @@
-"""`kubedev lab`: JupyterLab on a lab, in a clean layout, on this machine only, until Ctrl-C.
+"""`kubedev lab`: serve a lab in JupyterLab, on this machine only, until Ctrl-C.
 
-The layout stands in `overrides.json` (no news) and `workspace.json` (side bars folded); `exported.json` has pictures
-step in exported HTML, `startup.py` has a kernel import the labs while the page loads. They and all that the
-server writes live in a private folder that goes with it. The user's own settings of JupyterLab count where there are
-any; nothing is made in the home where there are none.
+The settings in `jupyter/` give it a clean layout. They, and everything the server writes, live in a private folder that
+is deleted at exit. The user's own JupyterLab settings apply if there are any, and nothing is created in their home.
 """
 
 import json
@@ -12,36 +10,20 @@ import secrets
 import shutil
 import signal
 import sys
-import tempfile
+import sysconfig
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-import nbformat
-
-from kubedev.console import END_SIGNALS, Parser, describe_error
+from kubedev.console import END_SIGNALS, Parser, describe_error, escape_control_chars
 from kubedev.tools.jupyter.kernels import end_at_signals, private_folder, transport
-from kubedev.tools.notebooks import (
-    BadNotebookError,
-    UnknownLabError,
-    all_labs,
-    copy_missing,
-    find,
-    is_installed,
-    is_note,
-    original,
-    packaged_labs_dir,
-    parsed,
-    read_notebook,
-    regular,
-    section_cell,
-)
+from kubedev.tools.lab_copies import FOLDER, own_labs, student_labs
+from kubedev.tools.notebooks import BadNotebookError, UnknownLabError, find, regular, section_cell
 from kubedev.views.texts import ui_text
 
 __all__ = ["FOLDER", "main", "own_labs", "student_labs"]
 
-FOLDER = Path("kubedev-labs")
 STUDENT = Path("kubedev-student")
 _SETTINGS = Path(__file__).with_name("jupyter")
 
@@ -55,7 +37,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         nargs="?",
         default="00",
         metavar="LAB[#WHERE]",
-        help="a number, a name or a path (default: 00); with a cell's id or a heading it opens there: 05#step",
+        help="a number, a name or a path (default: 00); add a heading or a cell ID to open it there, as in 05#summary",
     )
     parser.add_argument(
         "--student",
@@ -63,7 +45,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         const=STUDENT,
         type=Path,
         metavar="DIR",
-        help=f"a copy without speaker's notes and answers, in DIR (default: {STUDENT})",
+        help=f"work in a copy without instructor notes and solutions, in DIR (default: {STUDENT})",
     )
     parser.add_argument("--no-browser", action="store_true", help="print the address, open no browser")
     parser.add_argument(
@@ -74,7 +56,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         labs = own_labs() if options.student is None else student_labs(options.student)
         lab, _, where = options.lab.partition("#")
         notebook = regular(find(lab, labs), lab, labs)
-        cell = section_cell(notebook, where) if where else ""
+        cell = _start_cell(notebook, where)
     except (UnknownLabError, BadNotebookError, OSError) as error:
         parser.error(describe_error(error))
     _serve(notebook, cell, options.port, browser=not options.no_browser and _has_browser())
@@ -82,38 +64,20 @@ def main(argv: Sequence[str] | None = None) -> int:
     return 0
 
 
-def own_labs() -> Path:
-    """Return the folder in which the user works: `labs/` of the source, or a copy here that stays."""
-    if not is_installed():
-        return packaged_labs_dir()
-    folder = FOLDER.resolve()
-    copied = copy_missing(packaged_labs_dir(), folder)
-    if copied:
-        print(ui_text("lab.copied", count=copied, folder=folder))
-    return folder
+def _start_cell(notebook: Path, where: str) -> str:
+    """Return the ID of the cell to open at, or "" for the top. A link may name a section that no longer exists."""
+    try:
+        return section_cell(notebook, where) if where else ""
+    except UnknownLabError as error:
+        print(ui_text("lab.no-section", problem=escape_control_chars(str(error))))
+        return ""
 
 
-def student_labs(folder: Path) -> Path:
-    """Return a folder with the labs for students: without speaker's notes, and without the pages for instructors.
-
-    A lab that is there already stays as it is, with what was done in it.
-    """
-    folder = folder.resolve()
-    with tempfile.TemporaryDirectory(prefix="kubedev-") as place:
-        plain = Path(place) / "labs"
-        shutil.copytree(packaged_labs_dir(), plain, ignore=shutil.ignore_patterns(*FOR_INSTRUCTORS))
-        for notebook in all_labs(plain):
-            came = original(packaged_labs_dir() / notebook.name)
-            document = read_notebook(notebook) if came is None else parsed(came)
-            document.cells = [cell for cell in document.cells if not is_note(cell)]
-            notebook.write_text(nbformat.writes(document) + "\n", "utf-8")
-        copied = copy_missing(plain, folder)
-    if copied:
-        print(ui_text("lab.copied", count=copied, folder=folder))
-    return folder
-
-
-FOR_INSTRUCTORS = ("answers", "teaching.md", ".*")
+def _add_scripts_to_path() -> None:
+    """Make `kubedev` and its Python available in terminals, even if the virtual environment isn't activated."""
+    scripts, path = sysconfig.get_path("scripts"), os.environ.get("PATH", os.defpath)
+    if scripts not in path.split(os.pathsep):
+        os.environ["PATH"] = scripts + os.pathsep + path
 
 
 def _has_browser() -> bool:
@@ -139,6 +103,7 @@ def _serve(notebook: Path, cell: str, port: int, *, browser: bool) -> None:
     from jupyterlab.commands import get_user_settings_dir  # takes seconds
 
     own = get_user_settings_dir()  # the theme and the keys that one is used to
+    _add_scripts_to_path()
     with private_folder() as private:
         from jupyterlab.labapp import LabApp
         from jupyterlab_server.workspaces_handler import WorkspacesManager
@@ -157,6 +122,7 @@ def _serve(notebook: Path, cell: str, port: int, *, browser: bool) -> None:
             "LabApp.workspaces_dir": workspaces,
             "LabApp.default_url": page + where,
             "ServerApp.root_dir": notebook.parent,
+            "ServerApp.contents_manager_class": "kubedev.tools.jupyter.contents.LabContentsManager",
             "ServerApp.ip": "127.0.0.1",
             "ServerApp.port": port,
             "ServerApp.port_retries": 50,
@@ -168,6 +134,8 @@ def _serve(notebook: Path, cell: str, port: int, *, browser: bool) -> None:
             "IdentityProvider.token": token,
             **_exported(),
         }
+        if os.name == "posix":  # by default it may be a login shell, whose /etc/profile can reset PATH
+            settings["ServerApp.terminado_settings"] = {"shell_command": [os.environ.get("SHELL") or "sh"]}
         if os.path.isdir(own):  # it is not made where there is none
             settings["LabApp.user_settings_dir"] = own
 

@@ -29,6 +29,7 @@ __all__ = [
     "regular",
     "section_cell",
     "slug",
+    "visible_files",
     "whole",
 ]
 
@@ -122,7 +123,7 @@ def section_cell(notebook: Path, where: str) -> str:
         if found:
             return str(found)
     raise UnknownLabError(
-        f"no section {where!r} in {notebook.stem}: expected a cell's id or a heading, as in {', '.join(headings)}"
+        f"{notebook.stem} has no section {where!r} (its sections: {', '.join(headings) or 'none'})"
     )
 
 
@@ -176,15 +177,23 @@ def whole(file: Path) -> Iterator[Path]:
         PARTS.discard(part)
 
 
+def visible_files(folder: Path) -> list[Path]:
+    """Return the relative paths of the files in a folder, without hidden files and Python's caches."""
+    files = (path.relative_to(folder) for path in folder.rglob("*") if path.is_file())
+    return sorted(
+        file for file in files if not any(part.startswith((".", "__pycache__")) for part in file.parts)
+    )
+
+
 def copy_missing(source: Path, target: Path) -> int:
     """Copy the files of `source` that `target` lacks, and return how many; what is there stays as it is.
 
     A file appears whole or not at all, so that a copy cut short is mended by the next one.
     """
     copied = 0
-    for file in sorted(path.relative_to(source) for path in source.rglob("*") if path.is_file()):
+    for file in visible_files(source):
         place = target / file
-        if place.exists() or any(part.startswith(".") for part in file.parts):
+        if os.path.lexists(place):
             continue
         place.parent.mkdir(parents=True, exist_ok=True)
         with whole(place) as part:

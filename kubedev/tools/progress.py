@@ -1,4 +1,4 @@
-"""`kubedev progress`: what was predicted and solved, from the record beside the labs; for a room, of many folders."""
+"""`kubedev progress`: show the questions answered and exercises solved, for one reader or for a class."""
 
 import json
 from collections import Counter
@@ -10,7 +10,7 @@ from rich.table import Table
 
 from kubedev.console import Parser, escape_control_chars, read_file
 from kubedev.lab.progress_file import FILE, PROGRESS
-from kubedev.tools.lab import own_labs
+from kubedev.tools.lab_copies import work_folder
 from kubedev.views.texts import ui_text
 
 __all__ = ["main", "summary"]
@@ -22,17 +22,17 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Show the record of the labs here, or of each folder named; 1 where there is none."""
     parser = Parser(
         "kubedev progress",
-        description="Show what was predicted and solved. It is read from a file beside the labs; nothing is sent.",
+        description="Show your results. They are read from a file next to the labs and never sent anywhere.",
     )
     parser.add_argument(
         "folders",
         nargs="*",
         type=Path,
         metavar="DIR",
-        help=f"folders with a {FILE}, for a room (default: the labs here)",
+        help=f"folders with a {FILE}, one per student (default: your labs)",
     )
     options = parser.parse_args(argv)
-    folders = options.folders or [own_labs()]
+    folders = options.folders or [work_folder()]
     found = {str(folder): read for folder in folders if (read := _read(folder)) is not None}
     for folder in folders:
         if str(folder) not in found:
@@ -43,7 +43,11 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def summary(progress: Mapping[str, bool]) -> dict[str, Count]:
-    """Return by lab how many predictions were made and right, and how many checks were tried and good."""
+    """Count the questions and checks of each lab, and how many of them were right.
+
+    Keys look like `04:ask:NAME` and `04:NAME-check`. Earlier releases wrote `04-NAME` and `04-CELL-check`, which
+    count as well.
+    """
     labs: dict[str, Count] = {}
     for key, good in sorted(progress.items()):
         kind = "check" if key.endswith("-check") else "prediction"

@@ -29,4 +29,4 @@ def badge(address: str, lab: str = "00-one-pod-one-gpu") -> str:
 def page(address: str) -> str:
     """Return the link to the labs in a browser alone: where GitHub Pages has a repository's site."""
     owner, _, name = address.removeprefix("https://github.com/").partition("/")
-    return f"[Run the labs in this browser alone](https://{owner.lower()}.github.io/{name}/)"
+    return f"[Run the labs in your browser](https://{owner.lower()}.github.io/{name}/)"

@@ -1,4 +1,4 @@
-"""`kubedev reset`: labs as they came, and no answers: for whoever begins anew, or rehearsed before a room."""
+"""`kubedev reset`: restore the original labs and delete the saved answers."""
 
 import json
 import sys
@@ -7,7 +7,7 @@ from pathlib import Path
 
 from kubedev.console import Parser, describe_error, read_file
 from kubedev.lab.progress_file import FILE, PROGRESS
-from kubedev.tools.lab import own_labs
+from kubedev.tools.lab_copies import own_labs
 from kubedev.tools.notebooks import UnknownLabError, all_labs, find, original, whole
 from kubedev.views.texts import ui_text
 
@@ -16,14 +16,12 @@ __all__ = ["forget", "main"]
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Restore the labs named, or all, and forget what was answered in them; 1 where that was not wanted."""
-    parser = Parser(
-        "kubedev reset", description="Restore labs as they came, and forget what was answered in them."
-    )
+    parser = Parser("kubedev reset", description="Restore the original labs and delete your saved answers.")
     parser.add_argument("labs", nargs="*", metavar="LAB", help="a number or a name (default: all labs)")
     parser.add_argument("--yes", action="store_true", help="do not ask")
     options = parser.parse_args(argv)
     try:
-        folder = own_labs()
+        folder = own_labs(upgrade=False)
         notebooks = [find(lab, folder) for lab in options.labs] or all_labs(folder)
         texts = {notebook: original(notebook) for notebook in notebooks}
         if lost := [notebook.name for notebook, text in texts.items() if text is None]:
@@ -35,6 +33,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         for notebook, text in texts.items():
             with whole(notebook) as part:
                 part.write_text(text or "", "utf-8")
+        own_labs(upgrade=False)  # records that these copies are now of the current version
         forget(folder / FILE, [notebook.name[:2] for notebook in notebooks])
     except (UnknownLabError, OSError) as error:
         parser.error(describe_error(error))

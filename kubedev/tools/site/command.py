@@ -4,6 +4,7 @@ JupyterLite is the page, Pyodide its Python. The labs run there in memory: a pag
 """
 
 import json
+import re
 import shutil
 import subprocess
 import sys
@@ -15,6 +16,7 @@ from typing import Any
 
 from kubedev.console import Parser, describe_error
 from kubedev.tools.course_outline import course
+from kubedev.tools.course_page import labs_table
 from kubedev.tools.jupyter.kernels import end_at_signals
 from kubedev.tools.notebooks import all_labs, packaged_labs_dir, read_notebook
 from kubedev.tools.site.pyodide import (
@@ -32,7 +34,7 @@ from kubedev.views.texts import ui_text
 __all__ = ["main"]
 
 _HERE = Path(__file__).parent
-_TOOLS = _HERE.parent
+_SETTINGS = _HERE.with_name("jupyter")
 KERNEL = "@jupyterlite/pyodide-kernel-extension:kernel"
 EXTENSIONS = (
     "@jupyterlite/pyodide-kernel-extension",
@@ -156,7 +158,7 @@ def _lite(lite: Path, out: Path, kernel: dict[str, object]) -> None:
         }
     }
     (lite / "jupyter_lite_config.json").write_text(json.dumps(config))
-    overrides = json.loads((_TOOLS / "overrides.json").read_text("utf-8"))
+    overrides = json.loads((_SETTINGS / "overrides.json").read_text("utf-8"))
     del overrides["@jupyter-widgets/jupyterlab-manager:plugin"]  # a saved state would never be shown
     page = {
         "jupyter-lite-schema-version": 0,
@@ -179,17 +181,26 @@ def _lite(lite: Path, out: Path, kernel: dict[str, object]) -> None:
 def _contents(folder: Path) -> None:
     """The labs for a reader on their own: each says where it runs, and a page lists them all."""
     shutil.copytree(packaged_labs_dir(), folder, ignore=shutil.ignore_patterns(".*", "hub.md", "teaching.md"))
-    rows = [f"| [{lab.title}]({lab.name}.ipynb) | {lab.alone} | {lab.needs} |" for lab in course(folder)]
-    (folder / "README.md").write_text(ui_text("site.overview", rows="\n".join(rows)), "utf-8")
+    (folder / "README.md").write_text(ui_text("site.overview", table=labs_table(course(folder))), "utf-8")
     for path in all_labs(folder):
         notebook = read_notebook(path)
         notebook.cells[0].source += f"\n\n{ui_text('site.here')}"
         path.write_text(json.dumps(notebook), "utf-8")
+        _copy_linked_sources("\n".join(cell.source for cell in notebook.cells), folder)
+
+
+def _copy_linked_sources(text: str, folder: Path) -> None:
+    """Add the source files that a lab links to. JupyterLab opens `../kubedev/x.py` as `kubedev/x.py`."""
+    for name in re.findall(r"\]\(\.\./(kubedev/[\w/]+\.py)\b", text):
+        source = _HERE.parents[2] / name
+        if source.is_file() and source.name != "__init__.py":  # that one would shadow the real package
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(source, folder / name)
 
 
 def _workspace(first: str) -> dict[str, Any]:
     """The layout of `kubedev lab`, with a lab open."""
-    layout: dict[str, Any] = json.loads((_TOOLS / "workspace.json").read_text("utf-8"))
+    layout: dict[str, Any] = json.loads((_SETTINGS / "workspace.json").read_text("utf-8"))
     tab = f"notebook:{first}"
     dock = {"type": "tab-area", "currentIndex": 0, "widgets": [tab]}
     layout["data"]["layout-restorer:data"]["main"] = {"dock": dock, "current": tab}

@@ -15,7 +15,7 @@ from pathlib import Path
 __all__ = ["rehearse"]
 
 AT_THE_START = ("piplite", "pyodide_kernel", "kubedev.tools.site.startup")
-FIRST_CELLS = ("kubedev/lab/", "kubedev/views/")
+FIRST_CELLS = ("kubedev/course/", "kubedev/kubectl/", "kubedev/lab/", "kubedev/views/")
 """Each lab begins with some more of these."""
 
 

@@ -53,20 +53,16 @@ def test_u14_postbuild_builds_nothing_in_the_browser() -> None:
 
 
 def test_the_badge_is_of_the_repository_that_pyproject_names() -> None:
-    """Until there is an address, README says how the badge comes to be; none leads nowhere."""
     address, readme = PROJECT["urls"]["Repository"], (ROOT / "README.md").read_text("utf-8")
     nobody = address.split("/")[3] == NOBODY
-    assert ("python -m\nkubedev.tools.badge ADDRESS" in readme) == nobody
     assert binder_links(readme) == ([] if nobody else [link_to(address)])
 
 
-def test_one_command_writes_the_badge_and_its_sentence() -> None:
+def test_one_command_writes_the_badge() -> None:
     readme = (ROOT / "README.md").read_text("utf-8")
     for address in ("https://github.com/ada/labs", "https://github.com/bob/other"):
         readme = with_address(readme, address)
         assert binder_links(readme) == [link_to(address)]
-        assert "press the Binder badge above" in readme
-        assert "kubedev.tools.badge" not in readme
 
 
 def test_each_lab_has_its_badge_once_there_is_an_address() -> None:

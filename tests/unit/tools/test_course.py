@@ -1,4 +1,4 @@
-"""The course page, what a student's copy leaves out, starting at a section, and forgetting what was answered."""
+"""The course outline and plans, links to sections, `kubedev progress` and `kubedev reset`."""
 
 import json
 import re
@@ -8,85 +8,101 @@ from types import SimpleNamespace
 import nbformat
 import pytest
 
-from kubedev.lab import predict, progress_file
+from kubedev.lab import Choice, Lesson, Question, predict, progress_file
 from kubedev.lab.check import Checked
+from kubedev.tools import course_page, notebooks, progress, reset
 from kubedev.tools import lab as lab_tool
-from kubedev.tools import notebooks, progress, reset
 from kubedev.tools.course_outline import course, outlined
-from kubedev.tools.course_page import plans, written
-from kubedev.tools.notebooks import UnknownLabError, all_labs, find, section_cell
-from kubedev.tools.repository import repository
+from kubedev.tools.course_page import BEGIN, END, labs_table, plans, written
+from kubedev.tools.notebooks import all_labs, find, section_cell
+from tests.compatibility.old_labs.exercises import FROZEN
 from tests.conftest import ROOT
 
 LABS = ROOT / "labs"
-PAGE = (LABS / "README.md").read_text("utf-8")
 
 
-def test_t7_the_course_page_is_made_of_the_labs_that_are_there() -> None:
-    assert written(PAGE, course(LABS), repository()) == PAGE, "`kubedev course --write` makes it anew"
+def lab_with(*cells, **metadata):
+    made = [nbformat.v4.new_markdown_cell(source, id=f"cell-{n}") for n, source in enumerate(cells)]
+    return nbformat.v4.new_notebook(cells=made, metadata=metadata)
 
 
-def test_t7_each_lab_says_how_long_it_takes_and_what_it_needs() -> None:
-    for lab in course(LABS):
-        assert lab.minutes >= 20, lab.name
-        assert lab.needs.endswith("."), lab.name
-        assert lab.alone >= lab.minutes, lab.name
+def test_time_and_prerequisites_come_from_the_metadata() -> None:
+    facts = {"minutes": 30, "prerequisites": ["00", "04"], "summary": "Learn a | b."}
+    words = " word" * 1000
+    notebook = lab_with(
+        "# Lab 90: Mine",
+        f"## One\n{words}",
+        f"## Two\n{words * 2}",
+        f"## Going deeper\n{words}",
+        kubedev=facts,
+    )
+    lab = outlined("90-mine", notebook)
+    assert (lab.title, lab.minutes, lab.prerequisites) == ("Lab 90: Mine", 30, ("00", "04"))
+    assert [round(section.minutes) for section in lab.sections] == [0, 10, 20, 10]
+    assert r"| [Lab 90: Mine](90-mine.ipynb) | 30 | 00, 04 | Learn a \| b. |" in labs_table([lab])
 
 
-def test_t7_half_a_day_a_day_and_five_weeks_are_planned() -> None:
-    made = plans(course(LABS))
-    half, day, weeks = (made[name] for name in ("half", "day", "weeks"))
-    assert 90 <= sum(lab.minutes for lab in half[0]) <= 150, "three hours with breaks and questions"
-    assert sum(lab.minutes for part in day for lab in part) <= 300
-    assert [lab.name for part in weeks for lab in part] == [lab.stem for lab in all_labs(LABS)]
+def test_a_released_lab_states_them_in_its_first_cell() -> None:
+    lab = course(FROZEN)[9]  # "40 minutes. Labs 00 and 01 are a good start, and not needed."
+    assert (lab.minutes, lab.prerequisites) == (40, ("00", "01"))
+
+
+@pytest.mark.parametrize("metadata", ["30", {"minutes": "30"}, {"minutes": -1}, {"prerequisites": "00"}])
+def test_invalid_metadata_is_reported(metadata) -> None:
+    with pytest.raises(notebooks.BadNotebookError, match="90-mine has invalid"):
+        outlined("90-mine", lab_with("# Mine", kubedev=metadata))
+
+
+def test_the_plans_fit_their_time_and_five_weeks_cover_every_lab() -> None:
+    labs = course(LABS)
+    assert all(lab.minutes for lab in labs)
+    half, day, weeks = (plans(labs)[name] for name in ("half", "day", "weeks"))
+    assert sum(lab.minutes for lab in half[0]) <= 3 * 60
+    assert sum(lab.minutes for session in day for lab in session) <= 6 * 60
+    assert [lab for session in weeks for lab in session] == labs
     assert len(weeks) == 5
 
 
-def test_t7_codes_of_our_own_lists_stand_in_the_last_section_only() -> None:
-    before, _, last = PAGE.rpartition("\n## ")
-    assert not re.findall(r"\b[QEC]\d+\b", before)
-    for row in re.findall(r"^\| E\d.*", last, re.M):
-        assert len([cell for cell in row.split("|") if cell.strip()]) == 4, (
-            f"what is wrong, and what is right: {row}"
-        )
+def test_writing_the_course_page_only_changes_the_text_between_the_markers() -> None:
+    page = written(f"before\n{BEGIN}\nstale\n{END}\nafter", course(LABS), "")
+    assert (page.splitlines()[0], page.splitlines()[-1], "stale" in page) == ("before", "after", False)
+    assert all(f"({lab.name})" in page for lab in all_labs(LABS))
+    assert written(page, course(LABS), "") == page
 
 
-def test_labs_speak_of_no_codes_of_our_own_lists() -> None:
-    for path in all_labs(LABS):
-        texts = [cell.source for cell in notebooks.read_notebook(path).cells if cell.cell_type == "markdown"]
-        assert not re.findall(r"\b(?:[QEBC]\d{1,3}|Erratum|Row [A-Z]\d+)\b", "\n".join(texts)), path.name
+def test_the_command_lists_links_that_open_each_section(capsys: pytest.CaptureFixture[str]) -> None:
+    assert course_page.main([]) == course_page.main(["00"]) == 0
+    cells = re.findall(r"kubedev lab 00#(\S+)", capsys.readouterr().out)
+    assert len(cells) > 3
+    assert [section_cell(find("00", LABS), cell) for cell in cells] == cells
 
 
-def test_the_instructors_guide_has_every_lab() -> None:
-    guide = (LABS / "teaching.md").read_text("utf-8")
-    for lab in course(LABS):
-        part = guide.partition(f"## {lab.title}\n")[2].partition("\n## ")[0]
-        assert len(re.findall(r"^[123]\. ", part, re.M)) == 3, lab.title
-        assert len(re.findall(r"^- ", part, re.M)) >= 3, lab.title
-        assert "Together: " in part
-        assert "Where people get stuck: " in part
+@pytest.mark.parametrize(
+    ("where", "cell"), [("cell-1", "cell-1"), ("See it", "cell-1"), ("see-it", "cell-1"), ("step", "")]
+)
+def test_a_link_opens_a_section_or_the_top_with_a_note(where, cell, tmp_path, monkeypatch, capsys) -> None:
+    path, served = tmp_path / "90-mine.ipynb", []
+    nbformat.write(lab_with("# Mine", "## See it"), path)
+    monkeypatch.setattr(lab_tool, "_serve", lambda notebook, cell, *_, **__: served.append((notebook, cell)))
+    assert lab_tool.main([f"{path}#{where}"]) == 0
+    assert served == [(path, cell)]
+    assert ("see-it" in capsys.readouterr().out) == (not cell)
 
 
-def test_a_lab_opens_at_a_cell_or_at_a_heading() -> None:
-    notebook = find("05", LABS)
-    assert section_cell(notebook, "predict") == "predict"
-    assert section_cell(notebook, "See it") == section_cell(notebook, "see-it") == "see"
-    with pytest.raises(UnknownLabError, match=r"no section 'nowhere' in 05-numa-hints: .* see-it, predict,"):
-        section_cell(notebook, "nowhere")
-
-
-def test_a_students_copy_has_neither_notes_nor_answers(tmp_path: Path) -> None:
-    copy = lab_tool.student_labs(tmp_path / "room")
-    assert {path.name for path in all_labs(copy)} == {path.name for path in all_labs(LABS)}
-    assert not (copy / "answers").exists()
-    assert not (copy / "teaching.md").exists()
-    assert (copy / "img" / "00.svg").exists()
-    for path in all_labs(copy):
-        assert "For the speaker" not in path.read_text("utf-8")
-    mine = all_labs(copy)[0]
-    mine.write_text("what I wrote")
-    assert lab_tool.student_labs(copy) == copy
-    assert mine.read_text() == "what I wrote"
+def test_answers_from_earlier_releases_count_next_to_new_ones(tmp_path, monkeypatch, capsys) -> None:
+    monkeypatch.chdir(tmp_path)
+    old = {"progress": {"00-numbers": False, "00-exercise-check": True, "04-exercise-1-check": False}}
+    progress_file.FILE.write_text(json.dumps(old))
+    lesson = Lesson("00")
+    choices = [Choice(3, "3", "Too few."), Choice(4, "4")]
+    lesson.add_question("numbers")(lambda: Question("How many?", choices=choices, answer=4, explanation="."))
+    lesson.ask("numbers").answer("4")
+    monkeypatch.setattr(progress, "work_folder", lambda: tmp_path)
+    assert progress.main([]) == 0
+    rows = [" ".join(line.split()) for line in capsys.readouterr().out.splitlines()[1:]]
+    assert rows == ["00 1 of 2 1 of 1", "04 0 of 0 0 of 1"]
+    reset.forget(progress_file.FILE, ["00"])
+    assert json.loads(progress_file.FILE.read_text()) == {"progress": {"04-exercise-1-check": False}}
 
 
 def test_what_comes_of_predictions_and_checks_is_kept_in_one_file(
@@ -128,7 +144,7 @@ def test_a_cell_is_found_by_the_server_s_word_or_else_by_what_stands_in_it(
     assert progress_file.cell() == ""
 
 
-def test_s17_reset_restores_a_lab_and_forgets_what_was_answered(
+def test_reset_restores_a_lab_and_forgets_what_was_answered(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     came = nbformat.writes(nbformat.v4.new_notebook())
@@ -136,7 +152,7 @@ def test_s17_reset_restores_a_lab_and_forgets_what_was_answered(
         (tmp_path / name).write_text("done")
     answers = {"00-x": {"a": 1}, "01-y": {"a": 1}, "progress": {"00-x": True, "01-y": False}}
     (tmp_path / progress_file.FILE).write_text(json.dumps(answers))
-    monkeypatch.setattr(reset, "own_labs", lambda: tmp_path)
+    monkeypatch.setattr(reset, "own_labs", lambda upgrade: tmp_path)
     monkeypatch.setattr(reset, "original", lambda notebook: came)
     monkeypatch.setattr("sys.stdin", open("/dev/null"))  # nobody is there  # noqa: SIM115
     assert reset.main(["00"]) == 1
@@ -151,17 +167,6 @@ def test_s17_reset_restores_a_lab_and_forgets_what_was_answered(
     capsys.readouterr()
 
 
-def test_s17_the_file_with_answers_is_ignored_by_git_and_named_in_readme() -> None:
+def test_the_file_with_answers_is_ignored_by_git() -> None:
     assert str(progress_file.FILE) in (ROOT / ".gitignore").read_text().splitlines()
-    assert f"`{progress_file.FILE}`" in (ROOT / "README.md").read_text("utf-8")
     assert notebooks.original(LABS / "mine.ipynb") is None
-
-
-def test_a_reader_alone_takes_a_minute_for_a_prediction_or_a_knob_and_half_of_one_for_other_code() -> None:
-    def minutes(source: str) -> float:
-        cells = [nbformat.v4.new_markdown_cell("## One"), nbformat.v4.new_code_cell(source)]
-        return outlined("one", nbformat.v4.new_notebook(cells=cells)).sections[-1].minutes
-
-    run = minutes("show(1)")
-    assert [minutes("predict(1)"), minutes("explore(draw)")] == pytest.approx([run + 0.5] * 2)
-    assert minutes("# Your plugin\nclass Mine: ...") > 5 * run

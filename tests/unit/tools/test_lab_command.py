@@ -1,22 +1,27 @@
 """`kubedev lab` as a process: who may reach it, what it leaves behind, and what it leaves alone."""
 
+import asyncio
 import json
 import os
 import signal
 import socket
 import subprocess
 import sys
+import sysconfig
 import time
 import urllib.error
 import urllib.request
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import TypeVar
 
 import psutil
 import pytest
+from tornado.websocket import websocket_connect
 
 from kubedev.tools import lab as launch
+from kubedev.tools import lab_copies
 from tests.conftest import ROOT
 from tests.lab_server import LabServer, left_over, marked
 
@@ -197,34 +202,48 @@ def test_from_the_source_the_labs_are_its_own() -> None:
     assert launch.own_labs() == ROOT / "labs"
 
 
-def test_from_a_wheel_the_labs_are_copied_to_a_folder_that_stays(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    shipped, here = tmp_path / "shipped", tmp_path / "here"
-    for folder in (shipped, here):
-        folder.mkdir()
-    (shipped / "00-one.ipynb").write_text("new")
-    monkeypatch.setattr(launch, "packaged_labs_dir", lambda: shipped)
-    monkeypatch.setattr(launch, "is_installed", lambda: True)
-    monkeypatch.chdir(here)
-    assert launch.own_labs() == here / "kubedev-labs"
-    assert "Copied 1 files" in capsys.readouterr().out
-    (here / "kubedev-labs" / "00-one.ipynb").write_text("mine")
-    launch.own_labs()
-    assert capsys.readouterr().out == ""
-    assert (here / "kubedev-labs" / "00-one.ipynb").read_text() == "mine"
-
-
 def test_a_folder_that_cannot_be_made_is_named(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (tmp_path / "shipped").mkdir()
     (tmp_path / "shipped" / "00-one.ipynb").write_text("new")
     (tmp_path / "kubedev-labs").write_text("a file in the way")
-    monkeypatch.setattr(launch, "packaged_labs_dir", lambda: tmp_path / "shipped")
-    monkeypatch.setattr(launch, "is_installed", lambda: True)
+    monkeypatch.setattr(lab_copies, "packaged_labs_dir", lambda: tmp_path / "shipped")
+    monkeypatch.setattr(lab_copies, "is_installed", lambda: True)
     monkeypatch.chdir(tmp_path)
     with pytest.raises(SystemExit) as end:
         launch.main(["00"])
     assert end.value.code == 2
     assert "kubedev-labs" in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_terminals_find_kubedev_and_links_to_its_source_open(
+    notebook: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    scripts = sysconfig.get_path("scripts")
+    monkeypatch.setenv("PATH", os.defpath)
+    monkeypatch.setenv("SHELL", "/bin/sh")
+    server = LabServer(notebook, tmp_path / "home")
+    try:
+        name = server.api("/api/terminals", {})["name"]
+        found = tmp_path / "found"
+
+        async def type_command() -> None:
+            address = f"ws://127.0.0.1:{server.port}/terminals/websocket/{name}?token={server.token}"
+            terminal = await websocket_connect(address)
+            await terminal.write_message(json.dumps(["stdin", f"command -v kubedev > {found}; exit\n"]))
+            while await terminal.read_message() is not None and not (found.exists() and found.read_text()):
+                pass
+            terminal.close()
+
+        with ThreadPoolExecutor(1) as thread:  # this thread may already have an event loop
+            thread.submit(lambda: asyncio.run(type_command())).result()
+        assert found.read_text().strip() == f"{scripts}/kubedev"
+
+        source = server.api("/api/contents/kubedev/core/fits.py")
+        assert (source["content"], source["writable"]) == ((ROOT / "kubedev/core/fits.py").read_text(), False)
+        assert server.api("/api/contents/kubedev/core/fits.py/checkpoints") == []
+        assert not (notebook.parent / "kubedev").exists()
+    finally:
+        server.stop()

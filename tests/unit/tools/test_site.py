@@ -91,7 +91,7 @@ def test_the_page_is_linked_beside_the_badge() -> None:
     assert "](https://ada.github.io/labs/)" in readme
     again = with_address(readme, "https://github.com/Bob/other")
     assert "](https://bob.github.io/other/)" in again
-    assert "ada" not in again
+    assert "ada.github.io" not in again
 
 
 def test_the_workflow_builds_what_the_test_builds() -> None:

@@ -1,5 +1,6 @@
 """The wheel: what is in it, and what an installed kubedev does."""
 
+import shutil
 import subprocess
 import sys
 import sysconfig
@@ -8,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from kubedev.tools.notebooks import all_labs
+from tests.compatibility.old_labs.exercises import FROZEN
 from tests.conftest import ROOT
 from tests.lab_server import LabServer
 
@@ -59,14 +62,16 @@ def test_labs_and_package_data_are_in_the_wheel(wheel: Path) -> None:
     assert not [name for name in names if name.startswith("tests/")]
 
 
-def test_an_installed_kubedev_copies_the_labs_and_keeps_what_is_there(
+def test_an_installed_kubedev_upgrades_copied_labs_and_keeps_edited_ones(
     installed: Path, tmp_path: Path
 ) -> None:
     here = tmp_path / "here"
     (here / "kubedev-labs").mkdir(parents=True)
     first = sorted((ROOT / "labs").glob("00-*.ipynb"))[0]
     mine = here / "kubedev-labs" / first.name
-    mine.write_text(first.read_text("utf-8").replace("Lab", "Own lab", 1), "utf-8")
+    for released in all_labs(FROZEN):
+        shutil.copy(released, mine.parent)
+    mine.write_text(mine.read_text("utf-8").replace("# 00 ", "# My own ", 1), "utf-8")
     kept = mine.read_text("utf-8")
     server = LabServer(None, tmp_path / "home", command=(str(installed / "bin" / "kubedev"),), cwd=here)
     assert server.page == first.name
@@ -74,3 +79,21 @@ def test_an_installed_kubedev_copies_the_labs_and_keeps_what_is_there(
     assert server.stop() == 0
     assert there >= {path.name for path in (ROOT / "labs").glob("*.ipynb")}
     assert mine.read_text("utf-8") == kept
+    for lab in all_labs(packaged(installed))[1:]:
+        assert (mine.parent / lab.name).read_bytes() == lab.read_bytes()
+    assert (mine.parent / "docs/writing-a-lab.md").exists()
+
+
+def packaged(installed: Path) -> Path:
+    return next(installed.glob("lib/*/site-packages/kubedev/labs"))
+
+
+def test_an_installed_kubedev_lists_the_course_and_makes_slides(installed: Path, tmp_path: Path) -> None:
+    for arguments in (["course"], ["slides", "00", "--no-code"], ["reset", "00", "--yes"]):
+        ran = subprocess.run(
+            [installed / "bin/kubedev", *arguments], cwd=tmp_path, capture_output=True, text=True
+        )
+        assert ran.returncode == 0, ran.stdout + ran.stderr
+    deck = next((tmp_path / "slides").glob("00-*.html")).read_text("utf-8")
+    assert 'class="block card answer"' in deck
+    assert 'class="block code' not in deck

@@ -1,0 +1,164 @@
+"""The reader's copy of the labs, and how it is updated after kubedev is upgraded.
+
+A file is replaced only if its fingerprint shows that it is still the one that kubedev put there.
+"""
+
+import hashlib
+import json
+import shutil
+import tempfile
+from contextlib import suppress
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import nbformat
+
+from kubedev.console import escape_control_chars, read_bytes, read_file
+from kubedev.lab.teaching.lesson import STUDENT_MARKER
+from kubedev.tools.notebooks import (
+    BadNotebookError,
+    all_labs,
+    copy_missing,
+    is_installed,
+    is_note,
+    original,
+    packaged_labs_dir,
+    parsed,
+    read_notebook,
+    visible_files,
+    whole,
+)
+from kubedev.views.texts import ui_text
+
+__all__ = [
+    "FOLDER",
+    "RECORD",
+    "Update",
+    "fingerprint",
+    "own_labs",
+    "student_labs",
+    "update_copy",
+    "work_folder",
+]
+
+FOLDER = Path("kubedev-labs")
+FOR_INSTRUCTORS = ("answers", "teaching.md", ".*")
+RECORD = ".kubedev-copies.json"
+"""Holds the fingerprint that each file had when it was copied."""
+RELEASED = Path(__file__).parents[1] / "compat" / "released_labs.json"
+"""The fingerprints of each file in the releases that didn't write a record, with and without instructor notes."""
+
+
+@dataclass
+class Update:
+    """What `update_copy` did. `kept` names the edited files that have a newer version."""
+
+    added: int = 0
+    replaced: list[str] = field(default_factory=list)
+    kept: list[str] = field(default_factory=list)
+
+
+def work_folder() -> Path:
+    """Return the folder that the reader works in: `labs/` in a checkout, and otherwise `kubedev-labs/`."""
+    return FOLDER.resolve() if is_installed() else packaged_labs_dir()
+
+
+def own_labs(*, upgrade: bool = True) -> Path:
+    """Return the folder that the reader works in, after copying the labs into it if kubedev is installed.
+
+    With `upgrade=False`, only missing files are copied.
+    """
+    folder = work_folder()
+    if is_installed():
+        _report(update_copy(packaged_labs_dir(), folder, upgrade=upgrade), folder)
+    return folder
+
+
+def student_labs(folder: Path) -> Path:
+    """Create or update a copy of the labs without instructor notes, in which checks show no solutions."""
+    folder = folder.resolve()
+    if folder.is_relative_to(packaged_labs_dir()):
+        raise OSError(ui_text("lab.student-in-source", folder=folder))
+    with tempfile.TemporaryDirectory(prefix="kubedev-") as place:
+        plain = Path(place) / "labs"
+        shutil.copytree(packaged_labs_dir(), plain, ignore=shutil.ignore_patterns(*FOR_INSTRUCTORS))
+        for notebook in all_labs(plain):
+            text = original(packaged_labs_dir() / notebook.name)
+            document = read_notebook(notebook) if text is None else parsed(text)
+            document.cells = [cell for cell in document.cells if not is_note(cell)]
+            notebook.write_text(nbformat.writes(document) + "\n", "utf-8")
+        update = update_copy(plain, folder)
+    if not (folder / STUDENT_MARKER).exists():
+        (folder / STUDENT_MARKER).touch()
+    _report(update, folder)
+    return folder
+
+
+def update_copy(source: Path, target: Path, *, upgrade: bool = True) -> Update:
+    """Copy the files that `target` lacks, and replace outdated ones that the reader hasn't edited.
+
+    Nothing is deleted, because an edited notebook may still use a file that `source` no longer has.
+    """
+    update = Update(added=copy_missing(source, target))
+    released: dict[str, list[str]] = json.loads(read_file(RELEASED))
+    before = _read_record(target)
+    record = dict(before)
+    for file in visible_files(source):
+        name, copy = file.as_posix(), target / file
+        new, current = fingerprint(source / file), fingerprint(copy)
+        copied_from = [record[name]] if name in record else released.get(name, [])
+        if current == new:
+            record[name] = new
+        elif not upgrade or copy.is_symlink():
+            continue
+        elif current in (*copied_from, *released.get(name, [])):
+            with whole(copy) as part:
+                shutil.copyfile(source / file, part)
+            record[name] = new
+            update.replaced.append(name)
+        elif new not in copied_from:
+            update.kept.append(name)
+    if record != before:
+        # Without the record, a later upgrade only replaces fewer files, so a read-only folder is no reason to stop.
+        with suppress(OSError), whole(target / RECORD) as part:
+            part.write_text(json.dumps(record, indent=1, sort_keys=True), "utf-8")
+    return update
+
+
+def fingerprint(file: Path) -> str:
+    """Return a hash of a file's content, or "" if it can't be read.
+
+    For a notebook, only the type and text of its cells count. Running and saving it changes outputs and metadata,
+    and running the last cell appends an empty one.
+    """
+    try:
+        content = read_bytes(file).replace(b"\r\n", b"\n")
+    except (OSError, ValueError):
+        return ""
+    if file.suffix == ".ipynb":
+        with suppress(BadNotebookError, UnicodeDecodeError):
+            cells = parsed(content.decode("utf-8")).cells
+            content = json.dumps([(cell.cell_type, cell.source) for cell in cells if cell.source]).encode()
+    return hashlib.sha256(content).hexdigest()[:20]
+
+
+def _read_record(folder: Path) -> dict[str, str]:
+    try:
+        return {name: value for name, value in json.loads(read_file(folder / RECORD)).items() if value}
+    except (OSError, ValueError, AttributeError):
+        return {}
+
+
+def _report(update: Update, folder: Path) -> None:
+    where = escape_control_chars(str(folder))
+    if update.added:
+        print(ui_text("lab.copied", files=_files(update.added), folder=where))
+    if update.replaced:
+        print(ui_text("lab.replaced", files=_files(len(update.replaced)), folder=where))
+    if update.kept:
+        names = "".join(f"\n  {name}" for name in update.kept)
+        print(ui_text("lab.kept", folder=where, names=names, example=Path(update.kept[0]).name))
+
+
+def _files(count: int) -> str:
+    return "1 file" if count == 1 else f"{count} files"

@@ -1,0 +1,152 @@
+"""After an upgrade, copied labs are replaced unless the reader has edited them."""
+
+import json
+import shutil
+
+import nbformat
+import pytest
+
+from kubedev.lab.teaching.lesson import STUDENT_MARKER
+from kubedev.tools import lab_copies, notebooks, reset
+from kubedev.tools.lab_copies import RECORD, Update, own_labs, student_labs, update_copy
+from kubedev.tools.notebooks import all_labs, is_note, read_notebook
+from tests.compatibility.lab_fingerprints import released_fingerprints
+from tests.compatibility.releases import RELEASED, each_release
+
+FIRST, SECOND = "00-one-pod-one-gpu.ipynb", "01-what-a-pod-asks-for.ipynb"
+
+
+def release(folder, version):
+    """Write the labs of a made-up version of kubedev."""
+    (folder / "docs").mkdir(parents=True, exist_ok=True)
+    for page in ("docs/page.md", "teaching.md"):
+        (folder / page).write_text(version)
+    for name in (FIRST, SECOND):
+        note = nbformat.v4.new_markdown_cell("note", metadata={"slideshow": {"slide_type": "notes"}})
+        nbformat.write(
+            nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(version), note]), folder / name
+        )
+
+
+def sources(path):
+    return [cell.source for cell in read_notebook(path).cells]
+
+
+def run_and_save(path):
+    notebook = read_notebook(path)
+    for cell in notebook.cells:
+        if cell.cell_type == "code":
+            cell.execution_count = 1
+            cell.metadata["trusted"] = True
+            cell.outputs = [nbformat.v4.new_output("stream", name="stdout", text="ran")]
+    notebook.cells.append(nbformat.v4.new_code_cell(""))
+    notebook.metadata["widgets"] = {}
+    nbformat.write(notebook, path)
+
+
+def edit(path):
+    notebook = read_notebook(path)
+    notebook.cells[0].source += " # mine"
+    nbformat.write(notebook, path)
+    return path.read_bytes()
+
+
+@pytest.fixture
+def packaged(tmp_path, monkeypatch):
+    """The labs of an installed kubedev."""
+    folder = tmp_path / "packaged"
+    release(folder, "v1")
+    for module in (lab_copies, notebooks):
+        monkeypatch.setattr(module, "packaged_labs_dir", lambda: folder)
+        monkeypatch.setattr(module, "is_installed", lambda: True)
+    monkeypatch.chdir(tmp_path)
+    return folder
+
+
+@pytest.fixture(params=["own", "student"])
+def open_labs(request, packaged, tmp_path):
+    return own_labs if request.param == "own" else lambda: student_labs(tmp_path / "class")
+
+
+def test_an_upgrade_replaces_what_was_only_run_and_keeps_what_was_edited(packaged, open_labs, capsys):
+    folder = open_labs()
+    run_and_save(folder / FIRST)
+    mine = edit(folder / SECOND)
+    ran = (folder / FIRST).read_bytes()
+    capsys.readouterr()
+    open_labs()
+    assert (capsys.readouterr().out, (folder / FIRST).read_bytes()) == ("", ran), "nothing is newer yet"
+
+    release(packaged, "v2")
+    open_labs()
+    assert (sources(folder / FIRST)[0], (folder / "docs/page.md").read_text()) == ("v2", "v2")
+    assert (folder / SECOND).read_bytes() == mine
+    advice = capsys.readouterr().out
+    assert f"my-{SECOND}" in advice
+    assert FIRST not in advice
+
+    (folder / SECOND).rename(folder / f"my-{SECOND}")
+    open_labs()
+    assert (sources(folder / SECOND)[0], (folder / f"my-{SECOND}").read_bytes()) == ("v2", mine)
+    assert SECOND not in capsys.readouterr().out
+
+
+@each_release
+def test_copies_made_by_a_release_are_recognized_without_a_record(packaged, tmp_path, commit):
+    folder = shutil.copytree(RELEASED / commit / "labs", tmp_path / "kubedev-labs")
+    run_and_save(folder / FIRST)
+    mine = edit(folder / SECOND)
+    update = update_copy(packaged, folder)
+    assert (FIRST in update.replaced, update.kept) == (True, [SECOND])
+    assert (sources(folder / FIRST)[0], (folder / SECOND).read_bytes()) == ("v1", mine)
+    assert (folder / "answers/01.md").exists(), "the edited notebook still shows its answers from there"
+
+
+def test_a_student_copy_made_by_a_release_is_recognized(packaged, tmp_path):
+    old = read_notebook(RELEASED / "e818866/labs" / FIRST)
+    old.cells = [cell for cell in old.cells if not is_note(cell)]
+    (tmp_path / "class").mkdir()
+    nbformat.write(old, tmp_path / "class" / FIRST)
+    assert sources(student_labs(tmp_path / "class") / FIRST) == ["v1"]
+    assert (tmp_path / "class" / STUDENT_MARKER).exists()
+
+
+def test_the_stored_fingerprints_match_the_frozen_releases():
+    assert json.loads(lab_copies.RELEASED.read_text()) == released_fingerprints()
+
+
+@pytest.mark.parametrize("record", ["", "[]", "{", json.dumps({FIRST: ""}), json.dumps({FIRST: ["x"]})])
+@pytest.mark.parametrize("content", [b"", b"half a noteb", b"\xff\xfe"])
+def test_a_damaged_notebook_or_record_never_costs_a_file(packaged, record, content):
+    folder = own_labs()
+    (folder / RECORD).write_text(record)
+    (folder / FIRST).write_bytes(content)
+    assert update_copy(packaged, folder) == Update(kept=[FIRST])
+    assert (folder / FIRST).read_bytes() == content
+
+
+def test_reset_only_touches_the_named_lab_and_counts_as_a_fresh_copy(packaged):
+    folder = own_labs()
+    edit(folder / FIRST)
+    release(packaged, "v2")
+    assert reset.main(["00", "--yes"]) == 0
+    assert [sources(folder / name)[0] for name in (FIRST, SECOND)] == ["v2", "v1"]
+    release(packaged, "v3")
+    assert update_copy(packaged, folder).kept == []
+
+
+def test_a_student_copy_of_the_course_has_no_instructor_material(tmp_path):
+    folder = student_labs(tmp_path / "class")
+    assert [lab.name for lab in all_labs(folder)] == [
+        lab.name for lab in all_labs(notebooks.packaged_labs_dir())
+    ]
+    assert not any(is_note(cell) for lab in all_labs(folder) for cell in read_notebook(lab).cells)
+    assert not [*folder.rglob("teaching.md"), *folder.rglob("answers")]
+    assert (folder / STUDENT_MARKER).exists()
+
+
+def test_a_student_copy_cannot_replace_the_original_labs(packaged):
+    with pytest.raises(OSError, match="another folder"):
+        student_labs(packaged)
+    assert sources(packaged / FIRST) == ["v1", "note"]
+    assert not (packaged / STUDENT_MARKER).exists()
