@@ -1,29 +1,39 @@
-"""Inside the kernel that executes a lab for its slides: hands over each picture as it is when all has run.
+"""Runs in the kernel that executes a lab for its slides, and collects what the ordinary outputs lack.
 
-When a cell shows a picture, nothing has happened yet; what comes later is in the picture's history, which the
-slides step through. So the pictures are asked for once more at the end.
+A question also needs its answer. A live diagram keeps changing after its cell has run, so it is collected at the end.
 """
 
 import os
 from collections.abc import Sequence
 from importlib import import_module
 from pathlib import Path
+from typing import Any
 
+from IPython.core.getipython import get_ipython
 from IPython.display import display
 from ipywidgets.widgets.widget import _instances
 
-__all__ = ["MIME", "begin", "hand_over"]
+from kubedev.lab.teaching.question import AskedQuestion
+
+__all__ = ["ANSWER_MIME", "MIME", "begin", "hand_over"]
 
 MIME = "application/vnd.kubedev.pictures+json"
+ANSWER_MIME = "application/vnd.kubedev.answer+html"
 
 
 def begin() -> None:
-    """Neither take nor leave anybody's predictions; show what is though nobody predicted, and draw no controls."""
+    """Ignore saved answers and don't save any, reveal the answers to questions, and leave out live controls."""
+    shell: Any = get_ipython()
+    shell.display_formatter.mimebundle_formatter.for_type(AskedQuestion, _with_answer)
     import_module("kubedev.lab.panel").CONTROLS = False  # type: ignore[attr-defined]
     import_module("kubedev.lab.progress_file").FILE = Path(os.devnull)  # type: ignore[attr-defined]
     # `kubedev.lab.explore` and `kubedev.lab.predict` are the names of functions, too
     import_module("kubedev.lab.explore").RECORDS = True  # type: ignore[attr-defined]
     import_module("kubedev.lab.predict").REVEAL = True  # type: ignore[attr-defined]
+
+
+def _with_answer(question: AskedQuestion) -> dict[str, str]:
+    return {"text/html": question.html(), ANSWER_MIME: question.html(reveal=True)}
 
 
 def hand_over(models: Sequence[str]) -> None:

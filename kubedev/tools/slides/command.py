@@ -16,7 +16,7 @@ from kubedev.console import Parser, describe_error, escape_control_chars
 from kubedev.lab.slide_capture import MIME
 from kubedev.tools.course_outline import outlined
 from kubedev.tools.jupyter.kernels import end_at_signals
-from kubedev.tools.lab import own_labs
+from kubedev.tools.lab_copies import own_labs
 from kubedev.tools.notebooks import (
     BadNotebookError,
     UnknownLabError,
@@ -38,8 +38,8 @@ __all__ = ["BrokenLabError", "main", "make", "record"]
 WIDGET = "application/vnd.jupyter.widget-view+json"
 BEGIN = """from kubedev.views import style as _style
 _style.WIDTH = 720  # before any picture is known: drawn for slides, which show them 1240 wide
-from kubedev.lab import recording as _recording
-_recording.begin()"""
+from kubedev.lab import slide_capture as _slide_capture
+_slide_capture.begin()"""
 
 
 class BrokenLabError(Exception):
@@ -54,7 +54,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         "labs", nargs="*", metavar="LAB", help="a number, a name or a path (default: all labs)"
     )
     parser.add_argument(
-        "--pdf", action="store_true", help="a handout besides: a page a slide (needs chromium)"
+        "--pdf", action="store_true", help="also print a PDF with one page per slide (needs Chromium)"
     )
     code = parser.add_mutually_exclusive_group()
     code.add_argument(
@@ -62,17 +62,17 @@ def main(argv: Sequence[str] | None = None) -> int:
         action="store_const",
         const="all",
         default="read",
-        help="all code, not only what is to be read",
+        help="show every code cell, including those that only display a diagram",
     )
     code.add_argument("--no-code", action="store_const", const="none", dest="code", help="no code at all")
     parser.add_argument(
         "--mine",
         action="store_true",
-        help="from the labs as you left them, not as they came; a path always is",
+        help="use your edited labs instead of the originals",
     )
     parser.add_argument("--out", type=Path, default=Path("slides"), metavar="DIR", help="default: slides")
     options = parser.parse_args(argv)
-    folder = own_labs() if options.mine else packaged_labs_dir()
+    folder = own_labs(upgrade=False) if options.mine else packaged_labs_dir()
     try:
         notebooks = [find(lab, folder) for lab in options.labs] or all_labs(folder)
         options.out.mkdir(parents=True, exist_ok=True)
@@ -87,9 +87,12 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _make_one(notebook: Path, options: argparse.Namespace, console: Console) -> int:
+    mine = (
+        options.mine or notebook.parent != packaged_labs_dir()
+    )  # a path outside the course is used as it is
     try:
         with console.status(escape(escape_control_chars(notebook.stem))):
-            made = [make(notebook, options.out, options.code, mine=options.mine)]
+            made = [make(notebook, options.out, options.code, mine=mine)]
             made += [print_pdf(made[0])] if options.pdf else []
     except (BrokenLabError, BadNotebookError, NoSuchKernel, RuntimeError, OSError) as error:
         lab, why = (
@@ -129,7 +132,7 @@ def record(notebook: Path, document: NotebookNode | None = None) -> tuple[Notebo
         _run(client, BEGIN)
         for index, cell in enumerate(document.cells):
             _execute(client, cell, index)
-        outputs = _run(client, f"_recording.hand_over({_models(document)!r})")
+        outputs = _run(client, f"_slide_capture.hand_over({_models(document)!r})")
     return document, next(dict(output.data[MIME]) for output in outputs if MIME in output.get("data", {}))
 
 

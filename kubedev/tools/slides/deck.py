@@ -18,6 +18,7 @@ from nbconvert.filters import Highlight2HTML, ansi2html, markdown2html
 from nbformat import NotebookNode
 
 from kubedev.console import read_bytes
+from kubedev.lab.slide_capture import ANSWER_MIME
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import unpacked
 from kubedev.views.widgets.page import page_script, page_sheet
@@ -32,6 +33,8 @@ _ASSETS = Path(__file__).with_name("reveal")
 _REVEAL_ON_PAPER = re.compile(r"@media print\{(?:[^{}]+\{[^{}]*\})*\}")  # deck.css prints
 # How long a lab takes to work through, and where to read on.
 _FOR_READERS = re.compile(r"^\*\d+ minutes\.[^*]*\* ?|^## Go sources.*", re.M | re.S)
+_CARD = re.compile(r'<div class="kdl[^"]*" data-kubedev="([\w-]+)"')
+_KUBECTL = re.compile(r"^\s*%%?kubectl\b", re.M)
 _WIDGET = "application/vnd.jupyter.widget-view+json"
 _CHART = "application/vnd.plotly.v1+json"
 _PAGE = """<!DOCTYPE html>
@@ -70,7 +73,10 @@ def deck_html(
     return _PAGE.format(
         title=escape(_title(notebook)),
         minutes=minutes,
-        styles=_REVEAL_ON_PAPER.sub("", _asset("reveal.css")) + page_sheet() + _asset("deck.css"),
+        styles=_REVEAL_ON_PAPER.sub("", _asset("reveal.css"))
+        + page_sheet()
+        + _asset("deck.css")
+        + _asset("cards.css"),
         sections=sections,
         scripts="".join(_scripts(charts='class="block chart' in sections)),
         back=ui_text("deck.back"),
@@ -90,7 +96,7 @@ def _scripts(*, charts: bool) -> Iterator[str]:
         sources.append(get_plotlyjs())
     for source in sources:
         yield "<script>" + source.replace("</script", "<\\/script") + "</script>"
-    for source in (page_script(), _asset("deck.js") + _asset("show.js")):
+    for source in (page_script(), _asset("cards.js") + _asset("deck.js") + _asset("show.js")):
         yield f'<script type="module">{source}</script>'
 
 
@@ -147,16 +153,25 @@ def _blocks(cell: NotebookNode, fragment: bool, source: _Source) -> Iterator[str
         return
     if cell.cell_type != "code":
         return
-    shown = [found for output in _joined(cell.outputs) if (found := _output(output, source.pictures))]
+    shown = [found for output in _joined(cell.outputs) for found in _outputs(output, source.pictures)]
+    # Manifests, kubectl's columns and an exercise's function are set smaller rather than wrapped or split.
+    is_listing = _KUBECTL.search(cell.source) or any(kind == "card check" for kind, _ in shown)
+    listing = " listing" if is_listing else ""
     if _has_code(cell, {kind for kind, _ in shown}, source.code):
-        highlight = Highlight2HTML(pygments_lexer="python3")  # type: ignore[no-untyped-call]
-        yield block("code", highlight(cell.source))
+        yield block(f"code{listing}", _highlighted(cell.source))
     for kind, html in shown:
-        if kind != "check" or source.code == "all":
-            yield block(kind, html)
+        if kind not in ("check", "card check") or source.code == "all":
+            yield block(kind + listing if kind == "output" else kind, html)
 
 
-_LOOKED_AT = {"picture", "chart", "image", "question", "check"}
+def _highlighted(source: str) -> str:
+    lexer = (
+        "yaml" if source.startswith("%%kubectl") else "text" if source.startswith("%kubectl") else "python3"
+    )
+    return str(Highlight2HTML(pygments_lexer=lexer)(source, language=lexer))  # type: ignore[no-untyped-call]
+
+
+_LOOKED_AT = {"card", "picture", "chart", "image", "question", "check"}
 """Outputs that are not understood from the code before them."""
 
 
@@ -164,6 +179,8 @@ def _has_code(cell: NotebookNode, shown: set[str], code: Code) -> bool:
     lines = [line for line in cell.source.splitlines() if line.strip() and not line.startswith("#")]
     if code == "none" or not cell.source.strip() or cell.metadata.get("jupyter", {}).get("source_hidden"):
         return False
+    if re.search(r"^(def|class) ", cell.source, re.M) and "card check" in shown:
+        return True  # the exercise itself
     return code == "all" or (bool(lines) and not any(kind.split()[0] in _LOOKED_AT for kind in shown))
 
 
@@ -190,6 +207,14 @@ def _image(path: Path) -> str:
     return f"data:{kind};base64,{base64.b64encode(read_bytes(path)).decode()}"
 
 
+def _outputs(output: NotebookNode, pictures: Mapping[str, str]) -> Iterator[tuple[str, str]]:
+    """Yield the kind and HTML of an output. A question is followed by its answer."""
+    if found := _output(output, pictures):
+        yield found
+    if answer := output.get("data", {}).get(ANSWER_MIME):
+        yield "card answer", answer
+
+
 def _output(output: NotebookNode, pictures: Mapping[str, str]) -> tuple[str, str] | None:
     """The kind and HTML of an output, from the richest of its formats that a page alone can show."""
     if output.output_type == "stream":
@@ -201,6 +226,8 @@ def _output(output: NotebookNode, pictures: Mapping[str, str]) -> tuple[str, str
     now = pictures.get(data.get(_WIDGET, {}).get("model_id", ""), html)
     if "data-kubedev-frames" in html:
         return "picture", _bare(now)
+    if card := _CARD.match(now):
+        return f"card {'prompt' if card[1] == 'question' else card[1]}", now
     if "data-kubedev-question" in now:
         return ("question answered" if "kubedev-gap" in html else "question"), now
     if "kubedev-check" in html:

@@ -91,7 +91,7 @@ def test_a_widget_without_a_picture_is_left_out() -> None:
     assert "Button" not in slides_of(cell("code", "x", "slide", (data,)))
 
 
-def test_t5_what_a_cell_prints_piece_by_piece_is_one_text() -> None:
+def test_what_a_cell_prints_piece_by_piece_is_one_text() -> None:
     made = cell("code", "print(1)", "slide")
     made.outputs = [nbformat.v4.new_output("stream", name="stdout", text=f"{n}\n") for n in range(3)]
     html = slides_of(made)
@@ -99,7 +99,7 @@ def test_t5_what_a_cell_prints_piece_by_piece_is_one_text() -> None:
     assert "<pre>0\n1\n2</pre>" in html
 
 
-def test_t5_a_text_for_the_room_stands_in_place_of_the_readers_and_sources_are_left_out() -> None:
+def test_a_text_for_the_room_stands_in_place_of_the_readers_and_sources_are_left_out() -> None:
     seen = cell("markdown", "Click a device.", "slide")
     seen.metadata["kubedev"] = {"room": "Watch *d0*."}
     html = slides_of(seen, cell("markdown", "## Where it bites\n\nHere.\n\n## Go sources\n\n`manager.go`"))
@@ -110,7 +110,7 @@ def test_t5_a_text_for_the_room_stands_in_place_of_the_readers_and_sources_are_l
 
 
 @pytest.mark.parametrize(("code", "texts"), [("read", ["print"]), ("all", ["print", "draw"]), ("none", [])])
-def test_t3_code_that_is_not_to_be_read_is_left_out(code: Code, texts: list[str]) -> None:
+def test_code_that_is_not_to_be_read_is_left_out(code: Code, texts: list[str]) -> None:
     shown = [
         cell("code", "draw(1)", "slide", ({"image/png": PIXEL},)),
         cell("code", "print(1)", "slide", ({"text/plain": "1"},)),
@@ -121,9 +121,7 @@ def test_t3_code_that_is_not_to_be_read_is_left_out(code: Code, texts: list[str]
     ] == texts
 
 
-def test_t6_slides_are_made_from_the_labs_as_they_came(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_slides_are_made_from_the_labs_as_they_came(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     labs = tmp_path / "labs"
     labs.mkdir()
     (labs / "00-a.ipynb").write_text("as it came")

@@ -11,12 +11,16 @@ const LONG_WORD = /\S{14}/;
 const LETTERS = 60; // of a sentence, that surely fit on a line
 const STATEMENT = 420; // a slide of words that is lower than this is set larger
 const TEXT_SIZES = [28, 24]; // of code and of what it prints; no text is smaller
+const LISTING_SIZES = [26, 24, 22, 20, 18, 16]; // of manifests and kubectl's output
+const SPLIT_LISTING_SIZE = 20; // the largest size for a listing that needs several slides anyway
 const INDENT = 26; // of outputs
 const POWERS = { size: 34 }; // an exponent is set at 0.7 of it
 const TABLE_SIZES = [28, 26, 24];
 const CHOICE_SIZES = [36, 32, 28, 24];
+const LEAST_SHRINK = 0.55; // next to cards, a tall live diagram shrinks to their text size instead of scrolling
 const INK = "#1b1f24"; // a chart is drawn for a light ground; where the page is dark, a filter turns it round
 
+const hasCards = document.querySelector(".block.card") !== null;
 const workshop = document.createElement("div");
 workshop.className = "workshop";
 document.body.append(workshop);
@@ -38,7 +42,7 @@ function newPage() {
 const fits = (page) => page.offsetHeight <= HEIGHT;
 const isHeading = (node) => /^H[1-3]$/.test(node?.firstElementChild?.tagName);
 const isList = (node) => node.querySelector(":scope > :is(ul, ol, table)");
-const isWhole = (block) => block.matches(".picture, .chart, .image, .question");
+const isWhole = (block) => block.matches(".picture, .chart, .image, .question, .card");
 
 /** Prose as one block for each heading, paragraph, list or table. */
 function torn(block) {
@@ -64,10 +68,14 @@ function pagesOf(blocks) {
     const block = waiting.shift();
     if (isWhole(block) && page.children.length) turn();
     page.append(block);
-    if (block.matches(".code")) fitText(block, TEXT_SIZES);
-    if (block.matches(".output")) fitText(block, TEXT_SIZES);
+    if (block.matches(".listing")) fitListing(block, waiting, page);
+    else if (block.matches(".code, .output")) fitText(block, TEXT_SIZES);
     fitTable(block);
-    if (isWhole(block)) {
+    if (block.matches(".card")) {
+      page.classList.add("carded");
+      if (!block.dataset.scale) waiting.unshift(...layOutCard(block));
+      turn();
+    } else if (isWhole(block)) {
       page.classList.add(block.matches(".picture") ? "full" : block.matches(".question") ? "asks" : "wide");
       if (block.matches(".question")) fitQuestion(block, page);
       const rest = block.matches(".picture") && trimPicture(block);
@@ -113,7 +121,7 @@ function cut(block, page) {
     if (list.matches("ol")) other.start = (list.start || 1) + list.children.length;
     return other.children.length ? rest : null;
   }
-  const lines = pre.textContent.split("\n");
+  const lines = pre.textContent.trimEnd().split("\n");
   let count = lines.length;
   while (!fits(page) && count > 1) pre.textContent = lines.slice(0, --count).join("\n");
   rest.querySelector("pre").textContent = lines.slice(count).join("\n");
@@ -133,9 +141,32 @@ function fitText(block, sizes) {
   pre.style.fontSize = "";
 }
 
+/** Size all listings of a cell alike, so that they share one slide if possible, and wrap lines only as a last resort. */
+function fitListing(block, waiting, page) {
+  if (block.dataset.size) return;
+  const others = waiting.filter((other) => other.dataset.cell === block.dataset.cell && other.matches(".listing"));
+  const blocks = [block, ...others];
+  page.append(...others);
+  const apply = (each, size, wrap) => {
+    each.dataset.size = size;
+    each.style.setProperty("--size", `${size}px`);
+    each.classList.toggle("wrapped", wrap);
+  };
+  const tooWide = (each) => [...each.querySelectorAll("pre")].some((pre) => pre.scrollWidth > pre.clientWidth);
+  const limit = (largest) => {
+    for (const each of blocks) {
+      const size = LISTING_SIZES.find((size) => size <= largest && (apply(each, size, false), !tooWide(each)));
+      if (!size) apply(each, Math.min(largest, LISTING_SIZES.at(-2)), true);
+    }
+    return blocks.at(-1).offsetTop + blocks.at(-1).offsetHeight - block.offsetTop <= HEIGHT - 2 * TOP - 10;
+  };
+  if (!LISTING_SIZES.some(limit)) limit(SPLIT_LISTING_SIZE);
+  for (const other of others) other.remove();
+}
+
 /** The largest size at which no cell of a table is broken, or else cells are broken at the second largest. */
 function fitTable(block) {
-  const table = block.querySelector("table:not(.kubedev table)");
+  const table = block.querySelector("table:not(.kubedev table, .kdl table)");
   if (!table) return;
   table.style.width = "max-content";
   const size = TABLE_SIZES.find((size) => {
@@ -184,6 +215,11 @@ function trimPicture(block) {
   block.style.setProperty("--band", `${band}px`);
   block.classList.toggle("tight", height + block.querySelector(".kd-title").offsetHeight > room);
   if (height <= room) return null;
+  if (hasCards && room / height >= LEAST_SHRINK) {
+    block.classList.add("shrunk");
+    block.style.setProperty("--shrunk-width", `${Math.floor((PICTURE_WIDTH * room) / height)}px`);
+    return null;
+  }
   if (steps.hidden) return cutPicture(block, scene, svg, room);
   scene.style.cssText = `height: ${room}px; overflow: clip`;
   scene.dataset.room = room;
@@ -242,7 +278,7 @@ function drawChart(block) {
 
 /** Where a slide without a heading of its own belongs. */
 function label(page, where) {
-  if (!where || page.matches(".full, .asks") || isHeading(page.firstElementChild)) return;
+  if (!where || page.matches(".full, .asks, .carded") || isHeading(page.firstElementChild)) return;
   const bold = element("b", "");
   bold.textContent = where;
   page.prepend(element("p", "where", bold));
@@ -250,7 +286,7 @@ function label(page, where) {
 
 /** Few words are set larger, and what has no heading stands a little above the middle. */
 function place(page) {
-  if (page.matches(".full, .wide")) return;
+  if (page.matches(".full, .wide, .carded")) return;
   if (page.querySelector("h1")) page.classList.add("title");
   else if ([...page.children].every((block) => block.matches(".prose")) && page.offsetHeight < STATEMENT)
     page.classList.add("statement");
