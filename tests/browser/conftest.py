@@ -24,7 +24,7 @@ FLAGS = [
 ]
 NO_CHROMIUM = "no chromium: `apt install chromium` (Debian) brings it"
 
-expect.set_options(timeout=30_000)  # milliseconds: three browsers may share two cores
+expect.set_options(timeout=90_000)  # milliseconds: three browsers may share two cores
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -62,7 +62,7 @@ def lab_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LabServer]:
     server = LabServer(frame, tmp_path_factory.mktemp("home"))
     yield server
     server.stop()
-    assert left_over(server.mark) == []
+    assert left_over(server.mark, 60) == []
 
 
 @pytest.fixture

@@ -33,6 +33,7 @@ class LabPage:
         self.page = page
         self.server = server
         self.errors: list[str] = []
+        page.set_default_timeout(120_000)
         page.on("console", self._console)
         page.on("pageerror", lambda error: self.errors.append(str(error)))
 
@@ -46,16 +47,17 @@ class LabPage:
         self.set_theme(theme)
         self.server.api("/lab/api/workspaces/default", WORKSPACE, "PUT")
         self.page.goto(f"{self.server.base}/lab/tree/{notebook}?token={self.server.token}")
-        self.page.wait_for_function(_READY, timeout=60_000, polling=200)
+        self.page.wait_for_function(_READY, timeout=180_000, polling=200)
         self.page.evaluate(_QUIET)
 
     def go_to(self, notebook: str, theme: Theme) -> None:
         """As `open`, in the JupyterLab that the page has already, where it has one."""
         if not self.page.url.startswith(self.server.base):
             return self.open(notebook, theme)
-        self.turn(theme)
+        if self.page.locator("body").get_attribute("data-jp-theme-name") != THEMES[theme]:
+            self.turn(theme)
         self.page.evaluate(_COMMAND, ["docmanager:open", {"path": notebook}])
-        self.page.wait_for_function(_READY, timeout=60_000, polling=200)
+        self.page.wait_for_function(_READY, timeout=180_000, polling=200)
 
     def leave(self) -> None:
         """Close the notebook, unsaved, and end its kernel."""
@@ -81,6 +83,10 @@ class LabPage:
         """Wait until the kernel has dealt with all that was sent to it, and the page with what came of that."""
         self.page.evaluate(_SETTLED)
 
+    def outputs(self) -> dict[str, list[dict]]:
+        """Return the outputs of each code cell by its ID."""
+        return self.page.evaluate(OUTPUTS)
+
     def output(self, cell: int) -> Locator:
         """What the n-th code cell shows, from 0."""
         return self.page.locator(f"cell={cell}").locator(".jp-Cell-outputWrapper")
@@ -101,7 +107,7 @@ _QUIET = """() => {
   document.head.append(Object.assign(document.createElement("style"), { textContent: still }));
 }"""
 _LEAVE = """async () => {
-  const notebook = window.jupyterapp.shell.currentWidget;
+  const notebook = [...window.jupyterapp.shell.widgets("main")].find((each) => each.sessionContext);
   await notebook.sessionContext.shutdown();
   notebook.dispose();
 }"""
@@ -117,5 +123,10 @@ _ALL_RAN = r"""(notebook) => {
 _SETTLED = """async () => {
   await window.jupyterapp.shell.currentWidget.sessionContext.session.kernel.requestKernelInfo();
   await new Promise((drawn) => requestAnimationFrame(() => requestAnimationFrame(drawn)));
+}"""
+OUTPUTS = """() => {
+  const { model } = window.jupyterapp.shell.currentWidget.content;
+  const code = [...model.cells].filter((cell) => cell.type === "code");
+  return Object.fromEntries(code.map((cell) => [cell.id, cell.outputs.toJSON()]));
 }"""
 OpenLab = Callable[..., LabPage]

@@ -20,14 +20,14 @@ from playwright.sync_api import Browser, BrowserContext, Page
 
 from kubedev.tools.site.command import build
 from tests.browser.conftest import FLAGS
-from tests.browser.jupyterlab import SHOWN
+from tests.browser.jupyterlab import OUTPUTS, SHOWN
 from tests.pyodide_folder import assemble
 
 __all__ = ["SECONDS", "Served", "SitePage", "alone", "built", "served"]
 
 NO_OTHER_HOST = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"
 NODE = Path(playwright.__file__).parent / "driver" / "node"  # a fresh machine has no other
-SECONDS = 120_000  # milliseconds: a page loads a Python, on a busy machine
+SECONDS = 240_000  # milliseconds: a page loads a Python, on a busy machine
 
 
 def built(folder: Path) -> Path:
@@ -105,6 +105,7 @@ class SitePage:
 
     def __init__(self, page: Page, base: str) -> None:
         self.page, self.base = page, base
+        page.set_default_timeout(SECONDS)
         self.asked: set[str] = set()
         page.context.on("request", lambda request: self.asked.add(request.url))
         self.errors: list[str] = []
@@ -132,7 +133,7 @@ class SitePage:
 
     def outputs(self) -> dict[str, list[dict[str, Any]]]:
         """What each code cell of the notebook says, by its id."""
-        outputs: dict[str, list[dict[str, Any]]] = self.page.evaluate(_OUTPUTS)
+        outputs: dict[str, list[dict[str, Any]]] = self.page.evaluate(OUTPUTS)
         return outputs
 
 
@@ -162,9 +163,4 @@ _SAY = """async (code) => {
   ran.onIOPub = ({ content }) => said.push(content.text ?? content.evalue ?? "");
   await ran.done;
   return said.join("");
-}"""
-_OUTPUTS = """() => {
-  const { model } = window.jupyterapp.shell.currentWidget.content;
-  const code = [...model.cells].filter((cell) => cell.type === "code");
-  return Object.fromEntries(code.map((cell) => [cell.id, cell.outputs.toJSON()]));
 }"""

@@ -1,24 +1,28 @@
-"""The labs in a browser alone: every lab runs from the top, and some are stepped, forked and solved."""
+"""The browser-only version: every lab runs from the top, and the reader's work is kept."""
 
+import re
 from collections.abc import Iterator
-from pathlib import Path
 
-import nbformat
 import pytest
 from playwright.sync_api import Browser, expect
 
+from kubedev.course import load_lesson
 from kubedev.views.texts import ui_text
+from tests.browser.cards import use_one_of_each, wait_for_widgets
 from tests.browser.jupyterlab import SHOWN
-from tests.browser.panel import SECONDS, CellPage
-from tests.browser.site_page import SitePage, alone, built, served
-from tests.compatibility.old_labs.exercises import answers
-from tests.conftest import ROOT
+from tests.browser.panel import CellPage
+from tests.browser.site_page import SECONDS, SitePage, alone, built, served
+from tests.notebooks.labs import (
+    LABS,
+    WITH_LESSON,
+    check_passed,
+    for_each,
+    read,
+    solved_cells,
+    wrong_outputs,
+)
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
-
-LABS = sorted((ROOT / "labs").glob("*.ipynb"))
-GOOD = ui_text("check.good")
-MISSING = ui_text("needs-wire", what="|").partition("|")
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 
 @pytest.fixture(scope="module")
@@ -32,13 +36,15 @@ def site(chromium: Browser, tmp_path_factory: pytest.TempPathFactory) -> Iterato
 
 
 def test_the_page_opens_lab_00_in_the_clean_layout(site: SitePage) -> None:
-    expect(site.page.locator(f"{SHOWN} h1").first).to_contain_text("00 One pod, one GPU")
+    expect(site.page.locator(f"{SHOWN} h1").first).to_contain_text(
+        read(LABS[0]).cells[0].source.splitlines()[0].removeprefix("# ")
+    )
     expect(site.page.locator("#jp-left-stack")).to_be_hidden()
     expect(site.page.locator("#jp-right-stack")).to_be_hidden()
 
 
-COMPILED = """import json, os, IPython, kubedev.lab.panel as panel
-print(json.__file__.endswith(".pyc"), os.path.exists(IPython.__cached__), os.path.exists(panel.__cached__))"""
+COMPILED = """import json, os, IPython, kubedev.lab.cluster as cluster
+print(json.__file__.endswith(".pyc"), os.path.exists(IPython.__cached__), os.path.exists(cluster.__cached__))"""
 
 
 def test_what_a_page_starts_with_comes_compiled(site: SitePage) -> None:
@@ -53,103 +59,64 @@ def test_a_link_leads_to_all_labs(site: SitePage) -> None:
     site.page.wait_for_function("window.jupyterapp.shell.currentWidget?.sessionContext")
 
 
-def said(outputs: list[dict[str, object]]) -> str:
-    return "".join(str(output["text"]) for output in outputs if output["output_type"] == "stream")
-
-
-def run(site: SitePage, lab: Path) -> None:
-    """Run a lab from the top: no cell fails, only what is tagged says that something is missing, no note is empty."""
+@for_each(LABS)
+def test_a_lab_runs_from_the_top(site: SitePage, lab) -> None:
+    site.errors.clear()
     site.open(lab.name)
     site.run_all()
-    outputs = site.outputs()
-    failed = {id_: each for id_, outs in outputs.items() for each in outs if each["output_type"] == "error"}
-    assert failed == {}
-    for cell in nbformat.read(lab, as_version=4).cells:
-        if cell.cell_type == "code":
-            words = said(outputs[cell.id]).strip()
-            lacks = words.startswith(MISSING[0]) and words.endswith(MISSING[2])
-            assert lacks == ("needs-wire" in cell.metadata.get("tags", ())), (cell.id, words)
-    assert "" not in site.page.locator(f"{SHOWN} .kd-callout:visible").all_inner_texts()
+    assert wrong_outputs(read(lab).cells, site.outputs(), sockets=False) == {}
     assert site.errors == []
+    if lab in WITH_LESSON:
+        wait_for_widgets(site.page)
+        use_one_of_each(site.page, load_lesson(lab.name[:2]))
 
 
-DONE_HERE = ("00", "05", "10")
-
-
-@pytest.mark.parametrize(
-    "lab", [lab for lab in LABS if lab.name[:2] not in DONE_HERE], ids=lambda lab: lab.stem
-)
-def test_a_lab_runs_from_the_top(site: SitePage, lab: Path) -> None:
-    run(site, lab)
-
-
-def done_by_hand(site: SitePage, lab: str) -> CellPage:
-    """A lab of which all cells were run."""
-    (notebook,) = (each for each in LABS if each.name.startswith(lab))
-    run(site, notebook)
-    return CellPage(site.page, notebook)
-
-
-def test_lab_00_is_solved_stepped_and_forked_with_its_buttons(site: SitePage) -> None:
-    cells = done_by_hand(site, "00")
-    cells.run("exercise-scene")
-    panel = cells.panel("exercise-scene")
-    expect(panel.mode).to_contain_text("in memory", timeout=SECONDS)
-    panel.device("d0").click()
-    panel.device("d1").click()
-    expect(panel.holds("web")).to_contain_text("holds d1, d2", timeout=SECONDS)
-    expect(cells.run("exercise-check")).to_contain_text(GOOD)
-    last = panel.slider.input_value()
-    panel.press("Step back")
-    expect(panel.mode).to_contain_text(f"{int(last) - 1} of {last}")
-    panel.device("d0").click()
-    expect(panel.mode).to_contain_text("fork", timeout=SECONDS)
-    panel.press("start over")
-    expect(panel.status).to_have_text("capacity 3, allocatable 1", timeout=SECONDS)
-
-
-STEPS = """lab.back()
-print(lab.mode)
-lab.kill_plugin({resource!r})
-print(lab.mode)
-lab.back_to_live()
-print(lab.mode)"""
-
-
-@pytest.mark.parametrize(
-    ("lab", "resource", "exercises"),
-    [
-        ("05", "example.com/gpu", ("one", "two", "three", "four")),
-        ("10", "nvidia.com/gpu", ("one", "two", "three")),
-    ],
-)
-def test_a_lab_is_stepped_forked_and_solved(
-    site: SitePage, lab: str, resource: str, exercises: tuple[str, ...]
-) -> None:
-    cells = done_by_hand(site, lab)
-    assert site.say(STEPS.format(resource=resource)) == ["replay", "fork", "live"]
-    for exercise, answer in zip(exercises, answers(lab), strict=True):
-        expect(cells.output(f"{exercise}-check").locator("details").first, exercise).to_be_visible()  # help
-        cells.run(f"{exercise}-scene")
-        cells.write(f"{exercise}-yours", answer)
-        cells.run(f"{exercise}-yours")
-        expect(cells.run(f"{exercise}-check"), exercise).to_contain_text(GOOD, timeout=SECONDS)
-
-
-def test_a_check_leaves_the_notebook_as_it_was_saved_and_a_reload_says_what_to_do(site: SitePage) -> None:
-    site.open(LABS[0].name)
-    cells = CellPage(site.page, LABS[0])
-    for cell_id in ("imports-see", "exercise-scene"):
-        cells.run(cell_id)
+def test_exercises_are_solved_and_a_reload_says_what_to_do(site: SitePage) -> None:
+    lab = WITH_LESSON[0]
+    site.open(lab.name)
+    cells, solutions = CellPage(site.page, lab), solved_cells(lab)
+    for cell, source in solutions.items():
+        cells.write(cell, source)
     site.page.evaluate("window.jupyterapp.shell.currentWidget.context.save()")
-    saved = site.page.evaluate(WRITTEN, LABS[0].name)
-    expect(cells.run("exercise-check")).to_contain_text(ui_text("help.answer"))
-    assert site.page.evaluate(WRITTEN, LABS[0].name) == saved, "the next save would be a conflict"
-    site.start()
-    waiting = cells.output("imports-see").get_by_text("Loading widget")
+    saved = site.page.evaluate(WRITTEN, lab.name)
+    site.run_all()
+    assert solutions
+    assert [cell for cell in solutions if not check_passed(site.outputs()[cell])] == []
+    assert site.page.evaluate(WRITTEN, lab.name) == saved, "the next save would be a conflict"
+    site.page.evaluate("window.jupyterapp.shell.currentWidget.context.save()")
+    site.start(f"lab/index.html?path={lab.name}")
+    waiting = site.page.locator(SHOWN).get_by_text("Loading widget").first
     assert ui_text("site.waits") in waiting.evaluate(
         "(widget) => getComputedStyle(widget, '::after').content"
     )
+
+
+OWN_MANIFEST = """%%kubectl apply -f -
+apiVersion: v1
+kind: Pod
+metadata:
+  name: mine
+spec:
+  containers:
+    - name: main
+      image: example.com/mine:1
+"""
+
+
+def test_kubectl_applies_the_readers_own_manifest(site: SitePage) -> None:
+    site.open(LABS[0].name)
+    site.say("%load_ext kubedev\nfrom kubedev import Cluster\ncluster = Cluster(nodes=1)")
+    assert site.say(OWN_MANIFEST) == ["pod/mine created"]
+    assert site.say("%kubectl get pods")[1].split()[:3] == ["mine", "1/1", "Running"]
+
+
+def test_linked_source_files_are_part_of_the_site(site: SitePage) -> None:
+    linked = {
+        name for lab in LABS for name in re.findall(r"\]\(\.\./(kubedev/core/\w+\.py)", lab.read_text())
+    }
+    assert linked
+    for name in linked:
+        assert site.page.evaluate(WRITTEN, name), name
 
 
 WRITTEN = "async (path) => (await window.jupyterapp.serviceManager.contents.get(path)).last_modified"
@@ -159,7 +126,7 @@ def test_what_a_reader_changes_is_kept_in_the_browser_until_it_is_reset(site: Si
     title = site.page.locator(f"{SHOWN} .jp-CodeCell .cm-line").first
     notebook = LABS[0].name
     site.open(notebook)
-    before = title.inner_text()
+    before = title.text_content()
     site.page.evaluate(WRITE_AND_SAVE, "# changed by a reader")
     site.page.goto(site.base)
     expect(title).to_have_text("# changed by a reader", timeout=SECONDS)

@@ -1,7 +1,7 @@
 """What the labs in a browser alone cost: the first picture beside the first output, cold and warm, and the bytes.
 
 Cold is a browser that was never there, warm the same one again. Both are times of one page: from its address to a
-number that its kernel prints, and to lab 00's first live picture.
+number that its kernel prints, and to lab 00's first diagram.
 """
 
 import time
@@ -36,19 +36,12 @@ def first_output(page: Page, base: str) -> float:
 
 
 def first_picture(page: Page, base: str) -> float:
-    """Seconds from the address to the first live picture."""
+    """Seconds from the address to the first diagram."""
     begun, site = time.monotonic(), SitePage(page, base)
     site.start()
-    page.evaluate(_RUN_FIRST)
-    page.locator(f"{SHOWN} .jp-OutputArea-output .kd-theatre svg").first.wait_for(timeout=SECONDS)
+    page.evaluate("() => { window.jupyterapp.commands.execute('notebook:run-all-cells'); }")
+    page.locator(f"{SHOWN} .jp-OutputArea-output svg").first.wait_for(timeout=SECONDS)
     return time.monotonic() - begun
-
-
-_RUN_FIRST = """() => {
-  const { content } = window.jupyterapp.shell.currentWidget;
-  content.activeCellIndex = content.widgets.findIndex((cell) => cell.model.type === "code");
-  window.jupyterapp.commands.execute("notebook:run-cell");
-}"""
 
 
 @pytest.mark.timeout(900)

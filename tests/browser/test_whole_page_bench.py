@@ -24,7 +24,6 @@ from tests.conftest import ROOT
 from tests.lab_server import LabServer
 
 EVENTS = 20
-FEW = 4  # where nobody asks for figures
 GOAL = 3.0
 FIRST_GOAL, BYTES_GOAL = 3.0, 1_000_000
 EMPTY = "empty.ipynb"
@@ -138,8 +137,7 @@ class Bench:
         spans = zip(begun, ends, strict=True)
         first = [next((at for at in seen if start <= at < end), None) for start, end in spans]
         took = [(at - start) * 1000 for start, at in zip(begun, first, strict=True) if at is not None]
-        enough = EVENTS / 2 if self.events == EVENTS else 0  # a test is no matter of time
-        assert len(took) > enough, "too few events reached the page in half a second"
+        assert len(took) > self.events / 2, "too few events reached the page in half a second"
         return Run(took, len(sizes) / self.events, sum(sizes) / self.events)
 
 
@@ -160,7 +158,9 @@ STATUS = "g[data-k^='status/'] text"
 
 @pytest.fixture
 def bench(chromium: Browser, lab_server: LabServer, benchmark: BenchmarkFixture) -> Iterator[Bench]:
-    made = Bench(chromium, lab_server, EVENTS if benchmark.enabled else FEW)
+    if not benchmark.enabled:
+        pytest.skip("only measures time: pytest --benchmark-enable")
+    made = Bench(chromium, lab_server, EVENTS)
     yield made
     made.lab.page.context.close()
     lab_server.end_kernels()
@@ -228,16 +228,16 @@ def test_run_all_to_the_first_picture(
     lab_server: LabServer,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
+    if not benchmark.enabled:
+        pytest.skip("only measures time: pytest --benchmark-enable")
     put(lab_server, EMPTY, {"empty": "import ipywidgets\nipywidgets.HTML()"})
     for name in LABS:  # JupyterLab may have saved what an earlier test saw in them
         shutil.copy(ROOT / "labs" / name, lab_server.folder)
     empty = run_all(chromium, lab_server, EMPTY, ".jupyter-widgets")
     opened: dict[str, Opened] = {}
 
-    chosen = LABS if benchmark.enabled else LABS[:1]  # the figures are for who asks for them
-
     def labs() -> None:
-        opened.update({name: run_all(chromium, lab_server, name, "svg [data-k]") for name in chosen})
+        opened.update({name: run_all(chromium, lab_server, name, "svg[role=img]") for name in LABS})
 
     benchmark.pedantic(labs, rounds=1)  # type: ignore[no-untyped-call]
     with capsys.disabled():

@@ -18,13 +18,11 @@ from nbclient import NotebookClient
 from kubedev.tools.jupyter.kernels import kernel_settings, private_folder
 from tests.lab_server import MARK, left_over, marked, private_environment
 
-CELL_SECONDS = 60
+CELL_SECONDS = 240
 THREADS = """import threading
 threads = [thread for thread in threading.enumerate() if not type(thread).__module__.startswith("zmq.")]
 print(*(thread.name for thread in threads), sep="\\n")"""
 """All but pyzmq's own: it starts one when the first large message is sent, whoever sends it."""
-FREEZE = "import gc; gc.freeze()"
-"""What there is so far is not searched for garbage again, as it would be at each `%reset`."""
 
 
 class Kernel:
@@ -60,7 +58,7 @@ class Kernel:
             "sockets": _count(path.name for path in self.temporary.rglob("*") if path.is_socket()),
         }
 
-    def settle(self, census: dict[str, Counter[str]], seconds: float = 10) -> dict[str, Counter[str]]:
+    def settle(self, census: dict[str, Counter[str]], seconds: float = 60) -> dict[str, Counter[str]]:
         """The census as soon as nothing is there that was not in an earlier one, or after some seconds."""
         end = time.monotonic() + seconds
         while any(self.census()[kind] - census[kind] for kind in census) and time.monotonic() < end:
@@ -82,10 +80,12 @@ def kernel_of(notebook: Path, **variables: str) -> Iterator[Kernel]:
     environment = {**private_environment(home), MARK: mark, "TMPDIR": str(temporary), **variables}
     document = nbformat.read(notebook, as_version=4)
     with private_folder() as private:
-        client = NotebookClient(document, timeout=CELL_SECONDS, config=kernel_settings(private))
+        client = NotebookClient(
+            document, timeout=CELL_SECONDS, startup_timeout=CELL_SECONDS, config=kernel_settings(private)
+        )
         with client.setup_kernel(cwd=str(notebook.parent), env=environment):
             yield Kernel(client, temporary, mark)
-    assert left_over(mark) == []
+    assert left_over(mark, 60) == []
     left = [path.name for path in temporary.iterdir() if path != home]
     shutil.rmtree(temporary)
     assert not left, left

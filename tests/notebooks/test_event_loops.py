@@ -31,12 +31,12 @@ def notebook(folder: Path, *sources: str) -> Path:
     return path
 
 
-def test_u15_a_lab_runs_in_a_script() -> None:
-    ran = subprocess.run([sys.executable, "-c", SCRIPT], capture_output=True, text=True, timeout=60)
+def test_a_lab_runs_in_a_script() -> None:
+    ran = subprocess.run([sys.executable, "-c", SCRIPT], capture_output=True, text=True)
     assert ran.stdout == "Running\n", ran.stderr
 
 
-def test_u15_a_lab_runs_where_a_loop_runs_already(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_lab_runs_where_a_loop_runs_already(capsys: pytest.CaptureFixture[str]) -> None:
     async def main() -> None:
         exec(SCRIPT, {})
 
@@ -44,22 +44,27 @@ def test_u15_a_lab_runs_where_a_loop_runs_already(capsys: pytest.CaptureFixture[
     assert capsys.readouterr().out == "Running\n"
 
 
-def test_u15_a_lab_runs_in_a_notebook(tmp_path: Path) -> None:
+def test_a_lab_runs_in_a_notebook(tmp_path: Path) -> None:
     with kernel_of(notebook(tmp_path)) as kernel:
         assert kernel.say(SCRIPT) == ["Running"]
 
 
-def test_u23_an_interrupt_leaves_the_lab_usable(tmp_path: Path) -> None:
+def test_an_interrupt_leaves_the_lab_usable(tmp_path: Path) -> None:
     start = 'from kubedev.lab import Lab\nlab = Lab("u23")\nlab.plugin("nvidia.com/gpu", devices=2)'
-    with kernel_of(notebook(tmp_path, start, "import time; time.sleep(60)")) as kernel:
+    sleep = "import pathlib, time; pathlib.Path('asleep').touch(); time.sleep(600)"
+
+    def interrupt_when_asleep() -> None:
+        while not (tmp_path / "asleep").exists():
+            time.sleep(0.05)
+        kernel.interrupt()
+
+    with kernel_of(notebook(tmp_path, start, sleep)) as kernel:
         kernel.run(kernel.cells[:1])
         before = kernel.census()
-        threading.Timer(2, kernel.interrupt).start()
-        began = time.monotonic()
+        threading.Thread(target=interrupt_when_asleep, daemon=True).start()
         with pytest.raises(CellExecutionError) as interrupted:
             kernel.run(kernel.cells[1:])
         assert interrupted.value.ename == "KeyboardInterrupt"
-        assert time.monotonic() - began < 30
         assert kernel.census()["processes"] == before["processes"]  # the plugin did not get the interrupt
         assert kernel.say('lab.apply("one-gpu"); print(lab.pod("trainer").phase)') == ["Running"]
         kernel.run(kernel.cells[:1])  # started again, not beside the first

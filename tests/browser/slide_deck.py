@@ -1,0 +1,101 @@
+"""A slide deck in a browser window without a network."""
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, Literal
+
+import nbformat
+from playwright.sync_api import Browser, BrowserContext, Page
+
+from kubedev.tools.slides.command import make
+
+SIZES = [(1280, 720), (1920, 1080)]
+
+
+class Slides:
+    """A deck in a window without a network; `requests` are the addresses it asked for, `errors` what went wrong."""
+
+    def __init__(self, context: BrowserContext, file: Path, query: str = "") -> None:
+        self.requests: list[str] = []
+        self.errors: list[str] = []
+        self.page: Page = context.new_page()
+        context.on("request", lambda request: self.requests.append(request.url))
+        self.page.on("pageerror", lambda error: self.errors.append(str(error)))
+        self.page.on("console", lambda m: self.errors.append(m.text) if m.type == "error" else None)
+        self.page.set_default_timeout(120_000)
+        self.page.goto(file.as_uri() + query)
+        self.page.locator("nav output:not(:empty)").wait_for()
+        self.count = int(self.page.locator("nav output").inner_text().split("/")[1])
+
+    def numbers(self) -> Iterator[int]:
+        """Go through all slides with the keyboard, each one with all that comes on it."""
+        for number in range(1, self.count + 1):
+            assert self.page.locator("nav output").inner_text() == f"{number} / {self.count}"
+            while self.page.evaluate(
+                "document.querySelector('section.present.page .fragment:not(.visible)') !== null"
+            ):
+                self.page.keyboard.press("ArrowRight")
+            yield number
+            self.page.keyboard.press("n")  # also where a picture has more steps
+
+    def to_picture(self) -> None:
+        """Go on to the first picture."""
+        while not self.page.locator("section.present.page .kd-steps").is_visible():
+            self.page.keyboard.press("ArrowRight")
+
+    @property
+    def number(self) -> int:
+        return int(self.page.locator("nav output").inner_text().split("/")[0])
+
+    @property
+    def at(self) -> int:
+        """The frame of the picture on show, from 0."""
+        return int(self.page.locator("section.present.page .kd-steps input").input_value())
+
+    @property
+    def sentence(self) -> str:
+        return self.page.locator("section.present.page .kd-sentence").inner_text()
+
+
+def window(
+    chromium: Browser, size: tuple[int, int] = SIZES[0], theme: Literal["light", "dark"] = "light"
+) -> BrowserContext:
+    width, height = size
+    return chromium.new_context(
+        viewport={"width": width, "height": height},
+        color_scheme=theme,
+        offline=True,
+        reduced_motion="reduce",
+    )
+
+
+def notebook(*cells: str) -> Any:
+    """A notebook of code cells, each on a slide of its own."""
+    kernel = {"name": "python3", "display_name": "Python 3 (ipykernel)", "language": "python"}
+    slide = {"slideshow": {"slide_type": "slide"}}
+    made = [nbformat.v4.new_code_cell(cell, metadata=slide) for cell in cells]
+    return nbformat.v4.new_notebook(cells=made, metadata={"kernelspec": kernel})
+
+
+def small_deck(folder: Path, *cells: str) -> Path:
+    path = folder / "small.ipynb"
+    nbformat.write(notebook(*cells), path)
+    return make(path, folder)
+
+
+# What is wrong on paper: slides that do not stand one below the other, what reaches over one, pictures at another step.
+ON_PAPER = """() => [...document.querySelectorAll('section.page')].flatMap((page, number) => {
+  const [box, at] = [page.getBoundingClientRect(), number + 1];
+  const slider = page.querySelector('.kd-steps input');
+  const over = [...page.querySelectorAll('*')].filter((node) => {
+    const own = node.getBoundingClientRect();
+    const cut = node.closest(".notes, .kd-scroll[style*='clip']:not([data-room])"); // the rest is on the next page
+    return own.height && !cut && (own.bottom > box.bottom + 1 || own.right > box.right + 1);
+  });
+  return [
+    ...(Math.abs(box.top + scrollY - 720 * number) > 1 ? [`${at} at ${box.top}`] : []),
+    ...(Math.abs(box.height - 720) > 1 ? [`${at} high ${box.height}`] : []),
+    ...(slider && slider.value !== slider.max ? [`${at} at step ${slider.value}`] : []),
+    ...over.map((node) => `${at} ${node.tagName} ${node.textContent.slice(0, 30)}`),
+  ];
+})"""

@@ -1,0 +1,88 @@
+"""What can be checked about the notebooks without running them."""
+
+import json
+import re
+from urllib.parse import unquote
+
+import nbformat
+import pytest
+
+from kubedev.course import lab_numbers, load_lesson
+from kubedev.tools.course_outline import outlined
+from kubedev.tools.notebooks import is_note, slug
+from tests.notebooks.labs import LABS, WITH_LESSON, code_cells, for_each, lesson_calls, read, tags
+
+# Common questions (Q), misconceptions (E) and changes between versions (C). An experiment answers each one.
+QUESTION_IDS = {f"{kind}{n}" for kind, count in (("Q", 14), ("E", 9), ("C", 8)) for n in range(1, count + 1)}
+
+
+@for_each(LABS)
+def test_a_notebook_is_valid_and_has_no_outputs(lab):
+    notebook = read(lab)
+    nbformat.validate(notebook)
+    assert notebook.metadata.kernelspec.name == "python3"
+    assert "widgets" not in notebook.metadata
+    assert [cell.id for cell in code_cells(notebook.cells) if cell.outputs or cell.execution_count] == []
+
+
+@for_each(LABS)
+def test_cell_ids_are_unique_and_readable(lab):
+    ids = [cell["id"] for cell in json.loads(lab.read_text("utf-8"))["cells"]]  # nbformat would repair them
+    assert len(set(ids)) == len(ids)
+    assert [each for each in ids if re.fullmatch(r"[0-9a-f]{8}(-[0-9a-f-]{27})?", each)] == []
+
+
+def links(notebook):
+    text = "\n".join(cell.source for cell in notebook.cells if cell.cell_type == "markdown")
+    text = re.sub(r"```.*?```|(?<!\[)`[^`\n]*`(?!\])", "", text, flags=re.S)
+    return re.findall(r"""(?:\]\(|\b(?:src|href)=")([^)"\s]+)""", text)
+
+
+def anchors(path):
+    cells = read(path).cells if path.suffix == ".ipynb" else []
+    text = "\n".join(cell.source for cell in cells) or path.read_text("utf-8")
+    headings = re.findall(r"^#+ +(.+)", text, re.M)
+    return {slug(name) for name in (*headings, *(f"cell-id={cell.id}" for cell in cells))}
+
+
+@for_each(WITH_LESSON)
+def test_relative_links_lead_somewhere(lab):
+    for link in links(read(lab)):
+        if not re.match(r"\w+:", link):
+            file, _, anchor = unquote(link).partition("#")
+            target = lab.parent / file if file else lab
+            assert target.exists(), link
+            if anchor and target.suffix in (".md", ".ipynb"):
+                assert slug(anchor) in anchors(target), link
+
+
+@for_each(WITH_LESSON)
+def test_metadata_agrees_with_the_introduction(lab):
+    notebook = read(lab)
+    outline = outlined(lab.stem, notebook)
+    assert re.search(rf"\b{outline.minutes} minutes", notebook.cells[0].source)
+    assert outline.summary
+    assert set(outline.prerequisites) <= {other.name[:2] for other in LABS if other.name < lab.name}
+    assert any(map(is_note, notebook.cells))
+
+
+@for_each(WITH_LESSON)
+def test_a_notebook_uses_exactly_the_parts_of_its_lesson(lab):
+    lesson, calls = load_lesson(lab.name[:2]), lesson_calls(lab)
+    registered = {
+        "tour": {*lesson.tours},
+        "ask": {*lesson.questions},
+        "explore": {*lesson.explorers, *lesson.scenarios},
+        "check": {*lesson.exercises, *lesson.scenarios},
+    }
+    assert {verb: {call.name for call in calls if call.verb == verb} for verb in registered} == registered
+
+
+def test_every_course_module_has_one_notebook():
+    assert [lab.name[:2] for lab in WITH_LESSON] == lab_numbers()
+
+
+@pytest.mark.skipif(WITH_LESSON != LABS, reason="labs without a course module don't tag their experiments")
+def test_every_known_question_has_an_experiment():
+    all_tags = {tag for lab in LABS for cell in code_cells(read(lab).cells) for tag in tags(cell)}
+    assert {tag.removeprefix("question:") for tag in all_tags if tag.startswith("question:")} == QUESTION_IDS
