@@ -65,6 +65,11 @@ def test_all_four_verbs_work_in_jupyterlab(open_lab, lab_server):
     step_through_tour(page, lab.output(1))
     expect(lab.output(1).locator(".kdl")).to_have_css("color-scheme", "dark")
     answer_wrongly(page, lab.output(2))
+    page.keyboard.press("Shift+Enter")  # this runs the question's cell again, which must not lose the answer
+    expect(page.locator("cell=2").locator(".jp-InputPrompt")).to_have_text(f"[{len(CELLS) + 1}]:")
+    expect(lab.output(2).get_by_text("You counted every GPU")).to_be_visible()
+    lab.output(2).get_by_role("button", name="Try again").click()
+    answer_wrongly(page, lab.output(2))
 
     health = lab.output(3)
     health.get_by_role("button", name="d1", exact=True).click()

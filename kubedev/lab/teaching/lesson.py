@@ -41,6 +41,7 @@ class Lesson:
         self.explorers: dict[str, ExplorerSpec] = {}
         self.exercises: dict[str, Callable[[], Exercise]] = {}
         self.scenarios: dict[str, Callable[[], Scenario]] = {}
+        self._asked: dict[str, AskedQuestion] = {}
         self._started: WeakKeyDictionary[Any, tuple[str, list[bool]]] = WeakKeyDictionary()
 
     def add_tour(self, name: str = "main") -> _Decorator[Iterable[Step]]:
@@ -82,7 +83,7 @@ class Lesson:
     def ask(self, name: str) -> AskedQuestion:
         """Show a question. The explanation appears after you answer."""
         question = self._find("question", name, self.questions)()
-        return AskedQuestion(f"{self.number}:ask:{name}", question)
+        return self._asked.setdefault(name, AskedQuestion(f"{self.number}:ask:{name}", question))
 
     def explore(self, name: str, /, **values: Any) -> Any:
         """Show a diagram with controls or a chart, or return a new cluster to experiment with.

@@ -6,7 +6,7 @@ from html import escape
 from typing import TYPE_CHECKING, Any
 
 from kubedev.lab import progress_file
-from kubedev.views.drawing import Diagram, text_width
+from kubedev.views.drawing import WIDTH, Diagram, text_width
 from kubedev.views.drawing.card import heading_html
 from kubedev.views.drawing.markup import block_html, inline_html, plain
 from kubedev.views.lesson.page import lesson_card
@@ -71,11 +71,16 @@ class Question:
 
 
 class AskedQuestion:
-    """A question in a notebook. It saves the reader's answers under `key`."""
+    """A question in a notebook. It saves the reader's answers under `key`.
+
+    It stays answered when it is displayed again. Clicking a choice selects the cell, so the reader's next
+    Shift+Enter runs that cell a second time.
+    """
 
     def __init__(self, key: str, question: Question) -> None:
         self.key = key
         self.question = question
+        self._chosen: int | None = None
         self._widget: CardWidget | None = None
 
     def answer(self, label: str) -> str:
@@ -88,53 +93,18 @@ class AskedQuestion:
         right = choice is question.correct
         progress_file.answered(self.key, {"answer": choice.label})
         progress_file.predicted(self.key, right)
+        self._chosen = question.choices.index(choice)
+        if self._widget is not None:
+            self._widget.html = self._answered_html()
         verdict = "Correct." if right else f"Correct answer: {question.correct.label}"
         return plain("\n".join(filter(None, (verdict, choice.feedback, question.explanation))))
 
     def html(self, *, reveal: bool = False) -> str:
-        """Return the question's card. With `reveal`, it already shows the correct answer, as on an answer slide."""
-        question = self.question
+        """Return the unanswered card. With `reveal`, it shows the correct answer instead, as on an answer slide."""
+        return _Card(self.question, answered=reveal).html(interactive=not reveal)
 
-        def when(moment: str | int, content: str, style: str = "") -> str:
-            visible = moment == ("after" if reveal else "before")
-            return f'<div class="{style}" data-when="{moment}"{" hidden" * (not visible)}>{content}</div>'
-
-        choices = feedback = ""
-        for index, choice in enumerate(question.choices):
-            right = choice is question.correct
-            tag = (
-                when("after", "Correct answer", "kdl-tag") if right else when(index, "Your answer", "kdl-tag")
-            )
-            choices += (
-                f'<div class="kdl-choice{" kdl-correct" * right}"><label>'
-                f'<input type="radio" name="choice"{" disabled" * reveal}>'
-                f"<span>{inline_html(choice.label)}</span></label>{tag}</div>"
-            )
-            text = f"**That's right.** {choice.feedback}" if right else choice.feedback
-            feedback += when(index, block_html(text))
-
-        before, after = _items(question.data), _items(question.after)
-        data_width = max(map(_width, (*before, *after)), default=0)
-        beside = 0 < data_width <= _MAX_WIDTH_BESIDE
-        data = when("before", _data_html(before)) + when("after", _data_html(after)) if after else ""
-        data = data or (f"<div>{_data_html(before)}</div>" if before else "")
-        widest = max(text_width(plain(choice.label), 15, bold=True) for choice in question.choices)
-        long = (widest + _CHOICE_PADDING) * len(question.choices) > 1040 - (data_width if beside else 0)
-        button = "Check my answer"
-        body = (
-            f'<form class="kdl-question{" kdl-beside" * beside}{" kdl-answered" * reveal}" onsubmit="return false" '
-            f'autocomplete="off" style="--kd-data-width:{max(data_width, 340):.0f}px">'
-            f'<div><div class="kdl-kicker">Make a prediction</div>'
-            f"{heading_html(question.prompt, question.context)}</div>"
-            + (f'<div class="kdl-data">{data}</div>' if data else "")
-            + f'<div><div class="kdl-choices{" kdl-long" * long}" role="radiogroup" '
-            f'aria-label="{escape(plain(question.prompt))}">{choices}</div>'
-            f'<div class="kdl-explanation" aria-live="polite">{feedback}'
-            f"{when('after', block_html(question.explanation))}</div>"
-            f'<button type="button" class="kdl-button kdl-primary kdl-submit" aria-disabled="true"'
-            f"{' hidden' * reveal}>{button}</button></div></form>"
-        )
-        return lesson_card("question", body, scripted=not reveal)
+    def _answered_html(self) -> str:
+        return _Card(self.question, self._chosen is not None, self._chosen).html(interactive=True)
 
     def _receive(self, message: Mapping[str, Any]) -> None:
         self.answer(self.question.choices[message["choice"]].label)
@@ -142,8 +112,7 @@ class AskedQuestion:
     def _repr_mimebundle_(self, **_options: Any) -> dict[str, Any]:
         from kubedev.views.lesson.widget import CardWidget
 
-        if self._widget is None:
-            self._widget = CardWidget(self.html(), self._receive)
+        self._widget = CardWidget(self._answered_html(), self._receive)
         return self._widget.bundle(self.html(), repr(self))
 
     def __repr__(self) -> str:
@@ -153,6 +122,76 @@ class AskedQuestion:
         ]
         choices = "\n".join(f"( ) {plain(choice.label)}" for choice in question.choices)
         return "\n\n".join(filter(None, (plain(question.prompt), plain(question.context), *data, choices)))
+
+
+@dataclass(frozen=True)
+class _Card:
+    """A question's HTML. It holds the parts for every state, and question.js decides which ones are visible."""
+
+    question: Question
+    answered: bool
+    chosen: int | None = None
+
+    def html(self, *, interactive: bool) -> str:
+        question = self.question
+        data_width = max(map(_width, (*_items(question.data), *_items(question.after))), default=0)
+        beside = 0 < data_width <= _MAX_WIDTH_BESIDE
+        classes = "kdl-question" + " kdl-beside" * beside + " kdl-answered" * self.answered
+        body = (
+            f'<form class="{classes}" onsubmit="return false" autocomplete="off" '
+            f'style="--kd-data-width:{max(data_width, 340):.0f}px">'
+            '<div><div class="kdl-kicker">Make a prediction</div>'
+            f"{heading_html(question.prompt, question.context)}</div>{self._data()}"
+            f"<div>{self._choices(WIDTH - data_width * beside)}{self._explanation()}"
+            f"{self._button() if interactive else ''}</div></form>"
+        )
+        return lesson_card("question", body, scripted=interactive)
+
+    def _when(self, moment: str | int, content: str, classes: str = "") -> str:
+        """Wrap a part that is visible "before" or "after" answering, or after picking the choice with this index."""
+        visible = moment in (("after", self.chosen) if self.answered else ("before",))
+        # JupyterLab removes `hidden` from an untrusted notebook, but it keeps this style.
+        style = "" if visible else ' style="display:none"'
+        return f'<div class="{classes}" data-when="{moment}"{style}>{content}</div>'
+
+    def _data(self) -> str:
+        before, after = (_data_html(_items(data)) for data in (self.question.data, self.question.after))
+        if after:
+            return f'<div class="kdl-data">{self._when("before", before)}{self._when("after", after)}</div>'
+        return f'<div class="kdl-data"><div>{before}</div></div>' if before else ""
+
+    def _choices(self, room: float) -> str:
+        question, choices = self.question, ""
+        for index, choice in enumerate(question.choices):
+            right = choice is question.correct
+            tag = self._when(
+                "after" if right else index, "Correct answer" if right else "Your answer", "kdl-tag"
+            )
+            state = " disabled" * self.answered + " checked" * (index == self.chosen)
+            choices += (
+                f'<div class="kdl-choice{" kdl-correct" * right}"><label><input type="radio" name="choice"{state}>'
+                f"<span>{inline_html(choice.label)}</span></label>{tag}</div>"
+            )
+        widest = max(text_width(plain(choice.label), 15, bold=True) for choice in question.choices)
+        long = (widest + _CHOICE_PADDING) * len(question.choices) > room
+        label = escape(plain(question.prompt))
+        return f'<div class="kdl-choices{" kdl-long" * long}" role="radiogroup" aria-label="{label}">{choices}</div>'
+
+    def _explanation(self) -> str:
+        parts = [
+            self._when(
+                index, block_html("**That's right.** " * (choice is self.question.correct) + choice.feedback)
+            )
+            for index, choice in enumerate(self.question.choices)
+        ]
+        parts.append(self._when("after", block_html(self.question.explanation)))
+        return f'<div class="kdl-explanation" aria-live="polite">{"".join(parts)}</div>'
+
+    def _button(self) -> str:
+        if self.answered:
+            return '<button type="button" class="kdl-button kdl-submit">Try again</button>'
+        attributes = 'class="kdl-button kdl-submit kdl-primary" aria-disabled="true"'
+        return f'<button type="button" {attributes}>Check my answer</button>'
 
 
 def _items(data: Data) -> Sequence[Diagram | str]:

@@ -11,6 +11,9 @@ from kubedev.views.style import FONT, MONO
 
 __all__ = ["card_html", "card_style", "folded_html", "heading_html", "table_html"]
 
+# Jupyter strips styles and drawings from a notebook that was run elsewhere. Only then is this note visible.
+_UNTRUSTED = '<p class="kdl-untrusted"><i>Run the notebook again to see this output properly.</i></p>'
+
 
 @cache
 def card_style() -> str:
@@ -24,7 +27,7 @@ def card_html(kind: str, body: str, attributes: str = "") -> str:
     # The two "ignore" classes stop MathJax from reading dollar signs as formulas.
     return (
         f'<div class="kdl tex2jax_ignore mathjax_ignore" data-kubedev="{kind}" {attributes}>'
-        f"<style>{card_style()}</style>{body}</div>"
+        f"<style>{card_style()}</style>{body}{_UNTRUSTED}</div>"
     )
 
 

@@ -89,8 +89,9 @@ class Diagram:
     def drawing_html(self) -> str:
         """Return just the drawing, for use inside a card. It follows the page's theme and width."""
         width, height = self.canvas.width + 4, self.canvas.height + 4  # leaves room for outlines at the edge
+        # The style sheet overrides display:none. Where it was stripped, so was the SVG, leaving a jumble of labels.
         return (
-            f'<div class="kdl-drawing"><svg viewBox="-2 -2 {width:g} {height:g}" role="img" '
+            f'<div class="kdl-drawing" style="display:none"><svg viewBox="-2 -2 {width:g} {height:g}" role="img" '
             f'aria-label="{escape(self.description)}" '
             f'style="--kd-width:{width:g}px;min-width:{width * _SMALLEST_SCALE:.0f}px">'
             f"{self.canvas.content()}</svg></div>"

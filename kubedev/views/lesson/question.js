@@ -13,7 +13,8 @@ if (event.target !== button || chosen < 0) return;
 const answered = question.classList.toggle("kdl-answered");
 for (const part of this.querySelectorAll("[data-when]")) {
   const when = part.dataset.when;
-  part.hidden = when === "before" ? answered : !(answered && (when === "after" || when === String(chosen)));
+  const visible = answered ? when === "after" || when === String(chosen) : when === "before";
+  part.style.display = visible ? "" : "none";
 }
 for (const choice of choices) {
   const input = choice.querySelector("input");
