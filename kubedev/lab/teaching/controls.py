@@ -77,7 +77,7 @@ class _Range(Control):
         return [self.range[0], self.range[-1]]
 
     def _text(self, value: int) -> str:
-        return f"{value} {self.unit}".strip()
+        return f"{value}%" if self.unit == "%" else f"{value} {self.unit}".strip()
 
 
 class Stepper(_Range):

@@ -218,7 +218,8 @@ class Canvas(Surface):
         fill, outline, ink, meaning = MARKS[mark]
         box, radius = Box.around(x, y, size, size), size * 0.26
         tooltip = f"{label}: {meaning}" if label else meaning
-        shown = fit(label, size - 2, 13, bold=True) if size >= 24 else ""
+        bold = text_width(label, 13, bold=True) <= size - 3  # "d10" only fits in the regular weight
+        shown = fit(label, size - 1, 13, bold=bold) if size >= 24 else ""
         with (
             self.clickable(control, label, tooltip) if control else nullcontext(),
             self.group(tooltip=tooltip, key=key),
@@ -238,10 +239,12 @@ class Canvas(Surface):
             if mark in ("unhealthy", "unhealthy-taken"):
                 self.path(hatch(size), stroke="unhealthy", opacity=0.65, at=(box.x, box.y))
                 if shown or mark == "unhealthy-taken":
-                    plate = Box.around(x, y, size * (0.74 if shown else 0.5), size / 2)
+                    plate = Box.around(
+                        x, y, max(size / 2, min(text_width(shown, 13) + 5, size - 2)), size / 2
+                    )
                     backing = "card" if mark == "unhealthy" else "accent"
                     self.rect(plate.x, plate.y, plate.width, plate.height, fill=backing, radius=3)
-            self.text(x, y, shown, size=13, color=ink, bold=True, anchor="middle")
+            self.text(x, y, shown, size=13, color=ink, bold=bold, anchor="middle")
             if starred or (mark == "reusable" and size >= 20):
                 self.circle(box.right - 1, box.y + 1, 7.5)
                 if starred:

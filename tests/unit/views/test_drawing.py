@@ -66,6 +66,12 @@ def test_layout_problems_name_the_text():
     assert canvas.layout_problems() == ["'fourth' is outside the canvas", "'second' overlaps 'third'"]
 
 
+def test_two_digit_device_ids_are_not_shortened():
+    canvas = Canvas()
+    canvas.device(20, 20, "d63")
+    assert [text for text, _ in canvas.texts] == ["d63"]
+
+
 def test_height_follows_the_content():
     canvas = Canvas()
     canvas.rect(0, 100, 10, 50)
