@@ -1,0 +1,359 @@
+"""Lab 04: how the kubelet picks a container's devices, and what the container gets with them."""
+
+from dataclasses import replace
+from itertools import groupby
+from textwrap import dedent
+from typing import Any
+
+from kubedev.api.manifests import load
+from kubedev.cluster.events import PodCreated
+from kubedev.cluster.state import ClusterState
+from kubedev.core.plugin import make_devices
+from kubedev.course.lab04.decide import Situation
+from kubedev.course.lab04.exercise import allocation_exercise
+from kubedev.course.lab04.handover import VARIABLE, handover_steps
+from kubedev.course.pod_manifest import GPU, pod_manifest
+from kubedev.lab import (
+    Choice,
+    Cluster,
+    Goal,
+    Lesson,
+    Options,
+    Question,
+    Scenario,
+    Selection,
+    Slider,
+    Stepper,
+    Toggle,
+)
+from kubedev.views.diagrams.allocation_story import AllocationStory
+from kubedev.views.diagrams.node_devices import NodeDevices
+from kubedev.views.drawing import Canvas, Diagram, spread
+
+__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+
+lesson = Lesson("04")
+tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+lesson.add_tour("allocate")(handover_steps)
+lesson.add_exercise("devices_to_allocate")(allocation_exercise)
+
+NODE = "gpu-node-1"
+DEVICES = tuple(f"d{n}" for n in range(8))
+AFFINITIES = {"None": None, "NUMA 0": 0b01, "NUMA 1": 0b10, "Both": 0b11}
+BUSY_NODE = Situation(needed=3, affinity=0b01, in_use=("d0", "d1"), unhealthy=("d7",))
+
+
+def cover() -> Diagram:
+    """Return the allocation diagram for a request that the aligned GPUs can satisfy."""
+    return replace(BUSY_NODE, needed=2).draw()
+
+
+def _draw_node(situation: Situation, title: str, *, decided: bool = False) -> Diagram:
+    """Draw the node's GPUs by NUMA node, before or after the decision."""
+    story = AllocationStory(situation.decide(), situation.state(), situation.affinity)
+    canvas = Canvas(470)
+    for numa, group in groupby(story.routes, story.numa_nodes):
+        x, devices = 240 * numa[0], list(group)
+        box = canvas.panel(x + 1, 14, 228, 108, f"NUMA node {numa[0]}")
+        if (situation.affinity or 0) >> numa[0] & 1:
+            canvas.rect(
+                box.x, box.y, box.width, box.height, fill="none", stroke="mask", stroke_width=2.4, radius=14
+            )
+            canvas.pill(box.right - 46, box.y, "affinity", filled=False)
+        for device, center in zip(devices, spread(len(devices), box.x + 8, box.right - 8), strict=True):
+            mark = "taken" if decided and device in story.allocated else story.mark(device)
+            canvas.device(center, 84, device, mark, size=36, starred=device in situation.preferred)
+    entries = [("free", "available"), ("other", "in use"), ("unhealthy", "unhealthy")]
+    canvas.legend(2, 146, entries + [("taken", "allocated")] * decided)
+    if situation.preferred:
+        canvas.icon(11, 172, "star", color="preferred", scale=0.8)
+        canvas.text(28, 172, "the plugin's answer", size=13, color="muted")
+    return Diagram(canvas, title)
+
+
+@lesson.add_question("too-few-aligned")
+def too_few_aligned() -> Question:
+    """Ask what the kubelet does when the affinity's NUMA node has too few GPUs."""
+    chosen = BUSY_NODE.decide().devices
+    node = "d0 and d1 are in use, d7 is unhealthy, and d2 and d3 are the available GPUs on NUMA node 0"
+    return Question(
+        "Which GPUs does the container get?",
+        context="The container needs three GPUs, and its NUMA affinity is NUMA node 0.",
+        data=_draw_node(BUSY_NODE, node),
+        choices=[
+            Choice(
+                None,
+                "None, because the pod is rejected",
+                "At this point the affinity only decides which GPUs come first. Five are available, so the pod runs.",
+            ),
+            Choice(
+                0,
+                "d4, d5 and d6",
+                "That would keep the GPUs together, but the kubelet never skips an available GPU that is aligned.",
+            ),
+            Choice(2, "d2, d3 and one from NUMA node 1"),
+        ],
+        answer=None if chosen is None else len(chosen & {"d2", "d3"}),
+        explanation="**The kubelet takes all the aligned GPUs and then fills up with unaligned ones.**",
+        after=_draw_node(BUSY_NODE, "The container gets d2, d3 and d4", decided=True),
+    )
+
+
+@lesson.add_question("preference-for-busy-gpus")
+def preference_for_busy_gpus() -> Question:
+    """Ask what a wrong answer to GetPreferredAllocation does."""
+    situation = replace(BUSY_NODE, needed=2, affinity=None, preferred=("d1", "d5"))
+    chosen = situation.decide().devices
+    return Question(
+        "What does the kubelet do with this answer?",
+        context=(
+            "A container needs two GPUs and has no NUMA affinity. The plugin has a bug. It answers "
+            "`GetPreferredAllocation` with d1 and d5, although another pod is using d1."
+        ),
+        data=_draw_node(situation, "The plugin prefers d1, which is in use, and d5, which is available"),
+        choices=[
+            Choice(
+                None,
+                "It rejects the pod",
+                "The kubelet rejects the pod if the call fails, but a wrong ID in the answer isn't an error.",
+            ),
+            Choice(
+                {"d1", "d5"},
+                "It allocates d1 and d5",
+                "The plugin can only choose among the GPUs that the kubelet offered, and d1 wasn't one of them.",
+            ),
+            Choice({"d5"}, "It allocates d5 and picks the other GPU itself"),
+            Choice(
+                set(),
+                "It discards the answer and picks both GPUs itself",
+                "The kubelet looks at each ID separately, so one bad ID doesn't spoil the others.",
+            ),
+        ],
+        answer=None if chosen is None else chosen & set(situation.preferred),
+        explanation=(
+            "**A preference is only advice.** The kubelet keeps the IDs that it offered, silently drops the others, "
+            "and makes up the difference itself."
+        ),
+        after=_draw_node(situation, "The container gets d2 and d5", decided=True),
+    )
+
+
+@lesson.add_question("variable-set-twice")
+def variable_set_twice() -> Question:
+    """Ask whether the plugin's variable or the pod's own one reaches the process."""
+    manifest = dedent(f"""\
+        apiVersion: v1
+        kind: Pod
+        metadata:
+          name: renderer
+        spec:
+          containers:
+            - name: main
+              image: example.com/renderer:1
+              env:
+                - name: {VARIABLE}
+                  value: all
+              resources:
+                limits:
+                  {GPU}: 1
+        """)
+    with Cluster(nodes=1, transport="memory") as cluster:
+        cluster.start_plugin(GPU, devices=4)
+        cluster.apply(manifest)
+        running = cluster.pod("renderer").phase == "Running"
+        value = cluster.kubectl(f"exec renderer -- printenv {VARIABLE}").strip() if running else None
+    return Question(
+        "Which value does the process see?",
+        context=(
+            f"The kubelet allocates d0, and the plugin responds with `{VARIABLE}=d0`. "
+            "But this manifest sets the same variable."
+        ),
+        data=manifest,
+        choices=[
+            Choice(
+                "d0", "`d0`", "The plugin's response isn't enforced. Its variables are ordinary variables."
+            ),
+            Choice("all", "`all`"),
+            Choice(
+                None, "Neither, because the pod is rejected", "The kubelet doesn't treat this as an error."
+            ),
+        ],
+        answer=value,
+        explanation=(
+            "**The manifest wins**, because the kubelet lists the plugin's variables first and the last value "
+            "counts. Depending on how NVIDIA's runtime is configured, this container can then reach every GPU on "
+            "the node, while the kubelet's records say that it has one."
+        ),
+    )
+
+
+@lesson.add_question("frozen-plugin")
+def frozen_plugin() -> Question:
+    """Ask what happens to other pods while an Allocate call hangs."""
+
+    def both_arrived(state: ClusterState) -> bool:
+        kubelet = state.kubelets[NODE]
+        return bool(kubelet.talks) and len(kubelet.pods) + len(kubelet.waiting) == 2 and not state.pending
+
+    with Cluster(nodes=1, transport="memory") as cluster:
+        cluster.start_plugin(GPU, devices=2, preferred_allocation=False)
+        cluster.world.plugin(NODE, GPU).freeze()
+        for manifest in (pod_manifest("trainer", {GPU: 1}), pod_manifest("web", {"cpu": 1})):
+            cluster.post(PodCreated(load(manifest).pods[0]))
+        cluster.wait(both_arrived)
+        phases = tuple(cluster.pod(name).phase or "Pending" for name in ("trainer", "web"))
+    return Question(
+        "What happens to the two pods?",
+        context=(
+            "The plugin hangs and never answers `Allocate`. The scheduler assigns `trainer`, which needs a GPU, to "
+            "this node. Then it assigns `web`, which needs no devices, to the same node."
+        ),
+        choices=[
+            Choice(("Failed", "Running"), "`trainer` times out, `web` runs", "`Allocate` has no timeout."),
+            Choice(
+                ("Pending", "Running"),
+                "`trainer` waits, `web` runs",
+                "`web` doesn't need the plugin, but it does need its turn in admission.",
+            ),
+            Choice(("Pending", "Pending"), "Both wait"),
+        ],
+        answer=phases,
+        explanation=(
+            "**The kubelet admits one pod at a time**, and it waits for `Allocate` without a timeout. So one stuck "
+            "plugin keeps every new pod on the node in `Pending`."
+        ),
+    )
+
+
+@lesson.add_explorer(
+    "allocation",
+    needed=Stepper("GPUs requested", 1, 8, value=BUSY_NODE.needed),
+    affinity=Options("NUMA affinity", AFFINITIES, value=BUSY_NODE.affinity),
+    in_use=Selection("In use", DEVICES, BUSY_NODE.in_use, more=True),
+    unhealthy=Selection("Unhealthy", DEVICES, BUSY_NODE.unhealthy, more=True),
+    preferred=Selection("Plugin prefers", DEVICES, more=True),
+    no_topology=Selection("NUMA node unknown", DEVICES, more=True),
+    reusable=Selection("Reusable (lab 07)", DEVICES, more=True),
+    fails=Toggle("The plugin returns an error", more=True),
+)
+def allocation_explorer(**values: Any) -> Diagram:
+    """Draw the decision on a node with eight GPUs."""
+    return Situation(**values).draw()
+
+
+@lesson.add_explorer(
+    "preference",
+    needed=Stepper("GPUs requested", 1, 5, value=2),
+    affinity=Options("NUMA affinity", AFFINITIES),
+    preferred=Selection("Plugin prefers", DEVICES, ["d5", "d6"]),
+)
+def preference_explorer(**values: Any) -> Diagram:
+    """Draw the decision with a plugin whose answer the reader picks."""
+    return replace(BUSY_NODE, **values).draw()
+
+
+@lesson.add_explorer(
+    "large-node",
+    gpus=Slider("GPUs", 1, 64, value=32),
+    numa=Stepper("NUMA nodes", 1, 8, value=4),
+    needed=Slider("GPUs requested", 1, 64, value=10),
+    in_use=Slider("Share in use", 0, 100, value=25, step=5, unit="%", more=True),
+    unhealthy=Slider("Share unhealthy", 0, 100, value=10, step=5, unit="%", more=True),
+)
+def large_node_explorer(gpus: int, numa: int, needed: int, in_use: int, unhealthy: int) -> Diagram:
+    """Draw the decision on a node of any size, with NUMA node 0 as the affinity."""
+    devices = make_devices(gpus, numa)
+
+    def share(percent: int) -> list[str]:
+        return [
+            device.id for n, device in enumerate(devices) if (n + 1) * percent // 100 > n * percent // 100
+        ]
+
+    return Situation(needed, 0b1, devices, share(in_use), share(unhealthy)).draw()
+
+
+def _start_broken_cluster() -> Cluster:
+    cluster = Cluster(nodes=2, name="broken", transport="memory")
+    for node in cluster.state.store.nodes:
+        cluster.start_plugin(GPU, devices=4, node=node)
+    cluster.apply(pod_manifest("inference", {GPU: 2}, node=NODE))
+    cluster.set_health("d3", healthy=False, node=NODE)
+    cluster.apply(pod_manifest("trainer", {GPU: 2}, node=NODE))
+    return cluster
+
+
+def _runs_with_two_gpus(cluster: Cluster, name: str) -> bool:
+    return cluster.pod(name).phase == "Running" and len(cluster.devices_of(name)) == 2
+
+
+def _hardware_is_unchanged(cluster: Cluster) -> bool:
+    nodes = [NodeDevices.of(cluster.state, node, GPU) for node in sorted(cluster.state.store.nodes)]
+    return [(node.capacity, node.allocatable) for node in nodes] == [(4, 3), (4, 4)]
+
+
+@lesson.add_scenario("rejected-pod")
+def rejected_pod() -> Scenario:
+    """Have the reader fix a pod that bypassed the scheduler and was rejected by the kubelet."""
+
+    def solution(broken: Cluster) -> None:
+        # gpu-node-1 has one available GPU. Without nodeName, the scheduler picks a node that has two.
+        # A failed pod is never retried, so delete it and create it again.
+        broken.kubectl("delete pod trainer")
+        manifest = """
+        apiVersion: v1
+        kind: Pod
+        metadata:
+          name: trainer
+        spec:
+          containers:
+            - name: main
+              image: example.com/trainer:1
+              resources:
+                limits:
+                  nvidia.com/gpu: 2
+        """
+        broken.kubectl("apply -f -", stdin=manifest)
+
+    def recreate(broken: Cluster, gpus: int = 2) -> None:
+        broken.delete("trainer")
+        broken.apply(pod_manifest("trainer", {GPU: gpus}, node=NODE))
+
+    def take_the_other_pods_gpus(broken: Cluster) -> None:
+        broken.delete("inference")
+        recreate(broken)
+
+    def pretend_the_gpu_works(broken: Cluster) -> None:
+        broken.set_health("d3", healthy=True, node=NODE)
+        recreate(broken)
+
+    start_over = "To start over, run the cell that creates `broken` again."
+    return Scenario(
+        start=_start_broken_cluster,
+        goals=[
+            Goal(
+                "`trainer` is running with two GPUs.", lambda cluster: _runs_with_two_gpus(cluster, "trainer")
+            ),
+            Goal(
+                "`inference` is still running with two GPUs.",
+                lambda cluster: _runs_with_two_gpus(cluster, "inference"),
+                f"The cluster has enough GPUs for both pods. {start_over}",
+            ),
+            Goal(
+                "The hardware is the same: no extra GPUs, and the failed GPU is still unhealthy.",
+                _hardware_is_unchanged,
+                f"You can't repair or add GPUs. {start_over}",
+            ),
+        ],
+        hints=[
+            "Run `%kubectl --context broken describe pod trainer`. How many GPUs were available on its node?",
+            "The scheduler wouldn't have picked that node. What in the manifest picked it instead?",
+            "`nodeName` assigns a pod to a node without asking the scheduler. Remove that line.",
+        ],
+        solution=solution,
+        mistakes=[
+            recreate,
+            lambda broken: recreate(broken, 1),
+            take_the_other_pods_gpus,
+            pretend_the_gpu_works,
+        ],
+    )

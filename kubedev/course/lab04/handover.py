@@ -1,0 +1,136 @@
+"""The tour from `Allocate` to a running container, drawn from the messages of one simulated run."""
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from kubedev.api.messages import AllocateRequest
+from kubedev.cluster.events import FromKubelet
+from kubedev.course.pod_manifest import GPU, pod_manifest
+from kubedev.kubelet.events import Ask, StartContainer
+from kubedev.lab import Cluster, Step
+from kubedev.views.drawing import Box, Canvas, Color, Diagram, Icon, Table
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+__all__ = ["VARIABLE", "handover_steps"]
+
+VARIABLE = "NVIDIA_VISIBLE_DEVICES"
+
+_HEIGHT = 330
+_PARTIES: dict[str, tuple[Box, Icon]] = {
+    "Device plugin": (Box(16, 50, 180, 76), "plugin"),
+    "kubelet": (Box(362, 50, 132, 76), "kubelet"),
+    "Container runtime": (Box(668, 50, 224, 76), "node"),
+}
+_LISTING = Box(119, 170, 320, 134)
+_CONTAINER = Box(668, 190, 368, 124)
+_STEPS = (
+    (
+        "Allocate",
+        "The kubelet tells the plugin which GPUs it picked",
+        "Despite its name, `Allocate` doesn't choose anything. The request already lists the device IDs.",
+    ),
+    (
+        "Response",
+        "The plugin describes what the container needs",
+        "The response is only a list of settings. The container doesn't exist yet, so nothing has been mounted.",
+    ),
+    (
+        "Create",
+        "The kubelet passes the settings to the container runtime",
+        "It adds them to the rest of the container's configuration, such as the image and the pod's volumes.",
+    ),
+    (
+        "Container",
+        "The runtime puts the GPUs into the container",
+        "The runtime sets the variable, mounts the directory and creates the device files. Then the process starts.",
+    ),
+)
+
+
+def _effects(cluster: Cluster) -> Iterator[object]:
+    events = (cluster.history[step].event for step in range(1, cluster.position + 1))
+    return (event.effect for event in events if isinstance(event, FromKubelet))
+
+
+def handover_steps() -> list[Step]:
+    """Follow the settings for two GPUs from the plugin to the container."""
+    with Cluster(nodes=1, transport="memory") as cluster:
+        cluster.start_plugin(GPU, devices=8, preferred_allocation=False)
+        cluster.set_health("d1", healthy=False)
+        cluster.apply(pod_manifest("trainer", {GPU: 2}))
+        effects = list(_effects(cluster))
+        held = cluster.state.kubelets["gpu-node-1"].devices.pod_devices[cluster.pod("trainer").uid]
+    requests = [effect.call.request for effect in effects if isinstance(effect, Ask)]
+    (ids,) = [request for request in requests if isinstance(request, AllocateRequest)][-1].container_requests
+    response = held["main"][GPU].alloc_resp
+    start = [effect for effect in effects if isinstance(effect, StartContainer)][-1]
+
+    answer = [("envs", f"{name}={value}") for name, value in response.envs if name == VARIABLE]
+    answer += [("mounts", f"{mount.host_path} at {mount.container_path}") for mount in response.mounts]
+    answer += [("devices", ", ".join(device.host_path for device in response.devices))]
+    inside = [f"{VARIABLE}={dict(start.envs)[VARIABLE]}", *(f"{path}/" for _, path, _ in start.mounts)]
+    inside.append("  ".join(path for _, path, _ in start.devices))
+    tables = [Table("The main parts of the Allocate response", ("Field", "Value"), tuple(answer))]
+    return [
+        Step(
+            label,
+            Diagram(_draw(n, ids, answer, inside), title, caption, tables=tables * (n > 1), graph=_graph(n)),
+        )
+        for n, (label, title, caption) in enumerate(_STEPS, 1)
+    ]
+
+
+def _draw(step: int, ids: tuple[str, ...], answer: list[tuple[str, str]], inside: list[str]) -> Canvas:
+    def color(when: int) -> Color:
+        return "accent" if step == when else "edge"
+
+    canvas = Canvas(height=_HEIGHT)
+    canvas.panel(0, 0, canvas.width, _HEIGHT, "Node gpu-node-1", icon="node")
+    acting = ("kubelet", "Device plugin", "kubelet", "Container runtime")[step - 1]
+    for name, (box, icon) in _PARTIES.items():
+        canvas.card(
+            box.x, box.y, box.width, box.height, name, icon=icon, color="accent" if name == acting else None
+        )
+    plugin, kubelet, runtime = (box for box, _ in _PARTIES.values())
+    canvas.arrow(
+        (kubelet.x, 72), (plugin.right, 72), label=f"Allocate {', '.join(ids)}", color=color(1), mono=True
+    )
+    if step >= 2:
+        canvas.arrow((plugin.right, 110), (kubelet.x, 110), label="response", color=color(2), mono=True)
+        middle = (plugin.right + kubelet.x) / 2
+        canvas.line((middle, 124), (middle, 170), dashed=True)
+        listing = "\n".join(f"{field}:\n  {value}" for field, value in answer)
+        canvas.code(_LISTING.x, _LISTING.y, _LISTING.width, listing, highlight=(2, 4, 6) if step == 2 else ())
+    if step >= 3:
+        canvas.arrow(kubelet.east, runtime.west, label="CreateContainer", color=color(3), mono=True)
+        middle = (kubelet.right + runtime.x) / 2
+        canvas.line((_LISTING.right, 236), (middle, 236), (middle, 104), dashed=True, arrow=True)
+        canvas.text(middle - 66, 222, "same settings", size=13, color="muted", anchor="middle")
+    if step >= 4:
+        box = _CONTAINER
+        canvas.arrow(runtime.south, (runtime.cx, box.y), label="creates", color="accent")
+        canvas.card(box.x, box.y, box.width, box.height, "Container", icon="container", color="accent")
+        for row, line in enumerate(inside):
+            canvas.text(box.x + 18, box.y + 58 + 21 * row, line, size=13, mono=True)
+        for n, device in enumerate(reversed(ids)):
+            canvas.device(box.right - 30 - 38 * n, box.y + 27, device, "taken")
+    return canvas
+
+
+def _graph(step: int) -> "nx.DiGraph[str]":
+    import networkx as nx
+
+    graph: nx.DiGraph[str] = nx.DiGraph()
+    for layer, (name, (_, icon)) in enumerate(_PARTIES.items()):
+        graph.add_node(name, layer=layer, kind=icon)
+    graph.add_node("Container", layer=3, kind="container")
+    messages = (
+        ("kubelet", "Device plugin"),
+        ("Device plugin", "kubelet"),
+        ("kubelet", "Container runtime"),
+        ("Container runtime", "Container"),
+    )
+    graph.add_edges_from(messages[:step])
+    return graph

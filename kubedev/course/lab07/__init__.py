@@ -1,0 +1,268 @@
+"""Lab 07: how a pod's init containers, sidecars and app containers share its devices."""
+
+from dataclasses import replace
+
+from kubedev.api.requests import pod_requests
+from kubedev.course.lab07.exercise import reuse_exercise
+from kubedev.course.lab07.pods import Spec, allocate_pod, spec_yaml, trainer_manifest
+from kubedev.course.lab07.records import WARMUP_POD, cleanup_steps, draw_pod_resources, start_trainer
+from kubedev.course.pod_manifest import GPU, pod_manifest
+from kubedev.lab import Choice, Cluster, Goal, Lesson, Options, Question, Scenario, Slider, Step, Stepper
+from kubedev.views.diagrams.node_devices import NodeDevices
+from kubedev.views.drawing import Diagram
+
+__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+
+lesson = Lesson("07")
+tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+lesson.add_tour("cleanup")(cleanup_steps)
+lesson.add_explorer("pod-resources")(draw_pod_resources)
+lesson.add_exercise("reusable_devices")(reuse_exercise)
+
+NODE = "gpu-node-1"
+STUCK_POD = (
+    Spec("embedder", "sidecar", 1),
+    Spec("convert", "init", 2),
+    Spec("warmup", "init", 4),
+    Spec("main", "app", 3),
+)
+
+
+def cover() -> Diagram:
+    """Return the reuse diagram for a pod with all three kinds of container."""
+    containers = [Spec("warmup", "init", 4), Spec("embedder", "sidecar", 1), Spec("main", "app", 3)]
+    return replace(allocate_pod(containers, 6).draw(), title="A pod's GPUs pass from container to container")
+
+
+@lesson.add_tour()
+def reuse_tour() -> list[Step]:
+    """Follow the GPUs of `trainer` through admission."""
+    allocation = allocate_pod(WARMUP_POD, 4)
+    texts = (
+        (
+            "Admission",
+            "The pod arrives at a node with four free GPUs",
+            "Nothing is running yet. The kubelet goes through the containers in order and picks GPUs for each one.",
+        ),
+        (
+            "warmup",
+            "`warmup` takes three free GPUs",
+            "It will have exited before the next container starts, so the kubelet marks its GPUs as reusable.",
+        ),
+        (
+            "main",
+            "`main` reuses one of them",
+            "Reusable GPUs come before free ones. `main` needs only one, so the other two are left over.",
+        ),
+        (
+            "Running",
+            "Two GPUs are allocated, but no container uses them",
+            "Only this pod could reuse d1 and d2, but it has no more containers. Other pods can only get d3.",
+        ),
+    )
+    return [
+        Step(label, replace(allocation.draw(columns), title=title, caption=caption))
+        for columns, (label, title, caption) in enumerate(texts, 1)
+    ]
+
+
+@lesson.add_question("gpus-of-the-app")
+def gpus_of_the_app() -> Question:
+    """Ask whether the app container gets the init container's devices or others."""
+    containers = [Spec("warmup", "init", 2), Spec("main", "app", 2)]
+    allocation = allocate_pod(containers, 4)
+    warmup, main = allocation.turns
+    return Question(
+        "Which GPUs does `main` get?",
+        context=(
+            "The node has four free GPUs, d0 to d3. During admission, the kubelet has just allocated d0 and d1 to "
+            "`warmup`. Now it's the turn of `main`. Neither container has started yet."
+        ),
+        data=spec_yaml(containers),
+        choices=[
+            Choice(
+                0,
+                "d2 and d3, because the others are taken",
+                "That would be true if `warmup` belonged to another pod. But will these two ever run together?",
+            ),
+            Choice(
+                1,
+                "Any two of the four",
+                "The kubelet does have a rule here. A random choice could tie up all four GPUs for a pod that "
+                "never uses more than two.",
+            ),
+            Choice(2, "d0 and d1, the same as `warmup`"),
+        ],
+        answer=len(warmup.devices & main.devices),
+        explanation=(
+            "**The kubelet gives `main` the init container's GPUs.** It knows that `warmup` will have exited by the "
+            "time `main` starts, so the two containers can take turns."
+        ),
+    )
+
+
+@lesson.add_question("room-after-init")
+def room_after_init() -> Question:
+    """Ask how many GPUs other pods can get once the init container has exited."""
+    workers = [f"worker-{n}" for n in range(1, 5)]
+    with start_trainer(WARMUP_POD) as cluster:
+        status = cluster.kubectl("get pod trainer")
+        for name in workers:
+            cluster.apply(pod_manifest(name, {GPU: 1}))
+        started = sum(cluster.pod(name).phase == "Running" for name in workers)
+    return Question(
+        "How many of the node's four GPUs can other pods get now?",
+        context="`warmup` used d0, d1 and d2, and it has exited. `main` is running with d0.",
+        data=status,
+        choices=[
+            Choice(0, "None", "You added 3 and 1, but `main` reuses one of the GPUs that `warmup` had."),
+            Choice(1, "1 GPU"),
+            Choice(
+                3, "3 GPUs", "Three GPUs are idle, but a container doesn't give its GPUs back when it exits."
+            ),
+        ],
+        answer=started,
+        explanation="**A pod keeps all of its devices until the whole pod ends.** Only d3 is free.",
+    )
+
+
+@lesson.add_question("sidecar-first")
+def sidecar_first() -> Question:
+    """Ask whether the position of a sidecar changes what the pod holds."""
+    containers = [Spec("embedder", "sidecar", 1), Spec("warmup", "init", 3), Spec("main", "app", 1)]
+    with start_trainer(containers, gpus=8) as cluster:
+        held = len(cluster.devices_of("trainer"))
+    return Question(
+        "How many GPUs does the pod hold now?",
+        context=(
+            "These are the same three containers with the same requests, but `embedder` now comes before `warmup`. "
+            "The node has plenty of free GPUs."
+        ),
+        data=spec_yaml(containers),
+        choices=[
+            Choice(
+                3, "Still 3", "`embedder` is already running when `warmup` starts, so they can't share a GPU."
+            ),
+            Choice(4, "4 GPUs"),
+            Choice(
+                5, "5 GPUs", "You added all three requests, but `main` can still reuse a GPU from `warmup`."
+            ),
+        ],
+        answer=held,
+        explanation=(
+            "**A sidecar can only reuse GPUs from the init containers before it.** Here `embedder` takes a free GPU "
+            "and keeps it, so `warmup` needs three others. Then `main` reuses one of those three."
+        ),
+    )
+
+
+@lesson.add_explorer(
+    "reuse",
+    first=Options("Starts first", ["warmup", "embedder"]),
+    warmup=Stepper("GPUs for warmup", 0, 6, value=3),
+    main=Stepper("GPUs for main", 0, 6, value=1),
+    embedder=Stepper("GPUs for embedder", 0, 6, value=1, more=True),
+    kind=Options("embedder is", {"a sidecar": "sidecar", "a regular init container": "init"}, more=True),
+    gpus=Slider("Free GPUs on the node", 1, 64, value=6, more=True),
+)
+def reuse_explorer(first: str, warmup: int, main: int, embedder: int, kind: str, gpus: int) -> Diagram:
+    """Draw the GPUs of a pod with two init containers, one of which may be a sidecar."""
+    init = sorted(
+        [Spec("warmup", "init", warmup), Spec("embedder", kind, embedder)], key=lambda c: c.name != first
+    )
+    allocation = allocate_pod([*init, Spec("main", "app", main)], gpus)
+    diagram = allocation.draw()
+    if allocation.error is None:
+        return diagram
+    caption = (
+        f"The pod's effective request is {pod_requests(allocation.pod)[GPU].value()}, so the scheduler would leave "
+        "it `Pending`. This is what happens if you bypass the scheduler with `nodeName`."
+    )
+    return replace(diagram, caption=caption)
+
+
+def _is_running(cluster: Cluster) -> bool:
+    return cluster.pod("trainer").phase == "Running"
+
+
+def _containers_are_unchanged(cluster: Cluster) -> bool:
+    pod = cluster.pod("trainer")
+    kinds = [(c, "sidecar" if c.restartable else "init") for c in pod.init_containers]
+    kinds += [(c, "app") for c in pod.containers]
+    return {Spec(c.name, kind, c.limits[GPU].value()) for c, kind in kinds} == set(STUCK_POD)
+
+
+def _has_four_gpus(cluster: Cluster) -> bool:
+    return [NodeDevices.of(cluster.state, node, GPU).capacity for node in cluster.state.store.nodes] == [4]
+
+
+@lesson.add_scenario("does-not-fit")
+def does_not_fit() -> Scenario:
+    """Have the reader reorder a pod's init containers so that it fits on the node."""
+
+    def solution(broken: Cluster) -> None:
+        # warmup needs all four GPUs, so it has to exit before the sidecar takes one for good.
+        manifest = """
+        apiVersion: v1
+        kind: Pod
+        metadata:
+          name: trainer
+        spec:
+          initContainers:
+            - name: convert
+              image: example.com/convert:1
+              resources:
+                limits:
+                  nvidia.com/gpu: 2
+            - name: warmup
+              image: example.com/warmup:1
+              resources:
+                limits:
+                  nvidia.com/gpu: 4
+            - name: embedder
+              image: example.com/embedder:1
+              restartPolicy: Always
+              resources:
+                limits:
+                  nvidia.com/gpu: 1
+          containers:
+            - name: main
+              image: example.com/trainer:1
+              resources:
+                limits:
+                  nvidia.com/gpu: 3
+        """
+        broken.kubectl("apply --force -f -", stdin=manifest)
+
+    def recreate(broken: Cluster, *containers: Spec) -> None:
+        broken.delete("trainer")
+        broken.apply(trainer_manifest(containers))
+
+    embedder, convert, warmup, main = STUCK_POD
+    return Scenario(
+        start=lambda: start_trainer(STUCK_POD, name="broken"),
+        goals=[
+            Goal("`trainer` is running.", _is_running),
+            Goal(
+                "All four containers keep their names, their kinds and their GPU requests.",
+                _containers_are_unchanged,
+                "You don't have to add, remove or edit any line. What else can you change?",
+            ),
+            Goal(
+                "The cluster still has one node with four GPUs.",
+                _has_four_gpus,
+                "You can't add GPUs. To start over, run the cell that creates `broken` again.",
+            ),
+        ],
+        hints=[
+            "Which containers are running while `warmup` runs, and how many GPUs do they need together?",
+            "A sidecar keeps its GPU from the moment it starts. Could it start later?",
+        ],
+        solution=solution,
+        mistakes=[
+            lambda broken: recreate(broken, convert, embedder, warmup, main),
+            lambda broken: recreate(broken, embedder, convert, warmup._replace(gpus=3), main),
+            lambda broken: recreate(broken, embedder._replace(kind="init"), convert, warmup, main),
+            lambda broken: broken.start_plugin(GPU, devices=5),
+        ],
+    )

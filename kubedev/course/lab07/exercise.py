@@ -1,0 +1,117 @@
+"""The exercise `reusable_devices`."""
+
+from collections.abc import Collection, Mapping, Sequence
+from random import Random
+from typing import Any
+
+from kubedev.course.lab07.pods import Allocation, Spec, allocate_pod
+from kubedev.lab import Exercise, Mistake
+from kubedev.views.diagrams.device_flow import list_devices
+from kubedev.views.drawing import Canvas, Diagram
+
+__all__ = ["reusable_devices", "reuse_exercise"]
+
+Earlier = Sequence[tuple[str, set[str]]]
+
+_GPUS = 8
+
+
+def reusable_devices(earlier: list[tuple[str, set[str]]]) -> set[str]:
+    """Return the devices that the pod's next container may reuse."""
+    reusable: set[str] = set()
+    for kind, devices in earlier:
+        if kind == "init":
+            reusable |= devices
+        else:
+            reusable -= devices
+    return reusable
+
+
+def _allocate(requests: Sequence[tuple[str, int]]) -> Allocation:
+    """Allocate GPUs to these containers, and then to one more that asks for none."""
+    containers = [Spec(f"container-{n}", kind, gpus) for n, (kind, gpus) in enumerate(requests)]
+    return allocate_pod([*containers, Spec("next", "app", 0)], _GPUS)
+
+
+def _ask_kubelet(earlier: Earlier) -> set[str]:
+    # The cases come from the same deterministic kubelet, so the same requests get the same devices again.
+    return set(_allocate([(kind, len(devices)) for kind, devices in earlier]).turns[-1].reusable)
+
+
+def _case(*requests: tuple[str, int]) -> dict[str, object]:
+    return {"earlier": [(turn.kind, set(turn.devices)) for turn in _allocate(requests).turns[:-1]]}
+
+
+def _random_case(random: Random) -> dict[str, object]:
+    kinds = random.choices(["init", "sidecar"], weights=[2, 1], k=random.randint(1, 3)) + [
+        "app"
+    ] * random.randint(0, 1)
+    return _case(*((kind, random.randint(1, 3 if kind == "init" else 2)) for kind in kinds))
+
+
+def _draw_case(case: Mapping[str, Any], expected: set[str], actual: Collection[str]) -> Diagram:
+    rows = [(f"{n}. {kind}", devices, "taken") for n, (kind, devices) in enumerate(case["earlier"], 1)]
+    rows += [("Reusable", expected, "reusable"), ("Your answer", set(actual), "reusable")]
+    canvas = Canvas(470)
+    for row, (label, devices, mark) in enumerate(rows):
+        y = 22 + 40 * row + 16 * (mark == "reusable")
+        if label == "Reusable":
+            canvas.line((0, y - 28), (canvas.width, y - 28), color="line")
+        canvas.text(0, y, label, bold=mark == "reusable")
+        for n in range(_GPUS):
+            if f"d{n}" in devices:
+                canvas.device(136 + 42 * n, y, f"d{n}", "taken" if mark == "taken" else "reusable")
+        if not devices:
+            canvas.text(121, y, "none", color="muted")
+    return Diagram(canvas, alt="The earlier containers' GPUs, the reusable GPUs and your answer")
+
+
+def _devices_of(earlier: Earlier, *kinds: str) -> set[str]:
+    return {device for kind, devices in earlier if kind in kinds for device in devices}
+
+
+def _only_the_last_init_container(earlier: Earlier) -> set[str]:
+    last = [devices for kind, devices in earlier if kind == "init"][-1:]
+    return set().union(*last) - _devices_of(earlier, "sidecar", "app")
+
+
+def reuse_exercise() -> Exercise:
+    """Have the reader keep track of a pod's reusable devices."""
+    return Exercise(
+        solution=reusable_devices,
+        reference=_ask_kubelet,
+        random_case=_random_case,
+        examples=[
+            _case(),
+            _case(("init", 2), ("init", 1)),
+            _case(("init", 2), ("sidecar", 1)),
+            _case(("init", 2), ("app", 1)),
+            _case(("init", 2), ("init", 0)),
+            _case(("init", 3), ("app", 1), ("app", 1)),
+        ],
+        count=50,
+        ordered=False,
+        size=lambda case: (len(case["earlier"]), sum(len(devices) for _, devices in case["earlier"])),
+        describe=lambda _case, value: (
+            f"The next container may reuse {list_devices(value, 'GPU')}." if value else "Nothing is reusable."
+        ),
+        diagram=_draw_case,
+        hints=[
+            "Go through the containers in order. Will this one still be running when the next one starts?",
+            "If it will have exited, add its devices to the set. Otherwise, remove them from the set.",
+        ],
+        mistakes=[
+            Mistake(
+                lambda earlier: _devices_of(earlier, "init"),
+                "A container that keeps running has taken one of these devices. Is that device still reusable?",
+            ),
+            Mistake(
+                lambda earlier: _devices_of(earlier, "init", "sidecar") - _devices_of(earlier, "app"),
+                "A sidecar is listed under `initContainers`, but does it exit before the next container starts?",
+            ),
+            Mistake(
+                _only_the_last_init_container,
+                "When an init container takes only some of the reusable devices, what happens to the others?",
+            ),
+        ],
+    )

@@ -1,0 +1,260 @@
+"""One `devices_to_allocate` decision as a graph and in words. `allocation.py` draws both."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from kubedev.core.allocation import DevicesToAllocate, Step
+from kubedev.core.device_state import NODE_WITHOUT_TOPOLOGY, DeviceManagerState
+from kubedev.kubelet.topology.bitmask import nodes_of
+from kubedev.views.diagrams.device_flow import count_of, list_devices
+from kubedev.views.drawing import DeviceMark
+from kubedev.views.formatting import natural_sort_key
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+__all__ = ["AllocationStory", "device_noun"]
+
+_SETS = {
+    "Reusable": ("All", "reusable"),
+    "Healthy": ("All", None),
+    "Not considered": ("All", None),
+    "Unhealthy": ("All", "unhealthy"),
+    "In use": ("Healthy", None),
+    "Available": ("Healthy", None),
+    "Aligned": ("Available", "mask"),
+    "Unaligned": ("Available", None),
+    "No topology": ("Available", None),
+}
+"""Set -> (the set that it is a part of, its color), in drawing order."""
+
+_NUMBERS = {1: "one", 2: "two", 3: "three", 4: "four", 5: "five", 6: "six", 7: "seven", 8: "eight", 9: "nine"}
+
+
+def device_noun(resource: str) -> str:
+    """Return what to call one device of a resource."""
+    return "GPU" if resource.endswith("/gpu") else "device"
+
+
+def _spelled(count: int) -> str:
+    return _NUMBERS.get(count, str(count))
+
+
+def _name_nodes(nodes: Iterable[int]) -> str:
+    *first, last = [str(node) for node in sorted(set(nodes))] or [""]
+    if not last:
+        return "a NUMA node of the affinity"
+    return f"NUMA nodes {', '.join(first)} and {last}" if first else f"NUMA node {last}"
+
+
+@dataclass(frozen=True)
+class AllocationStory:
+    """A decision, the device manager's state just before it, and the NUMA affinity that it was given."""
+
+    decision: DevicesToAllocate
+    state: DeviceManagerState
+    affinity: int | None = None
+
+    @property
+    def noun(self) -> str:
+        """What to call one device."""
+        return device_noun(self.decision.request.resource)
+
+    @property
+    def allocated(self) -> frozenset[str]:
+        """The devices that the container gets, which is none after an error."""
+        return frozenset() if self.decision.error else self.decision.devices or frozenset()
+
+    @property
+    def steps(self) -> list[Step]:
+        """The steps that contributed to the allocation."""
+        return [step for step in self.decision.steps if step.taken & self.allocated]
+
+    @cached_property
+    def sets(self) -> dict[str, frozenset[str]]:
+        """The sets that the kubelet built, by name. Empty ones are left out, except for "All"."""
+        sets = self.decision.sets
+        others = sets.all - sets.reusable
+        found = {"Reusable": sets.reusable}
+        if sets.in_use or sets.available or not sets.healthy:
+            healthy = others & sets.healthy
+            found |= {
+                "Healthy": healthy,
+                "Unhealthy": others - healthy,
+                "In use": healthy & sets.in_use,
+                "Available": sets.available - sets.reusable,
+            }
+        else:
+            found["Not considered"] = others
+        if self.affinity is not None and self._last_rule != "available":
+            split = {"Aligned": sets.aligned, "Unaligned": sets.unaligned, "No topology": sets.no_affinity}
+            found |= {name: devices - sets.reusable for name, devices in split.items()}
+        if self.allocated:
+            found |= {"Allocated": self.allocated, "Not needed": sets.available - self.allocated}
+        return {"All": sets.all | sets.reusable} | {name: ids for name, ids in found.items() if ids}
+
+    @cached_property
+    def graph(self) -> "nx.DiGraph[str]":
+        """A tree of sets with the devices as its leaves, and an edge from each candidate to its outcome.
+
+        So the only path from "All" to a device lists the sets that the device passed through.
+        """
+        import networkx as nx
+
+        graph: nx.DiGraph[str] = nx.DiGraph()
+
+        def add_set(name: str, layer: int, color: str | None) -> None:
+            devices = self.sets[name]
+            graph.add_node(name, layer=layer, label=f"{name} ({len(devices)})", devices=devices, color=color)
+            parts = [part for part, (parent, _) in _SETS.items() if parent == name and part in self.sets]
+            for part in parts:
+                add_set(part, layer + 1, _SETS[part][1])
+                graph.add_edge(name, part)
+            for device in sorted(
+                devices.difference(*(self.sets[part] for part in parts)), key=natural_sort_key
+            ):
+                node, mark = self._node(device), "taken" if device in self.allocated else self.mark(device)
+                graph.add_node(
+                    node, layer=layer + 1, label=device, mark=mark, numa_nodes=self.numa_nodes(device)
+                )
+                graph.add_edge(name, node)
+
+        add_set("All", 0, None)
+        last = max(layer for _, layer in graph.nodes(data="layer")) + 1
+        for name, color in (("Allocated", "accent"), ("Not needed", None)):
+            if devices := self.sets.get(name):
+                graph.add_node(
+                    name, layer=last, label=f"{name} ({len(devices)})", devices=devices, color=color
+                )
+                nodes = map(self._node, sorted(devices, key=natural_sort_key))
+                graph.add_edges_from(((node, name) for node in nodes), color=color)
+        return graph
+
+    @cached_property
+    def routes(self) -> dict[str, list[str]]:
+        """The sets that each device passes through, from "All" to where it ends up."""
+        import networkx as nx
+
+        paths = nx.single_source_shortest_path(self.graph, "All")
+        devices = sorted(self.sets["All"], key=natural_sort_key)
+        return {d: [*paths[self._node(d)][:-1], *self.graph.successors(self._node(d))] for d in devices}
+
+    def numa_nodes(self, device: str) -> tuple[int, ...]:
+        """Return the NUMA nodes that the plugin reported for a device."""
+        listed = self.state.all_devices.get(self.decision.request.resource, {}).get(device)
+        nodes = listed.numa_nodes if listed else None
+        return tuple(sorted(set(nodes or ()) - {NODE_WITHOUT_TOPOLOGY}))
+
+    def mark(self, device: str) -> DeviceMark:
+        """Return how to draw a device before it is allocated."""
+        sets = self.decision.sets
+        if device in sets.reusable:
+            return "reusable"
+        if device not in sets.healthy:
+            return "unhealthy"
+        return (
+            "other"
+            if device in self.state.allocated_devices.get(self.decision.request.resource, ())
+            else "free"
+        )
+
+    def title(self) -> str:
+        """Return the diagram's title."""
+        if self.decision.error:
+            return f"The kubelet can't allocate {count_of(self.decision.request.required, self.noun)}"
+        if not self.allocated:
+            return "The kubelet has nothing to allocate"
+        return f"How the kubelet picks {len(self.allocated)} of {count_of(len(self.sets['All']), self.noun)}"
+
+    def caption(self) -> str:
+        """Explain the outcome in a few sentences."""
+        if self.decision.error:
+            return f"{self._why_rejected()} The kubelet rejects the pod."
+        if not self.allocated:
+            if self._last_rule == "running":
+                return "The container is already running, so it keeps what it has."
+            return f"The container already has all the {self.noun}s that it asks for."
+        sentences = [self._explain(step) for step in self.steps]
+        if self.affinity is not None and "Aligned" not in self.sets and "Available" in self.sets:
+            sentences.insert(
+                self.steps[0].rule == "reusable", f"No available {self.noun} is on {self._place}."
+            )
+        asked = self.decision.asked
+        if asked and (ignored := self.decision.sets.preferred - set(asked.available_device_ids)):
+            listed = list_devices(ignored, self.noun)
+            sentences.append(f"It ignores the preference for {listed}.")
+        endpoint = self.state.endpoint(self.decision.request.resource)
+        if (
+            not asked
+            and endpoint
+            and endpoint.options
+            and endpoint.options.get_preferred_allocation_available
+        ):
+            sentences.append("It doesn't ask the plugin for a preference.")
+        return " ".join(sentences)
+
+    def step_label(self, step: Step) -> str:
+        """Return a few words for the ribbons of a step."""
+        count, first = _spelled(len(step.taken)), step is self.steps[0]
+        if step.rule == "reusable":
+            return f"Reuse {count}"
+        if step.rule == "preferred":
+            return f"Plugin picks {count}"
+        if step.taken == step.offered and len(step.taken) > 1:
+            return "Take both" if len(step.taken) == 2 else f"Take all {count}"
+        return f"Take {count}" if first else f"Take {count} more"
+
+    def _node(self, device: str) -> str:
+        return f"device {device}" if device in self.sets else device
+
+    @property
+    def _last_rule(self) -> str:
+        return self.decision.steps[-1].rule if self.decision.steps else ""
+
+    @property
+    def _place(self) -> str:
+        return _name_nodes(nodes_of(self.affinity or 0))
+
+    def _explain(self, step: Step) -> str:
+        taken, noun = list_devices(step.taken, self.noun), self.noun
+        kubelet = "The kubelet" if step is self.steps[0] else "Then it"
+        count, offered = _spelled(len(step.taken)), len(step.offered)
+        if step.rule == "reusable":
+            return f"The kubelet reuses {taken} from the pod's init containers."
+        if step.rule == "preferred":
+            return f"{kubelet} takes {taken}, which the plugin prefers."
+        if step.rule == "aligned" and step.taken == step.offered:
+            which = {1: f"the only available {noun}", 2: f"both available {noun}s"}
+            return f"{kubelet} takes {which.get(offered, f'all {count} available {noun}s')} on {self._place}."
+        if step.rule == "no affinity" and self.affinity is None:
+            if step.taken == step.offered:
+                return f"{kubelet} takes {taken}, because nothing else is available."
+            source = f"from the available {noun}s, without regard to NUMA nodes"
+        else:
+            source = {
+                "aligned": f"from {self._place}",
+                "unaligned": f"from {_name_nodes(n for device in step.taken for n in self.numa_nodes(device))}",
+                "no affinity": f"from the {noun}s whose NUMA node is unknown",
+            }[step.rule]
+        return f"{kubelet} takes {count}{' more' * (step is not self.steps[0])} {source}."
+
+    def _why_rejected(self) -> str:
+        sets, noun = self.decision.sets, self.noun
+        if self.decision.devices:
+            return f"The kubelet picked {list_devices(sets.taken, noun)}, but the `Allocate` call failed."
+        if self._last_rule == "available":
+            missing = count_of(
+                self.decision.request.required - len(sets.taken), f"{'more ' * bool(sets.taken)}{noun}"
+            )
+            count = len(sets.available)
+            there = {0: "none are", 1: "only 1 is"}.get(count, f"only {count} are")
+            return f"The container needs {missing}, but {there} available."
+        return {
+            "same request": f"The container already holds a different number of {noun}s.",
+            "registered": "No device plugin has registered this resource.",
+            "healthy": f"The node has no healthy {noun}s.",
+            "held healthy": f"A {noun} that the container already holds is no longer healthy.",
+            "preferred": "The `GetPreferredAllocation` call to the plugin failed.",
+        }.get(self._last_rule, f"The container didn't get enough {noun}s.")
