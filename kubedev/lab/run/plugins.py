@@ -1,19 +1,31 @@
 """`Cluster` methods that act on device plugins."""
 
-from collections.abc import Iterable
+import re
+from collections.abc import Collection, Iterable, Iterator
+from contextlib import contextmanager, suppress
+from functools import cached_property
+from itertools import count
+from typing import TYPE_CHECKING
 
-from kubedev.api.messages import HEALTHY, UNHEALTHY, Device, DevicePluginOptions
+from kubedev.api.messages import HEALTHY, UNHEALTHY, VERSION, Device, DevicePluginOptions
 from kubedev.cluster import events as e
+from kubedev.cluster.history import History
+from kubedev.cluster.state import KUBELET_SOCKET
 from kubedev.core.plugin import make_devices
 from kubedev.lab.run.actions import action
 from kubedev.lab.run.branches import Branches
 from kubedev.lab.run.lookup import node_name, plugin_key, read_devices
+from kubedev.lab.run.manual_plugin import Devices, ManualPlugin
+
+if TYPE_CHECKING:
+    from kubedev.views.diagrams.list_and_watch import Timeline
+    from kubedev.views.drawing import Diagram
 
 __all__ = ["PluginActions"]
 
 
 class PluginActions(Branches):
-    """Start and kill device plugins, and change the devices they report."""
+    """Start and kill device plugins, change the devices they report, and look at what the kubelet saw."""
 
     @action
     def start_plugin(
@@ -68,3 +80,91 @@ class PluginActions(Branches):
                 f"expected a device of {key[1]} that is {what} ({', '.join(there)}), got {device!r}"
             )
         self.do(e.DeviceListed(*key, device, listed))
+
+    def manual_plugin(
+        self,
+        resource: str,
+        devices: Devices = 4,
+        *,
+        version: str = VERSION,
+        without: Collection[str] = (),
+        node: str = "",
+    ) -> ManualPlugin:
+        """Return a plugin that does nothing until you call its methods, such as `serve` and `register`.
+
+        `devices` is a count, or a dict such as `{"d0": "Healthy"}`. `version` is the API version that the plugin
+        claims, and `without` lists the gRPC methods that it doesn't implement.
+        """
+        where = node_name(self.state, node)
+        taken = {*self.sockets(where), *(plugin.socket for plugin in self.manual_plugins(where))}
+        stem = re.sub(r"[^a-z0-9]", "", str(resource).rpartition("/")[2].lower())[:20] or "plugin"
+        names = (f"{stem}.sock" if n == 1 else f"{stem}-{n}.sock" for n in count(1))
+        socket = next(name for name in names if name not in {*taken, KUBELET_SOCKET})
+        plugin = ManualPlugin(
+            self, where, resource=resource, devices=devices, version=version, socket=socket, without=without
+        )
+        self._manual_plugins.append(plugin)
+        return plugin
+
+    def manual_plugins(self, node: str = "") -> list[ManualPlugin]:
+        """Return the plugins that `manual_plugin` has made for a node, by default the first one."""
+        where = node_name(self.state, node)
+        return [plugin for plugin in self._manual_plugins if plugin.node == where]
+
+    def sockets(self, node: str = "") -> list[str]:
+        """Return the names of the sockets that are in a node's device plugin directory now."""
+        return [name for name in self.world.files(node_name(self.state, node)) if name.endswith(".sock")]
+
+    def handshake(self, node: str = "") -> "Diagram":
+        """Draw the latest Register call on a node. Raises ValueError if there hasn't been one."""
+        from kubedev.views.diagrams.registration import draw_registration, read_handshake
+
+        where = node_name(self.state, node)
+        sockets = self.sockets(where) if self.mode == "live" and not self.closed else ()
+        return draw_registration(read_handshake(self.history.fork(self.position), where, sockets))
+
+    def timeline(self, resource: str = "", node: str = "") -> "Timeline":
+        """Return a resource's ListAndWatch messages, device health and node status up to now.
+
+        A notebook shows the result as a diagram. You can leave out `resource` if the node has had only one.
+        """
+        from kubedev.views.diagrams.list_and_watch import read_timeline
+
+        return read_timeline(self.history.fork(self.position), node_name(self.state, node), resource)
+
+    # The history doesn't know about manual plugins, so they are stopped and restarted here.
+
+    @cached_property
+    def _manual_plugins(self) -> list[ManualPlugin]:
+        return []
+
+    @contextmanager
+    def _releasing_manual_plugins(self) -> Iterator[None]:
+        running = [] if self._live.closed else self._manual_plugins
+        sockets: dict[str, list[str]] = {}
+        with suppress(OSError):  # The directories are already gone when Python exits.
+            sockets = {plugin.node: self._world.files(plugin.node) for plugin in running}
+        yield
+        for plugin in running if self._live.closed else ():
+            plugin._release(sockets.get(plugin.node, ()))
+
+    def suspend(self) -> None:
+        """Stop the live run's processes and manual plugins until the cluster is used again."""
+        with self._suspend_lock, self._releasing_manual_plugins():
+            super().suspend()
+
+    def reset(self) -> None:
+        """Stop everything and start over with an empty history."""
+        super().reset()
+        for plugin in self._manual_plugins:
+            plugin._forget()
+
+    def _shut_down(self) -> None:
+        with self._releasing_manual_plugins():
+            super()._shut_down()
+
+    def _revive(self, history: History) -> None:
+        before = history.state
+        super()._revive(history)
+        for plugin in self._manual_plugins:
+            plugin._restore(before)

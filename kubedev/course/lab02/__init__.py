@@ -1,0 +1,307 @@
+"""Lab 02: how a device plugin registers with the kubelet, and how that can fail."""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+
+from kubedev.api.messages import (
+    VERSION,
+)
+from kubedev.core.endpoint import STOP_GRACE_PERIOD
+from kubedev.course.lab02.exercise import check_register_exercise
+from kubedev.course.pod_manifest import GPU, pod_manifest
+from kubedev.lab import Choice, Cluster, Goal, Lesson, Options, Question, Scenario, Slider
+from kubedev.lab.run.manual_plugin import ManualPlugin
+from kubedev.views.diagrams.registration_states import draw_registration_states, trace_registration
+from kubedev.views.drawing import Canvas, Diagram, spread
+
+__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+
+lesson = Lesson("02")
+tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+lesson.add_exercise("check_register")(check_register_exercise)
+
+NODE = "gpu-node-1"
+
+
+def cover() -> Diagram:
+    """Return a successful handshake."""
+    return registration("none", GPU, VERSION, 4)
+
+
+@contextmanager
+def _serving_plugin(devices: int = 4, without: Sequence[str] = ()) -> Iterator[tuple[Cluster, ManualPlugin]]:
+    with Cluster(transport="memory") as cluster:
+        plugin = cluster.manual_plugin(GPU, devices, without=without)
+        plugin.serve()
+        yield cluster, plugin
+        for each in cluster.manual_plugins():
+            each.stop()
+
+
+def _status(cluster: Cluster) -> tuple[int, int]:
+    node = cluster.node()
+    return (node.capacity[GPU].value(), node.allocatable[GPU].value()) if GPU in node.capacity else (0, 0)
+
+
+@lesson.add_explorer(
+    "registration",
+    fault=Options(
+        "Plugin bug", {"None": "none", "Not serving yet": "not serving", "No options method": "no options"}
+    ),
+    resource=Options("Resource name", [GPU, "gpu", "kubernetes.io/gpu"]),
+    version=Options("API version", [VERSION, "v1alpha"], more=True),
+    devices=Slider("GPUs", 1, 64, value=4, more=True),
+)
+def registration(fault: str, resource: str, version: str, devices: int) -> Diagram:
+    """Register a plugin that may have something wrong with it."""
+    with Cluster(transport="memory") as cluster:
+        without = ["GetDevicePluginOptions"] if fault == "no options" else []
+        plugin = cluster.manual_plugin(resource, devices, version=version, without=without)
+        if fault != "not serving":
+            plugin.serve()
+        plugin.register()
+        return cluster.handshake()
+
+
+def _register_second_plugin(cluster: Cluster, *, serving: bool = True) -> None:
+    second = cluster.manual_plugin(GPU, devices=2)
+    if serving:
+        second.serve()
+    second.register()
+
+
+_Action = Callable[[Cluster, ManualPlugin], object]
+_STEPS: dict[str, _Action] = {
+    "register": lambda _, plugin: plugin.register(),
+    "stop": lambda _, plugin: plugin.stop(),
+    "wait": lambda cluster, _: cluster.advance(STOP_GRACE_PERIOD + 1),
+    "restart kubelet": lambda cluster, _: cluster.restart_kubelet(),
+    "second plugin": lambda cluster, _: _register_second_plugin(cluster),
+    "second plugin fails": lambda cluster, _: _register_second_plugin(cluster, serving=False),
+}
+_STORIES: dict[str, tuple[tuple[str, ...], str]] = {
+    "The plugin registers": (("register",), "The plugin has registered and sent its list."),
+    "The plugin isn't serving": (
+        ("stop", "register"),
+        "The kubelet couldn't connect, so it dropped the registration.",
+    ),
+    "The plugin exits": (("register", "stop"), "The plugin has exited, which ended its stream."),
+    "The plugin stays down": (
+        ("register", "stop", "wait"),
+        "The plugin has been gone for more than five minutes.",
+    ),
+    "The kubelet restarts": (
+        ("register", "restart kubelet"),
+        "The new kubelet is waiting for the plugin to register.",
+    ),
+    "A second plugin registers": (
+        ("register", "second plugin"),
+        "A plugin with 2 GPUs has taken over the name.",
+    ),
+    "A second plugin fails, then the first exits": (
+        ("register", "second plugin fails", "stop"),
+        "Because of a bug in Kubernetes 1.32, the kubelet misses the exit.",
+    ),
+}
+
+
+@lesson.add_explorer("registration-states", story=Options("What happens", _STORIES.keys()))
+def registration_states(story: str) -> Diagram:
+    """Follow one registration through the kubelet's transition table."""
+    steps, sentence = _STORIES[story]
+    with _serving_plugin() as (cluster, plugin):
+        for step in steps:
+            _STEPS[step](cluster, plugin)
+        status = "The node reports capacity {} and allocatable {}.".format(*_status(cluster))
+        if GPU not in cluster.node().capacity:
+            status = "The node reports no GPUs."
+        return draw_registration_states(
+            trace_registration(cluster.history, NODE), caption=f"{sentence} {status}"
+        )
+
+
+@lesson.add_question("broken-stream")
+def broken_stream() -> Question:
+    """Ask whether Register notices that ListAndWatch doesn't work."""
+    with _serving_plugin(without=["ListAndWatch"]) as (cluster, plugin):
+        outcome = plugin.register() == "OK", _status(cluster)[1]
+    return Question(
+        "What happens when this plugin registers?",
+        context="A plugin for four GPUs does everything right, except that its `ListAndWatch` always returns an error.",
+        choices=[
+            Choice(
+                (False, 0),
+                "Register fails, and the node has no GPUs",
+                "`Register` can only report problems that the kubelet finds before it replies.",
+            ),
+            Choice((True, 0), "Register succeeds, and the node has no GPUs"),
+            Choice(
+                (True, 4),
+                "Register succeeds, and the node has 4 GPUs",
+                "The `Register` request doesn't contain any devices. Only `ListAndWatch` delivers them.",
+            ),
+        ],
+        answer=outcome,
+        explanation=(
+            "**The kubelet's reply doesn't depend on `ListAndWatch`.** So a line like “registered with the kubelet” "
+            "in a plugin's log doesn't prove that the node has any devices. Check the node's status too."
+        ),
+    )
+
+
+def _draw_plugins(plugins: Mapping[str, Sequence[str]], active: str = "") -> Diagram:
+    """Draw the plugins that registered one after another. With `active`, show whose devices the kubelet knows."""
+    canvas = Canvas(480, 232)
+    kubelet = canvas.card(354, 94, 126, 44, "kubelet", icon="kubelet")
+    for (name, devices), top in zip(plugins.items(), (0, 124), strict=True):
+        counted = active in ("", name)
+        card = canvas.card(
+            0, top, 240, 108, name, GPU, icon="plugin", color="accent" if name == active else None
+        )
+        for device, x in zip(devices, spread(len(devices), 0, 240, 40), strict=True):
+            canvas.device(x, top + 79, device, "free" if counted else "unknown")
+        end = kubelet.x - 3, kubelet.cy + (10 if top else -10)
+        canvas.curve(
+            card.east, end, color="accent" if name == active else "edge", dashed=not counted, arrow=True
+        )
+        canvas.text(
+            252,
+            card.cy + (18 if top else -18),
+            "registers " + ("second" if top else "first"),
+            size=13,
+            color="muted",
+        )
+    counts = " and ".join(f"{name} has {len(devices)} GPUs" for name, devices in plugins.items())
+    return Diagram(
+        canvas, f"Both plugins register {GPU}. {counts}." + f" The kubelet uses {active}." * bool(active)
+    )
+
+
+@lesson.add_question("same-name")
+def same_name() -> Question:
+    """Ask what two plugins with one resource name add up to."""
+    plugins = {"Plugin A": ["a0", "a1", "a2", "a3"], "Plugin B": ["b0", "b1"]}
+    with Cluster(transport="memory") as cluster:
+        for devices in plugins.values():
+            plugin = cluster.manual_plugin(GPU, dict.fromkeys(devices, "Healthy"))
+            plugin.serve()
+            plugin.register()
+        allocatable = _status(cluster)[1]
+        for plugin in cluster.manual_plugins():
+            plugin.stop()
+    active = next(name for name, devices in plugins.items() if len(devices) == allocatable)
+    return Question(
+        "How many GPUs are allocatable after both have registered?",
+        context=f"Two plugins on one node manage different GPUs. Both use the resource name `{GPU}`.",
+        data=_draw_plugins(plugins),
+        choices=[
+            Choice(2, "2 GPUs"),
+            Choice(4, "4 GPUs", "None of the checks in `Register` asks whether the name is already in use."),
+            Choice(
+                6,
+                "6 GPUs",
+                "The kubelet keeps one device list for each resource name, so it never adds two lists.",
+            ),
+        ],
+        answer=allocatable,
+        explanation=(
+            "**The newest registration replaces the older one, and neither plugin gets an error.** That lets a "
+            "restarted plugin take over its own name. Two plugins that run side by side need different names."
+        ),
+        after=_draw_plugins(plugins, active),
+    )
+
+
+@lesson.add_question("kubelet-restart")
+def kubelet_restart() -> Question:
+    """Ask whether a restarted kubelet finds a plugin by itself."""
+    with _serving_plugin() as (cluster, plugin):
+        plugin.register()
+        cluster.restart_kubelet()
+        right_after = _status(cluster)[1]
+        cluster.advance(600)
+        outcome = right_after, _status(cluster)[1]
+    return Question(
+        "What happens to the number of allocatable GPUs?",
+        context=(
+            "Your plugin has registered once, and its four GPUs are healthy. Now an upgrade restarts the kubelet. "
+            "The plugin keeps running, but it doesn't react to the restart."
+        ),
+        choices=[
+            Choice(
+                (4, 4), "It stays at 4", "The connection to the plugin ended with the old kubelet process."
+            ),
+            Choice(
+                (0, 4),
+                "It drops to 0, then returns to 4",
+                "The kubelet doesn't reconnect by itself. Only a plugin can start the handshake.",
+            ),
+            Choice((0, 0), "It drops to 0 and stays there"),
+        ],
+        answer=outcome,
+        explanation=(
+            "**A registration doesn't survive a kubelet restart.** The new kubelet remembers the resource's name, "
+            "but it counts no devices until the plugin registers again and sends a list."
+        ),
+    )
+
+
+def _start_broken_cluster() -> Cluster:
+    cluster = Cluster(name="broken", transport="memory")
+    cluster.manual_plugin("nvidia.com/GPU", devices=2, version="v1alpha").serve()
+    cluster.restart_kubelet()
+    cluster.apply(pod_manifest("trainer", {GPU: 2}))
+    return cluster
+
+
+def _uses_the_original_plugin(cluster: Cluster) -> bool:
+    socket = cluster.manual_plugins()[0].socket
+    endpoints = cluster.state.kubelets[NODE].devices.connections.values()
+    return any(
+        e.resource == GPU and e.phase == "connected" and e.socket.endswith(f"/{socket}") for e in endpoints
+    )
+
+
+@lesson.add_scenario("missing-gpus")
+def missing_gpus() -> Scenario:
+    """Have the reader debug a plugin that has three faults, one of which gives no error."""
+
+    def solution(broken: Cluster) -> None:
+        gpu_plugin = broken.manual_plugins()[0]
+        gpu_plugin.version = "v1beta1"  # The only version that the kubelet supports
+        gpu_plugin.resource = "nvidia.com/gpu"  # nvidia.com/GPU is valid, but the pod doesn't ask for it.
+        gpu_plugin.serve()  # The kubelet deleted the socket when it restarted.
+        gpu_plugin.register()
+
+    def keep_the_name(broken: Cluster) -> None:
+        plugin = broken.manual_plugins()[0]
+        plugin.version = VERSION
+        plugin.serve()
+        plugin.register()
+
+    return Scenario(
+        start=_start_broken_cluster,
+        goals=[
+            Goal(
+                "The node's original plugin is connected and provides the resource that `trainer` requests.",
+                _uses_the_original_plugin,
+                "What does `print(gpu_plugin.register())` say? Fix that problem, and then try again.",
+            ),
+            Goal(
+                "`trainer` is running with two GPUs.",
+                lambda cluster: (
+                    cluster.pod("trainer").phase == "Running" and len(cluster.devices_of("trainer")) == 2
+                ),
+            ),
+        ],
+        hints=[
+            "Is the plugin's socket in `broken.sockets()`? What does a kubelet do to that directory when it starts?",
+            "If `Register` succeeds and the pod still waits, compare the resource names letter by letter.",
+        ],
+        solution=solution,
+        mistakes=[
+            keep_the_name,
+            lambda broken: broken.manual_plugins()[0].register(),
+            lambda broken: broken.start_plugin(GPU, devices=2),
+        ],
+    )

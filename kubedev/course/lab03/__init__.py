@@ -1,0 +1,323 @@
+"""Lab 03: how ListAndWatch keeps the kubelet up to date, and what happens when the stream ends."""
+
+from collections.abc import Callable, Mapping, Sequence
+
+from kubedev.api.messages import HEALTHY, UNHEALTHY, Device
+from kubedev.core.endpoint import STOP_GRACE_PERIOD
+from kubedev.course.lab03.exercise import handle_update_exercise
+from kubedev.course.pod_manifest import GPU, pod_manifest
+from kubedev.lab import Choice, Cluster, Goal, Lesson, Options, Question, Scenario, Slider
+from kubedev.lab.run.manual_plugin import ManualPlugin
+from kubedev.views.drawing import Canvas, Diagram, spread
+
+__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+
+lesson = Lesson("03")
+tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+lesson.add_exercise("handle_update")(handle_update_exercise)
+
+FIRST_NODE, SECOND_NODE = "gpu-node-1", "gpu-node-2"
+
+
+def cover() -> Diagram:
+    """Return the timeline of a GPU that fails and recovers, and of a plugin that exits."""
+    return list_and_watch_explorer("recovers", 0, 4)
+
+
+def _status(cluster: Cluster, node: str = "") -> tuple[int, int]:
+    found = cluster.node(node)
+    return found.capacity[GPU].value(), found.allocatable[GPU].value()
+
+
+def _connect(cluster: Cluster) -> ManualPlugin:
+    plugin = cluster.manual_plugin(GPU, devices=4)
+    plugin.serve()
+    plugin.register()
+    return plugin
+
+
+@lesson.add_explorer(
+    "list-and-watch",
+    failure=Options("One GPU", {"Fails and recovers": "recovers", "Fails for good": "stays"}),
+    returns_after=Options(
+        "The plugin returns after", {"1 min": 60, "4 min": 240, "6 min": 360, "Never": 0}, value=0
+    ),
+    devices=Slider("GPUs", 1, 64, value=4, more=True),
+)
+def list_and_watch_explorer(failure: str, returns_after: int, devices: int) -> Diagram:
+    """Let a GPU fail, let the plugin exit, and maybe start the plugin again."""
+    failing = f"d{min(2, devices - 1)}"
+    with Cluster(transport="memory") as cluster:
+        cluster.start_plugin(GPU, devices)
+        cluster.advance(70)
+        cluster.set_health(failing, healthy=False)
+        cluster.advance(70)
+        if failure == "recovers":
+            cluster.set_health(failing, healthy=True)
+        cluster.advance(70)
+        listed = cluster.state.plugins[FIRST_NODE, GPU].devices
+        exit_time = cluster.state.now
+        cluster.kill_plugin(GPU)
+        if not 0 < returns_after <= STOP_GRACE_PERIOD:
+            cluster.advance(STOP_GRACE_PERIOD + 1)
+        if returns_after:
+            cluster.advance(exit_time + returns_after - cluster.state.now)
+            cluster.start_plugin(GPU, listed)
+        cluster.advance((630 if returns_after > STOP_GRACE_PERIOD else 570) - cluster.state.now)
+        timeline = cluster.timeline()
+    if timeline.moments[-1].kind == "removed":
+        title = "Allocatable drops as soon as the stream ends, and capacity follows five minutes later"
+    elif any(moment.kind == "removed" for moment in timeline.moments):
+        title = "A plugin that misses the grace period can still register again"
+    else:
+        title = "The plugin returns within the grace period, so capacity never drops"
+    return timeline.diagram(
+        title, "Every message contains the full list. An unhealthy GPU lowers allocatable but not capacity."
+    )
+
+
+def _draw_messages(messages: Mapping[str, Sequence[Device]]) -> Diagram:
+    canvas = Canvas(480, 200)
+    canvas.card(0, 0, 120, 42, "Plugin", icon="plugin")
+    canvas.card(352, 0, 128, 42, "kubelet", icon="kubelet")
+    for lifeline in (60, 416):
+        canvas.line((lifeline, 42), (lifeline, 200), color="line", width=2)
+    for (label, devices), y in zip(messages.items(), (94, 172), strict=True):
+        canvas.line((60, y), (413, y), color="accent", width=2, arrow=True)
+        box = canvas.rect(
+            238 - 19 * len(devices) - 6, y - 22, 38 * len(devices) + 12, 44, stroke="accent", radius=12
+        )
+        canvas.text(238, y - 34, label, size=13, bold=True, anchor="middle")
+        for device, x in zip(devices, spread(len(devices), box.x, box.right, 38), strict=True):
+            canvas.device(x, y, device.id, "free" if device.health == HEALTHY else "unhealthy")
+    lists = (
+        f"{label}: {', '.join(f'{d.id} {d.health}' for d in devices)}." for label, devices in messages.items()
+    )
+    return Diagram(canvas, " ".join(lists))
+
+
+@lesson.add_question("partial-list")
+def partial_list() -> Question:
+    """Ask what happens when a plugin sends only the device that changed."""
+    with Cluster(transport="memory") as cluster:
+        _connect(cluster).send({"d2": UNHEALTHY})
+        status, (first, second) = _status(cluster), cluster.timeline().messages
+    return Question(
+        "What does the node report after the second message?",
+        context="Another vendor's plugin has four GPUs. When d2 fails, it sends a message with only d2 in it.",
+        data=_draw_messages({"First message": first, "Second message": second}),
+        choices=[
+            Choice(
+                (4, 3),
+                "Capacity 4, allocatable 3",
+                "That is what the plugin meant, but the kubelet doesn't merge messages.",
+            ),
+            Choice(
+                (4, 0), "Capacity 4, allocatable 0", "A device that is left out isn't unhealthy. It's gone."
+            ),
+            Choice((1, 0), "Capacity 1, allocatable 0"),
+        ],
+        answer=status,
+        explanation=(
+            "**Each message replaces the previous list.** The kubelet now believes that the node has one GPU, and "
+            "that it's unhealthy. A plugin must always send every device, including those that haven't changed."
+        ),
+    )
+
+
+@lesson.add_question("frozen-plugin")
+def frozen_plugin() -> Question:
+    """Ask whether the kubelet notices a plugin that hangs."""
+    with Cluster(transport="memory") as cluster:
+        cluster.start_plugin(GPU, devices=4)
+        cluster.world.plugin(FIRST_NODE, GPU).freeze()
+        cluster.advance(3600)
+        status = _status(cluster)
+    return Question(
+        "What does the node report an hour later?",
+        context=(
+            "A plugin reports four healthy GPUs and then hangs. Its process and its connection stay up, "
+            "but it never sends another message."
+        ),
+        choices=[
+            Choice((4, 4), "Capacity 4, allocatable 4"),
+            Choice(
+                (4, 0), "Capacity 4, allocatable 0", "The kubelet expects no heartbeat, so nothing times out."
+            ),
+            Choice(
+                (0, 0), "Capacity 0, allocatable 0", "A device list doesn't expire while the stream is open."
+            ),
+        ],
+        answer=status,
+        explanation=(
+            "**To the kubelet, silence means that nothing has changed.** It can't tell a hung plugin from a "
+            "healthy one with nothing to report. If a GPU failed now, the node would keep advertising it."
+        ),
+    )
+
+
+@lesson.add_question("pod-without-plugin")
+def pod_without_plugin() -> Question:
+    """Ask what happens to a running pod when its plugin stays down."""
+    with Cluster(transport="memory") as cluster:
+        cluster.start_plugin(GPU, devices=4)
+        cluster.apply(pod_manifest("trainer", {GPU: 1}))
+        cluster.kill_plugin(GPU)
+        cluster.advance(600)
+        outcome = cluster.pod("trainer").phase, bool(cluster.devices_of("trainer"))
+    return Question(
+        "What happens to `trainer` when the grace period ends?",
+        context="`trainer` is using one GPU. The plugin stays down, so the node's GPU capacity drops to 0.",
+        choices=[
+            Choice(
+                ("Failed", False),
+                "The kubelet stops it",
+                "The kubelet doesn't stop running pods when the node's device count drops.",
+            ),
+            Choice(
+                ("Running", False),
+                "It keeps running but loses its GPU",
+                "A running container talks to its GPU through the driver, and not through the plugin.",
+            ),
+            Choice(("Running", True), "It keeps running with its GPU"),
+        ],
+        answer=outcome,
+        explanation=(
+            "**A running container doesn't need the plugin.** It got access to its GPU when it started. "
+            "That's why a crashed plugin can go unnoticed until the next pod gets stuck in `Pending`."
+        ),
+    )
+
+
+@lesson.add_question("stream-returns")
+def stream_returns() -> Question:
+    """Ask whether the kubelet opens a new stream by itself."""
+    with Cluster(transport="memory") as cluster:
+        _connect(cluster).end_stream()
+        cluster.advance(600)
+        status = _status(cluster)
+    return Question(
+        "What does the node report ten minutes later?",
+        context=(
+            "A plugin with four healthy GPUs has a bug: its `ListAndWatch` function returns, without an error, "
+            "after sending the first list. The plugin keeps running and still listens on its socket."
+        ),
+        choices=[
+            Choice(
+                (4, 4),
+                "Capacity 4, allocatable 4",
+                "Returning ends the stream, and the kubelet doesn't call `ListAndWatch` a second time.",
+            ),
+            Choice((4, 0), "Capacity 4, allocatable 0", "That's true for the first five minutes only."),
+            Choice((0, 0), "Capacity 0, allocatable 0"),
+        ],
+        answer=status,
+        explanation=(
+            "**The kubelet treats every end of the stream like a crash, and it never reopens the stream.** "
+            "It opens a new one only after a new `Register` call. From the outside, the plugin looks fine."
+        ),
+    )
+
+
+def _start_broken_cluster() -> Cluster:
+    cluster = Cluster(nodes=2, name="broken", transport="memory")
+    for node in (FIRST_NODE, SECOND_NODE):
+        cluster.start_plugin(GPU, devices=2, node=node)
+    cluster.advance(60)
+    cluster.set_health("d0", healthy=False, node=FIRST_NODE)
+    cluster.advance(40)
+    cluster.set_health("d1", healthy=False, node=FIRST_NODE)
+    cluster.kill_plugin(GPU, node=SECOND_NODE)
+    cluster.advance(80)
+    cluster.apply(pod_manifest("inference", {GPU: 2}))
+    return cluster
+
+
+@lesson.add_scenario("two-outages")
+def two_outages() -> Scenario:
+    """Have the reader tell a crashed plugin from failed hardware, which give the same numbers."""
+
+    def solution(broken: Cluster) -> None:
+        # On gpu-node-1, the plugin is connected and reports failed GPUs. On gpu-node-2, the stream has ended.
+        broken.start_plugin("nvidia.com/gpu", devices=2, node="gpu-node-2")
+
+    def restart_both(broken: Cluster) -> None:
+        solution(broken)
+        broken.start_plugin(GPU, devices=2, node=FIRST_NODE)
+
+    return Scenario(
+        start=_start_broken_cluster,
+        goals=[
+            Goal(
+                "No failed GPU is allocatable, and no node reports more than its two GPUs.",
+                lambda cluster: (
+                    _status(cluster, FIRST_NODE)[1] == 0 and _status(cluster, SECOND_NODE)[0] <= 2
+                ),
+                "A node now advertises GPUs that can't work. To start over, run the cell that creates `broken` again.",
+            ),
+            Goal(
+                "`inference` is running on two working GPUs.",
+                lambda cluster: (
+                    cluster.pod("inference").phase == "Running"
+                    and cluster.pod("inference").node_name == SECOND_NODE
+                    and len(cluster.devices_of("inference")) == 2
+                ),
+                "Look at both timelines. On which node did allocatable drop without a message from the plugin?",
+            ),
+        ],
+        hints=["Restarting a plugin only helps on a node whose stream has ended."],
+        solution=solution,
+        mistakes=[
+            restart_both,
+            lambda broken: broken.start_plugin(GPU, devices=2, node=FIRST_NODE),
+            lambda broken: broken.restart_kubelet(SECOND_NODE),
+        ],
+    )
+
+
+def _upgrade(cluster: Cluster, old: ManualPlugin) -> None:
+    _connect(cluster)
+    cluster.advance(90)
+    old.stop()
+
+
+_ENDINGS: dict[str, tuple[str, Callable[[Cluster, ManualPlugin], object]]] = {
+    "The plugin shuts down": ("A clean shutdown gets no special treatment", lambda _, plugin: plugin.stop()),
+    "ListAndWatch returns": ("The kubelet doesn't reopen a stream", lambda _, plugin: plugin.end_stream()),
+    "A message is larger than 4 MiB": (
+        "gRPC rejects a list of 60,000 devices, which ends the stream",
+        lambda _, plugin: plugin.send({f"memory-slice-{n:050}": HEALTHY for n in range(60_000)}),
+    ),
+    "An old plugin exits after an upgrade": ("The old plugin's exit disconnects the new one", _upgrade),
+}
+_KILLED, _RESTART = "The plugin is killed", "The kubelet restarts"
+
+
+@lesson.add_explorer("stream-endings", ending=Options("How the stream ends", [_KILLED, *_ENDINGS, _RESTART]))
+def stream_endings(ending: str) -> Diagram:
+    """End a stream in one of six ways, and then leave the node alone."""
+    with Cluster(transport="memory") as cluster:
+        if ending in _ENDINGS:
+            title, end = _ENDINGS[ending]
+            plugin = _connect(cluster)
+            cluster.advance(90)
+            end(cluster, plugin)
+        else:
+            cluster.start_plugin(GPU, devices=4)
+            cluster.advance(90)
+            if ending == _KILLED:
+                title = "A killed plugin's connection breaks, so the kubelet notices at once"
+                cluster.kill_plugin(GPU)
+            else:
+                title = "A plugin that watches for a new kubelet registers again"
+                cluster.restart_kubelet()
+        cluster.advance(STOP_GRACE_PERIOD + 1)
+        cluster.advance(540 - cluster.state.now)
+        timeline = cluster.timeline()
+    error = next((moment.error for moment in timeline.moments if moment.error), "")
+    caption = (
+        f"The stream ends with `{error}`."
+        if error
+        else "Capacity and allocatable are 0 only until the new list arrives."
+    )
+    return timeline.diagram(title, caption)

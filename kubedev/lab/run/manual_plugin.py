@@ -1,0 +1,226 @@
+"""A device plugin that takes one step at a time, when you tell it to."""
+
+import threading
+from collections.abc import Collection, Iterator, Mapping
+
+from kubedev.api.messages import VERSION, Device, DevicePluginOptions, RegisterRequest, RpcError
+from kubedev.cluster.events import FromKubelet, OnKubelet
+from kubedev.cluster.simulation import ClusterError
+from kubedev.cluster.state import ClusterState
+from kubedev.core.plugin import Plugin, make_devices
+from kubedev.kubelet.events import ListReceived, OpenStream, StreamEnded
+from kubedev.lab.run.branches import Branches
+from kubedev.wire.transport import Server
+
+__all__ = ["METHODS", "Devices", "ManualPlugin"]
+
+METHODS = (
+    "GetDevicePluginOptions",
+    "ListAndWatch",
+    "GetPreferredAllocation",
+    "Allocate",
+    "PreStartContainer",
+)
+"""The methods of the DevicePlugin service."""
+
+Devices = int | Mapping[str, str]
+"""A number of healthy devices, or each device's health by ID, such as `{"d0": "Healthy"}`."""
+
+_REPLY_TIMEOUT = 60
+
+
+class ManualPlugin:
+    """A plugin that you operate yourself. Get one from `Cluster.manual_plugin`.
+
+    It uses the cluster's transport, so its calls are real gRPC calls unless the cluster runs in memory. You can
+    change `resource` and `version` before you call `register`. It exists only in the live run, not in a fork.
+    """
+
+    __slots__ = (
+        "_clients",
+        "_cluster",
+        "_devices",
+        "_methods",
+        "_node",
+        "_server",
+        "_socket",
+        "_to_restore",
+        "resource",
+        "version",
+    )
+
+    def __init__(
+        self,
+        cluster: Branches,
+        node: str,
+        *,
+        resource: str,
+        devices: Devices,
+        version: str,
+        socket: str,
+        without: Collection[str],
+    ) -> None:
+        if isinstance(without, str) or not set(without) <= set(METHODS):
+            raise ValueError(f"without must be a list of methods from {', '.join(METHODS)}, got {without!r}")
+        self.resource, self.version = resource, version
+        self._require_strings()
+        self._cluster, self._node, self._socket = cluster, node, socket
+        self._devices = _read_devices(devices)
+        self._methods = [method for method in METHODS if method not in without]
+        self._server: Server | None = None
+        self._clients: set[int] = set()
+        self._to_restore = False
+
+    def __repr__(self) -> str:
+        return (
+            f"<ManualPlugin resource={self.resource!r} version={self.version!r} socket={self.socket!r}, "
+            f"{len(self._devices)} device{'' if len(self._devices) == 1 else 's'}>"
+        )
+
+    @property
+    def node(self) -> str:
+        """The name of the plugin's node."""
+        return self._node
+
+    @property
+    def socket(self) -> str:
+        """The file name of the plugin's socket."""
+        return self._socket
+
+    def serve(self) -> None:
+        """Create the plugin's socket and listen on it. Do nothing if the socket is already there."""
+        world = self._cluster.world
+        if self._server is not None and self.socket in world.files(self.node):
+            return
+        self.stop()
+        server = world.server(self.node, self.socket, self._state, self._methods)
+        server.start()
+        self._server = server
+
+    def register(self) -> str:
+        """Call the kubelet's Register method, and return "OK" or the gRPC error.
+
+        Over real sockets, this takes ten seconds to fail if the plugin isn't serving.
+        """
+        self._require_strings()
+        world, replied = self._cluster.world, threading.Event()
+        since = len(self._cluster.history)
+        errors: list[RpcError | None] = []
+
+        def on_reply(error: RpcError | None) -> None:
+            errors.append(error)
+            replied.set()
+
+        call = world.register(self.node, RegisterRequest(self.version, self.socket, self.resource), on_reply)
+        try:
+            if not replied.wait(_REPLY_TIMEOUT):
+                raise ClusterError(f"the kubelet didn't answer Register within {_REPLY_TIMEOUT} s")
+        finally:
+            call.close()
+        if errors[0] is None:
+            self._cluster.wait(lambda _: bool(set(self._opened(since)) & set(self._heard(since))))
+            self._clients.update(self._opened(since))
+        self._cluster.wait()
+        return str(errors[0] or "OK")
+
+    def send(self, devices: Devices) -> None:
+        """Send a new device list. Raises ClusterError if the kubelet has no stream open to this plugin."""
+        listed, server = _read_devices(devices), self._streaming_server()
+        since, streams = len(self._cluster.history), self._streams(self._cluster.state)
+        self._devices = listed
+        server.changed()
+        self._cluster.wait(lambda state: streams & self._streams(state) <= set(self._heard(since)))
+        self._cluster.wait()
+
+    def end_stream(self) -> None:
+        """Return from ListAndWatch but keep serving. Raises ClusterError if no stream is open."""
+        self._streaming_server().end_streams()
+        self._wait_until_disconnected()
+
+    def stop(self) -> None:
+        """Shut down cleanly, which ends the stream and removes the socket."""
+        self._cluster.world  # noqa: B018 - resumes a suspended cluster, and raises in a fork
+        if self._server is not None:
+            self._server.stop()
+            self._server = None
+            self._wait_until_disconnected()
+
+    def _release(self, sockets: Collection[str]) -> None:
+        """Stop the server after the cluster has been suspended or closed. `sockets` existed just before."""
+        if self._server is not None:
+            self._server.stop()
+            self._server, self._to_restore = None, self.socket in sockets
+
+    def _restore(self, before: ClusterState) -> None:
+        """Serve and register again as the plugin had in `before`, after the cluster has resumed."""
+        restore = self._to_restore and self._cluster.mode == "live" and self.node in before.kubelets
+        streams = self._streams(before) if restore else set()
+        self._forget()
+        if not restore:
+            return
+        self.serve()
+        connections = before.kubelets[self.node].devices.connections
+        edited = self.resource, self.version
+        try:
+            for client in streams:
+                if connections[client].phase == "connected":
+                    self.resource, self.version = connections[client].resource, VERSION
+                    self.register()
+        finally:
+            self.resource, self.version = edited
+
+    def _forget(self) -> None:
+        self._clients, self._to_restore = set(), False
+
+    def _state(self) -> Plugin:
+        return Plugin(self.resource, self._devices, DevicePluginOptions())
+
+    def _require_strings(self) -> None:
+        if not (isinstance(self.resource, str) and isinstance(self.version, str)):
+            raise TypeError(
+                f"resource and version must be strings, got {self.resource!r} and {self.version!r}"
+            )
+
+    def _streaming_server(self) -> Server:
+        self._cluster.world  # noqa: B018 - resumes a suspended cluster, and raises in a fork
+        if self._server is None or not self._streams(self._cluster.state):
+            raise ClusterError(
+                "the kubelet has no stream open to this plugin. Call serve() and register() first"
+            )
+        return self._server
+
+    def _streams(self, state: ClusterState) -> set[int]:
+        """Return the numbers of the kubelet's connections to this plugin that have an open stream."""
+        return {
+            client
+            for client, endpoint in state.kubelets[self.node].devices.connections.items()
+            if client in self._clients and endpoint.phase in ("connected", "superseded")
+        }
+
+    def _wait_until_disconnected(self) -> None:
+        self._cluster.wait(lambda state: not self._streams(state))
+        self._cluster.wait()
+
+    def _opened(self, since: int) -> Iterator[int]:
+        """Yield the connections to this plugin on which the kubelet has opened a stream since a step."""
+        for event in self._cluster.history.events_after(since - 1):
+            match event:
+                case FromKubelet(self.node, OpenStream(client, _, path)) if path.endswith(f"/{self.socket}"):
+                    yield client
+
+    def _heard(self, since: int) -> Iterator[int]:
+        """Yield the connections on which the kubelet has received a list or the stream's end since a step."""
+        for event in self._cluster.history.events_after(since - 1):
+            match event:
+                case OnKubelet(self.node, ListReceived(client) | StreamEnded(client)):
+                    yield client
+
+
+def _read_devices(devices: Devices) -> tuple[Device, ...]:
+    if isinstance(devices, int):
+        return make_devices(devices)
+    if not isinstance(devices, Mapping) or not all(
+        isinstance(text, str) for pair in devices.items() for text in pair
+    ):
+        raise ValueError('devices must be a number, or a dict of strings such as {"d0": "Healthy"}')
+    return tuple(Device(*pair) for pair in devices.items())

@@ -1,0 +1,45 @@
+"""A timeline as a plotly figure."""
+
+from html import escape
+
+from plotly.graph_objects import Figure
+
+from kubedev.views.diagrams.list_and_watch.record import Record
+from kubedev.views.drawing.colors import COLORS
+from kubedev.views.style import FONT
+
+__all__ = ["chart_timeline"]
+
+
+def chart_timeline(timeline: Record) -> Figure:
+    """Plot capacity and allocatable as steps. Hovering over a point shows what caused it."""
+    color = {name: light for name, (light, _) in COLORS.items()}
+    moments = [*timeline.moments, timeline.moments[-1]]
+    minutes = [moment.at / 60 for moment in timeline.moments] + [timeline.now / 60]
+    causes = [escape(moment.label) for moment in timeline.moments] + ["Now"]
+    figure = Figure(layout={"template": "none"})
+    for name, tone, width in (("capacity", "other", 8), ("allocatable", "accent", 3)):
+        figure.add_scatter(
+            x=minutes,
+            y=[getattr(moment, name) for moment in moments],
+            name=name,
+            text=causes,
+            mode="lines+markers",
+            line={"shape": "hv", "color": color[tone], "width": width},
+            marker={"size": 9},
+            hovertemplate=f"%{{text}}<br>{name} %{{y}} at %{{x:.1f}} min<extra></extra>",
+        )
+    most = max(moment.capacity for moment in moments)
+    axis = {"gridcolor": color["line"], "zerolinecolor": color["line"]}
+    figure.update_layout(
+        title={"text": escape(f"{timeline.resource} on {timeline.node}"), "x": 0.02},
+        xaxis={**axis, "title": "Minutes since the cluster started"},
+        yaxis={**axis, "title": "Devices", "rangemode": "tozero", "dtick": max(1, round(most / 8))},
+        font={"family": FONT, "size": 14, "color": color["ink"]},
+        paper_bgcolor=color["ground"],
+        plot_bgcolor=color["ground"],
+        margin={"l": 70, "r": 20, "t": 60, "b": 60},
+        width=900,
+        height=380,
+    )
+    return figure

@@ -1,0 +1,270 @@
+"""Draw a timeline in three bands: the plugin's messages, each device's health, and the node's status."""
+
+import math
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from itertools import groupby
+
+from kubedev.api.messages import HEALTHY
+from kubedev.views.diagrams.list_and_watch.record import Moment, Record
+from kubedev.views.drawing import Box, Canvas, DeviceMark, Diagram, Table, spread, text_width
+
+__all__ = ["draw_timeline"]
+
+_LEFT, _RIGHT = 150, 1044
+_STREAM, _HEALTH_TOP, _HEALTH_HEIGHT, _CHART_TOP, _CHART_BOTTOM = 74, 94, 96, 228, 358
+_MAX_MARKS, _MAX_ROWS, _MARK_STEP, _GAP = 8, 6, 21, 14
+_TICKS = (10, 30, 60, 120, 300, 600, 1800, 3600)
+
+
+@dataclass(frozen=True)
+class _Span:
+    """A moment, and the stretch of the axis until the next one."""
+
+    moment: Moment
+    left: float
+    right: float
+
+    @property
+    def width(self) -> float:
+        return self.right - self.left
+
+
+def draw_timeline(timeline: Record, title: str = "", caption: str = "") -> Diagram:
+    """Draw a timeline. Large device lists are drawn as counts, and devices with the same history share a row."""
+    moments, canvas = timeline.moments, Canvas()
+    start = moments[0].at
+    # Continue the axis a little past the present if the latest moment would otherwise have no room.
+    end = max(timeline.now, moments[-1].at + (moments[-1].at - start) / 10, start + 30)
+
+    def x_of(seconds: float) -> float:
+        return _LEFT + (_RIGHT - _LEFT) * (seconds - start) / (end - start)
+
+    edges = [x_of(moment.at) for moment in moments] + [_RIGHT]
+    spans = [_Span(moment, edges[n], edges[n + 1]) for n, moment in enumerate(moments)]
+    for span in spans:
+        if span.moment.kind == "end":
+            canvas.rect(span.left, _STREAM, span.width, _CHART_BOTTOM - _STREAM, fill="unhealthy-soft")
+    notes = _draw_status(canvas, spans)
+    notes += _draw_health(canvas, spans, timeline.device_ids)
+    notes += _draw_messages(canvas, spans)
+    _draw_axis(canvas, start, timeline.now, end, x_of)
+    for y, name, detail in (
+        (34, "Messages", "from the plugin"),
+        (132, "Health", "in the kubelet"),
+        (282, "Node status", timeline.resource),
+    ):
+        canvas.text(0, y, name, bold=True)
+        canvas.text(0, y + 19, detail, size=13, color="muted", max_width=112)
+    if notes:
+        canvas.paragraph(_LEFT, _CHART_BOTTOM + 34, _RIGHT - _LEFT, " ".join(notes), size=13, color="muted")
+
+    rows = tuple((f"{m.at:g} s", m.label, str(m.capacity), str(m.allocatable), m.error) for m in moments)
+    table = Table(timeline.resource, ("Time", "Event", "Capacity", "Allocatable", "Stream error"), rows)
+    found_title, found_caption = _finding(timeline)
+    alt = " ".join(f"{row[1]} at {row[0]}: capacity {row[2]}, allocatable {row[3]}." for row in rows[-12:])
+    return Diagram(
+        canvas, title or found_title, caption or found_caption, alt=alt, tables=[table], graph=timeline.graph
+    )
+
+
+def _finding(timeline: Record) -> tuple[str, str]:
+    last = timeline.moments[-1]
+    status = f"{timeline.node} now reports capacity {last.capacity} and allocatable {last.allocatable}."
+    if last.kind == "end":
+        return "The stream has ended, so the kubelet treats every device as unhealthy", status
+    if last.kind == "removed":
+        return "Allocatable dropped when the stream ended, and capacity followed five minutes later", status
+    if last.kind == "restart":
+        return "The kubelet has restarted and is waiting for the plugin to register", status
+    if last.capacity and not last.allocatable:
+        return "The plugin is connected, and it reports every device as unhealthy", status
+    return "The node's status follows the plugin's latest list", status
+
+
+def _draw_status(canvas: Canvas, spans: Sequence[_Span]) -> list[str]:
+    most = max(1, *(span.moment.capacity for span in spans))
+
+    def y_of(count: int) -> float:
+        return _CHART_BOTTOM - (_CHART_BOTTOM - _CHART_TOP) * count / most
+
+    for span in spans:
+        top = y_of(span.moment.allocatable)
+        canvas.rect(span.left, top, span.width, _CHART_BOTTOM - top, fill="accent-soft")
+    step = math.ceil(most / 4)
+    for count in (*range(0, most - step // 2, step), most):
+        canvas.line((_LEFT, y_of(count)), (_RIGHT, y_of(count)), color="line", width=0.7)
+        canvas.text(_LEFT - 10, y_of(count), str(count), size=13, color="muted", anchor="end")
+    for span in spans:
+        canvas.line((span.left, _STREAM), (span.left, _CHART_BOTTOM), color="line", width=1, dashed=True)
+    for name, color, width in (("capacity", "other", 8), ("allocatable", "accent", 3)):
+        points = [(x, y_of(getattr(span.moment, name))) for span in spans for x in (span.left, span.right)]
+        canvas.line(*points, color=color, width=width, radius=0)
+
+    def widest(test: Callable[[Moment], object]) -> _Span | None:
+        return max((span for span in spans if test(span.moment)), key=lambda span: span.width, default=None)
+
+    def annotate(span: _Span | None, y: float, text: str, color: str) -> bool:
+        if span is None or span.width < text_width(text, bold=True) + 10:
+            return False
+        canvas.text((span.left + span.right) / 2, y, text, color=color, bold=True, anchor="middle")
+        return True
+
+    stopped, full, usable = (
+        widest(lambda m: m.kind == "end"),
+        widest(lambda m: m.capacity),
+        widest(lambda m: m.allocatable),
+    )
+    named = [False, False]
+    if full:
+        text = f"Capacity stays at {full.moment.capacity}." if full.moment.kind == "end" else "capacity"
+        named[0] = annotate(full, y_of(full.moment.capacity) - 17, text, "muted")
+    if usable and (top := y_of(usable.moment.allocatable)) < _CHART_BOTTOM - 28:
+        named[1] = annotate(usable, top + 17, "allocatable", "accent")
+    if stopped and stopped.moment.capacity * 4 >= most:
+        y = _CHART_BOTTOM - 16
+        long = "Allocatable is 0, so no new pod gets a device here."
+        named[1] |= annotate(stopped, y, long, "accent") or annotate(
+            stopped, y, "Allocatable is 0.", "accent"
+        )
+    return [] if all(named) else ["The thick gray line is capacity, and the thin blue line is allocatable."]
+
+
+def _draw_health(canvas: Canvas, spans: Sequence[_Span], devices: Sequence[str]) -> list[str]:
+    groups: dict[object, list[str]] = {}
+    for device in devices:
+        track = tuple(span.moment.health.get(device) for span in spans)
+        groups.setdefault(device if len(devices) <= _MAX_ROWS else track, []).append(device)
+    rows = list(groups.values())[:_MAX_ROWS]
+    step = min(24, _HEALTH_HEIGHT / max(len(rows), 1))
+    for row, y in zip(rows, spread(len(rows), _HEALTH_TOP, _HEALTH_TOP + _HEALTH_HEIGHT, step), strict=True):
+        label = row[0] if len(row) == 1 else f"×{len(row)}"
+        canvas.text(_LEFT - 10, y, label, size=13, color="muted", bold=True, anchor="end", max_width=44)
+        for healthy, group in groupby(spans, key=lambda span: span.moment.health.get(row[0])):
+            run = list(group)
+            box = Box(run[0].left + 1, y - step * 0.36, run[-1].right - run[0].left - 2, step * 0.72)
+            if healthy is not None and box.width > 0:
+                with canvas.group(tooltip=f"{', '.join(row[:8])}: {'healthy' if healthy else 'unhealthy'}"):
+                    _draw_bar(canvas, box, healthy)
+    text = "unhealthy during the grace period"
+    for span in spans:
+        if span.moment.kind == "end" and span.moment.health and span.width > text_width(text, 13) + 50:
+            middle = _HEALTH_TOP + _HEALTH_HEIGHT / 2
+            canvas.pill((span.left + span.right) / 2, middle, text, color="unhealthy", filled=False)
+    notes = []
+    if any(len(row) > 1 for row in rows):
+        notes.append("Devices with the same history share a row, which is labeled with their number.")
+    if hidden := len(devices) - sum(map(len, rows)):
+        notes.append(f"The health rows leave out {hidden} of the {len(devices)} devices.")
+    return notes
+
+
+def _draw_bar(canvas: Canvas, box: Box, healthy: bool) -> None:
+    fill, stroke = ("free-soft", "free") if healthy else ("card", "unhealthy")
+    canvas.rect(box.x, box.y, box.width, box.height, fill=fill, stroke=stroke, radius=4)
+    if not healthy:
+        width, height = box.width - 2, box.height - 2
+        strokes = "".join(
+            f"M{max(0, at - height):.1f} {min(at, height):.1f}L{min(at, width):.1f} {max(0, at - width):.1f}"
+            for at in range(4, int(width + height), 7)
+        )
+        canvas.path(strokes, stroke="unhealthy", opacity=0.65, at=(box.x + 1, box.y + 1))
+
+
+def _marks(moment: Moment) -> list[tuple[DeviceMark, str, str]]:
+    """Return a message's (mark, device, count) entries. A long list has one entry for each health."""
+    marks: list[DeviceMark] = [
+        "free" if device.health == HEALTHY else "unhealthy" for device in moment.devices
+    ]
+    if len(marks) <= _MAX_MARKS:
+        return [(mark, device.id, "") for mark, device in zip(marks, moment.devices, strict=True)]
+    return [(mark, "", f"×{marks.count(mark)}") for mark in sorted(set(marks))]
+
+
+def _list_width(moment: Moment) -> float:
+    return 12 + sum(
+        _MARK_STEP + (text_width(count, 13) + 4 if count else 0) for _, _, count in _marks(moment)
+    )
+
+
+def _detail(moment: Moment) -> str:
+    return {
+        "end": "The kubelet marks all devices unhealthy.",
+        "removed": "The kubelet removes them.",
+        "restart": "It knows of no devices.",
+    }.get(moment.kind, "")
+
+
+def _draw_messages(canvas: Canvas, spans: Sequence[_Span]) -> list[str]:
+    def width_of(span: _Span, detailed: bool) -> float:
+        below = (
+            _list_width(span.moment)
+            if span.moment.kind == "list"
+            else text_width(_detail(span.moment), 13) * detailed
+        )
+        return max(text_width(span.moment.label, 13, bold=True), below)
+
+    def fits(shown: Sequence[_Span], detailed: bool) -> bool:
+        return sum(width_of(span, detailed) + _GAP for span in shown) <= canvas.width - _LEFT + 8 + _GAP
+
+    detailed, shown = fits(spans, True), list(spans[-12:])
+    while not fits(shown, detailed):
+        del shown[0]
+    widths = [width_of(span, detailed) for span in shown]
+    lefts = [span.left - 8 for span in shown]
+    for n in range(1, len(shown)):
+        lefts[n] = max(lefts[n], lefts[n - 1] + widths[n - 1] + _GAP)
+    for n in reversed(range(len(shown))):
+        lefts[n] = min(lefts[n], (lefts[n + 1] - _GAP if n + 1 < len(shown) else canvas.width) - widths[n])
+
+    for span in spans:
+        is_open = span.moment.kind == "list"
+        color, width = ("accent", 3) if is_open else ("edge", 1.2)
+        canvas.line((span.left, _STREAM), (span.right, _STREAM), color=color, width=width, dashed=not is_open)
+    for span, left, width in zip(shown, lefts, widths, strict=True):
+        _draw_event(canvas, span, left, width, detailed)
+    for span in spans:
+        if span.moment.kind == "end":
+            canvas.verdict(span.left, _STREAM, good=False)
+        else:
+            canvas.circle(span.left, _STREAM, 5, fill="accent" if span.moment.kind == "list" else "edge")
+    if len(shown) < len(spans):
+        return [f"Only the last {len(shown)} of {len(spans)} events are labeled. The table has all of them."]
+    return []
+
+
+def _draw_event(canvas: Canvas, span: _Span, left: float, width: float, detailed: bool) -> None:
+    moment = span.moment
+    if moment.kind != "list":
+        color = "unhealthy" if moment.kind == "end" else "ink"
+        canvas.text(left, 26 if detailed else 42, moment.label, size=13, color=color, bold=True)
+        canvas.text(left, 44, _detail(moment) * detailed, size=13, color="muted")
+        canvas.line((min(max(span.left, left + 8), left + width - 8), 55), (span.left, _STREAM), width=1)
+        return
+    canvas.text(left, 9, moment.label, size=13, bold=True)
+    box = canvas.rect(left, 23, max(_list_width(moment), 24), 32, stroke="accent", radius=10)
+    canvas.line(
+        (min(max(span.left, left + 8), box.right - 8), box.bottom), (span.left, _STREAM), color="accent"
+    )
+    x = left + 6
+    for mark, device, count in _marks(moment):
+        canvas.device(x + _MARK_STEP / 2, box.cy, device, mark, size=16)
+        x += _MARK_STEP
+        if count:
+            x += canvas.text(x + 1, box.cy, count, size=13).width + 4
+
+
+def _draw_axis(canvas: Canvas, start: float, now: float, end: float, x_of: Callable[[float], float]) -> None:
+    step = next((s for s in _TICKS if (end - start) / s <= 11), 3600 * math.ceil((end - start) / 3600 / 8))
+    y = _CHART_BOTTOM + 21
+    taken = Box(0, 0, 0, 0)
+    if now < end:
+        taken = canvas.text(x_of(now), y, "now", size=13, bold=True, anchor="middle", max_width=40)
+        canvas.line((x_of(now), _CHART_BOTTOM + 5), (x_of(now), _CHART_BOTTOM + 11), color="ink")
+    for seconds in range(math.ceil(start / step) * step, int(now) + 1, step):
+        unit, name = (1, "s") if step < 60 else (60, "min") if step < 3600 else (3600, "h")
+        label, x = f"{seconds // unit} {name}" if seconds else "0", x_of(seconds)
+        width = text_width(label, 13)
+        if not taken.overlaps(Box.around(x, y, width + 12, 13)):
+            canvas.line((x, _CHART_BOTTOM + 5), (x, _CHART_BOTTOM + 11))
+            canvas.text(min(x, canvas.width - width / 2), y, label, size=13, color="muted", anchor="middle")

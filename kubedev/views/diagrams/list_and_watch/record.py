@@ -1,0 +1,156 @@
+"""What a kubelet knew about one resource over time, read from a cluster's history."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Literal
+
+from kubedev.api.messages import HEALTHY, Device
+from kubedev.cluster.events import KubeletStopped, OnKubelet
+from kubedev.cluster.history import History
+from kubedev.cluster.state import ClusterState
+from kubedev.core.registration import resource_of
+from kubedev.kubelet.events import ListReceived, StreamEnded
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+__all__ = ["Moment", "Record", "read_record"]
+
+Kind = Literal["list", "end", "removed", "restart"]
+
+
+@dataclass(frozen=True)
+class Moment:
+    """Something that happened at `at` seconds, and what the kubelet knew right after it.
+
+    `health` says whether each known device is healthy. `devices` is the content of a ListAndWatch message, and
+    `error` is what the kubelet read at the end of a stream.
+    """
+
+    at: float
+    kind: Kind
+    label: str
+    health: Mapping[str, bool]
+    capacity: int
+    allocatable: int
+    devices: tuple[Device, ...] = ()
+    error: str = ""
+
+
+@dataclass(frozen=True, repr=False)
+class Record:
+    """The moments that changed one resource on one node."""
+
+    node: str
+    resource: str
+    moments: tuple[Moment, ...]
+    now: float
+
+    @property
+    def messages(self) -> list[list[Device]]:
+        """The device lists that the kubelet has received, oldest first."""
+        return [list(moment.devices) for moment in self.moments if moment.kind == "list"]
+
+    @property
+    def graph(self) -> "nx.DiGraph[str]":
+        """A graph with one layer per moment, which holds the event, the node's status and the devices."""
+        import networkx as nx
+
+        graph: nx.DiGraph[str] = nx.DiGraph()
+        devices = self.device_ids
+        for layer, moment in enumerate(self.moments):
+            counts = {"capacity": moment.capacity, "allocatable": moment.allocatable}
+            graph.add_node(f"event {layer}", layer=layer, label=moment.label, at=moment.at)
+            graph.add_node(
+                f"status {layer}",
+                layer=layer,
+                label=f"{moment.allocatable} of {moment.capacity}",
+                kind="node",
+            )
+            graph.nodes[f"status {layer}"].update(counts)
+            for device in devices:
+                health = {True: "healthy", False: "unhealthy", None: "unknown"}[moment.health.get(device)]
+                mark = "free" if health == "healthy" else health
+                graph.add_node(
+                    f"device {device} {layer}", layer=layer, label=device, health=health, mark=mark
+                )
+        for row in ("event", "status", *(f"device {device}" for device in devices)):
+            nx.add_path(graph, [f"{row} {layer}" for layer in range(len(self.moments))])
+        return graph
+
+    @property
+    def device_ids(self) -> list[str]:
+        """Every device that the kubelet has known, in the order in which they appeared."""
+        return list(dict.fromkeys(device for moment in self.moments for device in moment.health))
+
+    def __repr__(self) -> str:
+        lines = (
+            f"{m.at:>6g} s  {m.label}: capacity {m.capacity}, allocatable {m.allocatable}"
+            for m in self.moments
+        )
+        return "\n".join([f"{self.resource} on {self.node}", *lines])
+
+
+def read_record(history: History, node: str, resource: str = "") -> Record:
+    """Return the record of a resource. Raises ValueError if no plugin has connected with that name."""
+    found: dict[str, list[Moment]] = {}
+    streams: set[int] = set()
+    for step in range(history.first + 1, len(history)):
+        before, entry = history[step - 1].state, history[step]
+        if node not in before.kubelets or node not in entry.state.kubelets:
+            continue
+        old, new = before.kubelets[node].devices, entry.state.kubelets[node].devices
+        cause = entry.event.event if isinstance(entry.event, OnKubelet) and entry.event.node == node else None
+        restarted = isinstance(entry.event, KubeletStopped) and entry.event.node == node
+        for name in {**old.endpoints, **new.endpoints}:
+            moments = found.setdefault(name, [])
+            was, now = old.endpoint(name), new.endpoint(name)
+            if restarted:
+                moments.append(_moment(entry.state, node, name, "restart", "The kubelet restarts"))
+            elif isinstance(cause, ListReceived) and resource_of(old, cause.client) == name:
+                label = _describe_list(moments, cause.devices, new_stream=cause.client not in streams)
+                streams.add(cause.client)
+                moments.append(_moment(entry.state, node, name, "list", label, cause.devices))
+            elif isinstance(cause, StreamEnded) and was and now and now.stopped and not was.stopped:
+                moments.append(
+                    replace(_moment(entry.state, node, name, "end", "The stream ends"), error=cause.error)
+                )
+            elif now is None:
+                moments.append(_moment(entry.state, node, name, "removed", "The grace period ends"))
+    known = [name for name, moments in found.items() if moments]
+    if not known:
+        raise ValueError(f"no plugin has sent a device list on {node} yet")
+    if not resource and len(known) == 1:
+        resource = known[0]
+    if resource not in known:
+        raise ValueError(f"choose a resource of {node} from {', '.join(known)}, got {resource!r}")
+    return Record(node, resource, tuple(found[resource]), history.state.now)
+
+
+def _moment(
+    state: ClusterState, node: str, resource: str, kind: Kind, label: str, devices: tuple[Device, ...] = ()
+) -> Moment:
+    kubelet = state.kubelets[node]
+    healthy = kubelet.devices.healthy_devices.get(resource, frozenset())
+    known = healthy | kubelet.devices.unhealthy_devices.get(resource, frozenset())
+    health = {device: device in healthy for device in sorted(known, key=lambda name: (len(name), name))}
+    capacity, allocatable = (
+        counts[resource].value() if resource in counts else 0
+        for counts in (kubelet.node.capacity, kubelet.node.allocatable)
+    )
+    return Moment(state.now, kind, label, health, capacity, allocatable, devices)
+
+
+def _describe_list(earlier: list[Moment], devices: tuple[Device, ...], *, new_stream: bool) -> str:
+    if not earlier:
+        return "First list"
+    if new_stream:
+        return "New registration"
+    old, new = earlier[-1].health, {device.id: device.health == HEALTHY for device in devices}
+    changed = [device for device in {**old, **new} if old.get(device) != new.get(device)]
+    if len(changed) != 1 or len(changed[0]) > 8:
+        return "New list" if changed else "Same list"
+    (device,) = changed
+    if device not in new or device not in old:
+        return f"{device} is {'added' if device in new else 'left out'}"
+    return f"{device} {'recovers' if new[device] else 'fails'}"

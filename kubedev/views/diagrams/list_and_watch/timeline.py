@@ -1,0 +1,36 @@
+"""`Timeline`, the record of a resource together with the ways to show it."""
+
+from typing import TYPE_CHECKING
+
+from kubedev.cluster.history import History
+from kubedev.views.diagrams.list_and_watch.diagram import draw_timeline
+from kubedev.views.diagrams.list_and_watch.record import Record, read_record
+from kubedev.views.drawing import Diagram
+
+if TYPE_CHECKING:
+    from plotly.graph_objects import Figure
+
+__all__ = ["Timeline", "read_timeline"]
+
+
+class Timeline(Record):
+    """The moments that changed one resource on one node. A notebook shows it as a diagram."""
+
+    def diagram(self, title: str = "", caption: str = "") -> Diagram:
+        """Draw the timeline. By default, the title and the caption describe the latest moment."""
+        return draw_timeline(self, title, caption)
+
+    def chart(self) -> "Figure":
+        """Return capacity and allocatable as a plotly figure."""
+        from kubedev.views.diagrams.list_and_watch.chart import chart_timeline  # plotly is slow to import
+
+        return chart_timeline(self)
+
+    def _repr_html_(self) -> str:
+        return self.diagram()._repr_html_()
+
+
+def read_timeline(history: History, node: str, resource: str = "") -> Timeline:
+    """Return the timeline of a resource. Raises ValueError if no plugin has connected with that name."""
+    record = read_record(history, node, resource)
+    return Timeline(record.node, record.resource, record.moments, record.now)

@@ -1,0 +1,259 @@
+"""The life cycle of a registration, drawn from the kubelet's transition table."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+
+import networkx as nx
+
+from kubedev.cluster.events import OnKubelet
+from kubedev.cluster.history import History
+from kubedev.core.capacity import get_capacity
+from kubedev.core.device_state import DeviceManagerState
+from kubedev.core.endpoint import PLUGIN_PHASES, STOP_GRACE_PERIOD, Phase
+from kubedev.core.list_and_watch import with_plugin
+from kubedev.core.plugin import make_devices
+from kubedev.core.registration import DIAL_TIMEOUT, stream_ended
+from kubedev.kubelet.events import Answered, ListReceived
+from kubedev.views.drawing import Box, Canvas, Color, Diagram, Point, Table, spread
+from kubedev.views.drawing.surface import Anchor
+
+__all__ = ["Transition", "draw_registration_states", "life_cycle", "trace_registration"]
+
+Transition = tuple[Phase, str]
+"""A key of `PLUGIN_PHASES`: a phase, and the event that happens in it."""
+
+_START, _END = "Not registered", "Removed"
+_NAMES: dict[Phase, str] = {
+    "dialing": "Dialing",
+    "asking options": "Getting options",
+    "connected": "Connected",
+    "stopped": "Disconnected",
+    "dead unnoticed": "Dead, undetected",
+    "superseded": "Superseded",
+}
+_MAIN_PATH = (_START, "Dialing", "Getting options", "Connected", "Disconnected", _END)
+_RESTART: Transition = ("absent", "kubelet restarts")
+_LABELS: dict[Transition, str] = {
+    ("absent", "Register"): "plugin calls\nRegister",
+    _RESTART: "kubelet restarts\n(capacity is 0)",
+    ("dialing", "dialed"): "socket\nconnects",
+    ("dialing", "dial fails"): f"no answer in {DIAL_TIMEOUT:g} s",
+    ("asking options", "options come"): "options\narrive",
+    ("asking options", "options fail"): "GetDevicePluginOptions fails",
+    ("connected", "list comes"): "device list arrives",
+    ("connected", "replaced"): "second plugin registers",
+    ("connected", "stream ends"): "stream\nends",
+    ("connected", "stream ends unnoticed"): "exits after a second\nregistration fails",
+    ("superseded", "list comes"): "device list arrives",
+    ("superseded", "stream ends"): "stream ends",
+    ("dead unnoticed", "replaced"): "replaced",
+    ("dead unnoticed", "stream ends"): "another plugin's\nstream ends",
+    ("stopped", "stream ends"): "stream ends",
+    ("stopped", "replaced"): "a new registration\nreplaces this one",
+    ("stopped", "grace period over"): f"{STOP_GRACE_PERIOD / 60:g} minutes\npass",
+}
+_FINDINGS = {
+    _START: "A failed registration ends where it started",
+    "Dialing": "The kubelet is connecting to the plugin's socket",
+    "Getting options": "The kubelet is waiting for the plugin's options",
+    "Connected": "A plugin stays connected for as long as its stream is open",
+    "Disconnected": "A disconnected plugin has no allocatable devices",
+    _END: "The kubelet eventually forgets a registration that has ended",
+    "Dead, undetected": "The plugin is gone, but the kubelet still counts its devices",
+    "Superseded": "A newer registration supersedes the older one",
+}
+_AXIS, _RARE_TOP = 140, 250
+
+
+def life_cycle() -> "nx.MultiDiGraph[str]":
+    """Return the transition table as a graph. Each edge's key is its event, and its `label` describes it.
+
+    The table's "absent" phase becomes two nodes, "Not registered" and "Removed".
+    """
+    graph: nx.MultiDiGraph[str] = nx.MultiDiGraph()
+    graph.add_nodes_from(_MAIN_PATH)
+    for (phase, event), after in PLUGIN_PHASES.items():
+        source = _NAMES.get(phase, _START)
+        target = _NAMES.get(after, _START if phase in ("dialing", "asking options") else _END)
+        graph.add_edge(source, target, event, label=_LABELS[phase, event].replace("\n", " "), phase=phase)
+    for name in graph:
+        graph.nodes[name]["layer"] = _MAIN_PATH.index(name if name in _MAIN_PATH else "Disconnected")
+    return graph
+
+
+def trace_registration(history: History, node: str) -> list[Transition]:
+    """Return the transitions of the first registration on a node, or of its entry after a kubelet restart."""
+    path: list[Transition] = []
+    client: int | None = None
+    phase: Phase = "absent"
+    for step in range(history.first, len(history)):
+        entry = history[step]
+        connections = entry.state.kubelets[node].devices.connections if node in entry.state.kubelets else {}
+        restored = [number for number in connections if number < 0]
+        if client is None or (client > 0 and client not in connections and restored):
+            client, phase, path = next(iter(restored or connections), None), "absent", []
+        after = connections[client].phase if client is not None and client in connections else "absent"
+        cause = entry.event.event if isinstance(entry.event, OnKubelet) else None
+        events = [event for (start, event), end in PLUGIN_PHASES.items() if (start, end) == (phase, after)]
+        if after == phase:
+            events = ["list comes"] if isinstance(cause, ListReceived) and cause.client == client else []
+        elif len(events) > 1:  # only the answer to GetDevicePluginOptions replaces a registration
+            events = [event for event in events if (event == "replaced") == isinstance(cause, Answered)]
+        path += [(phase, event) for event in events if (phase, event) in PLUGIN_PHASES]
+        phase = after
+    return path
+
+
+def _node_status(devices: int) -> dict[str, tuple[int, int]]:
+    """Ask the device manager for the capacity and allocatable of a node with one plugin in each state."""
+    resource = "example.com/gpu"
+    connected = with_plugin(DeviceManagerState(), resource, make_devices(devices))
+    stopped, _ = stream_ended(connected, connected.endpoints[resource], now=0)
+    moments = {
+        "Connected": (connected, 0.0),
+        "Disconnected": (stopped, 0.0),
+        _END: (stopped, STOP_GRACE_PERIOD + 1),
+    }
+    counts = {name: get_capacity(*moment)[1] for name, moment in moments.items()}
+    return {name: (c.capacity.get(resource, 0), c.allocatable.get(resource, 0)) for name, c in counts.items()}
+
+
+def draw_registration_states(path: Sequence[Transition], devices: int = 4, caption: str = "") -> Diagram:
+    """Draw the state graph, with the transitions in `path` and the state that they lead to in blue."""
+    graph, canvas = life_cycle(), Canvas(height=420)
+    edges = {(data["phase"], event): (a, b) for a, b, event, data in graph.edges(keys=True, data=True)}
+    current = edges[path[-1]][1] if path else _START
+    graph.nodes[current]["color"] = "accent"
+    boxes = _place(graph, canvas.width)
+
+    canvas.rect(490, _RARE_TOP, canvas.width - 490, 168, fill="panel", radius=14)
+    note = "These rare states occur only after a second registration for the same resource."
+    canvas.text(504, 402, note, size=13, color="muted")
+    for transition, (source, target) in edges.items():
+        if transition in path:
+            graph.edges[source, target, transition[1]]["color"] = "accent"
+        if source != target or source == "Connected":
+            on_main_path = (source, target) in pairwise(_MAIN_PATH) and transition[1] != "replaced"
+            plain = "unhealthy" if target == _START else "ink" if on_main_path else "muted"
+            route = _route(transition, boxes[source], boxes[target])
+            _draw_edge(canvas, route, _LABELS[transition], "accent" if transition in path else plain)
+    status = _node_status(devices)
+    if _RESTART in path:
+        status["Disconnected"] = (0, 0)  # the checkpoint has the resource's name but no devices
+    for name, box in boxes.items():
+        _draw_state(canvas, name, box, name == current, status.get(name), devices)
+    note = (
+        "The graph follows one registration, and blue shows its path. A new registration starts on the left. "
+        "The numbers are for a node with no other plugin. Two more loops, on Disconnected and Superseded, "
+        "are listed in the table."
+    )
+    canvas.paragraph(0, 324, 470, note, size=13, color="muted")
+
+    rows = tuple(
+        (a, _LABELS[key].replace("\n", " "), b, "yes" if key in path else "") for key, (a, b) in edges.items()
+    )
+    title = _FINDINGS[current]
+    taken = ", then ".join(dict.fromkeys(edges[transition][1] for transition in path)) or current
+    return Diagram(
+        canvas,
+        title,
+        caption,
+        alt=f"The state graph of a registration. This one went to {taken}.",
+        tables=[Table("Transitions", ("From", "Event", "To", "Taken"), rows)],
+        graph=graph,
+    )
+
+
+def _place(graph: "nx.MultiDiGraph[str]", width: float) -> dict[str, Box]:
+    centers = (49, 237, 411, 588, 788, width - 61)
+    boxes = {}
+    for name, layer in graph.nodes(data="layer", default=0):
+        if name in _MAIN_PATH:
+            boxes[name] = Box.around(centers[layer], _AXIS, *((96, 96) if layer < 3 else (120, 108)))
+    for rare, name in enumerate(sorted(graph.nodes - boxes.keys())):
+        boxes[name] = Box.around(centers[graph.nodes[name]["layer"]] + 36, 302 + 58 * rare, 160, 38)
+    return boxes
+
+
+@dataclass(frozen=True)
+class _Route:
+    """An edge's points, and the bottom of its label."""
+
+    points: Sequence[Point]
+    label_at: Point
+    anchor: Anchor = "middle"
+    from_dot: bool = False
+
+
+def _route(transition: Transition, a: Box, b: Box) -> _Route:
+    """Route an edge from box `a` to box `b` so that it crosses no other edge."""
+    if transition == _RESTART:
+        x = b.x + 30
+        return _Route([(x, b.y - 38), (x, b.y - 2)], (x, b.y - 46), from_dot=True)
+    if a == b:
+        top = a.y - 38
+        return _Route(
+            [(a.cx - 26, a.y), (a.cx - 26, top), (a.cx + 26, top), (a.cx + 26, a.y - 2)], (a.cx, top - 6)
+        )
+    if transition == ("stopped", "replaced"):
+        x, top = a.right - 28, a.y - 28
+        return _Route([(x, a.y), (x, top), (b.cx, top), (b.cx, b.y - 2)], ((x + b.cx) / 2, top - 5))
+    if a.cy == b.cy and a.x < b.x:
+        return _Route([(a.right + 2, a.cy), (b.x - 3, b.cy)], ((a.right + b.x) / 2, a.cy - 9))
+    if a.cy == b.cy:  # a failure leads back to the start, and a later one takes the outer way
+        x, y = (b.cx + 16, a.bottom + 56) if transition[0] == "dialing" else (b.cx - 16, a.bottom + 110)
+        return _Route([a.south, (a.cx, y), (x, y), (x, b.bottom)], ((a.cx + b.cx + 16) / 2, y - 5))
+    lower = max(a.cy, b.cy) > _RARE_TOP + 80
+    if a.cy < b.cy:
+        x = a.x + (22 if lower else 52)
+        return _Route([(x, a.bottom), (x, b.cy), (b.x - 3, b.cy)], (x + 12, b.cy - 5), "start")
+    if b.x < a.right:
+        x = b.cx + 10
+        return _Route([(x, a.y), (x, b.bottom + 3)], (x + 10, b.bottom + 46), "start")
+    x = b.x + (96 if lower else 62)
+    return _Route([a.east, (x, a.cy), (x, b.bottom + 3)], (a.right + 10, a.cy - 5), "start")
+
+
+def _draw_edge(canvas: Canvas, route: _Route, label: str, color: Color) -> None:
+    taken, stroke = color == "accent", "edge" if color == "muted" else color
+    canvas.line(*route.points, color=stroke, width=3 if taken else 1.6, arrow=True, radius=18)
+    if route.from_dot:
+        canvas.circle(*route.points[0], 5, fill=stroke)
+    x, bottom = route.label_at
+    for row, line in enumerate(reversed(label.split("\n"))):
+        canvas.text(x, bottom - 8 - 16 * row, line, size=13, color=color, bold=taken, anchor=route.anchor)
+
+
+def _draw_state(
+    canvas: Canvas, name: str, box: Box, current: bool, status: tuple[int, int] | None, devices: int
+) -> None:
+    canvas.rect(
+        box.x,
+        box.y,
+        box.width,
+        box.height,
+        fill="accent-soft" if current else "card",
+        stroke="accent" if current else "edge",
+        stroke_width=3 if current else 1.6,
+        radius=20 if status else box.height / 2,
+        dashed=name not in _MAIN_PATH and not current,
+    )
+    if status is None:
+        lines = name.split() if name in _MAIN_PATH else [name]
+        for line, y in zip(lines, spread(len(lines), box.y, box.bottom, 18), strict=True):
+            canvas.text(box.cx, y, line, bold=True, anchor="middle")
+        return
+    capacity, allocatable = status
+    canvas.text(box.cx, box.y + 19, name, bold=True, anchor="middle")
+    marks = devices if devices <= 4 else 1
+    left = box.x if devices <= 4 else box.x - 44
+    for x in spread(marks, left, box.right, 22):
+        canvas.device(
+            x, box.y + 45, mark="free" if allocatable else "unhealthy" if capacity else "unknown", size=17
+        )
+    if devices > 4:
+        canvas.text(box.cx - 6, box.y + 45, f"× {devices}", size=13, color="muted")
+    for y, label, count in ((71, "capacity", capacity), (89, "allocatable", allocatable)):
+        canvas.text(box.x + 12, box.y + y, label, size=13, color="muted")
+        canvas.text(box.right - 12, box.y + y, str(count), size=13, bold=True, anchor="end")

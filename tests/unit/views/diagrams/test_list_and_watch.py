@@ -1,0 +1,73 @@
+"""A timeline matches the cluster's history, and its diagram holds for any run."""
+
+from random import Random
+
+import pytest
+
+from kubedev import Cluster
+
+GPU = "nvidia.com/gpu"
+
+
+@pytest.fixture
+def cluster():
+    with Cluster(nodes=2, transport="memory") as cluster:
+        yield cluster
+
+
+def test_timeline_and_chart_follow_a_failure_and_a_crash(cluster):
+    cluster.start_plugin(GPU, devices=4)
+    cluster.advance(60)
+    cluster.set_health("d1", healthy=False)
+    cluster.advance(60)
+    cluster.kill_plugin(GPU)
+    cluster.advance(301)
+    timeline = cluster.timeline()
+    assert [(m.at, m.kind, m.capacity, m.allocatable) for m in timeline.moments] == [
+        (0, "list", 4, 4),
+        (60, "list", 4, 3),
+        (120, "end", 4, 0),
+        (421, "removed", 0, 0),
+    ]
+    marks = [timeline.graph.nodes[f"device d1 {layer}"]["health"] for layer in range(4)]
+    assert marks == ["healthy", "unhealthy", "unhealthy", "unknown"]
+    capacity, allocatable = timeline.chart().data
+    assert (capacity.y, allocatable.y) == ((4, 4, 4, 0, 0), (4, 3, 0, 0, 0))
+
+
+def test_timeline_never_guesses_the_resource(cluster):
+    with pytest.raises(ValueError, match="no plugin"):
+        cluster.timeline()
+    cluster.start_plugin(GPU, devices=4)
+    cluster.start_plugin("example.com/nic", devices=1)
+    cluster.start_plugin(GPU, devices=2, node="gpu-node-2")
+    for resource in ("", "amd.com/gpu"):
+        with pytest.raises(ValueError, match=r"nvidia\.com/gpu, example\.com/nic"):
+            cluster.timeline(resource)
+    assert [len(message) for message in cluster.timeline(GPU).messages] == [4]
+    assert [len(message) for message in cluster.timeline(node="gpu-node-2").messages] == [2]
+
+
+@pytest.mark.parametrize("seed", range(14))
+def test_diagram_holds_for_random_runs(cluster, seed):
+    random, devices = Random(seed), (1, 2, 4, 6, 8, 9, 64)[seed % 7]
+    resource = random.choice([GPU, f"example.com/{'x' * 63}"])
+    cluster.start_plugin(resource, devices)
+    for _ in range(random.choice([0, 3, 6, 20])):
+        cluster.advance(random.choice([0, 0, 5, 70, 400]))
+        chance = random.random()
+        if not any(plugin.alive for plugin in cluster.state.plugins.values()):
+            cluster.start_plugin(resource, devices)
+        elif chance < 0.7:
+            cluster.set_health(f"d{random.randrange(devices)}", healthy=chance < 0.2)
+        elif chance < 0.9:
+            cluster.kill_plugin(resource)
+        else:
+            cluster.restart_kubelet()
+    timeline = cluster.timeline()
+    assert timeline.diagram().layout_problems() == []
+    last, node = timeline.moments[-1], cluster.node()
+    assert (last.capacity, last.allocatable) == (
+        node.capacity[resource].value(),
+        node.allocatable[resource].value(),
+    )
