@@ -26,10 +26,10 @@ _LEGEND = (
 
 def is_aligned(hardware: Hardware) -> bool | None:
     """Return whether the pod's data stays off the interconnect, or None if that can't be known."""
-    if any(source != target for source, target, _ in hardware.routes):
+    if len(hardware.memory) > 1 or any(source != target for source, target, _ in hardware.routes):
         return False
     unplaced = set(hardware.devices(None)) & set(hardware.taken)
-    return True if hardware.routes and not unplaced else None
+    return True if hardware.memory and not unplaced else None
 
 
 def describe_placement(hardware: Hardware) -> str:
@@ -74,7 +74,7 @@ def draw_placement(hardware: Hardware, pod: str, *, control: str | None = None) 
     titles = {
         True: f"`{pod}` has everything on one NUMA node",
         False: f"`{pod}` sends its data across the interconnect",
-        None: f"The kubelet can't tell whether `{pod}` is aligned",
+        None: f"Nothing guarantees that `{pod}` is aligned",
     }
     title = titles[is_aligned(hardware)] if hardware.taken else f"Nothing is allocated to `{pod}`"
     caption = f"The pod has {describe_placement(hardware)}."

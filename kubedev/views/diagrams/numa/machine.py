@@ -147,7 +147,7 @@ def read_hardware(kubelet: KubeletState, pod_uid: str = "") -> Hardware:
     """
 
     def owned(uid: str | None) -> tuple[DeviceMark, str]:
-        if uid not in kubelet.pods or not kubelet.pods[uid].active:
+        if uid is None or uid not in kubelet.pods or not kubelet.pods[uid].active:
             return "free", "free"
         return "taken" if uid == pod_uid else "other", f"used by {kubelet.pods[uid].pod.name}"
 

@@ -190,7 +190,9 @@ def _explain(
             )
         return "rejected with `TopologyAffinityError`", reason
     if admission.refusal:
-        reason = "The policy allows it, but too few CPUs or devices are free. The scheduler wouldn't normally pick this node."
+        reason = (
+            "The policy allows it, but too little is free. The scheduler wouldn't normally pick this node."
+        )
         return f"rejected with `{admission.refusal.reason}`", reason
     placement = f"It gets {describe_placement(after)}."
     if decision is None:

@@ -1,0 +1,62 @@
+"""The facts that lab 05 states."""
+
+import json
+
+import pytest
+
+from kubedev.course import lab05 as lab
+from kubedev.course.lab05.exercises import topology_hints
+from kubedev.course.lab05.machines import exclusive_pod, kubelet_yaml, placement_in
+from kubedev.course.pod_manifest import GPU
+from kubedev.lab import Cluster
+
+
+@pytest.mark.parametrize(("policy", "cpu_nodes"), [("none", [0, 0, 0]), ("best-effort", [0, 0, 1])])
+def test_only_a_policy_moves_the_third_replica_next_to_its_gpu(policy, cpu_nodes):
+    with Cluster(transport="memory", config=kubelet_yaml(policy)) as cluster:
+        cluster.start_plugin(GPU, devices=4, numa=2)
+        for name in lab.REPLICAS:
+            cluster.apply(exclusive_pod(name, {"cpu": 2, GPU: 1}))
+        assert [cluster.devices_of(name) for name in lab.REPLICAS] == [("d0",), ("d1",), ("d2",)]
+        assert [placement_in(cluster, name).memory for name in lab.REPLICAS] == [{node} for node in cpu_nodes]
+
+
+@pytest.mark.parametrize(
+    ("name", "answer"),
+    [
+        ("one-free-on-each", (("{0,1}", False),)),
+        ("three-gpus", (("{0,1}", True),)),
+        ("one-gpu-reports-topology", ()),
+        ("unhealthy-or-unlisted", (False, True)),
+    ],
+)
+def test_the_simulator_gives_the_answer_that_is_explained(name, answer):
+    assert lab.lesson.questions[name]().answer == answer
+
+
+def test_the_stars_follow_the_free_gpus():
+    def preferred(**values):
+        graph = lab.explore("hints", **values).graph
+        return [
+            name for name, hints in graph.nodes(data="hints", default={}) if "preferred" in hints.values()
+        ]
+
+    assert preferred() == ["{1}", "{2}"]
+    assert preferred(in_use=["d2"]) == ["{0}", "{2}"]
+
+
+def test_the_example_in_the_exercise():
+    hints = topology_hints(1, {"d0": 0, "d1": 1, "d2": None}, {"d1", "d2"}, [{0}, {1}, {0, 1}])
+    assert hints == [({1}, True), ({0, 1}, False)]
+
+
+def test_the_broken_clusters_checkpoint_shows_unknown_numa_nodes():
+    with lab.explore("still-slow") as broken:
+        entries = json.loads(broken.checkpoint())["Data"]["PodDeviceEntries"]
+    assert [entry["DeviceIDs"] for entry in entries] == [{"-1": ["d0", "d1"]}, {"-1": ["d2"]}]
+
+
+def test_the_cover_compares_a_local_gpu_with_a_remote_one():
+    cover = lab.cover()
+    assert {"10", "21"} <= {text for text, _ in cover.canvas.texts}
+    assert cover.graph.nodes["d2"]["mark"] == "taken"

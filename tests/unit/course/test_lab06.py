@@ -1,0 +1,68 @@
+"""The facts that lab 06 states."""
+
+import pytest
+
+from kubedev.cluster.machine import POLICIES
+from kubedev.course import lab06 as lab
+from kubedev.course.lab05.machines import exclusive_pod
+from kubedev.course.lab06.combinations import TRAINER, busy_machine
+from kubedev.course.lab06.exercises import merge_hints
+from kubedev.course.lab06.questions import start_busy_cluster
+from kubedev.course.pod_manifest import GPU
+from kubedev.kubelet.topology.hint import TopologyHint
+from kubedev.views.diagrams.numa.machine import read_hardware
+
+
+def test_the_cluster_and_its_drawing_have_free_cpus_and_gpus_on_different_nodes():
+    with start_busy_cluster() as cluster:
+        assert cluster.pod("trainer").reason == "TopologyAffinityError"
+        kubelets = cluster.state.kubelets["gpu-node-1"], busy_machine().kubelet
+    for kubelet, gpu in zip(kubelets, (GPU, "example.com/gpu"), strict=True):
+        hardware = read_hardware(kubelet)
+        assert [(hardware.free("cpu", [node]), hardware.free(gpu, [node])) for node in (0, 1)] == [
+            (7, 0),
+            (0, 2),
+        ]
+
+
+def test_only_the_two_strict_policies_reject_the_trainer():
+    decisions = [busy_machine().decide(policy, **TRAINER) for policy in POLICIES]
+    assert [decision.admit for decision in decisions] == [True, True, False, False]
+    assert decisions[1].hint == TopologyHint(0b01, preferred=False)
+
+
+@pytest.mark.parametrize(
+    ("name", "answer"),
+    [
+        ("three-gpus", ("single-numa-node",)),
+        ("cpus-and-three-gpus", "rejected"),
+        ("after-the-rejection", "Failed"),
+    ],
+)
+def test_the_simulator_gives_the_answer_that_is_explained(name, answer):
+    assert lab.lesson.questions[name]().answer == answer
+
+
+def test_taking_d2_leaves_no_mask_that_both_resources_prefer():
+    assert "TopologyAffinityError" not in lab.cover().title
+    titles = [lab.explore("merge", policy=policy, in_use=["d0", "d2"]).diagram.title for policy in POLICIES]
+    assert ["TopologyAffinityError" in title for title in titles] == [False, False, True, True]
+
+
+def test_the_example_in_the_exercise():
+    merged = merge_hints([({0}, True), ({1}, True)], [({1}, True), ({0, 1}, False)])
+    assert merged == [({0}, False), ({1}, True), ({1}, False)]
+
+
+@pytest.mark.parametrize(("cpus", "solved"), [(9, True), ("4500m", True), (8, False), ("3500m", False)])
+def test_the_idle_node_admits_more_cpus_or_shared_ones(cpus, solved):
+    scenario = lab.lesson.scenarios["idle-node"]()
+    with scenario.start() as broken:
+        broken.kubectl("apply --force -f -", stdin=exclusive_pod("trainer", {"cpu": cpus, GPU: 3}))
+        assert all(scenario.progress(broken)) is solved
+
+
+def test_a_device_on_two_nodes_is_aligned_with_either():
+    for mask, aligned in ((0b01, {"d0", "d1", "d3"}), (0b10, {"d2", "d3"}), (None, set())):
+        (table,) = lab.explore("device-groups", mask=mask).diagram.tables
+        assert {row[0] for row in table.rows if row[2] == "Aligned"} == aligned
