@@ -94,7 +94,7 @@ def three_nodes(cpus: int, gpus: int, memory: int, tainted: frozenset[str]) -> D
     wants = f"The pod requests {_count(cpus, 'CPU')}, {memory} GiB of memory and {_count(gpus, 'GPU')}"
     if feasible := [node.name for node in verdicts if not node.reasons]:
         title = f"{wants}, and it fits on {_count(len(feasible), 'node')}"
-        caption = f"One node is enough, so the scheduler binds the pod to {decision.node_name}."
+        caption = f"One node is enough, so the scheduler puts the pod on {decision.node_name}."
     else:
         title = f"{wants}, and no node can take it"
         reasons = sum(len(node.reasons) for node in verdicts)
