@@ -97,6 +97,10 @@ def _draw(step: int, ids: tuple[str, ...], answer: list[tuple[str, str]], inside
     canvas.arrow(
         (kubelet.x, 72), (plugin.right, 72), label=f"Allocate {', '.join(ids)}", color=color(1), mono=True
     )
+    if step == 1:
+        canvas.line((_LISTING.cx, 86), (_LISTING.cx, _LISTING.y), dashed=True)
+        request = f"container_requests:\n  - devices_ids: [{', '.join(ids)}]"
+        canvas.code(_LISTING.x, _LISTING.y, _LISTING.width, request, highlight=[2])
     if step >= 2:
         canvas.arrow((plugin.right, 110), (kubelet.x, 110), label="response", color=color(2), mono=True)
         middle = (plugin.right + kubelet.x) / 2
