@@ -43,6 +43,7 @@ def overview_steps() -> list[Step]:
             "The **memory** at the top is wired directly to the processor.",
             "The processor in the middle has eight **CPUs**. CPU 0 is dashed because it is reserved for the system.",
             "The two **GPUs**, d0 and d1, plug into the processor's expansion bus, which is called **PCIe**.",
+            "The small graph at the bottom shows the same parts in a simpler form.",
         ],
         only=0,
     )

@@ -129,7 +129,7 @@ def _explain(hardware: Hardware, hints: ResourceHints) -> tuple[str, str]:
     size = hints.min_affinity_size or 0
     reason = (
         f"On this hardware, the request needs at least {size} NUMA node{'s' * (size > 1)}. "
-        "Only masks of that size can be preferred."
+        "Wider masks are never preferred."
     )
     if not preferred:
         return f"A request for {request} fits, but no mask is preferred", reason

@@ -27,7 +27,7 @@ __all__ = [
 ]
 
 MAX_LATTICE_NODES = 4
-"""With more NUMA nodes than this, each mask shrinks to a small column and the lines are left out."""
+"""With more NUMA nodes than this, each mask shrinks to a small box and the lines are left out."""
 
 MAX_NODES = 8
 
@@ -257,7 +257,7 @@ def _draw_summary(
     chosen: int | None,
 ) -> None:
     order = " above ".join(resource_label(one.resource) for one in hints) if len(hints) > 1 else ""
-    note = f"There are too many masks to draw as circles, so each of the {len(graph)} is a small column"
+    note = f"There are too many masks to draw as circles, so each of the {len(graph)} is a small box"
     top = canvas.paragraph(
         0, 0, width, f"{note}{f' ({order})' * bool(order)}.", size=13, color="muted"
     ).bottom
