@@ -128,8 +128,8 @@ def update_copy(source: Path, target: Path, *, upgrade: bool = True) -> Update:
 def fingerprint(file: Path) -> str:
     """Return a hash of a file's content, or "" if it can't be read.
 
-    For a notebook, only the type and text of its cells count. Running and saving it changes outputs and metadata,
-    and running the last cell appends an empty one.
+    For a notebook, only what an author writes counts. Running and saving it changes outputs and other metadata, and
+    running the last cell appends an empty one.
     """
     try:
         content = read_bytes(file).replace(b"\r\n", b"\n")
@@ -138,8 +138,22 @@ def fingerprint(file: Path) -> str:
     if file.suffix == ".ipynb":
         with suppress(BadNotebookError, UnicodeDecodeError):
             cells = parsed(content.decode("utf-8")).cells
-            content = json.dumps([(cell.cell_type, cell.source) for cell in cells if cell.source]).encode()
+            content = json.dumps([_authored(cell) for cell in cells if cell.source], sort_keys=True).encode()
     return hashlib.sha256(content).hexdigest()[:20]
+
+
+def _authored(cell: nbformat.NotebookNode) -> list[object]:
+    """Return a cell's type and text, and the metadata that an instructor may edit for slides."""
+    metadata = cell.get("metadata", {})
+    slide = metadata.get("slideshow")
+    slide_type = slide.get("slide_type") if isinstance(slide, dict) else slide
+    return [
+        cell.cell_type,
+        cell.source,
+        slide_type or "",
+        metadata.get("tags") or [],
+        metadata.get("kubedev"),
+    ]
 
 
 def _read_record(folder: Path) -> dict[str, str]:

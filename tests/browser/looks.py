@@ -11,7 +11,8 @@ CHECK = """() => {
   const size = (node) => parseFloat(getComputedStyle(node).fontSize) * scale(node);
   // What is to be read; what counts slides and steps is for whoever shows them.
   // A card is scaled as a whole, and a listing shrinks to keep its lines intact.
-  const least = (node) => (node.closest('.block.card, .shrunk') ? 11 : node.closest('nav, .kd-steps, .listing') ? 15.9 : 23.9);
+  const least = (node) =>
+    (node.closest('.block.card, .shrunk') ? 11 : node.closest('nav, .kd-steps, .listing') ? 15.9 : 23.9);
   // A picture that is too high is cut between its marks: each one is on this slide, or on another, but not on both.
   const frame = (node) => node.closest('.kd-scroll[style*="clip"]');
   const elsewhere = (node) => {

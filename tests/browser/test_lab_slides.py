@@ -39,7 +39,8 @@ def show(chromium):
 def test_every_slide_is_whole(show, deck_of, lab):
     slides = show(deck_of(lab))
     found = {number: slides.page.evaluate(CHECK) for number in slides.numbers()}
-    assert {number: problems for number, problems in found.items() if problems != FINE} == {}
+    wrong = [f"slide {number}: {problems}" for number, problems in found.items() if problems != FINE]
+    assert not wrong, "\n".join(wrong)
     if lab in WITH_LESSON:
         lesson = load_lesson(lab.name[:2])
         steps = sum(len(lesson.tour(name).steps) for name in lesson.tours)

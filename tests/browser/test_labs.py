@@ -51,7 +51,7 @@ def test_a_lab_runs_and_its_widgets_respond(opened, lab):
 
 @for_each([lab for lab in WITH_LESSON if "](../kubedev/core/" in lab.read_text("utf-8")][:1])
 def test_a_link_to_the_source_opens_it(opened, lab):
-    link = opened.page.locator(f"{SHOWN} .jp-MarkdownCell a[data-commandlinker-args*='kubedev/core/']").first
+    link = opened.page.locator(f"{SHOWN} .jp-MarkdownCell a[href*='/files/kubedev/core/']").first
     press(link)
     expect(opened.page.locator(".jp-FileEditor .cm-line").first).to_contain_text('"""', timeout=PATIENCE)
     opened.page.evaluate("window.jupyterapp.shell.currentWidget.dispose()")

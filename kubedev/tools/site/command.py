@@ -191,7 +191,7 @@ def _contents(folder: Path) -> None:
 
 def _copy_linked_sources(text: str, folder: Path) -> None:
     """Add the source files that a lab links to. JupyterLab opens `../kubedev/x.py` as `kubedev/x.py`."""
-    for name in re.findall(r"\]\(\.\./(kubedev/[\w/]+\.py)\b", text):
+    for name in re.findall(r"\]\(\.\./(kubedev/[\w/]+\.\w+)", text):
         source = _HERE.parents[2] / name
         if source.is_file() and source.name != "__init__.py":  # that one would shadow the real package
             (folder / name).parent.mkdir(parents=True, exist_ok=True)

@@ -74,7 +74,7 @@ def deck_html(
         title=escape(_title(notebook)),
         minutes=minutes,
         styles=_REVEAL_ON_PAPER.sub("", _asset("reveal.css"))
-        + page_sheet()
+        + _page_style()
         + _asset("deck.css")
         + _asset("cards.css"),
         sections=sections,
@@ -86,6 +86,11 @@ def deck_html(
 
 def _asset(name: str) -> str:
     return (_ASSETS / name).read_text("utf-8")
+
+
+def _page_style() -> str:
+    """Return the style of live diagrams. The text in a card sets its own font and color, so it is exempt."""
+    return page_sheet().replace(".kd text{", ".kd text:where(:not(.kdl *)){")
 
 
 def _scripts(*, charts: bool) -> Iterator[str]:

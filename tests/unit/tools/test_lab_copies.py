@@ -91,6 +91,15 @@ def test_an_upgrade_replaces_what_was_only_run_and_keeps_what_was_edited(package
     assert SECOND not in capsys.readouterr().out
 
 
+def test_changing_a_slide_type_counts_as_editing(packaged):
+    folder = own_labs()
+    notebook = read_notebook(folder / FIRST)
+    notebook.cells[0].metadata["slideshow"] = {"slide_type": "skip"}
+    nbformat.write(notebook, folder / FIRST)
+    release(packaged, "v2")
+    assert update_copy(packaged, folder).kept == [FIRST]
+
+
 @each_release
 def test_copies_made_by_a_release_are_recognized_without_a_record(packaged, tmp_path, commit):
     folder = shutil.copytree(RELEASED / commit / "labs", tmp_path / "kubedev-labs")

@@ -1,6 +1,6 @@
 // Puts a lab's cards (tours, questions, explorers and diagrams) on slides. A card is scaled as a whole, never cropped.
 
-const CARD_AREA = { width: 1232, height: 644 }; // leaves room for the slide number
+const CARD_AREA = { width: 1232, height: 636 }; // leaves room for the slide number
 const CARD_WIDTHS = [680, 760, 860, 960, 1060, 1160, 1300, 1500, 1800];
 
 /** Fit a card to its slide. A tour keeps its first step, and the other steps are returned as blocks of their own. */
