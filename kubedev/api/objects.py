@@ -13,6 +13,7 @@ from typing import Any, Self
 from kubedev.api.field_reader import Fields
 from kubedev.api.quantity import Quantity
 from kubedev.api.selectors import Affinity, Taint, Toleration, TopologySpreadConstraint
+from kubedev.api.summaries import summarize_node, summarize_pod
 from kubedev.api.types.pod_volumes import Volume
 
 __all__ = [
@@ -196,8 +197,11 @@ class Pod:
     conditions: tuple[Condition, ...] = ()
     manifest: Manifest = field(default_factory=dict, compare=False, repr=False)
 
+    def __str__(self) -> str:
+        return summarize_pod(self)
+
     def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
-        printer.text(f"<Pod {self.name}: ask .phase, .node_name, .containers; print() shows all>")
+        printer.text(str(self) if len(printer.stack) <= 1 else f"<Pod {self.name}>")
 
     @classmethod
     def parse(cls, manifest: Manifest) -> Self:
@@ -282,8 +286,11 @@ class Node:
     conditions: tuple[Condition, ...] = ()
     manifest: Manifest = field(default_factory=dict, compare=False, repr=False)
 
+    def __str__(self) -> str:
+        return summarize_node(self)
+
     def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
-        printer.text(f"<Node {self.name}: ask .capacity, .allocatable, .taints; print() shows all>")
+        printer.text(str(self) if len(printer.stack) <= 1 else f"<Node {self.name}>")
 
     @classmethod
     def parse(cls, manifest: Manifest) -> Self:

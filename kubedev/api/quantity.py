@@ -206,6 +206,9 @@ class Quantity:
     def __str__(self) -> str:
         return self.canonical() if self.text is None else self.text
 
+    def __repr__(self) -> str:
+        return f"<Quantity {self}>"
+
     def canonical(self) -> str:
         """The shortest form with the largest suffix that needs no fraction (Go: `CanonicalizeBytes`)."""
         if not self.mantissa:

@@ -53,6 +53,9 @@ class History:
         self._message_steps: list[int] = []
         self._taken = BESIDES
 
+    def __repr__(self) -> str:
+        return f"<History from step {self.first} to step {len(self) - 1}>"
+
     def __len__(self) -> int:
         return self.first + len(self._entries)
 
@@ -217,6 +220,9 @@ class Run:
     start: int
     end: int
     forked_at: int | None = None
+
+    def __repr__(self) -> str:
+        return f"<Run from step {self.start} to step {self.end}>"
 
     def __post_init__(self) -> None:
         first, last = self.history.first, len(self.history) - 1

@@ -1,4 +1,4 @@
-"""Which message an event is: from whom, to whom, and what it says. The log and the picture are made of these."""
+"""Turn events into the messages that `Cluster.messages` lists and the live diagram shows."""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
@@ -43,12 +43,12 @@ Line = tuple[str, str, str, str, dict[str, Any]]  # kind, source, target, key of
 
 
 def plugin_party(node: str, resource: str) -> str:
-    """A plugin's name as a party of a message."""
+    """Return the name under which a plugin sends and receives messages."""
     return f"plugin/{node}/{resource}"
 
 
 def describe(before: "ClusterState", event: e.Event, after: "ClusterState") -> Iterator["Message"]:
-    """The messages of one event: usually one, none for what only keeps the books."""
+    """Yield the messages of one event. Most events have one, and internal bookkeeping has none."""
     from kubedev.cluster.state import Message
 
     number = len(before.messages)
@@ -156,7 +156,7 @@ def _lines(before: "ClusterState", event: e.Event, after: "ClusterState") -> Ite
 
 
 def _of_claims(before: "ClusterState", after: "ClusterState") -> Iterator[Line]:
-    """What the controller of claims did: made one, gave one's devices back, or removed one."""
+    """Describe the claims that the controller created, deallocated or deleted."""
     old, new = before.store.resource_claims, after.store.resource_claims
     for key in dict.fromkeys((*old, *new)):
         was, now = old.get(key), new.get(key)
@@ -261,13 +261,8 @@ def _from_kubelet(before: "ClusterState", node: str, effect: k.Effect) -> Iterat
         case k.Reply(number, resource, error):
             name = next((p.name for p in before.plugins.values() if _registers(p, node, number)), resource)
             key = "registered" if error is None else "refused"
-            yield (
-                "rpc",
-                kubelet,
-                plugin_party(node, name),
-                key,
-                {"resource": resource, "error": error or ""},
-            )
+            outcome = {"resource": resource, "error": error or ""}
+            yield "rpc", kubelet, plugin_party(node, name), key, outcome
         case k.OpenStream(_, resource, socket):
             yield "stream", kubelet, _party(before, node, resource, socket), "list-and-watch", {}
         case k.NodeStatus() if node in before.store.nodes:
@@ -307,7 +302,7 @@ def _from_kubelet(before: "ClusterState", node: str, effect: k.Effect) -> Iterat
 
 
 def _conditions_alone(pod: Pod, status: k.PodStatus) -> bool:
-    """Whether a pod's status says nothing new but conditions."""
+    """Return whether a status update changes only the pod's conditions."""
     there = {c.type: replace(c, last_transition_time=None) for c in pod.conditions}
     same = (pod.phase or "Pending", pod.reason, pod.message) == (status.phase, status.reason, status.message)
     return same and any(there.get(condition.type) != condition for condition in status.conditions)
@@ -390,6 +385,10 @@ def _from_scheduler(before: "ClusterState", effect: Any) -> Iterator[Line]:
             yield "api", SCHEDULER, STORE, "unreserve-claims", {"pod": pod.name}
         case s.DeallocateClaim(claim):
             yield "api", SCHEDULER, STORE, "deallocate-claim", {"claim": claim.name}
+        case s.PatchPodStatus(pod, "SchedulerError", message):
+            text = message.removeprefix(s.BIND_ERROR)
+            key = "scheduler-error" if text == message else "bind-failed"
+            yield "api", SCHEDULER, STORE, key, {"pod": pod.name, "message": text}
         case s.PatchPodStatus(pod, reason):
             yield "api", SCHEDULER, STORE, "pod-condition", {"pod": pod.name, "reason": reason}
         case s.DeleteVictim(pod):

@@ -171,7 +171,7 @@ class ClusterState:
     """Deployments, Jobs and other workloads by kind, namespace and name. Only kubectl reads them."""
 
     def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
-        printer.text(f"<ClusterState at {self.now:g} s: ask .store, .kubelets, .plugins, .messages>")
+        printer.text(f"<ClusterState at {self.now:g} s, with .store, .kubelets, .plugins and .messages>")
 
     @property
     def idle(self) -> bool:

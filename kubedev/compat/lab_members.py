@@ -2,11 +2,17 @@
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
+from typing import TYPE_CHECKING
 
 from kubedev.cluster.events import Event
 from kubedev.cluster.simulation import Simulation
 from kubedev.lab.cluster import Cluster
 from kubedev.lab.run.actions import ACTIONS, Action
+
+if TYPE_CHECKING:
+    from kubedev.lab.panel import Draw, Panel
+    from kubedev.views.path.scene import Log
 
 __all__ = ["OldLabMembers"]
 
@@ -24,13 +30,13 @@ class OldLabMembers(Cluster):
     """Add the old names to a `Cluster`, and record actions under their old names."""
 
     _variable = "lab"
+    _diagram_rewinds = True
 
     began = Cluster._begin_action
     claims_of = Cluster.explain_claims
     driver = Cluster.start_driver
     end = Cluster._shut_down
     leave_out = Cluster.unlist_device
-    log = Cluster.messages
     look = Cluster.last_eviction_sync
     machine_uses = Cluster.set_machine_usage
     missing_resources = Cluster._missing_resources
@@ -53,6 +59,25 @@ class OldLabMembers(Cluster):
     def post(self, *events: Event, event: Event | None = None) -> None:
         """Apply events without waiting."""
         super().post(*events, *([event] if event else []))
+
+    def show(
+        self,
+        draw: "Draw | None" = None,
+        paced: bool = True,
+        since: int | None = None,
+        status: bool = True,
+        title: str = "",
+    ) -> "Panel":
+        """Return the live diagram in the layout that released notebooks describe."""
+        from kubedev.lab.panel import draw_path
+
+        return super().show(draw or partial(draw_path, status=status), paced, since, status, title)
+
+    def log(self, last: int | None = None) -> "Log":
+        """Return the messages in the short form that released notebooks describe."""
+        from kubedev.views.path.scene import Log
+
+        return Log(self.state, last)
 
     def rest(self) -> None:
         """Call `suspend`."""

@@ -21,6 +21,7 @@ from kubedev.kubelet.config_file import KubeletConfiguration
 from kubedev.kubelet.kubelet import new_kubelet
 from kubedev.lab.run import idle, running
 from kubedev.lab.run.actions import Action, action, allow, perform_action
+from kubedev.lab.run.applied import Applied
 from kubedev.lab.run.apply_manifest import (
     MAX_DEVICES,
     admitted,
@@ -104,7 +105,6 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         self._config = configuration.config
         self._scheduler = SchedulerConfig(scheduler_plugins, self._config.all_switches)
         self.notes = (*configuration.notes, *filter(None, [self._config.topology().remark]))
-        self._panel: Panel | None = None
 
         machines = [new_node(f"gpu-node-{n + 1}") for n in range(nodes)] if isinstance(nodes, int) else nodes
         new_kubelet(machines[0], "", self._config)  # Fail before anything is started.
@@ -177,7 +177,7 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         self.do(*map(e.ObjectApplied, new), *map(e.ObjectApplied, changed), *map(e.PodCreated, created))
         profiles = [profile.scheduler_name for profile in self.state.scheduler.queue.profiles]
         notes = (note for each in kubelets for note in each.notes)
-        return replace(loaded, notes=(*loaded.notes, *notes, *unhandled(loaded.pods, profiles)))
+        return Applied.of(loaded, (*notes, *unhandled(loaded.pods, profiles)))
 
     @action
     def advance(self, seconds: float) -> None:
@@ -194,33 +194,31 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
     def show(
         self,
         draw: "Draw | None" = None,
-        paced: bool = True,
+        paced: bool = False,
         since: int | None = None,
         status: bool = True,
         title: str = "",
     ) -> "Panel":
-        """Return the live diagram, whose buttons act on this cluster. An earlier diagram stops updating.
+        """Return the live diagram, whose buttons act on this cluster.
+
+        Stepping through the diagram doesn't rewind the cluster. An earlier diagram pauses until you use it again.
 
         Args:
             draw: A function `draw(cluster, step)` that draws a different diagram.
-            paced: Whether new messages appear one after another.
-            since: The step of the history to start from.
+            paced: Whether to play new messages one by one, instead of jumping to the present.
+            since: The step of the history from which a paced diagram starts playing.
             status: Whether to show the numbers in the node's status.
             title: The diagram's title.
         """
-        from kubedev.lab.panel import Panel, draw_path
+        from kubedev.lab.panel import Panel, draw_cluster
 
-        if self._panel is not None:
-            self._panel.sleep()
-        drawn = draw or (None if status else partial(draw_path, status=False))
-        self._panel = Panel(self, drawn, paced, since, title)
-        return self._panel
+        return Panel(self, draw or partial(draw_cluster, status=status), paced, since, title)
 
     def play(
         self, draw: "Draw | None" = None, since: int = 0, status: bool = True, title: str = ""
     ) -> "Panel":
         """Like `show`, but first replay the history from the step `since`, one message at a time."""
-        return self.show(draw, since=since, status=status, title=title)
+        return self.show(draw, paced=True, since=since, status=status, title=title)
 
     def post(self, *events: e.Event) -> None:
         """Post events without waiting, and resume the cluster if it is suspended."""
@@ -261,6 +259,11 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
     def _make_room(self) -> None:
         """Free resources before this cluster starts for the first time."""
         running.make_room_for(self)
+
+    def _reopen(self) -> None:
+        if self.closed:
+            self._make_room()
+        super()._reopen()
 
     def _revive(self, history: History) -> None:
         super()._revive(history)

@@ -9,6 +9,7 @@ from IPython.core.magic import no_var_expand
 from kubedev.kubectl import KubectlError, run
 from kubedev.kubectl.command_line import split_words, take_context
 from kubedev.lab.cluster import Cluster
+from kubedev.views.texts import ui_text
 
 __all__ = ["load"]
 
@@ -29,7 +30,9 @@ def load(ipython: Any) -> None:
         """
         try:
             context, words = take_context(split_words(line))
-            output = run(_find_cluster(ipython.user_ns, context), words, cell or "")
+            cluster = _find_cluster(ipython.user_ns, context)
+            _warn_unless_live(cluster, context or DEFAULT_CONTEXT)
+            output = run(cluster, words, cell or "")
         except KubectlError as error:  # labs show rejected commands on purpose, so this must not stop Run All
             if error.output:
                 print(error.output.removesuffix("\n"), flush=True)
@@ -39,6 +42,12 @@ def load(ipython: Any) -> None:
                 print(output)
 
     ipython.register_magic_function(no_var_expand(kubectl), "line_cell")
+
+
+def _warn_unless_live(cluster: Cluster, name: str) -> None:
+    if cluster.mode != "live":
+        note = ui_text(f"lab.kubectl.{cluster.mode}", step=cluster.position, name=name)
+        print(note, file=sys.stderr, flush=True)
 
 
 def _find_cluster(variables: Mapping[str, Any], context: str | None) -> Cluster:

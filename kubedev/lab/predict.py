@@ -160,17 +160,16 @@ class Gap:
 
     @property
     def sentence(self) -> str:
-        """The gap in a sentence or two."""
-        gaps = [
-            ui_text(f"predict.gap.{self._kind(said)}", what=_head(name), said=said, right=_shown(right))
-            for name, said, right, _ in self.rows
-            if said is not None and said not in right
-        ]
-        return " ".join(gaps) or ui_text("predict.gap.none")
+        """The reader's answer and the correct one, for each field that was predicted wrong."""
+        return " ".join(self._compare(row) for row in self.rows if row[1] not in (None, *row[2])) or ui_text(
+            "predict.gap.none"
+        )
 
-    def _kind(self, said: Value) -> str:
-        """How a gap is said: of one field its name is not needed, as the question has said it."""
-        return "many" if len(self._facts) > 1 else "yes-no" if said in ("yes", "no") else "one"
+    def _compare(self, row: Row) -> str:
+        """Compare one answer with the correct one. A question with only one field doesn't name it."""
+        name, said, right, _ = row
+        key = "predict.row" if len(self._facts) > 1 else "predict.row.only"
+        return ui_text(key, what=_head(name), said="–" if said is None else said, right=_shown(right))
 
     def _repr_mimebundle_(self, **options: Any) -> Any:
         return self._prediction._shown().bundle(self._repr_html_(), repr(self), **options)
@@ -195,11 +194,7 @@ class Gap:
     def __repr__(self) -> str:
         if not (self._prediction.locked or REVEAL):
             return ui_text("predict.hidden")
-        said_label, right_label = ui_text("predict.said"), ui_text("predict.is")
-        return "; ".join(
-            f"{name}: {said_label} {'–' if said is None else said}, {right_label} {_shown(right)}"
-            for name, said, right, _ in self.rows
-        )
+        return "\n".join(map(self._compare, self.rows))
 
 
 def _verdict(said: Value | None, right: Collection[Value]) -> str:

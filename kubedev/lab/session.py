@@ -63,6 +63,10 @@ class Lab(OldLabMembers):
             del _open[self.name]
         super().close()
 
+    def _reopen(self) -> None:
+        super()._reopen()
+        _open[self.name] = self
+
     def _make_room(self) -> None:
         for older in [self.name] if self.name in _open else list(_open)[: -(MAX_OPEN - 1)]:
             _open.pop(older).close()

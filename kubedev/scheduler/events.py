@@ -27,6 +27,9 @@ __all__ = [
     "WatchEvent",
 ]
 
+BIND_ERROR = 'running Bind plugin "DefaultBinder": '
+"""How the message of a failed Bind starts."""
+
 
 class Change(Protocol):
     """What the scheduler hears: an object was ADDED, MODIFIED or DELETED; `old` is what it was before.

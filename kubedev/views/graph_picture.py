@@ -30,12 +30,12 @@ def graph_picture(graph: "nx.DiGraph", width: float = WIDTH) -> Picture:
     columns = _columns(graph)
     counts = ", ".join(ui_text("graph.count", count=len(nodes), kind=kind) for kind, nodes in columns.items())
     nodes = Table(
-        ui_text("graph.nodes"), (ui_text("table.what"), ui_text("graph.about")), tuple(_rows(graph))
+        ui_text("graph.nodes"), (ui_text("graph.name"), ui_text("graph.about")), tuple(_rows(graph))
     )
     edges = tuple((str(source), str(target)) for source, target in graph.edges())
     facts = (
         Facts(nodes),
-        Facts(Table(ui_text("graph.edges"), (ui_text("table.from"), ui_text("table.to")), edges)),
+        Facts(Table(ui_text("graph.edges"), (ui_text("graph.from"), ui_text("graph.to")), edges)),
     )
     body = Card("", _Columns(graph, columns), *facts)
     return picture(ui_text("graph.title"), ui_text("graph.sentence", counts=counts), body, width)

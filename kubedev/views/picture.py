@@ -20,6 +20,7 @@ __all__ = [
     "Control",
     "Dot",
     "Dots",
+    "Drawing",
     "Handle",
     "Line",
     "Look",
@@ -185,7 +186,17 @@ class Handle:
     tooltip: str = ""
 
 
-Mark = Panel | Box | Cell | Text | Line | Pill | Band | Dot | Dots | Handle | Control
+@dataclass(frozen=True, slots=True)
+class Drawing:
+    """SVG that a `kubedev.views.drawing.Canvas` produced, in the coordinates of the whole picture."""
+
+    key: str
+    svg: str
+    tooltip: str = ""
+    action: Action = ()
+
+
+Mark = Panel | Box | Cell | Text | Line | Pill | Band | Dot | Dots | Handle | Control | Drawing
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,6 +17,7 @@ from kubedev.views.picture import (
     Control,
     Dot,
     Dots,
+    Drawing,
     Handle,
     Line,
     Mark,
@@ -116,12 +117,15 @@ def style_sheet(theme: Theme | None = None) -> str:
     for name in names:
         value = f"var(--kd-{name})" if theme is None else colour(name, theme)
         rules = rules.replace(f"${name}", value)
+    if theme is None:  # A Drawing's text has its own size and color, and it uses one more color.
+        rules = rules.replace(".kd text{", ".kd text:where(:not([fill])){")
+        rules += ".kd{--kd-accent-soft:color-mix(in srgb,var(--kd-accent) 11%,var(--kd-card))}"
     return rules.replace("\n", "")
 
 
 def place(mark: Mark) -> str:
     """Return where a mark is drawn, as the two numbers of a translation; empty for what is not moved."""
-    if isinstance(mark, Line | Dots):
+    if isinstance(mark, Line | Dots | Drawing):
         return ""
     return _numbers(mark.x, mark.y)
 
@@ -151,6 +155,8 @@ def fragment(mark: Mark) -> str:
             content = (
                 '<circle r="14" fill="transparent"/><circle r="8" class="t-card o-accent" stroke-width="3"/>'
             )
+        case Drawing():
+            content = mark.svg
         case Control():
             content = _control(mark)
         case _:
@@ -193,12 +199,17 @@ def standalone(picture: Picture, theme: Theme, *, controls: bool = False) -> str
     for row, line in enumerate(lines):
         heading += f'<text y="{48 + 22 * row}" class="t-muted" style="font-size:15px">{escape(line)}</text>'
     marks = "\n".join(placed(mark) for mark in _drawn(picture, controls=controls))
+    sheet = style_sheet(theme)
+    if any(isinstance(mark, Drawing) for mark in picture.marks):  # It refers to its colors by CSS variables.
+        sheet = (
+            style_sheet() + ".kd{" + "".join(f"--kd-{name}:{colour(name, theme)};" for name in PALETTE) + "}"
+        )
     return (
         f'<svg class="kd" xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {_numbers(width, height)}" '
         f'width="{_number(width)}" height="{_number(height)}" role="img" '
         f'aria-label="{escape(picture.alt)}">\n'
         f"<title>{escape(picture.title)}</title><desc>{escape(picture.alt)}</desc>\n"
-        f"<style>{style_sheet(theme)}</style>\n"
+        f"<style>{sheet}</style>\n"
         f'<rect width="100%" height="100%" fill="{colour("ground", theme)}"/>\n'
         f'<g transform="translate({_MARGIN} {_MARGIN})">{heading}</g>\n'
         f'<g transform="translate({_MARGIN} {_MARGIN + top})">\n{marks}\n</g>\n</svg>\n'
@@ -213,7 +224,7 @@ def _group(mark: Mark, content: str) -> str:
     attributes = f'data-k="{escape(mark.key)}"'
     if isinstance(mark, Pill) and mark.start is not None:
         attributes += f' data-from="{_numbers(*mark.start)}"'
-    if isinstance(mark, Box | Cell) and mark.action:
+    if isinstance(mark, Box | Cell | Drawing) and mark.action:
         attributes += f' data-action="{escape(as_json(mark.action))}"'
     if isinstance(mark, Handle):
         data = {name: getattr(mark, name) for name in ("at", "low", "high", "step", "unit")}

@@ -1,7 +1,6 @@
-"""Every sentence, label and word that kubedev shows, by key; the texts of a language are one file, `texts/en.toml`.
+"""Look up user-facing text by key.
 
-Names of Kubernetes (kubelet, Allocate, capacity, NUMA) and Kubernetes' own messages are data, not text: they stand in
-the room that decides.
+The text is in `texts/en.toml`. Text that only released notebooks need is in `compat/texts.toml`.
 """
 
 import tomllib
@@ -11,17 +10,22 @@ from pathlib import Path
 __all__ = ["TEXTS", "MissingTextWarning", "templates", "ui_text"]
 
 FILE = Path(__file__).parents[1] / "texts" / "en.toml"
+RELEASED_FILE = Path(__file__).parents[1] / "compat" / "texts.toml"
 
-TEXTS: dict[str, str] = tomllib.loads(FILE.read_text("utf-8"))
-"""Key -> template, filled in by `ui_text` as `str.format` does."""
+TEXTS: dict[str, str] = {
+    key: text
+    for file in (RELEASED_FILE, FILE)
+    for key, text in tomllib.loads(file.read_text("utf-8")).items()
+}
+"""Key -> template, in the syntax of `str.format`."""
 
 
 class MissingTextWarning(UserWarning):
-    """A key has no text: its own words are shown in its place."""
+    """A key has no text, so the key itself is shown."""
 
 
 def ui_text(key: str, **values: object) -> str:
-    """Return the text of `key` with `values` filled in; the key's own words (and a warning) where it has none."""
+    """Return the text for `key` with `values` filled in. For an unknown key, warn and return the key's words."""
     template = TEXTS.get(key)
     if template is None:
         warnings.warn(f"no text {key!r} in {FILE}", MissingTextWarning, stacklevel=2)
@@ -30,5 +34,5 @@ def ui_text(key: str, **values: object) -> str:
 
 
 def templates(room: str) -> dict[str, str]:
-    """Return the texts of all keys that begin with `room` and a dot, by the rest of the key, to be filled in later."""
+    """Return the templates whose keys start with the prefix `room` and a dot, keyed by the rest of the key."""
     return {key.removeprefix(f"{room}."): text for key, text in TEXTS.items() if key.startswith(f"{room}.")}

@@ -69,8 +69,13 @@ def _bind(state: ClusterState, effect: s.Bind) -> ClusterState:
     assumed, node = effect.pod, effect.node_name
     pod = state.store.pods.get(assumed.uid)
     error = ""
-    if pod is None or pod.node_name:
-        error = f"pod {assumed.name} is gone or bound already"
+    if pod is None:
+        error = f'{s.BIND_ERROR}pods "{assumed.name}" not found'
+    elif pod.node_name:
+        error = (
+            f'{s.BIND_ERROR}Operation cannot be fulfilled on pods/binding "{pod.name}": '
+            f'pod {pod.name} is already assigned to node "{pod.node_name}"'
+        )
     else:
         bound = updated(replace(pod, node_name=node), Condition("PodScheduled", "True"), state.now)
         state = write(state, bound)

@@ -21,9 +21,9 @@ __all__ = [
 
 
 def find_pod(state: ClusterState, name: str) -> Pod:
-    """A pod by its name, or KeyError."""
+    """Return the pod called `name` or `namespace/name`. Raises KeyError if there is none."""
     for pod in state.store.pods.values():
-        if pod.name == name:
+        if name in (pod.name, f"{pod.namespace}/{pod.name}"):
             return pod
     names = ", ".join(pod.name for pod in state.store.pods.values()) or "none"
     raise KeyError(f"no pod {name!r}; there are: {names}")

@@ -9,6 +9,7 @@ from kubedev.lab.run.apply_manifest import asked_resources, manifests
 from kubedev.lab.run.branches import Branches
 
 if TYPE_CHECKING:
+    from kubedev.lab.panel import Panel
     from kubedev.views.path.state import PathMode
 
 __all__ = ["PanelState"]
@@ -17,13 +18,27 @@ __all__ = ["PanelState"]
 class PanelState(Branches):
     """The private members that `kubedev.lab.panel` reads."""
 
+    _panel: "Panel | None" = None  # The diagram that is following this cluster.
     _shown_as_closed = False
+    _diagram_rewinds = False  # Whether stepping through the diagram also rewinds the cluster.
     _variable = "cluster"  # The name that the diagram uses when it shows actions as code.
 
     @cached_property
+    def _sample_texts(self) -> dict[str, str]:
+        """The manifests that the diagram offers, by name. Cached, because reading files is slow in a browser."""
+        paths = sorted(manifests().items(), key=lambda item: (item[0] != "one-gpu", item[0]))
+        return {name: path.read_text("utf-8", errors="replace") for name, path in paths if path.is_file()}
+
+    @property
     def _samples(self) -> tuple[str, ...]:
-        """The manifests that the diagram offers. Cached, because listing a folder is slow in a browser."""
-        return tuple(sorted(manifests(), key=lambda name: (name != "one-gpu", name)))
+        return tuple(self._sample_texts)
+
+    def _reopen(self) -> None:
+        """Start a closed cluster again, in the state in which it was closed."""
+        if self.closed:
+            self.back_to_live()
+            self._shown_as_closed, self._suspended = False, True
+            self.resume()
 
     @property
     def _shown_mode(self) -> "PathMode":

@@ -1,7 +1,4 @@
-"""Follows a lab on a thread of its own: every message of its history becomes a frame of the stage.
-
-Where nothing is played the newest frame comes first, and those before it when nothing has happened for a moment.
-"""
+"""Watch a cluster on a background thread, and tell the live diagram when to update."""
 
 import threading
 import time
@@ -13,36 +10,38 @@ from kubedev.lab.run.branches import Branches
 __all__ = ["Player"]
 
 SETTLE = 0.05
-"""How long at most the picture waits for the end of an event when it shows only what comes of it, in seconds."""
+"""The most seconds to wait for an event's consequences, so that they reach the page in one update."""
 REST = 0.1
-"""How long nothing has happened when the frames before the newest one are drawn, in seconds."""
+"""The seconds without a change after which the frames before the newest one are drawn."""
 
 
 class Player:
-    """Calls `show` whenever there is something new, with whether it is to show all of it or the newest alone; where
-    `paced` always all of it, since the page plays message after message.
+    """Call `show(everything)` after each change.
+
+    If `paced`, the page plays every frame, so `everything` is always true. Otherwise the newest frame goes first,
+    and the others follow when the cluster is quiet.
     """
 
     def __init__(self, lab: Branches, show: Callable[[bool], None], paced: bool) -> None:
         self.lab = lab
         self._show, self._paced = show, paced
         self._stopped, self._news = threading.Event(), threading.Event()
-        self._asked = False  # whether a look is under way or waits for its turn
+        self._asked = False  # Whether an update is already queued.
         self._loop: Loop[None] = Loop(self._look, "kubedev player")
 
     def start(self) -> None:
-        """Begin to follow."""
+        """Start watching."""
         self._unlisten = self.lab.listen(self._came)
         self._came()
         self._loop.start()
 
     @property
     def stopped(self) -> bool:
-        """Whether it follows no more."""
+        """Whether it has stopped watching."""
         return self._stopped.is_set()
 
     def stop(self) -> None:
-        """Follow no more, after what there is now was shown."""
+        """Show the current state, and stop watching."""
         self._stopped.set()
         self._news.set()
         self._unlisten()
@@ -67,7 +66,7 @@ class Player:
             self._show(True)
 
     def _settle(self) -> None:
-        """Wait a moment for what else comes of the event: one message to the page, not one a message of the log."""
+        """Wait briefly for the cluster to become idle."""
         self._news.clear()
         end = time.monotonic() + SETTLE
         while not (self.lab.state.idle or self.stopped):

@@ -12,7 +12,7 @@ from kubedev.views.texts import ui_text
 if TYPE_CHECKING:
     from networkx import DiGraph
 
-    from kubedev.views.path.scene import Log
+    from kubedev.views.live.captions import MessageLog
 
 __all__ = ["Queries"]
 
@@ -35,7 +35,7 @@ class Queries(Branches):
 
     def checkpoint(self, node: str = "") -> str:
         """Return the text of a kubelet's checkpoint file, or an empty string if there is none."""
-        return checkpoint_text(self.state.kubelets[node_name(self.state, node)].devices) or ""
+        return _as_output(checkpoint_text(self.state.kubelets[node_name(self.state, node)].devices) or "")
 
     def graph(self) -> "DiGraph":
         """Return a networkx graph that links pods to containers, devices and NUMA nodes."""
@@ -43,17 +43,17 @@ class Queries(Branches):
 
         return holdings_graph(self.state)
 
-    def messages(self, last: int | None = None) -> "Log":
+    def messages(self, last: int | None = None) -> "MessageLog":
         """Return the messages that the components have exchanged, or only the `last` few."""
-        from kubedev.views.path.scene import Log
+        from kubedev.views.live.captions import MessageLog
 
-        return Log(self.state, last)
+        return MessageLog(self.state, last)
 
     def logs(self, pod: str) -> str:
         """Return the output of a pod's containers."""
         uid = self.pod(pod).uid
         containers = [c for c in self.state.containers.values() if c.pod_uid == uid]
-        return "\n".join(line for container in containers for line in container.output)
+        return _as_output("\n".join(line for container in containers for line in container.output))
 
     def pids(self) -> dict[str, int]:
         """Return the process ID of each plugin and container. Raises NeedsWireError for a cluster in memory."""
@@ -63,3 +63,10 @@ class Queries(Branches):
         plugins = {each.name: each.pid for each in self.state.plugins.values()}
         found = plugins | {each.name: each.pid for each in self.state.containers.values()}
         return {name: pid for name, pid in found.items() if pid is not None}
+
+
+def _as_output(text: str) -> str:
+    """Return the same string, but one that a notebook displays without quotes and escapes."""
+    from kubedev.kubectl.commands import Output
+
+    return Output(text)

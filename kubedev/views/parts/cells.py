@@ -37,6 +37,7 @@ class Device:
     lit: bool = False
     tooltip: str = ""
     action: Action | str = ""
+    shared_with: tuple[str, ...] = ()
 
     def cell(self, key: str, x: float, y: float, size: float, *, labelled: bool = True) -> Cell:
         """Return its mark at a place."""
@@ -89,7 +90,7 @@ class Cells(Kept):
         return Block(below - 4 * (not names) + (4 + line_height() * len(owners)) * bool(owners), draw)
 
     def _owners(self) -> str:
-        owners = Counter(device.owner for device in self.devices if device.owner)
+        owners = Counter(name for d in self.devices for name in (d.owner, *d.shared_with) if name)
         listed = ", ".join(f"{owner} ({count})" for owner, count in sorted(owners.items()))
         return ui_text("path.in-use", owners=listed) if listed else ""
 

@@ -318,6 +318,7 @@ def _device(node: str, resource: str, device: DeviceView, name: str, *, acts: bo
         group=numa_text(device.numa),
         owner=f"{device.owner}/{device.container}" if device.container else device.owner,
         tooltip=device_words(device),
+        shared_with=device.shared_with,
         action=set_health if acts else f"device:{resource}:{device.id}",
     )
 

@@ -2,12 +2,15 @@
 
 from functools import lru_cache
 
+from kubedev.api.messages import Device
 from kubedev.api.objects import ResourceList
 from kubedev.cluster.events import FromKubelet
 from kubedev.cluster.state import ClusterState, ContainerState, Message
+from kubedev.core.holdings import who_holds
 from kubedev.core.registration import clients
 from kubedev.kubelet.events import OpenStream, PodBound
 from kubedev.kubelet.kubelet import KubeletState
+from kubedev.views.live.captions import tick
 from kubedev.views.path.state import (
     ContainerView,
     DeviceView,
@@ -20,7 +23,7 @@ from kubedev.views.path.state import (
     PodView,
     ResourceView,
 )
-from kubedev.views.texts import TEXTS, ui_text
+from kubedev.views.texts import ui_text
 
 __all__ = ["Log", "path_state", "tick"]
 
@@ -165,25 +168,22 @@ def _count(resources: ResourceList, name: str) -> int | None:
 
 
 def _devices(state: ClusterState, agent: KubeletState, resource: str) -> tuple[DeviceView, ...]:
-    owners = {
-        device: (uid, container)
-        for uid, containers in agent.devices.pod_devices.items()
-        for container, resources in containers.items()
-        if resource in resources
-        for device in resources[resource].devices
-    }
+    holders: dict[str, list[tuple[str, str, bool]]] = {}
+    for holding in who_holds(agent.devices):
+        if holding.resource == resource:
+            holders.setdefault(holding.device, []).append(_owner(state, holding.pod_uid, holding.container))
     healthy = agent.devices.healthy_devices.get(resource, frozenset())
-    devices = agent.devices.all_devices.get(resource, {}).values()
-    return tuple(
-        DeviceView(d.id, d.numa_nodes or (), d.id in healthy, *_owner(state, *owners.get(d.id, ("", ""))))
-        for d in devices
-    )
+
+    def view(device: Device) -> DeviceView:
+        *earlier, owner = holders.get(device.id, [("", "", False)])
+        shared = tuple(f"{pod}/{container}" for pod, container, gone in earlier if not gone)
+        return DeviceView(device.id, device.numa_nodes or (), device.id in healthy, *owner, shared)
+
+    return tuple(map(view, agent.devices.all_devices.get(resource, {}).values()))
 
 
 def _owner(state: ClusterState, uid: str, container: str) -> tuple[str, str, bool]:
     """A pod's name, which of its containers where it has several, and whether it is deleted."""
-    if not uid:
-        return "", "", False
     pod = state.store.pods.get(uid)
     if pod is None:
         return ui_text("owner.gone"), "", True
@@ -226,13 +226,6 @@ def _doing(agent: KubeletState) -> str:
         if isinstance(talk.about, PodBound):
             return ui_text("kubelet.admitting", pod=talk.about.pod.name)
     return ""
-
-
-def tick(message: Message) -> str:
-    """The word over a slider's mark for something that the reader did."""
-    values = {name: str(value).lower() if name == "health" else value for name, value in message.values}
-    key = f"tick.{message.key}"
-    return ui_text(key if key in TEXTS else f"label.{message.key}", **values)
 
 
 class Log:

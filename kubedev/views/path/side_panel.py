@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from functools import cache, lru_cache
 
 from kubedev.views.controls import Button, make_action
-from kubedev.views.grammar import Card, Column, Knob, Part, Row, Words
+from kubedev.views.grammar import Card, Column, Knob, Part, Row, Squeezed, Words
 from kubedev.views.part import Around, Block, line_height
 from kubedev.views.path.state import ContainerView, MessageView, PathControls, PathState, PodView
 from kubedev.views.picture import Band, Dot, Mark, Text
@@ -77,7 +77,7 @@ def _pod(pod: PodView, placed: bool, controls: PathControls | None) -> Part:
     delete = Button(
         ui_text("path.delete"), make_action("delete", pod=pod.name), disabled=not controls.changing
     )
-    return Row(name, Knob(delete, f"control/delete/{pod.name}"), shares=(1, 0), gap=8)
+    return Row(Squeezed(name), Knob(delete, f"control/delete/{pod.name}"), shares=(1, 0), gap=8)
 
 
 def _details(pod: PodView, containers: tuple[ContainerView, ...], most: int) -> list[Part]:

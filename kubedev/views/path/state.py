@@ -49,6 +49,7 @@ class DeviceView:
     owner: str = ""
     container: str = ""
     gone: bool = False
+    shared_with: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

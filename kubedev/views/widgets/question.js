@@ -170,7 +170,7 @@ class Card {
       choice.classList.toggle("is", Boolean(is));
       choice.classList.toggle("missed", Boolean(seen) && chosen && !is);
     });
-    if (seen?.other) element("p", "kd-other", made, `${words.is} ${seen.other}`);
+    if (seen?.other) element("p", "kd-other", made, `${words.is}: ${seen.other}`);
   }
 
   foot(rows, answers, locked, words) {

@@ -1,19 +1,18 @@
-// Appended to picture.js: the stage. The page holds every picture of a run as patches, plays them while they are
-// seen, and tells the kernel where the reader is and what the reader does. All views of one model show the same.
+// Appended to picture.js. The page holds every frame of a run as a patch and steps through them by itself. It tells the
+// kernel which frame is on screen and what the reader does. All views of one model show the same frame.
 
-const PACE = 800; // milliseconds a message is shown, at speed 1
+const PAUSE = 1200; // milliseconds that a frame stays on screen at normal speed
+const PER_CHARACTER = 35; // extra milliseconds for each character of its caption
 const SPEEDS = [0.5, 1, 4];
-const APART = 10; // pixels between two labels over the slider
-const LOOKED = 120_000; // milliseconds: how often the kernel is told that the page is in front
-const HIGH = 560; // pixels: of a stage in a laptop's window
-const KEPT = 480; // how much height a run's highest picture keeps free in the others, so that the transport stays put
-const SMALLEST = 0.935; // of a picture's size: its text has 13 pixels then
-const TELL = 60; // milliseconds: a slider that is dragged tells the kernel no more often
+const APART = 10; // pixels between two labels on the timeline
+const LOOKED = 120_000; // milliseconds between reports to the kernel that the page is visible
+const KEPT = 480; // pixels: up to this height, all frames are as tall as the tallest, so the controls stay in place
+const TELL = 60; // milliseconds between reports to the kernel while the slider is dragged
 
-/** Whether the reader wants nothing to move by itself. */
+/** Whether the reader has asked for reduced motion. */
 const calm = () => matchMedia("(prefers-reduced-motion: reduce)").matches;
 
-/** A message of the kernel, which was packed if it is long. */
+/** Decode a message from the kernel. Long ones are compressed. */
 function unpacked(bytes) {
   if (typeof bytes === "string") return JSON.parse(bytes);
   const stream = new DecompressionStream("deflate");
@@ -34,7 +33,7 @@ class Run {
     if (whole.play && this.at < this.last && !calm()) this.play();
   }
 
-  /** Tell the kernel. Where it was shut down, what the page holds is a recording from then on. */
+  /** Send a message to the kernel. If it has been shut down, the diagram becomes a recording. */
   send(content) {
     try {
       this.post(content);
@@ -58,7 +57,7 @@ class Run {
     return this.docs.length - 1;
   }
 
-  /** Where the reader is: at the end is at the end of the kernel's run, though the page may not have all of it yet. */
+  /** The frame on screen. The last one means the present, even if newer frames are still on their way. */
   get here() {
     return { at: this.at, end: this.at >= this.last };
   }
@@ -94,7 +93,8 @@ class Run {
       if ("begin" in update && !own) this.at = update.begin;
       this.at = Math.min(this.at, this.last);
       const follows = wasLast || cut || this.acted || this.playing || update.resume;
-      if (follows && (!whole.play || calm())) this.at = this.last;
+      const scrolledAway = this.wasSeen && !this.seen.size; // when the reader comes back, show the present
+      if (follows && (!whole.play || calm() || scrolledAway)) this.at = this.last;
       if (follows && this.at < this.last) this.play();
       else if (this.at >= this.last) this.pause(); // there is nothing more to play
       if (follows) this.told = this.last; // the kernel is at the end of its run
@@ -142,7 +142,14 @@ class Run {
     clearTimeout(this.timer);
   }
 
-  /** Show the next frame when this one was seen long enough; where nobody looks, wait. */
+  /** The reader pauses. */
+  stop() {
+    this.pause();
+    this.tell();
+    this.show();
+  }
+
+  /** Show the next frame once there has been time to read this one, but only while the diagram is on screen. */
   wait() {
     clearTimeout(this.timer);
     if (!this.playing || !this.seen.size) return;
@@ -152,12 +159,12 @@ class Run {
       if (this.at >= this.last) this.playing = false;
       this.show();
       this.wait();
-    }, PACE / this.speed);
+    }, (PAUSE + PER_CHARACTER * this.docs[this.at].head[1].length) / this.speed);
   }
 
   act(action, control) {
     if (this.recorded) return;
-    // Who presses while it plays means the present; going back is what one does on purpose.
+    // A click during playback acts on the present. Only a deliberate step back starts a branch.
     if (this.playing || performance.now() - this.touched < 1000) this.at = this.last;
     this.pause();
     clearTimeout(this.telling);
@@ -169,7 +176,7 @@ class Run {
     this.show();
   }
 
-  /** Somebody may look: the notebook is in front of the others, and its page in front. */
+  /** Tell the kernel that the notebook is visible, so that it keeps its clusters running. */
   look() {
     const shown = document.visibilityState === "visible" && [...this.views].some(({ root }) => root.offsetParent);
     if (shown && this.whole.acts && !this.recorded) this.send({ look: true });
@@ -200,18 +207,8 @@ class Run {
   }
 }
 
-const ICONS = {
-  start: "M5 4v12M16 4L8 10l8 6z",
-  back: "M12 4L5 10l7 6zM15 4v12",
-  play: "M6 3l11 7-11 7z",
-  pause: "M6 4v12M14 4v12",
-  forward: "M8 4l7 6-7 6zM5 4v12",
-  end: "M15 4v12M4 4l8 6-8 6z",
-  replay: "M15 6a6.5 6.5 0 1 0 1.5 5M16 2v5h-5",
-};
-
-function icon(name) {
-  return `<svg viewBox="0 0 20 20" aria-hidden="true"><path d="${ICONS[name]}"/></svg>`;
+function button(parent, label, onclick, className = "") {
+  return Object.assign(element("button", className, parent), { type: "button", textContent: label, onclick });
 }
 
 /** One view of a run: picture, transport, mode line, folds. */
@@ -232,18 +229,18 @@ class StageView {
     };
     this.scene = element("div", "kd-stage", root);
     this.picture = new View(this.scene, acts ? act : undefined);
-    this.callout = element("div", "kd-callout", this.scene);
-    this.callout.hidden = true;
-    this.form = element("form", "kd-callout kd-form", this.scene);
-    this.form.hidden = true;
+    this.where = element("span", "kd-where", this.scene);
     this.makeTransport(words);
+    this.form = element("form", "kd-callout kd-form", root);
+    this.callout = element("div", "kd-callout", root);
+    this.form.hidden = this.callout.hidden = true;
     this.makeFolds(words);
     root.addEventListener("keydown", (event) => this.key(event));
     this.picture.scroll.addEventListener("pointerdown", () => {
       if (run.playing) run.touched = performance.now();
       if (run.playing) (run.pause(), run.show());
     });
-    this.watch = new IntersectionObserver((changes) => this.look(changes.at(-1)), { threshold: [0, 0.3, 0.6, 0.9, 1] });
+    this.watch = new IntersectionObserver((changes) => this.look(changes.at(-1)), { threshold: [0, 0.01] });
     this.watch.observe(this.picture.svg);
     this.measure = new ResizeObserver(() => this.resized());
     this.measure.observe(root);
@@ -254,53 +251,44 @@ class StageView {
   makeTransport(words) {
     const { run } = this;
     this.bar = element("div", "kd-transport", this.root);
-    const buttons = element("div", "kd-buttons", this.bar);
-    const press = (name, does) => {
-      const made = element("button", "", buttons);
-      made.innerHTML = icon(name);
-      made.ariaLabel = made.title = words[name];
-      made.onclick = does;
-      return made;
-    };
-    this.start = press("start", () => run.go(0));
-    this.back = press("back", () => run.go(run.at - 1));
-    this.toggle = press("play", () => (run.playing ? (run.pause(), run.tell(), run.show()) : run.play()));
-    this.toggle.className = "primary";
-    this.forward = press("forward", () => run.go(run.at + 1));
-    this.end = press("end", () => run.go(run.last));
-    this.replay = press("replay", () => (run.set(Math.min(run.whole.since, Math.max(run.last - 1, 0))), run.play()));
+    this.back = button(this.bar, words.back, () => run.go(run.at - 1), "kd-step");
     const line = element("div", "kd-line", this.bar);
     this.rail = element("div", "kd-rail", line);
     this.slider = element("input", "", line);
     Object.assign(this.slider, { type: "range", min: 0, ariaLabel: words.history });
     this.slider.oninput = () => run.go(Number(this.slider.value));
-    const speeds = element("div", "kd-speed", this.bar);
+    this.forward = button(this.bar, words.forward, () => run.go(run.at + 1), "kd-step primary");
+    this.mode = element("div", "kd-mode", this.bar);
+    this.modeWord = element("b", "", this.mode);
+    this.about = element("span", "kd-about", this.mode);
+    this.exits = element("span", "kd-exits", this.mode);
+  }
+
+  /** The controls under "More options". */
+  makeOptions(folds, words) {
+    const { run } = this;
+    this.more = element("details", "kd-more", folds);
+    element("summary", "", this.more).textContent = words.more;
+    const row = element("div", "kd-options", this.more);
+    this.start = button(row, words.start, () => run.go(0));
+    this.toggle = button(row, words.play, () => (run.playing ? run.stop() : run.play()));
+    this.end = button(row, words.end, () => run.go(run.last));
+    const speeds = element("div", "kd-speed", row);
     speeds.setAttribute("role", "group");
     speeds.setAttribute("aria-label", words.speed);
     this.speeds = SPEEDS.map((speed) => {
-      const made = element("button", "", speeds);
-      made.textContent = speed === 0.5 ? "½×" : `${speed}×`;
+      const made = button(speeds, speed === 0.5 ? "½×" : `${speed}×`, () => ((run.speed = speed), run.wait(), run.show()));
       made.ariaLabel = `${words.speed} ${made.textContent}`;
-      made.onclick = () => ((run.speed = speed), run.wait(), run.show());
       return made;
     });
-    this.mode = element("div", "kd-mode", this.bar);
-    this.modeWord = element("b", "", this.mode);
-    this.where = element("span", "kd-where", this.mode);
-    this.modeButton = element("button", "", this.mode);
-    this.about = element("span", "kd-about", this.mode);
-    this.clock = element("span", "kd-clock", this.mode);
-    this.clockWord = element("span", "", this.clock);
-    this.acts = run.whole.bar.map(([label, action]) => {
-      const made = element("button", "", this.clock);
-      made.textContent = label;
-      made.onclick = () => run.act(action, "");
-      return made;
-    });
+    const clock = element("span", "kd-clock", row);
+    this.clockWord = element("span", "", clock);
+    this.acts = run.whole.bar.map(([label, action]) => button(clock, label, () => run.act(action, "")));
   }
 
   makeFolds(words) {
     const folds = element("div", "kd-folds", this.root);
+    this.makeOptions(folds, words);
     this.picture.summary.textContent = words.table;
     folds.append(this.picture.details);
     this.codeFold = element("details", "", folds);
@@ -338,20 +326,19 @@ class StageView {
     event.stopPropagation();
   }
 
-  /** Only what can be seen plays. */
-  look({ intersectionRatio, intersectionRect, rootBounds }) {
-    const most = intersectionRatio >= 0.6 || intersectionRect.height >= 0.6 * (rootBounds?.height ?? Infinity);
-    const { seen } = this.run;
-    if (most === seen.has(this)) return;
-    if (most) seen.add(this);
-    else seen.delete(this);
-    this.run.wait();
-    this.run.show();
+  /** Play while any part of the diagram is on screen, so that the visible part is never stale. */
+  look({ intersectionRatio }) {
+    const { run } = this;
+    if (intersectionRatio > 0 === run.seen.has(this)) return;
+    if (intersectionRatio > 0) run.seen.add(this);
+    else run.seen.delete(this);
+    run.wasSeen ||= run.seen.size > 0;
+    run.wait();
+    run.show();
   }
 
   resized() {
     const width = this.root.clientWidth;
-    this.bar.classList.toggle("narrow", width < 820);
     if (width && this.wasHidden) this.labels();
     if (width && width !== this.width) {
       this.width = width;
@@ -373,64 +360,76 @@ class StageView {
       this.picture.svg.style.minWidth = `${0.92 * doc.head[3]}px`;
     }
     const still = last === 0 && ["plain", "turned"].includes(whole.mode) && !run.recorded;
-    this.bar.hidden = this.keys.hidden = still;
+    this.bar.hidden = this.keys.hidden = this.more.hidden = still;
     this.root.tabIndex = still ? -1 : 0;
     this.slider.max = Math.max(last, 1);
     this.slider.value = at;
     this.slider.disabled = last === 0;
     const where = words.of.replace("{at}", at).replace("{last}", last);
     this.slider.setAttribute("aria-valuetext", where);
-    this.start.disabled = this.back.disabled = at === 0;
-    this.forward.disabled = this.end.disabled = at === last;
-    this.toggle.disabled = this.replay.disabled = last === 0;
-    const now = run.playing ? "pause" : "play";
-    if (this.toggle.ariaLabel !== words[now]) {
-      this.toggle.innerHTML = icon(now);
-      this.toggle.ariaLabel = this.toggle.title = words[now];
-    }
+    this.where.textContent = still ? "" : where;
+    this.enable([this.start, this.back], at > 0);
+    this.enable([this.forward, this.end], at < last);
+    this.toggle.disabled = last === 0;
+    this.toggle.textContent = run.playing ? words.pause : words.play;
     SPEEDS.forEach((speed, index) => this.speeds[index].setAttribute("aria-pressed", speed === run.speed));
     this.rail.style.setProperty("--at", last ? at / last : 0);
     this.labels();
-    this.showMode(where);
+    this.showMode();
     if (this.code.textContent !== whole.code) this.code.textContent = whole.code;
     this.codeFold.hidden = !whole.code;
     this.clockWord.textContent = whole.ticks[at]?.[2] ?? "";
-    for (const button of this.acts) button.disabled = run.recorded || whole.mode === "closed";
-    this.root.classList.toggle("over", whole.mode === "closed");
+    for (const each of this.acts) each.disabled = run.recorded;
     this.showReport();
     this.askGraph();
     if (this.graph && run.graph && run.graph !== this.graphShown) this.graph.show((this.graphShown = run.graph), words.table);
   }
 
-  /** The mode line: what acting here means, and the one way out of it. */
-  showMode(where) {
+  /** A focused button that gets disabled swallows key presses, so the diagram takes the focus first. */
+  enable(buttons, enabled) {
+    for (const each of buttons) {
+      if (!enabled && document.activeElement === each) this.root.focus({ preventScroll: true });
+      each.disabled = !enabled;
+    }
+  }
+
+  /** The status line says what the frame on screen represents, and offers the ways to leave that state. */
+  showMode() {
     const { run } = this;
     const { whole, at, last } = run;
     const { words } = whole;
-    const kind = run.recorded ? "recording" : run.playing ? (run.seen.size ? "playing" : "waiting") : at < last ? "looking" : whole.mode;
-    const plain = ["plain", "turned"].includes(whole.mode) && kind !== "recording";
-    this.bar.classList.toggle("bare", plain);
+    const plain = ["plain", "turned"].includes(whole.mode) && !run.recorded;
+    let kind = whole.mode;
+    if (run.recorded) kind = "recording";
+    else if (run.playing) kind = run.seen.size ? "playing" : "waiting";
+    else if (at < last && !["closed", "paused"].includes(kind)) kind = "looking";
     this.mode.dataset.mode = kind;
-    this.modeWord.textContent = kind === "recording" ? "" : words[plain ? whole.mode : kind];
-    this.where.textContent = at < last || plain ? where : "";
-    const about = kind === "recording" ? words.recording : kind === "looking" && whole.mode === "closed" ? "" : words[`${kind}.about`];
-    const dropped = kind === "recording" && whole.dropped ? ` ${words.dropped}` : "";
-    this.about.textContent = plain ? "" : (about ?? "").replace("{at}", whole.ghost?.from ?? "") + dropped;
-    const does = plain || run.recorded ? [] : this.ways(kind);
-    this.modeButton.hidden = !does.length;
-    [this.modeButton.textContent, this.modeButton.onclick] = does.length ? does : ["", null];
+    this.mode.hidden = plain && !run.playing && whole.mode === "plain";
+    this.modeWord.textContent = words[plain && !run.playing ? whole.mode : kind];
+    const about = plain ? "" : (words[`${kind}.about`] ?? "").replace("{at}", whole.ghost?.from ?? "");
+    this.about.textContent = kind === "recording" && whole.dropped ? `${about} ${words.dropped}` : about;
+    const exits = run.recorded || (plain && !run.playing) ? [] : this.ways(kind);
+    const labels = exits.map(([label]) => label).join();
+    if (labels === this.exitLabels) return;
+    this.exitLabels = labels;
+    if (this.exits.contains(document.activeElement)) this.root.focus({ preventScroll: true });
+    this.exits.replaceChildren();
+    for (const [label, onclick] of exits) button(this.exits, label, onclick);
   }
 
   ways(kind) {
     const { run } = this;
     const { mode, words } = run.whole;
-    if (["looking", "playing", "waiting"].includes(kind)) return [mode === "live" ? words["to-live"] : words["to-end"], () => run.go(run.last)];
-    if (kind === "asleep") return [words.wake, () => run.act({ do: "go_live" }, "")];
-    if (kind === "fork") return [words["go-live"], () => run.act({ do: "go_live" }, "")];
+    const act = (label, name) => [words[label], () => (run.go(run.last), run.act({ do: name }, ""))];
+    const toEnd = [["live", "memory", "asleep"].includes(mode) ? words["to-live"] : words.end, () => run.go(run.last)];
+    if (kind === "looking") return [toEnd];
+    if (["playing", "waiting"].includes(kind)) return [[words.pause, () => run.stop()], toEnd];
+    if (["asleep", "paused", "closed"].includes(kind)) return [act("resume", "resume")];
+    if (kind === "fork") return [act("back-to-live", "back_to_live"), act("go-live", "go_live")];
     return [];
   }
 
-  /** When the page is laid out anyway. */
+  /** Update the timeline in the next animation frame. */
   labels() {
     this.labelling ??= requestAnimationFrame(() => {
       this.labelling = undefined;
@@ -445,23 +444,17 @@ class StageView {
     });
   }
 
-  /** A sentence keeps the lines that it once had; in a low window a high picture gives way, as far as it stays legible. */
+  /** Keep the caption as tall as it has ever been, so that the controls below it stay in place. */
   fit() {
-    const { svg, scroll, sentence, summary } = this.picture;
-    if (!this.root.offsetParent) return;
-    const { width, height } = svg.viewBox.baseVal;
-    const knobs = this.root.closest(".kubedev-panel")?.firstChild.offsetHeight ?? 0;
-    const around = knobs + this.scene.offsetHeight - scroll.offsetHeight + this.bar.offsetHeight + summary.offsetHeight + 6;
-    sentence.style.minHeight = getComputedStyle(sentence).height;
-    svg.style.maxWidth = innerHeight < 920 ? `${width * Math.max((HIGH - around) / height, SMALLEST)}px` : "";
-    this.bar.style.maxWidth = svg.style.maxWidth;
+    const { sentence } = this.picture;
+    if (this.root.offsetParent) sentence.style.minHeight = getComputedStyle(sentence).height;
   }
 
-  /** Dots for messages, wedges for what the reader did, squares for health; labels where there is room. */
+  /** Draw dots for messages, wedges for the reader's actions and squares for health, with labels where they fit. */
   drawLabels() {
     const { whole, last, at } = this.run;
     const wide = this.rail.clientWidth;
-    const key = `${whole.ticks.length}/${this.run.number}/${wide}/${whole.ghost?.count}`;
+    const key = `${whole.ticks.length}/${this.run.number}/${wide}`;
     if (key !== this.drawnRail) {
       this.drawnRail = key;
       const dense = wide / Math.max(last, 1) < 7;
@@ -486,35 +479,26 @@ class StageView {
         if (left - over < free) word.remove(); // what it says is said by the picture, too
         else free = right - over + APART;
       });
-      if (whole.ghost) this.drawGhost(whole.ghost, last);
     }
     for (const tick of this.rail.querySelectorAll("i[data-at]")) tick.classList.toggle("to-come", tick.dataset.at > at);
   }
 
-  /** The run that a fork left, dotted, below: one press goes back to it. */
-  drawGhost({ from, count }, last) {
-    const ghost = element("button", "kd-ghost", this.rail);
-    const share = from / Math.max(last, 1);
-    if (share < 0.6) ghost.style.left = `${100 * share}%`;
-    else ghost.style.right = "0";
-    ghost.textContent = `${"∘ ".repeat(Math.min(count, 6))}${this.run.whole.words["back-to-live"]}`;
-    ghost.onclick = () => this.run.act({ do: "back_to_live" }, "");
-  }
-
-  /** Ask for what an action needs, at the control that wants it; what was typed stays until it is done. */
+  /** Open or close the form for an action. What the reader typed stays until another form opens. */
   ask(form, { do: _, ...about }, control) {
     const { run } = this;
-    const open = this.form.hidden || this.form.dataset.control !== control;
-    this.form.hidden = !open;
-    if (!open || this.form.dataset.control === control) return open && this.place(this.form, control);
+    const same = this.form.dataset.control === control && this.formAbout === JSON.stringify(about);
+    const chosen = this.picture.svg.querySelector("[data-k='control/sample'] select")?.value;
+    this.form.hidden = same && !this.form.hidden;
+    if (same && chosen === this.formSample) return this.reveal(this.form);
     this.form.replaceChildren();
     this.form.dataset.control = control;
+    Object.assign(this, { formAbout: JSON.stringify(about), formSample: chosen });
     for (const { name, label, kind, value, options } of form.fields) {
       const line = element("label", kind, this.form);
       element("span", "", line).textContent = label;
       const field = element(kind === "area" ? "textarea" : "input", "", line);
       Object.assign(field, { name, value });
-      if (kind === "area") field.rows = 9;
+      if (kind === "area") Object.assign(field, { rows: 14, spellcheck: false });
       else field.type = kind;
       field.dataset.lmSuppressShortcuts = "true";
       if (!options.length) continue;
@@ -523,11 +507,9 @@ class StageView {
       for (const option of options) list.append(new Option(option));
       field.setAttribute("list", list.id);
     }
-    const press = element("button", "primary", this.form);
-    press.textContent = form.press;
-    const close = element("button", "kd-close", this.form);
-    Object.assign(close, { type: "button", textContent: "✕", ariaLabel: run.whole.words.close });
-    close.onclick = () => (this.form.hidden = true);
+    if (form.samples?.length) this.offerSamples(new Map(form.samples), chosen);
+    element("button", "primary", this.form).textContent = form.press;
+    button(this.form, "✕", () => (this.form.hidden = true), "kd-close").ariaLabel = run.whole.words.close;
     this.form.onkeydown = (event) => {
       if (event.key !== "Escape") return;
       event.stopPropagation(); // JupyterLab would leave the cell
@@ -540,31 +522,34 @@ class StageView {
       run.act({ ...about, ...form.action, ...Object.fromEntries(given) }, control);
       this.form.hidden = true;
     };
-    this.place(this.form, control);
-    this.form.querySelector("input, textarea").focus();
+    this.form.querySelector("input, textarea").focus({ preventScroll: true });
+    this.reveal(this.form);
   }
 
-  /** Put a box below the control that caused it, pointing at it. */
-  place(box, control) {
-    const cause = control && this.picture.svg.querySelector(`[data-k="${CSS.escape(control)}"]`);
-    const scene = this.scene.getBoundingClientRect();
-    const at = (cause || this.picture.svg).getBoundingClientRect();
-    const left = Math.min(Math.max(at.left - scene.left - 12, 0), Math.max(scene.width - box.offsetWidth, 0));
-    box.style.left = `${left}px`;
-    const below = at.bottom - scene.top + 9;
-    const room = scene.height - box.offsetHeight;
-    const above = at.top - scene.top - box.offsetHeight - 9;
-    box.classList.toggle("above", Boolean(cause) && below > room && above > 0);
-    box.style.top = `${cause ? (below > room && above > 0 ? above : below) : at.top - scene.top}px`;
-    box.style.setProperty("--point", `${at.left - scene.left + Math.min(at.width, 60) / 2 - left - 6}px`);
-    box.classList.toggle("points", Boolean(cause));
+  /** Fill the manifest box with a sample, and add a list from which to pick another. */
+  offerSamples(samples, chosen) {
+    const area = this.form.querySelector("textarea");
+    const line = element("label", "");
+    element("span", "", line).textContent = this.run.whole.words.sample;
+    const list = element("select", "", line);
+    for (const name of samples.keys()) list.add(new Option(name, name, false, name === chosen));
+    list.onchange = () => {
+      area.value = samples.get(list.value);
+      area.setSelectionRange(0, 0);
+    };
+    list.onchange();
+    this.form.prepend(line);
   }
 
-  /** What was refused, or is to be noted, at the control that caused it. */
+  /** Scroll to a form or a note, but only in the view that the reader is looking at. */
+  reveal(box) {
+    if (!box.hidden && this.run.seen.has(this)) box.scrollIntoView({ block: "nearest" });
+  }
+
+  /** Show an error or a note below the controls, where it covers nothing. An error reopens the form that caused it. */
   showReport() {
     const { report, words } = this.run.whole;
     if (report === this.report) return;
-    if (!report && this.callout.parentNode === this.form) this.form.hidden = true; // what was asked for is done
     this.report = report;
     this.callout.replaceChildren();
     this.callout.hidden = !report;
@@ -573,13 +558,10 @@ class StageView {
     this.callout.setAttribute("role", report.error ? "alert" : "status");
     element("b", "", this.callout).textContent = report.error ? words.refused : words.note;
     element("p", "", this.callout).textContent = report.text;
-    const close = element("button", "", this.callout);
-    Object.assign(close, { className: "kd-close", textContent: "✕", ariaLabel: words.close });
-    close.onclick = () => ((this.run.whole.report = null), this.run.show());
-    const inside = report.error && report.control === this.form.dataset.control;
-    (inside ? this.form : this.scene).append(this.callout);
-    if (inside) (this.form.hidden = false), this.place(this.form, report.control);
-    else this.place(this.callout, report.control);
+    const dismiss = () => ((this.run.whole.report = null), this.run.show());
+    button(this.callout, "✕", dismiss, "kd-close").ariaLabel = words.close;
+    if (report.error && report.control === this.form.dataset.control) this.form.hidden = false;
+    this.reveal(this.callout);
   }
 
   close() {

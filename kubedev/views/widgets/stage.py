@@ -1,12 +1,9 @@
-"""The stage: one widget with a picture, its transport directly below, and the controls that act on it.
+"""A widget that shows a series of pictures, with playback controls below them.
 
-The page holds every picture of a run as patches and plays them by itself: while it is seen, and no faster than a
-reader can follow. The kernel adds pictures, takes back those that a fork replaced, and hears what the reader does as
-actions, which are data. What a page holds is also what it saves: a stage that is opened again without a kernel still
-shows its last picture, and steps.
+The page holds every picture as a patch and steps through them by itself, so a saved notebook still steps without a
+kernel. The kernel adds frames, replaces those after a fork, and receives the reader's actions as data.
 
-`Stage.put` may be called from any thread and as often as one likes: the browser gets at most
-`UPDATES_A_SECOND` messages, and a few more after a quiet time (`paced`).
+`Stage.put` is safe to call from any thread and at any rate, because updates to the browser are throttled.
 """
 
 import json
@@ -31,13 +28,13 @@ from kubedev.views.widgets.throttle import Pace
 __all__ = ["SAVED_BYTES", "Frame", "Kind", "Mode", "Stage", "recording"]
 
 SAVED_BYTES = 200_000
-"""How much a saved notebook may hold of one stage; older frames are dropped first."""
+"""The most that a notebook saves of one stage. The oldest frames are dropped first."""
 
-Kind = Literal["message", "you", "health"]
-"""How a frame is marked on the slider: a dot, a wedge (the reader did something), a square (a device's health)."""
+Kind = Literal["message", "you", "health", "healthy"]
+"""A frame's marker on the timeline: a message, the reader's action, a device that failed, or one that recovered."""
 
-Mode = Literal["live", "memory", "fork", "asleep", "closed", "plain", "turned"]
-"""What acting at the end of the run means; a `plain` stage has no run behind it, `turned` has what a reader set."""
+Mode = Literal["live", "memory", "fork", "asleep", "paused", "closed", "plain", "turned"]
+"""What the last frame represents. A `plain` stage has no cluster, and a `turned` one shows the reader's settings."""
 
 if TYPE_CHECKING:
     ShownMode = Mode  # jedi fails where it finds a Literal behind a property, and then completes nothing
@@ -55,13 +52,17 @@ class Frame:
 
 
 class Stage(InPage):
-    """A picture that can be stepped, played and acted on.
+    """Pictures that the reader can step through, play and act on.
 
-    `on_action(action, at, control)` is called with an action, the index of the frame that was on show, and the key of
-    the control that sent it; `on_seek(at)` when the reader goes to a frame; `on_width(width)` when the page measured
-    the column; `on_look()` now and then while the page is in front; `graph(at)` draws the graph behind a frame, when
-    somebody looks at it. `since` is the frame to begin with. `forms` are the fields that are asked for first, by the
-    name of an action; `bar` are buttons beside the clock: a label and an action.
+    Args:
+        since: The frame to start at.
+        forms: Fields to ask for before an action is sent, by the action's name.
+        bar: Extra buttons, as (label, action) pairs.
+        on_action: Called with an action, the index of the frame on screen, and the key of the control.
+        on_seek: Called with the index of the frame that the reader moves to.
+        on_width: Called with the width of the output area.
+        on_look: Called periodically while the page is visible.
+        graph: Draws the graph behind a frame, when the reader opens that view.
     """
 
     _esm = made_of("picture.js", "stage.js")
@@ -153,7 +154,7 @@ class Stage(InPage):
             self.put(len(self._frames), (), at=at)
 
     def report(self, text: str, control: str = "", *, error: bool = True) -> None:
-        """Say something beside the control with this key; nothing takes it away."""
+        """Show an error or a note below the diagram. An empty text removes it."""
         said = {"text": text, "control": control, "error": error} if text else None
         with self._writing:
             self.put(len(self._frames), (), report=said)

@@ -1,0 +1,62 @@
+"""The live diagram's forms, and the notes that it shows after one is submitted."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from kubedev.api.manifests import Manifests
+from kubedev.lab.run.panel_state import PanelState
+from kubedev.views.texts import ui_text
+
+__all__ = ["forms", "note_on_manifest", "note_on_plugin"]
+
+
+def forms(samples: Mapping[str, str] | None = None) -> dict[str, Any]:
+    """Return the forms, by the name of the action that opens them. `samples` are manifests to start from."""
+
+    def field(name: str, kind: str, value: Any, options: tuple[str, ...] = ()) -> dict[str, Any]:
+        return {
+            "name": name,
+            "label": ui_text(f"form.{name}"),
+            "kind": kind,
+            "value": value,
+            "options": options,
+        }
+
+    def manifest_form(rename: bool) -> dict[str, Any]:
+        return {
+            "action": {"do": "apply", "source": ui_text("panel.yaml.source"), "rename": rename},
+            "press": ui_text("form.paste.press"),
+            "fields": [field("manifest", "area", "")],
+            "samples": list((samples or {}).items()),
+        }
+
+    resources = ("nvidia.com/gpu", "example.com/dongle")
+    return {
+        "start_plugin": {
+            "action": {"do": "start_plugin"},
+            "press": ui_text("form.start_plugin.press"),
+            "fields": [
+                field("resource", "text", resources[0], resources),
+                field("devices", "number", 4),
+                field("numa", "number", 2),
+            ],
+        },
+        "add_pod": manifest_form(rename=True),
+        "paste": manifest_form(rename=False),
+    }
+
+
+def note_on_manifest(cluster: PanelState, result: object) -> str:
+    """Say what an applied manifest skipped, and which of its resources no node offers."""
+    if not isinstance(result, Manifests):
+        return ""
+    notes = [ui_text("panel.skipped", kind=each.kind, name=each.name) for each in result.skipped]
+    notes += [ui_text("panel.offer", resources=name) for name in cluster._missing_resources(result.pods)]
+    return "\n".join([*notes, *result.notes])
+
+
+def note_on_plugin(cluster: PanelState, action: Mapping[str, Any]) -> str:
+    """Say why the kubelet rejected the plugin that an action started, if it did."""
+    plugins = cluster.state.plugins.values() if action.get("do") == "start_plugin" else ()
+    errors = (p.error for p in plugins if p.phase == "refused" and p.resource == action.get("resource"))
+    return next((ui_text("panel.refused", error=error) for error in errors), "")

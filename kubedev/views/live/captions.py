@@ -1,0 +1,95 @@
+"""Describe the messages that a cluster's components exchange, in whole sentences."""
+
+from dataclasses import dataclass
+from functools import lru_cache
+
+from kubedev.cluster.state import ClusterState, Message
+from kubedev.console import escape_control_chars
+from kubedev.views.texts import TEXTS, ui_text
+
+__all__ = ["Caption", "MessageLog", "arrow_label", "caption_of", "node_of", "tick"]
+
+
+@dataclass(frozen=True, slots=True)
+class Caption:
+    """A message in words. `source` and `target` are the names of components, and `text` is a whole sentence."""
+
+    number: int
+    source: str
+    target: str
+    text: str
+    node: str = ""
+
+    @property
+    def route(self) -> str:
+        """Who sent the message to whom, such as "kubelet → API server"."""
+        return self.source if self.source == self.target else f"{self.source} → {self.target}"
+
+
+def caption_of(state: ClusterState, message: Message, status: bool = True) -> Caption:
+    """Describe a message. Without `status`, leave out the numbers in a node's status."""
+    kind, _, name = message.target.partition("/")
+    pod = state.store.pods.get(name.rpartition("/")[0]) if kind == "container" else None
+    return _caption(message, pod.name if pod else "", status)
+
+
+@lru_cache(4096)  # Each message appears again in the table of every later step.
+def _caption(message: Message, pod: str, status: bool) -> Caption:
+    values = {"node": node_of(message), "pod": pod, **_values(message)}
+    key = f"caption.{message.key}"
+    variants = {
+        f"{key}.hidden": not status,
+        f"{key}.dial": values.get("method") == "Dial",
+        f"{key}.one": values.get("count") == "1",
+        f"{key}.plain": any(not value and f"{{{name}}}" in TEXTS[key] for name, value in values.items()),
+    }
+    chosen = next((variant for variant, applies in variants.items() if applies and variant in TEXTS), key)
+    source, target = (ui_text(f"component.{p.partition('/')[0]}") for p in (message.source, message.target))
+    return Caption(message.number, source, target, ui_text(chosen, **values), node_of(message))
+
+
+def node_of(message: Message) -> str:
+    """Return the node that a message comes from or goes to, or an empty string."""
+    kind, _, name = message.target.partition("/")
+    return name if kind == "kubelet" else message.node
+
+
+def _values(message: Message) -> dict[str, str]:
+    return {name: value.lower() if name == "health" else value for name, value in message.values}
+
+
+def arrow_label(message: Message) -> str:
+    """Return the short label for a message's arrow, or an empty string if it has no arrow."""
+    return _optional(f"arrow.{message.key}", message)
+
+
+def tick(message: Message) -> str:
+    """Return the label that marks one of the reader's actions on the timeline, or an empty string."""
+    return _optional(f"tick.{message.key}", message)
+
+
+def _optional(key: str, message: Message) -> str:
+    return ui_text(key, **_values(message)) if key in TEXTS else ""
+
+
+class MessageLog:
+    """A cluster's messages, or only the `last` few. It prints as one line per message."""
+
+    def __init__(self, state: ClusterState, last: int | None = None) -> None:
+        if last is not None and last < 0:
+            raise ValueError(f"last must be 0 or more, got {last}")
+        messages = state.messages if last is None else state.messages[-last:] if last else ()
+        self.messages = tuple(caption_of(state, message) for message in messages)
+        self._name_nodes = len(state.kubelets) > 1
+
+    def __repr__(self) -> str:
+        routes = [
+            f"{each.route} ({each.node})" if self._name_nodes and each.node else each.route
+            for each in self.messages
+        ]
+        width = max(map(len, routes), default=0)
+        lines = (
+            escape_control_chars(f"{each.number:>3}  {route:<{width}}  {each.text}")
+            for each, route in zip(self.messages, routes, strict=True)
+        )
+        return "\n".join(lines) or ui_text("messages.none")

@@ -1,0 +1,116 @@
+"""Draw the control plane of the live diagram: the API server with its Node and pods, and the scheduler."""
+
+from kubedev.api.objects import Pod
+from kubedev.views.controls import make_action
+from kubedev.views.drawing import Box, Canvas, Color
+from kubedev.views.live.facts import status_of, why_not_running
+from kubedev.views.live.sheet import Sheet
+from kubedev.views.texts import ui_text
+
+__all__ = ["RIGHT", "draw_control_plane"]
+
+RIGHT = 330
+
+_CARD, _CARD_WIDTH, _TOP = 14, RIGHT - 28, 48
+_X, _WIDTH = _CARD + 10, _CARD_WIDTH - 20
+_BELOW_SERVER = 96  # The room for two arrows, the scheduler and the panel's margin.
+_MAX_PODS, _MAX_RESOURCES, _MAX_SEGMENTS = 4, 2, 8
+_PHASE_COLORS: dict[str, Color] = {"Running": "free", "Pending": "reusable", "Failed": "unhealthy"}
+
+
+def draw_control_plane(sheet: Sheet, node: str, height: float) -> tuple[Box, float]:
+    """Draw the control plane at least `height` high. Return the API server's box and the height that was used."""
+    sheet.button("add_pod", RIGHT - 14, 24, "add-pod", make_action("add_pod"))
+    y = _draw_status(sheet, node, _TOP + 44) if node else _TOP + 44
+    height = max(height, _draw_pods(sheet, y) + 4 + _BELOW_SERVER)
+    server = Box(_CARD, _TOP, _CARD_WIDTH, height - _BELOW_SERVER - _TOP)
+    with sheet.part("api-server", behind=True) as canvas:
+        title, color = ui_text("component.store"), sheet.highlight("store")
+        canvas.card(server.x, server.y, server.width, server.height, title, icon="api-server", color=color)
+    top = server.bottom + 40
+    with sheet.part("scheduler") as canvas:
+        title, color = ui_text("component.scheduler"), sheet.highlight("scheduler")
+        canvas.card(_CARD, top, _CARD_WIDTH, 44, title, icon="scheduler", color=color)
+    middle, down, up = server.bottom + 20, _CARD + 40, _CARD + 180
+    watch, bind = ui_text("live.link.watch"), ui_text("live.link.bind")
+    sheet.arrow(
+        "store", "scheduler", (down, server.bottom), (down, top), at=(down + 50, middle), room=90, idle=watch
+    )
+    sheet.arrow(
+        "scheduler", "store", (up, top), (up, server.bottom), at=(up + 70, middle), room=130, idle=bind
+    )
+    with sheet.part("control-plane", behind=True) as canvas:
+        canvas.panel(0, 0, RIGHT, height, ui_text("live.control-plane"))
+    return server, height
+
+
+def _draw_status(sheet: Sheet, node: str, top: float) -> float:
+    numbers = status_of(sheet.state, node) if sheet.status else {}
+    shown = list(numbers.items())[:_MAX_RESOURCES]
+    note = "" if numbers else ui_text("live.no-resources" if sheet.status else "live.hidden")
+    if len(numbers) > len(shown):
+        note = ui_text("live.more-resources", count=len(numbers))
+    alone = len(shown) == 1
+    height = 28 + (38 if alone else 56) * len(shown) + (18 if note else 0)
+    updated = sheet.message is not None and (sheet.message.key, sheet.message.node) == ("node-status", node)
+    left, right, y = _X + 10, _X + _WIDTH - 10, top + 15
+    with sheet.part("status") as canvas:
+        canvas.rect(_X, top, _WIDTH, height, fill="accent-soft" if updated else "panel", radius=8)
+        canvas.text(
+            left, y, ui_text("live.node", name=node), size=13, bold=True, max_width=136 if alone else 260
+        )
+        for resource, (capacity, allocatable) in shown:
+            y += 0 if alone else 18
+            canvas.text(
+                right, y, resource, size=13, color="muted", anchor="end", max_width=122 if alone else 260
+            )
+            for name, count in (("capacity", capacity), ("allocatable", allocatable)):
+                y += 19
+                canvas.text(left, y, name, size=13, color="muted")
+                _draw_bar(
+                    canvas, left + 82, y, count, max(capacity, allocatable), "accent" if updated else "edge"
+                )
+                canvas.text(right, y, str(count), size=13, bold=True, anchor="end", max_width=48)
+        canvas.text(left, y + 18, note, size=13, color="muted")
+    return top + height + 6
+
+
+def _draw_bar(canvas: Canvas, x: float, y: float, count: int, total: int, color: Color) -> None:
+    width = 132
+    if total > _MAX_SEGMENTS:
+        canvas.rect(x, y - 5, width, 10, fill="none", stroke="edge", stroke_width=1, radius=2)
+        canvas.rect(x, y - 5, width * count / total, 10, fill=color, radius=2)
+        return
+    for index in range(total):
+        fill, stroke = (color, "none") if index < count else ("none", "edge")
+        left = x + width * index / total
+        canvas.rect(left, y - 5, width / total - 3, 10, fill=fill, stroke=stroke, stroke_width=1, radius=2)
+
+
+def _draw_pods(sheet: Sheet, y: float) -> float:
+    pods = list(sheet.state.store.pods.values())
+    if not pods:
+        return sheet.note("pods/none", _X + 10, y + 8, ui_text("live.no-pods"), _WIDTH) + 8
+    current = dict(sheet.message.values).get("pod") if sheet.message else None
+    first = sorted(pods, key=lambda pod: (pod.name != current, pod.phase == "Running"))[:_MAX_PODS]
+    chosen = {pod.uid for pod in first}
+    for pod in (pod for pod in pods if pod.uid in chosen):
+        _draw_pod(sheet, pod, y, pod.name == current)
+        y += 46
+    if len(pods) > len(chosen):
+        y = sheet.note("pods/more", _X + 10, y, ui_text("live.more-pods", count=len(pods)), _WIDTH - 10)
+    return y
+
+
+def _draw_pod(sheet: Sheet, pod: Pod, y: float, current: bool) -> None:
+    name = pod.name if pod.namespace == "default" else f"{pod.namespace}/{pod.name}"
+    phase = "Terminating" if pod.deletion_timestamp is not None else pod.phase or "Pending"
+    where = ui_text("live.phase-on", phase=phase, node=pod.node_name) if pod.node_name else phase
+    room = _WIDTH - (108 if sheet.controls else 44)
+    with sheet.part(f"pod/{name}", tooltip=why_not_running(pod)[1]) as canvas:
+        canvas.rect(_X, y, _WIDTH, 42, fill="accent-soft" if current else "panel", radius=8)
+        canvas.icon(_X + 19, y + 21, "pod", scale=0.75)
+        canvas.text(_X + 36, y + 13, name, size=13, bold=True, max_width=room)
+        canvas.text(_X + 36, y + 30, where, size=13, color=_PHASE_COLORS.get(phase, "muted"), max_width=room)
+    target = f"{pod.namespace}/{pod.name}"
+    sheet.button(f"delete/{name}", _X + _WIDTH - 6, y + 21, "delete", make_action("delete", pod=target))

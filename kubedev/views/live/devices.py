@@ -1,0 +1,101 @@
+"""Draw a node's devices in the live diagram, and say which pods hold them."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+
+from kubedev.views.controls import Action, make_action
+from kubedev.views.drawing import spread, text_width
+from kubedev.views.drawing.canvas import MARKS
+from kubedev.views.live.facts import DeviceFacts
+from kubedev.views.live.sheet import Sheet
+from kubedev.views.texts import ui_text
+
+__all__ = ["MARK_STEP", "are_numbered", "draw_cards", "draw_marks", "fit_on_cards", "holdings_text"]
+
+_MAX_CARDS = 5
+MARK_STEP = 36
+
+
+def fit_on_cards(resource: str, devices: Sequence[DeviceFacts]) -> bool:
+    """Return whether these are few enough GPUs, with short enough IDs, to draw as graphics cards."""
+    short = all(text_width(device.id, 13, bold=True) <= 28 for device in devices)
+    return "gpu" in resource and len(devices) <= _MAX_CARDS and short
+
+
+def draw_cards(
+    sheet: Sheet,
+    node: str,
+    resource: str,
+    devices: Sequence[DeviceFacts],
+    left: float,
+    right: float,
+    y: float,
+) -> list[float]:
+    """Draw a few GPUs as graphics cards, centered on `y` and each with its holder below it. Return their x values."""
+    centers = spread(len(devices), left, right, max_step=124)
+    for device, label, x in zip(devices, _labels(devices), centers, strict=True):
+        key = f"device/{node}/{resource}/{device.id}"
+        with sheet.part(key, tooltip=_tooltip(device), action=_toggle(node, resource, device)) as canvas:
+            canvas.gpu(x, y, label, device.mark)
+            pods = ", ".join(dict.fromkeys(holder.partition("/")[0] for holder in device.holders))
+            notes = [(pods, "accent")] if pods else []
+            notes += [] if device.healthy else [(ui_text("state.unhealthy"), "unhealthy")]
+            for row, (text, color) in enumerate(notes or [(ui_text("state.free"), "muted")]):
+                canvas.text(x, y + 44 + 17 * row, text, size=13, color=color, anchor="middle", max_width=110)
+    return centers
+
+
+def draw_marks(
+    sheet: Sheet,
+    node: str,
+    resource: str,
+    devices: Sequence[DeviceFacts],
+    left: float,
+    top: float,
+    per_row: int,
+) -> float:
+    """Draw devices as rows of small squares, and return the bottom of the last row."""
+    bottom = top
+    for index, (device, label) in enumerate(zip(devices, _labels(devices), strict=True)):
+        row, column = divmod(index, per_row)
+        key = f"device/{node}/{resource}/{device.id}"
+        with sheet.part(key, tooltip=_tooltip(device), action=_toggle(node, resource, device)) as canvas:
+            bottom = canvas.device(
+                left + 15 + MARK_STEP * column, top + 15 + MARK_STEP * row, label, device.mark, size=32
+            ).bottom
+    return bottom
+
+
+def holdings_text(devices: Iterable[DeviceFacts]) -> str:
+    """Say who holds which devices, and which devices are shared."""
+    held: defaultdict[str, list[str]] = defaultdict(list)
+    shared = []
+    for device in devices:
+        for holder in device.holders:
+            held[holder].append(device.id)
+        if len(device.holders) > 1:
+            shared.append(ui_text("live.shared", device=device.id, holders=" and ".join(device.holders)))
+    holdings = (ui_text("live.holds", holder=holder, devices=", ".join(ids)) for holder, ids in held.items())
+    return " ".join([*holdings, *shared])
+
+
+def are_numbered(devices: Iterable[DeviceFacts]) -> bool:
+    """Return whether the IDs are too long for a device's mark, so that it shows a number instead."""
+    return any(text_width(device.id, 13, bold=True) > 30 for device in devices)
+
+
+def _labels(devices: Sequence[DeviceFacts]) -> list[str]:
+    if are_numbered(devices):
+        return [str(number) for number in range(1, len(devices) + 1)]
+    return [device.id for device in devices]
+
+
+def _tooltip(device: DeviceFacts) -> str:
+    key = "live.device.held" if device.holders else "live.device"
+    return ui_text(key, id=device.id, state=MARKS[device.mark][3], holders=" and ".join(device.holders))
+
+
+def _toggle(node: str, resource: str, device: DeviceFacts) -> Action:
+    return make_action(
+        "set_health", node=node, resource=resource, device=device.id, healthy=not device.healthy
+    )

@@ -1,0 +1,109 @@
+"""Read what the live diagram shows from a cluster's state."""
+
+from collections import defaultdict
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from kubedev.api.objects import Pod
+from kubedev.cluster.state import ClusterState
+from kubedev.core.holdings import who_holds
+from kubedev.views.drawing import DeviceMark, Table
+from kubedev.views.live.captions import caption_of
+from kubedev.views.texts import ui_text
+
+__all__ = ["DeviceFacts", "devices_on", "node_names", "status_of", "tables_of", "why_not_running"]
+
+
+@dataclass(frozen=True, slots=True)
+class DeviceFacts:
+    """A device as its kubelet knows it. It has several `holders` if a container reuses an init container's device."""
+
+    id: str
+    healthy: bool
+    holders: tuple[str, ...] = ()
+
+    @property
+    def mark(self) -> DeviceMark:
+        """The device's mark in a drawing."""
+        if self.healthy:
+            return "taken" if self.holders else "free"
+        return "unhealthy-taken" if self.holders else "unhealthy"
+
+
+def node_names(state: ClusterState) -> list[str]:
+    """Return the nodes that have both a Node object and a kubelet."""
+    return [name for name in state.kubelets if name in state.store.nodes]
+
+
+def devices_on(state: ClusterState, node: str) -> dict[str, list[DeviceFacts]]:
+    """Return the devices that a node's kubelet knows about, by resource."""
+    manager = state.kubelets[node].devices
+    holders: defaultdict[tuple[str, str], list[str]] = defaultdict(list)
+    for holding in who_holds(manager):
+        pod = state.store.pods.get(holding.pod_uid)
+        holders[holding.resource, holding.device].append(_holder(pod, holding.container))
+    return {
+        resource: [
+            DeviceFacts(
+                device,
+                device in manager.healthy_devices.get(resource, ()),
+                tuple(dict.fromkeys(holders[resource, device])),
+            )
+            for device in devices
+        ]
+        for resource, devices in sorted(manager.all_devices.items())
+        if devices
+    }
+
+
+def _holder(pod: Pod | None, container: str) -> str:
+    if pod is None:
+        return ui_text("live.deleted-pod")
+    return f"{pod.name}/{container}" if len(pod.containers) + len(pod.init_containers) > 1 else pod.name
+
+
+def status_of(state: ClusterState, node: str) -> dict[str, tuple[int, int]]:
+    """Return the capacity and allocatable of each extended resource in a Node's status."""
+    found = state.store.nodes[node]
+    return {
+        name: (amount.value(), found.allocatable[name].value() if name in found.allocatable else 0)
+        for name, amount in sorted(found.capacity.items())
+        if "/" in name
+    }
+
+
+def why_not_running(pod: Pod) -> tuple[str, str]:
+    """Return the reason and the message from a pod's status, or else from its PodScheduled condition."""
+    if pod.reason or pod.message:
+        return pod.reason, pod.message
+    unscheduled = (c for c in pod.conditions if (c.type, c.status) == ("PodScheduled", "False"))
+    return next(((condition.reason, condition.message) for condition in unscheduled), ("", ""))
+
+
+def tables_of(state: ClusterState, status: bool) -> tuple[Table, ...]:
+    """Return the devices, pods and messages as tables, and with `status` the nodes' numbers too."""
+    nodes = node_names(state)
+    devices = (
+        (node, resource, device.id, "Healthy" if device.healthy else "Unhealthy", ", ".join(device.holders))
+        for node in nodes
+        for resource, listed in devices_on(state, node).items()
+        for device in listed
+    )
+    pods = (
+        (pod.name, pod.phase or "Pending", pod.node_name, ": ".join(filter(None, why_not_running(pod))))
+        for pod in state.store.pods.values()
+    )
+    captions = (caption_of(state, message, status) for message in state.messages)
+    messages = ((str(each.number), each.source, each.target, each.text) for each in captions)
+    numbers = (
+        (node, resource, *map(str, counts))
+        for node in nodes
+        for resource, counts in status_of(state, node).items()
+    )
+    tables = (_table("devices", devices), _table("pods", pods), _table("messages", messages))
+    return (*tables, _table("status", numbers)) if status else tables
+
+
+def _table(name: str, rows: Iterable[tuple[str, ...]]) -> Table:
+    caption, *columns = ui_text(f"live.table.{name}").split("|")
+    return Table(caption, tuple(columns), tuple(rows))

@@ -1,0 +1,232 @@
+"""Draw the nodes of the live diagram: one in full, and a few others as a row each."""
+
+from collections.abc import Mapping, Sequence
+from itertools import chain
+
+from kubedev.cluster.message_log import plugin_party
+from kubedev.cluster.state import ContainerState, PluginState
+from kubedev.views.controls import make_action
+from kubedev.views.drawing import WIDTH, Box
+from kubedev.views.drawing.canvas import MARKS
+from kubedev.views.live.captions import node_of
+from kubedev.views.live.devices import (
+    MARK_STEP,
+    are_numbered,
+    draw_cards,
+    draw_marks,
+    fit_on_cards,
+    holdings_text,
+)
+from kubedev.views.live.facts import DeviceFacts, devices_on
+from kubedev.views.live.sheet import Sheet
+from kubedev.views.style import fit
+from kubedev.views.texts import ui_text
+
+__all__ = ["KUBELET", "LEFT", "ROW_HEIGHT", "draw_node", "draw_node_row"]
+
+LEFT = 440
+KUBELET = Box(LEFT + 16, 48, 140, 60)
+ROW_HEIGHT = 48
+
+_INNER, _RIGHT = LEFT + 16, WIDTH - 16
+_PLUGIN_WIDTH = 190
+_MAX_PLUGINS, _MAX_CONTAINERS, _MAX_RESOURCES, _MAX_MARKS, _MARKS_PER_ROW = 3, 3, 3, 48, 16
+
+
+def draw_node(sheet: Sheet, node: str) -> float:
+    """Draw a node's kubelet, plugins, containers and devices, and return the bottom of what was drawn."""
+    plugins = _plugins(sheet, node)
+    right = sheet.button("start_plugin", _RIGHT, 24, "start", make_action("start_plugin", node=node))
+    if len(plugins) == 1 and plugins[0].alive:
+        right = _kill_button(sheet, plugins[0], right, 24)
+    right = sheet.button("restart_kubelet", right, 24, "restart", make_action("restart_kubelet", node=node))
+    with sheet.part("node/name") as canvas:
+        canvas.icon(LEFT + 28, 24, "node", color="muted", scale=0.75)
+        name = ui_text("live.node", name=node)
+        canvas.text(LEFT + 46, 24, name, color="muted", bold=True, max_width=right - LEFT - 46)
+
+    below_plugins = _draw_plugins(sheet, node, plugins)
+    with sheet.part("kubelet") as canvas:
+        title, color = ui_text("component.kubelet"), sheet.highlight(f"kubelet/{node}")
+        size = KUBELET.width, below_plugins - KUBELET.y
+        canvas.card(KUBELET.x, KUBELET.y, *size, title, ui_text("live.agent"), icon="kubelet", color=color)
+    y = _draw_containers(sheet, node, below_plugins)
+    watched = len(plugins) == 1 and plugins[0].alive
+    y = _draw_devices(sheet, node, devices_on(sheet.state, node), y, watched)
+    for index, text in enumerate(_problems(sheet, node)):
+        y = sheet.note(f"node/problem/{index}", _INNER, y, text, _RIGHT - _INNER, "unhealthy")
+    return y + 8
+
+
+def _plugins(sheet: Sheet, node: str) -> list[PluginState]:
+    """Return a node's plugins. A rejected plugin only counts while the current message is about it."""
+    return [
+        plugin
+        for plugin in sheet.state.plugins.values()
+        if plugin.node == node
+        and (plugin.phase != "refused" or sheet.involves(plugin_party(node, plugin.name)))
+    ]
+
+
+def _kill_button(sheet: Sheet, plugin: PluginState, right: float, y: float) -> float:
+    action = make_action("kill_plugin", resource=plugin.name, node=plugin.node)
+    return sheet.button(f"kill/{plugin.name}", right, y, "stop", action)
+
+
+def _draw_plugins(sheet: Sheet, node: str, plugins: Sequence[PluginState]) -> float:
+    x, kubelet = _RIGHT - _PLUGIN_WIDTH, f"kubelet/{node}"
+    if not plugins:
+        with sheet.part("plugin") as canvas:
+            box = canvas.rect(
+                x, KUBELET.y, _PLUGIN_WIDTH, 60, fill="none", stroke="edge", radius=12, dashed=True
+            )
+            canvas.text(box.cx, box.cy, ui_text("live.no-plugin"), color="muted", anchor="middle")
+        return KUBELET.bottom
+    first = sorted(plugins, key=lambda plugin: not sheet.involves(plugin_party(node, plugin.name)))
+    y, height = KUBELET.y, 60 if len(plugins) == 1 else 86
+    for plugin in (plugin for plugin in plugins if plugin in first[:_MAX_PLUGINS]):
+        party = plugin_party(node, plugin.name)
+        with sheet.part(party, tooltip=f"{plugin.resource} {plugin.socket}") as canvas:
+            title = ui_text("component.plugin") if plugin.alive else plugin.resource
+            subtitle = plugin.resource if plugin.alive else ui_text("live.stopped")
+            color, dashed = sheet.highlight(party), not plugin.alive
+            canvas.card(
+                x, y, _PLUGIN_WIDTH, height, title, subtitle, icon="plugin", color=color, dashed=dashed
+            )
+        if len(plugins) > 1 and plugin.alive:
+            _kill_button(sheet, plugin, _RIGHT - 8, y + height - 18)
+        middle, room = (KUBELET.right + x) / 2, x - KUBELET.right - 28
+        for source, target, start, end, level in (
+            (kubelet, party, KUBELET.right, x, y + 16),
+            (party, kubelet, x, KUBELET.right, y + 44),
+        ):
+            if plugin.phase == "registered" or sheet.label(source, target):
+                sheet.arrow(source, target, (start, level), (end, level), at=(middle, level), room=room)
+        y += height + 8
+    if len(plugins) > _MAX_PLUGINS:
+        return sheet.note(
+            "plugins/more", KUBELET.right + 16, y, ui_text("live.more-plugins", count=len(plugins)), 400
+        )
+    return y - 8
+
+
+def _draw_containers(sheet: Sheet, node: str, top: float) -> float:
+    def party(container: ContainerState) -> str:
+        return f"container/{container.pod_uid}/{container.name}"
+
+    containers = [container for container in sheet.state.containers.values() if container.node == node]
+    first = sorted(containers, key=lambda each: (not sheet.involves(party(each)), each.phase == "ended"))
+    shown = [container for container in containers if container in first[:_MAX_CONTAINERS]]
+    x, width, y, stem = LEFT + 130, 380, top + 14, KUBELET.x + 28
+    if not containers:
+        sheet.note("containers/none", x, y + 8, ui_text("live.no-containers"), width)
+    rows = {party(container): y + 40 * row + 17 for row, container in enumerate(shown)}
+    for container in sorted(
+        shown, key=lambda each: sheet.involves(party(each))
+    ):  # The active arrow is on top.
+        name, middle, ended = party(container), rows[party(container)], container.phase == "ended"
+        pod = sheet.state.store.pods.get(container.pod_uid)
+        title = ui_text("live.container", name=container.name, pod=pod.name if pod else container.pod_uid)
+        with sheet.part(name, tooltip="\n".join(f"{key}={value}" for key, value in container.envs)) as canvas:
+            canvas.card(x, middle - 17, width, 34, color=sheet.highlight(name), dashed=ended)
+            canvas.icon(x + 22, middle, "pod", color=sheet.highlight(name) or "ink", scale=0.75)
+            canvas.text(x + 42, middle, title, bold=True, max_width=width - (104 if ended else 50))
+            if ended:
+                canvas.text(
+                    x + width - 12, middle, ui_text("live.exited"), size=13, color="muted", anchor="end"
+                )
+        if not ended or sheet.label(f"kubelet/{node}", name):
+            points = (stem, top), (stem, middle), (x, middle)
+            sheet.arrow(f"kubelet/{node}", name, *points, at=(stem + 40, middle), room=64)
+    y += 40 * max(len(shown), 2)
+    if len(containers) > len(shown):
+        y = sheet.note("containers/more", x, y, ui_text("live.more-containers", count=len(containers)), width)
+    return y
+
+
+def _draw_devices(
+    sheet: Sheet, node: str, resources: Mapping[str, Sequence[DeviceFacts]], y: float, watched: bool
+) -> float:
+    width, everything = _RIGHT - _INNER, list(chain(*resources.values()))
+    if not resources:
+        sheet.note("devices/none", LEFT + 130, y + 40, ui_text("live.no-devices"), 440)
+        return y + 120
+    notes = []
+    if len(resources) == 1 and fit_on_cards(resource := next(iter(resources)), everything):
+        centers = draw_cards(sheet, node, resource, everything, _INNER, _RIGHT, y + 44)
+        if watched:
+            _draw_monitoring(sheet, centers, y + 4)
+        y += 114
+        if any("/" in holder for device in everything for holder in device.holders):
+            notes.append(holdings_text(everything))
+    else:
+        for resource, devices in list(resources.items())[:_MAX_RESOURCES]:
+            y = sheet.note(f"devices/{resource}", _INNER, y, resource, width, "ink")
+            shown = devices[:_MAX_MARKS]
+            y = draw_marks(sheet, node, resource, shown, _INNER, y + 4, _MARKS_PER_ROW) + 6
+            if len(shown) < len(devices):
+                notes.append(ui_text("live.more-devices", shown=len(shown), count=len(devices)))
+            notes.append(fit(holdings_text(devices), 3 * width, 13))
+        if len(resources) > _MAX_RESOURCES:
+            notes.append(ui_text("live.more-resources", count=len(resources)))
+        with sheet.part("devices/legend") as canvas:
+            marks = ("free", "taken", "unhealthy", "unhealthy-taken")
+            y = canvas.legend(_INNER, y + 12, [(mark, MARKS[mark][3]) for mark in marks]).bottom + 4
+    if any(are_numbered(devices[:_MAX_MARKS]) for devices in resources.values()):
+        notes.append(ui_text("live.numbered"))
+    if any(ui_text("live.deleted-pod") in device.holders for device in everything):
+        notes.append(ui_text("live.deleted-note"))
+    if sheet.controls:
+        notes.append(ui_text("live.click"))
+    for index, text in enumerate(filter(None, notes)):
+        y = sheet.note(f"devices/note/{index}", _INNER, y, text, width)
+    return y
+
+
+def _draw_monitoring(sheet: Sheet, centers: Sequence[float], level: float) -> None:
+    stem = _RIGHT - 10
+    with sheet.part("devices/monitors") as canvas:
+        for x in centers:
+            canvas.line((stem, KUBELET.bottom), (stem, level), (x, level), (x, level + 16))
+        canvas.text(
+            stem - 8, KUBELET.bottom + 31, ui_text("live.link.monitors"), size=13, color="muted", anchor="end"
+        )
+
+
+def _problems(sheet: Sheet, node: str) -> list[str]:
+    """Describe a node's taints, and those of its conditions that mean trouble."""
+    found = sheet.state.store.nodes[node]
+    conditions = [
+        f"{c.type}={c.status}" for c in found.conditions if (c.type == "Ready") != (c.status == "True")
+    ]
+    taints = [f"{taint.key}:{taint.effect}" for taint in found.taints]
+    lists = (("conditions", conditions), ("taints", taints))
+    return [ui_text(f"live.{kind}", names=", ".join(names)) for kind, names in lists if names]
+
+
+def draw_node_row(sheet: Sheet, node: str, top: float) -> None:
+    """Draw a node as one row that shows its devices and who holds them."""
+    middle, x = top + ROW_HEIGHT / 2, LEFT + 186
+    active = sheet.message is not None and node_of(sheet.message) == node
+    with sheet.part(f"row/{node}") as canvas:
+        canvas.panel(LEFT, top, WIDTH - LEFT, ROW_HEIGHT, icon="node")
+        canvas.text(
+            LEFT + 46, middle, ui_text("live.node", name=node), color="muted", bold=True, max_width=138
+        )
+        if active:
+            canvas.rect(
+                LEFT, top, WIDTH - LEFT, ROW_HEIGHT, fill="none", stroke="accent", stroke_width=2.2, radius=14
+            )
+    right = sheet.button(f"show/{node}", _RIGHT, middle, "show", make_action("show_node", node=node))
+    resources = devices_on(sheet.state, node)
+    everything, room = list(chain(*resources.values())), 4
+    for resource, devices in resources.items():
+        shown = devices[:room]
+        draw_marks(sheet, node, resource, shown, x, top + 9, 4)
+        x, room = x + MARK_STEP * len(shown), room - len(shown)
+    notes = [ui_text("frame.more", count=len(everything) - 4)] if len(everything) > 4 else []
+    if not any(plugin.alive for plugin in _plugins(sheet, node)):
+        notes.append(ui_text("live.no-plugin"))
+    text = " · ".join(filter(None, [*notes, holdings_text(everything), *_problems(sheet, node)]))
+    with sheet.part(f"row/{node}/note") as canvas:
+        canvas.text(x + 6, middle, text, size=13, color="muted", max_width=right - x - 6)

@@ -1,0 +1,85 @@
+"""Collect the parts of one step of the live diagram, each under a key so that the page can update it in place."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from kubedev.cluster.state import ClusterState
+from kubedev.views.controls import Action, Button, Control, control_size
+from kubedev.views.drawing import WIDTH, Canvas, Color, Point, text_width
+from kubedev.views.live.captions import arrow_label
+from kubedev.views.picture import Drawing, Mark
+from kubedev.views.style import fit
+from kubedev.views.texts import ui_text
+
+__all__ = ["Sheet"]
+
+
+class Sheet:
+    """The marks of one step. `status` shows the nodes' numbers, and `controls` adds buttons and clickable devices."""
+
+    def __init__(self, state: ClusterState, *, status: bool, controls: bool) -> None:
+        self.state, self.status, self.controls = state, status, controls
+        self.message = state.messages[-1] if state.messages else None
+        self.whole = Canvas(WIDTH, 10_000)  # It only collects the text of all parts, to check for overlaps.
+        self._backgrounds: list[Mark] = []
+        self._marks: list[Mark] = []
+
+    @property
+    def marks(self) -> tuple[Mark, ...]:
+        """Everything that has been drawn, from back to front."""
+        return (*self._backgrounds, *self._marks)
+
+    @contextmanager
+    def part(
+        self, key: str, *, tooltip: str = "", action: Action = (), behind: bool = False
+    ) -> Iterator[Canvas]:
+        """Draw one part. A part that is `behind` goes under all earlier parts, so a panel can be sized last."""
+        canvas = Canvas(WIDTH)
+        yield canvas
+        self.whole.texts += canvas.texts
+        drawing = Drawing(key, canvas.content(), tooltip, action if self.controls else ())
+        if behind:
+            self._backgrounds.insert(0, drawing)
+        else:
+            self._marks.append(drawing)
+
+    def button(self, key: str, right: float, y: float, name: str, action: Action) -> float:
+        """Add a button that ends at `right` and is centered on `y`. Return where the next one to its left can end."""
+        if not self.controls:
+            return right
+        button = Button(ui_text(f"live.button.{name}"), action)
+        width, height = control_size(button)
+        self._marks.append(Control(f"control/{key}", right - width, y - height / 2, width, height, button))
+        return right - width - 8
+
+    def note(self, key: str, x: float, y: float, text: str, width: float, color: Color = "muted") -> float:
+        """Draw wrapped text with its top at `y`, and return its bottom."""
+        with self.part(key) as canvas:
+            return canvas.paragraph(x, y, width, text, size=13, color=color).bottom
+
+    def involves(self, party: str) -> bool:
+        """Return whether a party sends or receives the current message."""
+        return self.message is not None and party in (self.message.source, self.message.target)
+
+    def highlight(self, party: str) -> Color | None:
+        """Return the color of a party's card."""
+        return "accent" if self.involves(party) else None
+
+    def label(self, source: str, target: str) -> str:
+        """Return the current message's label if it goes from `source` to `target`, or else an empty string."""
+        if self.message is None or (self.message.source, self.message.target) != (source, target):
+            return ""
+        return arrow_label(self.message)
+
+    def arrow(self, source: str, target: str, *points: Point, at: Point, room: float, idle: str = "") -> None:
+        """Draw the arrow between two parties, with the current message on it at `at`, or else the label `idle`."""
+        label = self.label(source, target)
+        with self.part(f"arrow/{source}/{target}") as canvas:
+            canvas.arrow(*points, color="accent" if label else "edge")
+            if label:
+                narrow = text_width(label, 13, bold=True) + 18 > room
+                canvas.pill(*at, fit(label, room - 18, 13, bold=not narrow), filled=not narrow)
+            elif points[0][0] == points[-1][0]:
+                canvas.text(points[0][0] + 10, at[1], idle, size=13, color="muted")
+            else:
+                canvas.text(at[0], at[1] - 12, idle, size=13, color="muted", anchor="middle")

@@ -1,0 +1,194 @@
+"""How the live diagram and its cluster affect each other, and how a cluster's results print."""
+
+import time
+
+import pytest
+from IPython.lib.pretty import pretty
+
+from kubedev import Cluster
+from kubedev.lab import Lab, magics
+from kubedev.views.texts import ui_text
+
+GPU = "nvidia.com/gpu"
+FAIL_D0 = {"do": "set_health", "device": "d0", "healthy": False}
+
+
+@pytest.fixture
+def cluster():
+    with Cluster(transport="memory") as cluster:
+        cluster.start_plugin(GPU, devices=4)
+        cluster.apply("one-gpu")
+        yield cluster
+
+
+def until(condition):
+    deadline = time.monotonic() + 120
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.01)
+
+
+def caught_up(panel):
+    until(lambda: panel._shown == panel._steps() and panel._states[-1] is panel.lab.state)
+    with panel._writing:
+        return panel
+
+
+def send(panel, **message):
+    """Deliver a message from the page, and wait until the diagram has handled it."""
+    panel._handle_custom_msg({"at": 0, "end": "at" not in message, **message}, [])
+    done = []
+    panel._later(done.append, True)
+    until(lambda: done)
+
+
+def allocatable(cluster):
+    return cluster.node().allocatable[GPU].value()
+
+
+def test_the_diagram_opens_at_the_present_and_does_not_play(cluster):
+    panel = caught_up(cluster.show())
+    whole = panel.get_state()["whole"]
+    assert not whole["play"]
+    assert whole["at"] == len(panel.frames) - 1 > 20
+
+
+def test_stepping_back_does_not_change_what_cells_see(cluster):
+    panel = caught_up(cluster.show())
+    send(panel, at=3)
+    assert panel.at == 3
+    assert "Running" in cluster.kubectl("get pods")
+    cluster.set_health("d3", healthy=False)
+    assert (cluster.mode, cluster.pod("trainer").phase) == ("live", "Running")
+    assert caught_up(panel).at == len(panel.frames) - 1
+
+
+def test_acting_at_an_earlier_step_starts_a_branch(cluster):
+    panel = caught_up(cluster.show())
+    send(panel, at=14, act=FAIL_D0)
+    assert cluster.mode == "fork"
+    assert panel._fields["report"]["text"] == ui_text("panel.forked", at=14)
+
+
+def test_an_action_that_fails_at_an_earlier_step_leaves_the_cluster_in_the_present(cluster):
+    panel = caught_up(cluster.show())
+    send(panel, at=1, act=FAIL_D0)
+    assert panel._fields["report"]["error"]
+    assert (cluster.mode, cluster.pod("trainer").phase) == ("live", "Running")
+
+
+def test_kubectl_warns_unless_the_cluster_is_in_its_live_present(cluster, capsys):
+    class Shell:
+        def __init__(self):
+            self.user_ns = {"cluster": cluster}
+
+        def register_magic_function(self, function, kind):
+            self.kubectl = function
+
+    def warns():
+        shell.kubectl("get nodes")
+        return "cluster.back_to_live()" in capsys.readouterr().err
+
+    magics.load(shell := Shell())
+    assert not warns()
+    cluster.back()
+    assert warns()
+    cluster.set_health("d3", healthy=False)
+    assert warns()
+    cluster.back_to_live()
+    assert not warns()
+
+
+def test_an_action_in_an_older_diagram_makes_it_follow_again(cluster):
+    first, second = cluster.show(), cluster.show()
+    assert first.mode == "paused"
+    cluster.set_health("d3", healthy=False)
+    send(first, act=FAIL_D0)
+    assert (cluster.mode, allocatable(cluster)) == ("live", 2)
+    assert (caught_up(first).mode, second.mode) == ("memory", "paused")
+
+
+@pytest.mark.parametrize("kind", [Cluster, Lab])
+@pytest.mark.parametrize(
+    ("action", "expected"), [(FAIL_D0, 3), ({"do": "start_over"}, 4), ({"do": "resume"}, 4)]
+)
+def test_an_action_reopens_a_closed_cluster(kind, action, expected):
+    with kind(nodes=1, transport="memory") as cluster:
+        cluster.start_plugin(GPU, devices=4)
+        panel = cluster.show()
+        cluster.close()
+        assert panel.mode == "closed"
+        send(panel, act=action)
+        assert not cluster.closed
+        assert allocatable(cluster) == expected
+        until(lambda: panel.mode == "memory")
+
+
+def test_a_device_that_recovers_has_its_own_marker(cluster):
+    cluster.set_health("d3", healthy=False)
+    cluster.set_health("d3", healthy=True)
+    frames = caught_up(cluster.show()).frames
+    assert [frame.kind for frame in frames if frame.label.startswith("d3")] == ["health", "healthy"]
+
+
+def test_the_manifest_form_starts_with_a_sample_that_can_be_applied_again(cluster):
+    panel = cluster.show()
+    form = panel.get_state()["whole"]["forms"]["add_pod"]
+    send(panel, act={**form["action"], "manifest": form["samples"][0][1]})
+    assert [pod.phase for pod in cluster.state.store.pods.values()] == ["Running", "Running"]
+
+
+def test_advice_after_a_manifest_error_is_on_its_own_line(cluster):
+    panel = cluster.show()
+    manifest = "apiVersion: v1\nkind: Pod\nmetadata: {name: p, namespace: nowhere}\nspec: {containers: [{name: c, image: i}]}"
+    send(panel, act={"do": "apply", "manifest": manifest})
+    *error, advice = panel._fields["report"]["text"].splitlines()
+    assert 'namespaces "nowhere" not found. ' in error[-1]
+    assert advice == ui_text("panel.fix")
+
+
+def section(text, title):
+    """Return the indented lines below a heading, split into words."""
+    lines = text.partition(f"\n{title}:\n")[2].splitlines()
+    end = next((n for n, line in enumerate(lines) if not line.startswith(" ")), len(lines))
+    return [line.split() for line in lines[:end]]
+
+
+@pytest.mark.parametrize("show", [str, pretty])
+def test_a_node_prints_the_same_resources_as_kubectl_describe(cluster, show):
+    cluster.set_health("d3", healthy=False)
+    printed, described = show(cluster.node()), cluster.kubectl("describe node gpu-node-1")
+    for title, count in (("Capacity", "4"), ("Allocatable", "3")):
+        assert [f"{GPU}:", count] in section(printed, title)
+        assert section(printed, title) == section(described, title)
+
+
+def test_a_pod_prints_its_status_and_limits(cluster):
+    lines = [line.split() for line in str(cluster.pod("trainer")).splitlines()]
+    assert all(line in lines for line in (["Status:", "Running"], ["Node:", "gpu-node-1"], [f"{GPU}:", "1"]))
+    assert pretty([cluster.pod("trainer")]).count("\n") == 0
+
+
+def test_a_quantity_inside_a_container_shows_its_value(cluster):
+    assert "64Gi" in repr(cluster.node().capacity)
+    assert "mantissa" not in repr(cluster.pod("trainer"))
+
+
+def test_apply_prints_its_objects_and_notes(cluster):
+    pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: p}\nspec: {schedulerName: mine, containers: [{name: c, image: i}]}"
+    applied = cluster.apply(pod)
+    first, note = pretty(applied).splitlines()
+    assert first.startswith("pod/p ")
+    assert note.endswith(applied.notes[0])
+
+
+def test_logs_display_as_plain_lines(cluster):
+    assert "NVIDIA_VISIBLE_DEVICES=d0" in pretty(cluster.logs("trainer")).splitlines()
+
+
+def test_messages_prints_one_line_for_each_of_the_last_few(cluster):
+    total = len(cluster.state.messages)
+    lines = repr(cluster.messages(last=3)).splitlines()
+    assert [int(line.split()[0]) for line in lines] == [total - 2, total - 1, total]
+    with pytest.raises(ValueError, match="-1"):
+        cluster.messages(last=-1)
