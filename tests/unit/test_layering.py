@@ -42,6 +42,7 @@ JUPYTER = {
     "IPython",
     "jupyter_client",
     "jupyterlab",
+    "jupyter_server",
     "jupyterlab_server",
     "nbclient",
     "nbconvert",
