@@ -45,9 +45,7 @@ def _status(cluster: Cluster) -> tuple[int, int]:
 
 @lesson.add_explorer(
     "registration",
-    fault=Options(
-        "Plugin bug", {"None": "none", "Not serving yet": "not serving", "No options method": "no options"}
-    ),
+    fault=Options("Bug", {"None": "none", "Not serving": "not serving", "No options method": "no options"}),
     resource=Options("Resource name", [GPU, "gpu", "kubernetes.io/gpu"]),
     version=Options("API version", [VERSION, "v1alpha"], more=True),
     devices=Slider("GPUs", 1, 64, value=4, more=True),

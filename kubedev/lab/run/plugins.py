@@ -7,21 +7,29 @@ from functools import cached_property
 from itertools import count
 from typing import TYPE_CHECKING
 
-from kubedev.api.messages import HEALTHY, UNHEALTHY, VERSION, Device, DevicePluginOptions
+from kubedev.api.messages import HEALTHY, UNHEALTHY, VERSION, Device, DevicePluginOptions, RpcError
+from kubedev.api.names import is_extended_resource_name
 from kubedev.cluster import events as e
 from kubedev.cluster.history import History
-from kubedev.cluster.state import KUBELET_SOCKET
+from kubedev.cluster.state import KUBELET_SOCKET, ClusterState
+from kubedev.core.custom_plugin import OwnPlugin
 from kubedev.core.plugin import make_devices
+from kubedev.core.registration import clients
+from kubedev.kubelet.events import StreamEnded
 from kubedev.lab.run.actions import action
 from kubedev.lab.run.branches import Branches
 from kubedev.lab.run.lookup import node_name, plugin_key, read_devices
 from kubedev.lab.run.manual_plugin import Devices, ManualPlugin
+from kubedev.lab.run.served_plugin import ServedPlugin
+from kubedev.wire.timeout import with_timeout
 
 if TYPE_CHECKING:
     from kubedev.views.diagrams.list_and_watch import Timeline
     from kubedev.views.drawing import Diagram
 
 __all__ = ["PluginActions"]
+
+_METHOD_TIMEOUT = 20
 
 
 class PluginActions(Branches):
@@ -57,7 +65,22 @@ class PluginActions(Branches):
     @action
     def kill_plugin(self, resource: str, node: str = "") -> None:
         """Send SIGKILL to a device plugin."""
-        self.do(e.PluginKilled(*plugin_key(self.state, resource, node)))
+        where, name = plugin_key(self.state, resource, node)
+        if self.mode == "live":
+            self.resume()
+        socket = self.state.plugins[where, name].socket
+
+        def streams(state: ClusterState) -> list[int]:
+            manager = state.kubelets[where].devices
+            return [c for c in clients(manager) if manager.connections[c].socket.endswith(f"/{socket}")]
+
+        # Each time a cluster resumes, it leaves a connection behind that has no socket to report its end.
+        left_behind = streams(self.state)[:-1]
+        self.post(e.PluginKilled(where, name))
+        if left_behind:
+            self.wait(lambda state: set(streams(state)) <= set(left_behind))
+            self.post(*(e.OnKubelet(where, StreamEnded(client, "EOF")) for client in left_behind))
+        self.wait()
 
     @action
     def set_health(self, device: str, healthy: bool, resource: str = "", node: str = "") -> None:
@@ -80,6 +103,26 @@ class PluginActions(Branches):
                 f"expected a device of {key[1]} that is {what} ({', '.join(there)}), got {device!r}"
             )
         self.do(e.DeviceListed(*key, device, listed))
+
+    def serve_plugin(self, plugin: object, node: str = "") -> ServedPlugin:
+        """Serve a Python object or class as a device plugin, replacing any plugin for the same resource.
+
+        `kubedev.core.custom_plugin` describes its methods. Raises ValueError, and starts nothing, if the resource
+        name is invalid or if `get_device_plugin_options` or `list_and_watch` fails.
+        """
+        where = node_name(self.state, node)
+        own = OwnPlugin(plugin if isinstance(plugin, type) else lambda: plugin, with_timeout(_METHOD_TIMEOUT))
+        if not is_extended_resource_name(own.resource):
+            raise ValueError(
+                f'the plugin\'s resource must be a name like "example.com/gpu", got {own.resource!r}'
+            )
+        own.devices()
+        for result in (own.options(), own.unlisted):
+            if isinstance(result, RpcError):
+                raise ValueError(result.message)
+        served = ServedPlugin(self, own, where, own.resource)
+        served.start()
+        return served
 
     def manual_plugin(
         self,

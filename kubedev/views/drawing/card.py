@@ -14,12 +14,18 @@ __all__ = ["card_html", "card_style", "folded_html", "heading_html", "table_html
 # Jupyter strips styles and drawings from a notebook that was run elsewhere. Only then is this note visible.
 _UNTRUSTED = '<p class="kdl-untrusted"><i>Run the notebook again to see this output properly.</i></p>'
 
+# plotly doesn't know the notebook's theme, so swap light and dark in its charts and keep the hues.
+_DARK_CHARTS = (
+    ":is([data-jp-theme-light=false],.vscode-dark) .js-plotly-plot"
+    "{filter:invert(1) hue-rotate(180deg);mix-blend-mode:screen}"
+)
+
 
 @cache
 def card_style() -> str:
     """Return the style sheet of every card."""
     rules = Path(__file__).with_name("card.css").read_text("utf-8").replace("\n", "")
-    return f".kdl{{--kd-font:{FONT};--kd-mono:{MONO}}}{theme_variables()}{rules}"
+    return f".kdl{{--kd-font:{FONT};--kd-mono:{MONO}}}{theme_variables()}{rules}{_DARK_CHARTS}"
 
 
 def card_html(kind: str, body: str, attributes: str = "") -> str:

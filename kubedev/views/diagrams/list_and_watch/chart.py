@@ -29,16 +29,21 @@ def chart_timeline(timeline: Record) -> Figure:
             marker={"size": 9},
             hovertemplate=f"%{{text}}<br>{name} %{{y}} at %{{x:.1f}} min<extra></extra>",
         )
-    most = max(moment.capacity for moment in moments)
+    most = max(1, *(moment.capacity for moment in moments))
     axis = {"gridcolor": color["line"], "zerolinecolor": color["line"]}
     figure.update_layout(
         title={"text": escape(f"{timeline.resource} on {timeline.node}"), "x": 0.02},
-        xaxis={**axis, "title": "Minutes since the cluster started"},
-        yaxis={**axis, "title": "Devices", "rangemode": "tozero", "dtick": max(1, round(most / 8))},
+        xaxis={**axis, "title": {"text": "Minutes since the cluster started", "standoff": 8}},
+        yaxis={
+            **axis,
+            "title": "Devices",
+            "range": [-0.06 * most, 1.06 * most],
+            "dtick": max(1, round(most / 8)),
+        },
         font={"family": FONT, "size": 14, "color": color["ink"]},
         paper_bgcolor=color["ground"],
         plot_bgcolor=color["ground"],
-        margin={"l": 70, "r": 20, "t": 60, "b": 60},
+        margin={"l": 70, "r": 20, "t": 60, "b": 70},
         width=900,
         height=380,
     )

@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Literal
 
 from kubedev.api.messages import HEALTHY, Device
-from kubedev.cluster.events import KubeletStopped, OnKubelet
+from kubedev.cluster.events import KubeletStopped, OnKubelet, WentLive
 from kubedev.cluster.history import History
 from kubedev.cluster.state import ClusterState
 from kubedev.core.registration import resource_of
@@ -95,6 +95,7 @@ def read_record(history: History, node: str, resource: str = "") -> Record:
     """Return the record of a resource. Raises ValueError if no plugin has connected with that name."""
     found: dict[str, list[Moment]] = {}
     streams: set[int] = set()
+    resumed: set[str] = set()  # Resuming a suspended cluster makes its plugins register again.
     for step in range(history.first + 1, len(history)):
         before, entry = history[step - 1].state, history[step]
         if node not in before.kubelets or node not in entry.state.kubelets:
@@ -102,6 +103,10 @@ def read_record(history: History, node: str, resource: str = "") -> Record:
         old, new = before.kubelets[node].devices, entry.state.kubelets[node].devices
         cause = entry.event.event if isinstance(entry.event, OnKubelet) and entry.event.node == node else None
         restarted = isinstance(entry.event, KubeletStopped) and entry.event.node == node
+        if isinstance(entry.event, WentLive):
+            resumed = {
+                endpoint.resource for endpoint in new.connections.values() if endpoint.phase == "connected"
+            }
         for name in {**old.endpoints, **new.endpoints}:
             moments = found.setdefault(name, [])
             was, now = old.endpoint(name), new.endpoint(name)
@@ -109,8 +114,12 @@ def read_record(history: History, node: str, resource: str = "") -> Record:
                 moments.append(_moment(entry.state, node, name, "restart", "The kubelet restarts"))
             elif isinstance(cause, ListReceived) and resource_of(old, cause.client) == name:
                 label = _describe_list(moments, cause.devices, new_stream=cause.client not in streams)
+                moment = _moment(entry.state, node, name, "list", label, cause.devices)
+                repeated = moments and (moments[-1].kind, moments[-1].health) == ("list", moment.health)
+                if not (repeated and name in resumed and cause.client not in streams):
+                    moments.append(moment)
                 streams.add(cause.client)
-                moments.append(_moment(entry.state, node, name, "list", label, cause.devices))
+                resumed.discard(name)
             elif isinstance(cause, StreamEnded) and was and now and now.stopped and not was.stopped:
                 moments.append(
                     replace(_moment(entry.state, node, name, "end", "The stream ends"), error=cause.error)

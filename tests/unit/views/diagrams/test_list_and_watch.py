@@ -71,3 +71,12 @@ def test_diagram_holds_for_random_runs(cluster, seed):
         node.capacity[resource].value(),
         node.allocatable[resource].value(),
     )
+
+
+def test_suspending_the_cluster_leaves_no_trace():
+    with Cluster(plugins="thread") as cluster:
+        cluster.start_plugin(GPU, devices=4)
+        cluster.suspend()
+        cluster.advance(60)
+        cluster.kill_plugin(GPU)
+        assert [(m.kind, m.allocatable) for m in cluster.timeline().moments] == [("list", 4), ("end", 0)]
