@@ -1,4 +1,4 @@
-# A Job: its pod template is used.
+# A Job, which creates a pod from its template.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -1,4 +1,4 @@
-# A node that says it has 2 devices, and three pods that are bound to it already: nobody asked a scheduler.
+# A node with two devices, and three pods that skip the scheduler because they set nodeName.
 apiVersion: v1
 kind: Node
 metadata:

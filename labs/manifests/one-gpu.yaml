@@ -1,4 +1,4 @@
-# One container, one device.
+# A pod with one container that asks for one GPU.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -8,7 +8,7 @@ spec:
   containers:
     - name: main
       image: example.com/trainer:1
-      command: [python, train.py] # never executed here: a lab's container runs kubedev's own small program
+      command: [python, train.py] # The simulator doesn't run this command.
       resources:
         limits:
           nvidia.com/gpu: 1

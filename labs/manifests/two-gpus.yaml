@@ -1,4 +1,4 @@
-# Two devices for one container: which two?
+# A pod with one container that asks for two GPUs.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -1,4 +1,4 @@
-# Two containers, two resources of two plugins.
+# A pod with two containers, which ask for devices from two different plugins.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -1,109 +1,81 @@
-"""The stage of a lab with its controls, as a reader works them in the browser."""
+"""Drive the live diagram and a notebook's cells in the browser."""
 
 import json
+import re
 from pathlib import Path
 
 from playwright.sync_api import Locator, Page, expect
 
-__all__ = ["CellPage", "PanelPage"]
+from kubedev.views.texts import templates
+
+__all__ = ["WORDS", "CellPage", "PanelPage"]
 
 SECONDS = 60_000  # milliseconds: real plugins and containers are started
 
 
+WORDS = templates("stage")
+
+_OVERLAPS = """(root) => {
+  const parts = ".kd-stage > .kd-scroll, .kd-transport button, .kd-about, .kd-line, .kd-callout, .kd-options button";
+  const visible = [...root.querySelectorAll(parts)].filter((part) => part.checkVisibility());
+  const overlap = (...pair) => {
+    const [a, b] = pair.map((part) => part.getBoundingClientRect());
+    return a.left < b.right - 1 && b.left < a.right - 1 && a.top < b.bottom - 1 && b.top < a.bottom - 1;
+  };
+  return visible.flatMap((a, n) => visible.slice(0, n).filter((b) => overlap(a, b)).map(() => a.outerHTML));
+}"""
+
+
 class PanelPage:
-    """A stage in a page."""
+    """A live diagram in a page."""
 
     def __init__(self, page: Page, root: Locator) -> None:
         self.page = page
         self.root = root
+        self.svg = root.locator(".kd-scroll > svg").first
+        self.sentence = root.locator(".kd-sentence").first
+        self.notice = root.locator(".kd-callout[role]")
+        self.slider = root.locator(".kd-line input")
+        self.devices = self.svg.locator("g[data-k^='device/']")
+        self.pods = self.svg.locator("g[data-k^='pod/']")
+        self.numbers = self.svg.locator("g[data-k='status'] text").filter(has_text=re.compile(r"^\d+$"))
 
-    def press(self, name: str) -> None:
-        """Press the button of this name once it can be pressed."""
-        button = self.root.get_by_role("button", name=name, exact=True)
-        expect(button).to_be_enabled(timeout=SECONDS)
-        button.click()
+    def press(self, label: str) -> None:
+        """Click the button with this label."""
+        self.root.get_by_role("button", name=label, exact=True).first.click()
 
-    def choose(self, name: str, option: str) -> None:
-        """Choose an option of the list with this name, once it is there."""
-        box = self.root.get_by_role("combobox", name=name)
-        expect(box.locator("option", has_text=option).first).to_be_attached(timeout=SECONDS)
-        box.select_option(option)
-
-    def start_plugin(self, devices: int, resource: str = "nvidia.com/gpu", numa: int = 1) -> None:
-        """Start a plugin of a resource with so many devices."""
-        self.press("+ plugin")
-        for name, value in (
-            ("Resource name", resource),
-            ("Devices", str(devices)),
-            ("NUMA nodes", str(numa)),
-        ):
-            self.root.locator(".kd-form").get_by_label(name).fill(value)
-        self.press("Start plugin")
-
-    def paste(self, text: str) -> None:
-        """Paste a manifest and apply it."""
-        area = self.root.locator("textarea")
-        if not area.is_visible():
-            self.press("YAML")
-        area.fill(text)
-        self.press("Apply")
-
-    @property
-    def svg(self) -> Locator:
-        """The picture."""
-        return self.root.locator(".kd-scroll > svg").first
-
-    @property
-    def sentence(self) -> Locator:
-        """The sentence above the picture."""
-        return self.root.locator(".kd-sentence").first
-
-    @property
-    def notice(self) -> Locator:
-        """What the stage says of an action that failed."""
-        return self.root.locator(".kd-callout[role]")
-
-    @property
-    def devices(self) -> Locator:
-        """The marks of the devices."""
-        return self.svg.locator("g[data-k^='device/']:has(> .cell)")
+    def option(self, label: str) -> None:
+        """Click a button under "More options"."""
+        self.root.locator(".kd-more").evaluate("(more) => { more.open = true }")
+        self.press(label)
 
     def device(self, name: str) -> Locator:
-        """The mark of a device."""
+        """Return a device's mark."""
         return self.svg.locator(f"g[data-k^='device/'][data-k$='/{name}']")
 
-    @property
-    def pods(self) -> Locator:
-        """The names of the pods."""
-        return self.svg.locator("g[data-k^='pod/'][data-k$='/name']")
+    def pod(self, name: str) -> Locator:
+        """Return a pod's row."""
+        return self.svg.locator(f"g[data-k='pod/{name}']")
 
-    def phase(self, pod: str) -> Locator:
-        """The phase beside a pod's name."""
-        return self.svg.locator(f"g[data-k='pod/{pod}/phase'] text")
+    def expect_mode(self, mode: str) -> None:
+        """Wait for the status line to show a mode, such as live, looking or fork."""
+        expect(self.root.locator(".kd-mode")).to_have_attribute("data-mode", mode)
 
-    def holds(self, pod: str) -> Locator:
-        """Where a pod is and what it holds, below its name."""
-        return self.svg.locator(f"g[data-k='pod/{pod}/holds']")
+    def wait_for_history(self) -> int:
+        """Wait until the diagram is at the present and has a frame for every message. Return the last frame."""
+        self.page.wait_for_function(
+            """(root) => {
+                const { value, max, disabled } = root.querySelector(".kd-line input");
+                return !disabled && value === max && root.querySelectorAll("tbody")[2].rows.length === Number(max);
+            }""",
+            arg=self.root.element_handle(),
+            polling=100,
+        )
+        return int(self.slider.input_value())
 
-    @property
-    def status(self) -> Locator:
-        """What the node's status says of the resource."""
-        return self.svg.locator("g[data-k^='status/'] text")
-
-    @property
-    def mode(self) -> Locator:
-        """The mode line: live, looking back, or a fork."""
-        return self.root.locator(".kd-mode")
-
-    @property
-    def slider(self) -> Locator:
-        """The slider of the transport."""
-        return self.root.get_by_role("slider", name="History")
-
-    @property
-    def log(self) -> Locator:
-        """The messages in the table below the picture."""
-        return self.root.locator("details table").nth(2).locator("tbody tr")
+    def overlaps(self) -> list[str]:
+        """List the controls and notes that cover each other or the drawing."""
+        return self.root.evaluate(_OVERLAPS)
 
 
 # JupyterLab itself is asked, as its menu does: on a busy page a click beside a cell that moves is lost.

@@ -225,7 +225,7 @@ def test_exported_html_shows_pictures_and_questions(chromium: Browser, tmp_path:
     page = context.new_page()
     page.goto(file.as_uri())
     history = page.get_by_role("slider", name="History")
-    assert page.get_by_role("button", name="Step back").is_enabled()
+    assert page.get_by_role("button", name="Back").is_enabled()
     history.fill("0")
     assert page.locator(".kd-sentence").inner_text().endswith("Nothing has happened yet.")
     assert page.locator("svg [data-k^='device/']").count() == 0

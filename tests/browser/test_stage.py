@@ -1,327 +1,272 @@
-"""The stage in JupyterLab: it plays where it is seen, goes back at once, and is there when it is opened again."""
+"""The live diagram in JupyterLab: its controls, playback, and what a saved notebook keeps of it."""
 
 import contextlib
 import json
 import re
 import urllib.request
-from collections.abc import Iterator
 from dataclasses import dataclass
-from pathlib import Path
 
+import nbformat
 import pytest
-from playwright.sync_api import Browser, BrowserContext, Locator, expect
+from playwright.sync_api import expect
 
+from kubedev.views.texts import ui_text
 from tests.browser.jupyterlab import LabPage
-from tests.browser.panel import SECONDS, CellPage, PanelPage
-from tests.browser.test_whole_page_bench import put
-from tests.lab_server import LabServer
+from tests.browser.panel import WORDS, CellPage, PanelPage
 
 CELLS = {
-    "play": """
-from kubedev.lab import Lab
-lab = Lab("played", nodes=1)
-lab.plugin("nvidia.com/gpu", devices=4, numa=2)
-lab.apply("one-gpu")
-stage = lab.play()
+    "show": """
+from kubedev import Cluster
+cluster = Cluster(transport="memory")
+cluster.start_plugin("nvidia.com/gpu", devices=4)
+cluster.apply("one-gpu")
+stage = cluster.show()
 stage""",
     "again": "stage",
-    "entered": """
-other = Lab("entered", nodes=1)
-with other.play():
-    other.plugin("nvidia.com/gpu", devices=4)
-    other.apply("one-gpu")""",
-    "asked": "from kubedev.lab import predict; predict('late', 'Does it come?', comes=['yes', 'no'])",
-    "flip": "lab.set_health('d3', healthy=False)",
+    "play": "cluster.play()",
+    "paced": "cluster.show(paced=True)",
+    "flip": "cluster.set_health('d3', healthy=False)",
+    "close": "cluster.close()",
+    "suspend": "cluster.suspend()",
     "linked": """
 import ipywidgets as widgets
 box = widgets.Checkbox(True, description="d2 is healthy")
 stage.link(box, {"do": "set_health", "device": "d2"})
-widgets.VBox([box, widgets.HTML("in a box")])""",
+box""",
     "looks": "looks = []; stage._on_look = lambda: looks.append(1)",
-    "looked": "print(looks)",
-    "rest": "lab.rest()",
-    "far": "import IPython.display as d; d.HTML('<div style=\"height: 3000px\">far</div>')",
+    "looked": "print(len(looks))",
+    "released": """
+from kubedev.lab import Lab
+lab = Lab("released", nodes=1, transport="memory")
+with lab.play():
+    lab.plugin("nvidia.com/gpu", devices=4)
+    lab.apply("one-gpu")""",
+    "asked": "from kubedev.lab import predict; predict('late', 'Does it come?', comes=['yes', 'no'])",
 }
+
+# Keep hold of the report that a stage sends every two minutes, so that a test can trigger it.
+_KEEP_REPORTS = """const every = window.setInterval;
+window.setInterval = (does, time, ...more) => {
+  if (time === 120_000 && String(does).includes("look")) window.report = does;
+  return every(does, time, ...more);
+};"""
+_PLACE = "(root, offset) => { root.style.translate = offset }"
 
 
 @dataclass
 class Opened:
-    """The notebook in a page."""
-
     lab: LabPage
     cells: CellPage
 
-    @property
-    def views(self) -> Locator:
-        return self.lab.page.locator(".kd-theatre")
-
-    def panel(self, cell: str) -> PanelPage:
-        return self.cells.panel(cell)
-
-
-# What the stage does every two minutes, four times a second.
-_SOONER = """const every = window.setInterval;
-window.setInterval = (does, time, ...more) => every(does, time === 120_000 ? 250 : time, ...more);"""
-_BEHIND = "Object.defineProperty(document, 'visibilityState', { get: () => 'hidden' })"
+    def show(self, cell="show"):
+        self.cells.run(cell)
+        panel = self.cells.panel(cell)
+        panel.root.scroll_into_view_if_needed()
+        return panel
 
 
-@pytest.fixture
-def opened(chromium: Browser, lab_server: LabServer) -> Iterator[Opened]:
-    file = put(lab_server, "stage.ipynb", CELLS)
+@contextlib.contextmanager
+def notebook(chromium, server, name):
+    kernel = {"name": "python3", "display_name": "Python 3 (ipykernel)", "language": "python"}
+    cells = [nbformat.v4.new_code_cell(source.strip(), id=key) for key, source in CELLS.items()]
+    nbformat.write(
+        nbformat.v4.new_notebook(cells=cells, metadata={"kernelspec": kernel}), server.folder / name
+    )
     page = chromium.new_context(viewport={"width": 1280, "height": 800}).new_page()
-    page.add_init_script(_SOONER)
-    lab = LabPage(page, lab_server)
-    lab.open("stage.ipynb")
-    cells = CellPage(page, file)
-    cells.run("play")
-    expect(cells.panel("play").slider).to_have_attribute("max", re.compile("^[1-9][0-9]$"), timeout=SECONDS)
-    yield Opened(lab, cells)
-    page.context.close()
-    lab_server.end_kernels()
+    page.add_init_script(_KEEP_REPORTS)
+    lab = LabPage(page, server)
+    try:
+        lab.open(name)
+        yield Opened(lab, CellPage(page, server.folder / name))
+    finally:
+        page.context.close()
+        server.end_kernels()
     assert lab.errors == []
 
 
-def at(panel: PanelPage) -> int:
-    return int(panel.slider.input_value())
+@pytest.fixture(scope="class")
+def opened(chromium, lab_server):
+    with notebook(chromium, lab_server, "controls.ipynb") as opened:
+        yield opened
 
 
-def last(panel: PanelPage) -> int:
-    return int(panel.slider.get_attribute("max") or 0)
+@pytest.fixture
+def panel(opened):
+    """The diagram of a new cluster, in which `trainer` is running on one of four GPUs."""
+    opened.lab.page.evaluate("window.jupyterapp.commands.execute('notebook:clear-all-cell-outputs')")
+    panel = opened.show()
+    panel.wait_for_history()
+    return panel
 
 
-def pressed(panel: PanelPage, button: str) -> tuple[int, int]:
-    """Press a button; the frames before and after it, with no time between for the stage to play on."""
-    before, after = panel.root.evaluate(
-        """(root, name) => {
-            const at = () => Number(root.querySelector("[type=range]").value);
-            const before = at();
-            root.querySelector(`button[aria-label="${name}"]`).click();
-            return [before, at()];
-        }""",
-        button,
-    )
-    return before, after
-
-
-def test_s13_what_moves_and_its_transport_are_seen_together(opened: Opened) -> None:
-    panel, page = opened.panel("play"), opened.lab.page
-    for width, height in ((1280, 800), (1366, 768)):
-        page.set_viewport_size({"width": width, "height": height})
-        panel.root.scroll_into_view_if_needed()
-        panel.slider.scroll_into_view_if_needed()
-        expect(page.locator("body")).to_have_js_property("clientWidth", width)
-        box = panel.root.bounding_box()
-        view = page.locator(".jp-WindowedPanel-outer").first.bounding_box()
-        assert box is not None
-        assert view is not None
-        assert box["height"] <= 560
-        assert box["height"] <= view["height"]
-        assert box["x"] + box["width"] <= view["x"] + view["width"]
-
-
-def test_s12_it_plays_only_where_it_is_seen_and_back_goes_one_back(opened: Opened) -> None:
-    panel, page = opened.panel("play"), opened.lab.page
-    opened.cells.run("far")
-    panel.svg.evaluate("(svg) => svg.scrollIntoView({ block: 'center' })")
-    assert pressed(panel, "Replay")[1] == 0
-    expect(panel.mode).to_contain_text("playing")
-    page.locator("text=far").last.evaluate("(far) => far.scrollIntoView({ block: 'end' })")
-    page.wait_for_timeout(1000)
-    stopped = at(panel) if panel.slider.count() else None
-    page.wait_for_timeout(2000)
-    assert stopped is None or at(panel) <= stopped + 1
-    panel.svg.evaluate("(svg) => svg.scrollIntoView({ block: 'center' })")
-    expect(panel.mode).to_contain_text("playing")
-    expect(panel.slider).to_have_attribute("aria-valuetext", re.compile("[1-9] "))
-    before, after = pressed(panel, "Step back")
-    assert 0 < before < last(panel)
-    assert after == before - 1
-    page.wait_for_timeout(1200)
-    assert at(panel) == after
-    assert pressed(panel, "Replay")[1] == 0
-    expect(panel.mode).to_contain_text("playing")
-
-
-# A busy page tells of several changes at once, the oldest first.
-_HIDDEN_BEFORE = """() => {
-  const hidden = { intersectionRatio: 0, intersectionRect: { height: 0 }, rootBounds: null };
-  window.IntersectionObserver = class extends IntersectionObserver {
-    constructor(tell, options) {
-      super((all) => tell(all[0].target.closest(".kd-theatre") ? [hidden, ...all] : all), options);
-    }
-  };
-}"""
-# It steps while it is hidden, and comes back where nobody looks. Of one frame, as at a change of theme, nobody is told.
-_STEPS_HIDDEN = """async (root, hidden) => {
-  const frames = async (count) => { while (count--) await new Promise(requestAnimationFrame); };
-  root.style.translate = "-3000px";
-  await frames(3);
-  await new Promise((resolve) => setTimeout(resolve));
+# Step back while the diagram is hidden for a few frames, as it is during a change of theme.
+_STEP_WHILE_HIDDEN = """async (root, hidden) => {
   root.style.display = "none";
-  root.querySelector("button[aria-label='Step back']").click();
-  await frames(hidden);
+  root.querySelector(".kd-step").click();
+  while (hidden--) await new Promise(requestAnimationFrame);
   root.style.display = "";
 }"""
 
 
-def test_a_stage_that_was_hidden_has_its_time_line_and_plays(opened: Opened) -> None:
-    panel = opened.panel("play")
-    panel.press("To the end")
-    for frames in (1, 3):
-        panel.root.evaluate(_STEPS_HIDDEN, frames)
-        expect(panel.root.locator(".kd-rail em")).to_have_text(["plugin", "+ trainer"])
-    opened.lab.page.evaluate(_HIDDEN_BEFORE)
-    opened.cells.run("again")
-    other = opened.panel("again")
-    other.root.evaluate("(root) => root.scrollIntoView({ block: 'center' })")
-    other.press("Replay")
-    expect(other.mode).to_have_attribute("data-mode", "playing")
+class TestWithAKernel:
+    """These tests share one page and one kernel, because opening JupyterLab takes longer than they do."""
+
+    def test_the_keys_step_after_a_click_and_keep_working_at_both_ends(self, panel):
+        last, keyboard = panel.wait_for_history(), panel.page.keyboard
+        panel.sentence.click()
+        keyboard.press("ArrowLeft")
+        expect(panel.slider).to_have_value(str(last - 1))
+        panel.press(WORDS["forward"])  # This disables the button that has the focus.
+        keyboard.press("Home")
+        expect(panel.slider).to_have_value("0")
+        expect(panel.devices).to_have_count(0)
+        panel.press(WORDS["to-live"])
+        keyboard.press("ArrowLeft")
+        expect(panel.slider).to_have_value(str(last - 1))
+        nameless = "(all) => all.filter((b) => !(b.ariaLabel || b.textContent.trim() || b.title)).length"
+        assert panel.root.locator("button, select, input").evaluate_all(nameless) == 0
+
+    def test_a_branch_and_its_note_cover_nothing(self, panel):
+        panel.press(WORDS["back"])
+        panel.device("d3").click()
+        panel.expect_mode("fork")
+        expect(panel.notice).to_be_visible()
+        panel.press(ui_text("live.button.add-pod"))
+        panel.root.locator(".kd-more summary").click()
+        assert panel.overlaps() == []
+        expect(panel.numbers).to_have_text(["4", "3"])
+        panel.press(WORDS["back-to-live"])
+        expect(panel.numbers).to_have_text(["4", "4"])
+        panel.expect_mode("memory")
+
+    def test_the_manifest_form_starts_filled_and_keeps_a_rejected_manifest(self, panel):
+        area, apply = panel.root.locator("textarea"), ui_text("form.paste.press")
+        panel.press(ui_text("live.button.add-pod"))
+        expect(area).to_have_value(re.compile("name: trainer"))
+        area.fill("not: [yaml")
+        panel.press(apply)
+        expect(panel.notice).to_contain_text("error converting YAML to JSON")
+        expect(area).to_be_visible()
+        expect(area).to_have_value("not: [yaml")
+        assert panel.overlaps() == []
+        panel.root.get_by_label(WORDS["sample"]).select_option("two-gpus")
+        panel.press(apply)
+        expect(panel.pod("web")).to_contain_text("Running")
+        panel.svg.locator("[data-k='control/delete/trainer'] button").click()
+        expect(panel.pods).to_have_count(1)
+        expect(panel.pod("web")).to_be_visible()
+
+    def test_the_buttons_kill_a_plugin_advance_the_clock_and_start_over(self, panel):
+        panel.press(ui_text("live.button.stop"))
+        expect(panel.numbers).to_have_text(["4", "0"])
+        panel.option(ui_text("panel.clock", seconds=301))
+        expect(panel.numbers).to_have_text(["0", "0"])
+        panel.option(ui_text("panel.start-over"))
+        expect(panel.numbers).to_have_text(["4", "4"])
+        expect(panel.pod("trainer")).to_contain_text("Running")
+
+    def test_a_device_works_by_keyboard_and_recovery_has_its_own_marker(self, panel):
+        for allocatable in ("3", "4"):
+            panel.device("d1").press("Enter")
+            expect(panel.numbers).to_have_text(["4", allocatable])
+        panel.wait_for_history()
+        pattern = "(tick) => getComputedStyle(tick, '::before').backgroundImage"
+        assert "gradient" in panel.root.locator(".kd-rail .health").evaluate(pattern)
+        assert panel.root.locator(".kd-rail .healthy").evaluate(pattern) == "none"
+
+    def test_a_closed_cluster_says_so_at_every_step_and_a_click_reopens_it(self, opened, panel):
+        opened.cells.run("close")
+        panel.expect_mode("closed")
+        panel.press(WORDS["back"])
+        panel.expect_mode("closed")
+        panel.press(WORDS["forward"])
+        panel.device("d3").click()
+        expect(panel.numbers).to_have_text(["4", "3"])
+        opened.cells.run("suspend")
+        panel.expect_mode("asleep")
+        panel.press(WORDS["resume"])
+        panel.expect_mode("memory")
+
+    def test_all_views_and_linked_widgets_show_the_same_state(self, opened, panel):
+        other = opened.show("again")
+        other.press(WORDS["back"])
+        expect(panel.slider).to_have_value(other.slider.input_value())
+        other.press(WORDS["to-live"])
+        box = opened.cells.run("linked").locator("input[type=checkbox]")
+        box.uncheck()
+        expect(other.numbers).to_have_text(["4", "3"])
+        other.device("d2").click()
+        expect(box).to_be_checked()
+
+    def test_playback_waits_off_screen_and_continues_when_partly_visible(self, opened, panel):
+        played = opened.show("play")
+        played.expect_mode("playing")
+        played.root.evaluate(_PLACE, "-3000px")
+        played.expect_mode("waiting")
+        stopped = played.slider.input_value()
+        played.root.evaluate(_PLACE, "-800px")
+        played.expect_mode("playing")
+        expect(played.slider).not_to_have_value(stopped)
+
+    def test_a_paced_diagram_that_was_scrolled_away_jumps_to_the_present(self, opened, panel):
+        paced = opened.show("paced")
+        paced.wait_for_history()
+        paced.root.scroll_into_view_if_needed()
+        opened.lab.settle()
+        paced.root.evaluate(_PLACE, "-3000px")
+        opened.lab.settle()
+        opened.cells.run("flip")
+        expect(paced.numbers).to_have_text(["4", "3"])
+
+    def test_the_timeline_has_its_labels_after_the_diagram_was_hidden(self, panel):
+        for frames in (1, 3):
+            panel.root.evaluate(_STEP_WHILE_HIDDEN, frames)
+            labels = [ui_text("tick.plugin-launched"), ui_text("tick.pod-created", pod="trainer")]
+            expect(panel.root.locator(".kd-rail em")).to_have_text(labels)
+
+    def test_only_a_visible_page_keeps_its_cluster_running(self, opened, panel):
+        def reports(visibility):
+            opened.cells.run("looks")
+            send = """(state) => {
+                Object.defineProperty(document, "visibilityState", { value: state, configurable: true });
+                window.report();
+                delete document.visibilityState;
+            }"""
+            panel.page.evaluate(send, visibility)
+            opened.lab.settle()
+            return int(opened.cells.run("looked").inner_text().splitlines()[-1])
+
+        assert reports("visible") >= 1
+        assert reports("hidden") == 0
+
+    def test_the_diagram_of_a_released_notebook_still_plays_and_acts(self, opened, panel):
+        old = opened.show("released")
+        expect(opened.cells.output("released").locator(".kd-theatre")).to_have_count(1)
+        old.option(WORDS["start"])
+        old.option(WORDS["end"])
+        expect(old.svg.locator("g[data-k='pod/trainer/phase']")).to_have_text("Running")
+        old.press(ui_text("path.paste"))
+        expect(old.root.locator("textarea")).to_have_value(re.compile("name: trainer"))
 
 
-def test_a_page_in_front_says_so_and_a_lab_that_rests_says_how_it_goes_on(opened: Opened) -> None:
-    panel, page, cells = opened.panel("play"), opened.lab.page, opened.cells
-    panel.press("To the end")
-
-    def looks() -> int:
-        cells.run("looks")
-        page.wait_for_timeout(1500)
-        return len(json.loads(cells.run("looked").inner_text().splitlines()[-1]))
-
-    assert looks() >= 2
-    page.evaluate(_BEHIND)
-    assert looks() == 0
-    cells.run("rest")
-    expect(panel.mode).to_contain_text("asleep")
-    assert panel.root.evaluate("(root) => root.offsetHeight") <= 560
-    panel.press("start them now")
-    expect(panel.mode).to_contain_text(re.compile("to live|real processes"), timeout=SECONDS)
-
-
-def test_a_stage_whose_kernel_is_shut_down_says_so_and_still_steps(opened: Opened) -> None:
-    panel = opened.panel("play")
-    opened.lab.page.evaluate("window.jupyterapp.shell.currentWidget.sessionContext.shutdown()")
-    panel.press("To the end")
-    panel.press("To the start")
-    expect(panel.slider).to_have_value("0")
-    expect(panel.root.locator(".kd-mode")).to_have_attribute("data-mode", "recording")
-
-
-def test_a_stage_that_is_entered_stands_once_and_plays_what_its_block_does(opened: Opened) -> None:
-    expect(opened.cells.run("entered").locator(".kd-theatre")).to_have_count(1)
-    panel = opened.panel("entered")
-    panel.root.evaluate("(root) => root.scrollIntoView({ block: 'center' })")
-    expect(panel.root.locator(".kd-mode")).to_have_attribute("data-mode", "playing")
-    expect(panel.slider).not_to_have_value(panel.slider.input_value())
-    panel.press("To the end")
-    expect(panel.phase("trainer")).to_have_text("Running")
-
-
-def test_n03_every_view_shows_the_same_state(opened: Opened) -> None:
-    panel = opened.panel("play")
-    panel.press("To the end")
-    opened.cells.run("flip")
-    opened.cells.run("again")
-    other = opened.panel("again")
-    other.press("To the end")
-    expect(other.sentence).to_contain_text("nvidia.com/gpu capacity 4, allocatable 3", timeout=SECONDS)
-    for _ in range(3):
-        other.press("Step back")
-    assert panel.sentence.inner_text() == other.sentence.inner_text()
-    assert panel.mode.inner_text() == other.mode.inner_text()
-    assert at(panel) == at(other) == last(panel) - 3
-
-
-def test_the_keyboard_steps_and_names_are_there(opened: Opened) -> None:
-    panel, page = opened.panel("play"), opened.lab.page
-    panel.root.focus()
-    page.keyboard.press("End")
-    assert at(panel) == last(panel) > 15
-    page.keyboard.press("ArrowLeft")
-    page.keyboard.press("ArrowLeft")
-    assert at(panel) == last(panel) - 2
-    expect(panel.mode).to_contain_text("looking back")
-    page.keyboard.press("Home")
-    expect(panel.sentence).to_have_text("Nothing has happened yet.")
-    page.keyboard.press(" ")
-    expect(panel.mode).to_contain_text("playing")
-    nameless = "(all) => all.filter((b) => !(b.ariaLabel || b.textContent.trim() || b.title)).length"
-    assert panel.root.locator("button, select, input").evaluate_all(nameless) == 0
-
-
-def test_a_linked_widget_acts_and_follows(opened: Opened) -> None:
-    panel, page = opened.panel("play"), opened.lab.page
-    panel.root.focus()
-    page.keyboard.press("End")
-    box = opened.cells.run("linked").locator("input[type=checkbox]")
-    box.uncheck()
-    panel.root.scroll_into_view_if_needed()  # it waits until it is seen
-    expect(panel.status).to_have_text("capacity 4, allocatable 3", timeout=SECONDS)
-    panel.root.focus()
-    page.keyboard.press("End")
-    panel.device("d2").click()
-    expect(box).to_be_checked(timeout=SECONDS)
-
-
-def wait_for_save(lab: LabPage, server: LabServer) -> list[object]:
-    """Save until the file holds the newest picture as a recording: the stage hands it over once it is quiet."""
-    file = server.folder / "stage.ipynb"
-    for _ in range(60):
-        lab.page.keyboard.press("Control+s")
-        lab.page.wait_for_timeout(500)
+def save(lab, file):
+    """Save until the file holds the newest frame, which the stage hands over once it is quiet."""
+    for _ in range(240):
+        lab.page.evaluate("window.jupyterapp.shell.currentWidget.context.save()")
         with contextlib.suppress(KeyError, ValueError):
-            about = json.loads(file.read_text("utf-8"))["metadata"]["widgets"]
-            models = list(about["application/vnd.jupyter.widget-state+json"]["state"].values())
+            widgets = json.loads(file.read_text("utf-8"))["metadata"]["widgets"]
+            models = list(widgets["application/vnd.jupyter.widget-state+json"]["state"].values())
             stages = [model["state"]["whole"] for model in models if "whole" in model["state"]]
-            if any(stage.get("saved") and "allocatable 3" in json.dumps(stage) for stage in stages):
+            if any(
+                s.get("saved") and "allocatable 3" in json.dumps(s) and "d3 unh" in str(s["ticks"])
+                for s in stages
+            ):
                 return models
+        lab.page.wait_for_timeout(500)
     raise AssertionError("the stage was not saved")
 
 
-def exported(context: BrowserContext, server: LabServer, folder: Path) -> Locator:
-    """The first picture of the notebook as JupyterLab exports it, on a page that reaches no network."""
-    address = f"{server.base}/nbconvert/html/stage.ipynb?token={server.token}"
-    with urllib.request.urlopen(address) as answer:
-        (folder / "exported.html").write_bytes(answer.read())
-    page = context.new_page()
-    page.route("http*://**", lambda route: route.abort())
-    page.goto((folder / "exported.html").as_uri())
-    return page.locator("[data-kubedev-frames]").first
-
-
-# ipywidgets' 2 s for a model never end, however slowly the kernel starts. Their end has a test of its own, below.
-_PATIENT = """const now = Date.now;
-Date.now = () => (new Error().stack.includes("get_model") ? 0 : now());"""
-
-
-def test_s11_a_saved_notebook_shows_its_last_picture_without_a_kernel_and_when_it_is_exported(
-    opened: Opened, lab_server: LabServer, tmp_path: Path
-) -> None:
-    panel, page = opened.panel("play"), opened.lab.page
-    panel.press("To the end")
-    opened.cells.run("flip")
-    panel.press("To the end")
-    expect(panel.sentence).to_contain_text("allocatable 3", timeout=SECONDS)
-    saved = wait_for_save(opened.lab, lab_server)
-    assert max(len(json.dumps(model)) for model in saved) <= 210_000
-    html = exported(page.context, lab_server, tmp_path)
-    expect(html.locator(".kd-sentence")).to_contain_text("allocatable 3")
-    html.get_by_role("button", name="Step back").click()
-    expect(html.locator(".kd-sentence")).to_contain_text("d3 Unhealthy")
-    expect(html.page.get_by_text("What came later was not saved here")).to_have_count(0)
-    lab_server.end_kernels()
-    page.add_init_script(_PATIENT)
-    opened.lab.open("stage.ipynb")
-    expect(opened.views).to_have_count(1)
-    panel = PanelPage(page, opened.views.first)
-    expect(panel.mode).to_contain_text("This is a recording")
-    expect(panel.sentence).to_contain_text("allocatable 3")
-    panel.press("Step back")
-    expect(panel.sentence).to_contain_text("d3 Unhealthy")
-    panel.press("To the start")
-    expect(panel.devices).to_have_count(0)
-
-
-# A nap of ipywidgets' lasts until the models are there, and then its 2 s are over.
+# ipywidgets polls for a model for 2 s and doesn't look again after its last wait. Make the models arrive during it.
 _LAST_NAP = """const later = window.setTimeout, now = Date.now;
 const nap = (wake) => {
   if (!window.kubedevModules?.size) return later(nap, 10, wake);
@@ -332,21 +277,42 @@ window.setTimeout = (does, time, ...more) =>
   time === 100 && new Error().stack.includes("get_model") ? nap(does) : later(does, time, ...more);"""
 
 
-def test_saved_widgets_are_shown_whose_models_come_just_as_ipywidgets_gives_up(
-    opened: Opened, lab_server: LabServer
-) -> None:
-    for cell in ("asked", "flip"):
-        opened.cells.run(cell)
-    opened.panel("play").press("To the end")
-    lab = opened.lab
-    wait_for_save(lab, lab_server)
-    lab_server.end_kernels()
-    lab.page.add_init_script(_LAST_NAP)
-    lab.open("stage.ipynb")
-    expect(opened.views).to_have_count(1)
-    expect(lab.page.locator(".kd-question")).to_have_count(1)
-    expect(opened.panel("play").sentence).to_contain_text("allocatable 3")
-    expect(lab.page.get_by_text("Error displaying widget")).to_have_count(0)
-    # It did give up, on both.
-    assert [error.splitlines()[0] for error in lab.errors] == ["Error: widget model not found"] * 2
-    lab.errors.clear()
+def test_a_diagram_still_steps_without_its_kernel_when_exported_and_when_reopened(
+    chromium, lab_server, tmp_path
+):
+    with notebook(chromium, lab_server, "saved.ipynb") as opened:
+        lab, page, panel = opened.lab, opened.lab.page, opened.show()
+        for cell in ("asked", "flip"):
+            opened.cells.run(cell)
+        expect(panel.numbers).to_have_text(["4", "3"])
+        assert (
+            max(len(json.dumps(model)) for model in save(lab, lab_server.folder / "saved.ipynb")) <= 210_000
+        )
+
+        address = f"{lab_server.base}/nbconvert/html/saved.ipynb?token={lab_server.token}"
+        with urllib.request.urlopen(address) as answer:
+            (tmp_path / "exported.html").write_bytes(answer.read())
+        export = page.context.new_page()
+        export.route("http*://**", lambda route: route.abort())
+        export.goto((tmp_path / "exported.html").as_uri())
+        exported = PanelPage(export, export.locator("[data-kubedev-frames]").first)
+        exported.press(ui_text("frame.back"))
+        expect(exported.sentence).to_contain_text("d3 Unhealthy")
+        expect(export.get_by_text(WORDS["still"])).to_have_count(0)
+        export.close()
+
+        page.evaluate("window.jupyterapp.shell.currentWidget.sessionContext.shutdown()")
+        panel.press(WORDS["back"])
+        panel.expect_mode("recording")
+
+        page.add_init_script(_LAST_NAP)
+        lab.open("saved.ipynb")
+        panel.expect_mode("recording")
+        expect(panel.numbers).to_have_text(["4", "3"])
+        panel.press(WORDS["back"])
+        expect(panel.sentence).to_contain_text("d3 Unhealthy")
+        opened.cells.cell("asked").scroll_into_view_if_needed()
+        expect(page.locator(".kd-question")).to_have_count(1)
+        expect(page.get_by_text("Error displaying widget")).to_have_count(0)
+        assert {error.splitlines()[0] for error in lab.errors} == {"Error: widget model not found"}
+        lab.errors.clear()

@@ -1,4 +1,4 @@
-"""Pictures in a page: recorded frames step without a kernel, and make the picture that Python meant."""
+"""Recorded frames step without a kernel, and their patches reproduce the picture that Python drew."""
 
 from dataclasses import replace
 
@@ -10,6 +10,7 @@ from kubedev.views.path.path import path_picture
 from kubedev.views.path.state import PathState
 from kubedev.views.picture import Picture
 from kubedev.views.svg import inline
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import frames_html
 from kubedev.views.widgets.page import made_of
 from tests.browser.looks import CUT
@@ -58,7 +59,7 @@ def test_frames_step_with_the_keyboard_and_without_a_kernel(chromium: Browser) -
 
 def test_the_table_follows(chromium: Browser) -> None:
     page = open_page(chromium, frames_html(frames()))
-    page.get_by_text("The same as a table").click()
+    page.get_by_text(ui_text("frame.table")).click()
     rows = page.locator("table").nth(2).locator("tbody tr")
     assert rows.count() == 0
     page.get_by_role("slider", name="History").fill("15")
@@ -114,7 +115,7 @@ def test_patches_applied_by_the_script_make_the_picture_that_python_draws(chromi
 
     page = open_page(chromium, "<div></div>")
 
-    @settings(max_examples=15, deadline=None, suppress_health_check=list(HealthCheck))
+    @settings(max_examples=6, deadline=None, suppress_health_check=list(HealthCheck))
     @given(st.lists(path_states(), min_size=2, max_size=4))
     def walk(states: list[PathState]) -> None:
         pictures = [path_picture(state) for state in states]

@@ -14,6 +14,7 @@ RIGHT = 330
 _CARD, _CARD_WIDTH, _TOP = 14, RIGHT - 28, 48
 _X, _WIDTH = _CARD + 10, _CARD_WIDTH - 20
 _BELOW_SERVER = 96  # The room for two arrows, the scheduler and the panel's margin.
+_MAX_STRETCH = 420  # Next to a taller node, the scheduler stays near the top, where it is on screen.
 _MAX_PODS, _MAX_RESOURCES, _MAX_SEGMENTS = 4, 2, 8
 _PHASE_COLORS: dict[str, Color] = {"Running": "free", "Pending": "reusable", "Failed": "unhealthy"}
 
@@ -22,8 +23,9 @@ def draw_control_plane(sheet: Sheet, node: str, height: float) -> tuple[Box, flo
     """Draw the control plane at least `height` high. Return the API server's box and the height that was used."""
     sheet.button("add_pod", RIGHT - 14, 24, "add-pod", make_action("add_pod"))
     y = _draw_status(sheet, node, _TOP + 44) if node else _TOP + 44
-    height = max(height, _draw_pods(sheet, y) + 4 + _BELOW_SERVER)
-    server = Box(_CARD, _TOP, _CARD_WIDTH, height - _BELOW_SERVER - _TOP)
+    bottom = max(_draw_pods(sheet, y) + 4, min(height, _MAX_STRETCH) - _BELOW_SERVER)
+    height = max(height, bottom + _BELOW_SERVER)
+    server = Box(_CARD, _TOP, _CARD_WIDTH, bottom - _TOP)
     with sheet.part("api-server", behind=True) as canvas:
         title, color = ui_text("component.store"), sheet.highlight("store")
         canvas.card(server.x, server.y, server.width, server.height, title, icon="api-server", color=color)
@@ -31,7 +33,7 @@ def draw_control_plane(sheet: Sheet, node: str, height: float) -> tuple[Box, flo
     with sheet.part("scheduler") as canvas:
         title, color = ui_text("component.scheduler"), sheet.highlight("scheduler")
         canvas.card(_CARD, top, _CARD_WIDTH, 44, title, icon="scheduler", color=color)
-    middle, down, up = server.bottom + 20, _CARD + 40, _CARD + 180
+    middle, down, up = server.bottom + 20, _CARD + 30, _CARD + 154
     watch, bind = ui_text("live.link.watch"), ui_text("live.link.bind")
     sheet.arrow(
         "store", "scheduler", (down, server.bottom), (down, top), at=(down + 50, middle), room=90, idle=watch

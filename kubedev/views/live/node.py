@@ -117,7 +117,7 @@ def _draw_containers(sheet: Sheet, node: str, top: float) -> float:
     containers = [container for container in sheet.state.containers.values() if container.node == node]
     first = sorted(containers, key=lambda each: (not sheet.involves(party(each)), each.phase == "ended"))
     shown = [container for container in containers if container in first[:_MAX_CONTAINERS]]
-    x, width, y, stem = LEFT + 130, 380, top + 14, KUBELET.x + 28
+    x, width, y, stem = LEFT + 130, 376, top + 14, KUBELET.x + 28
     if not containers:
         sheet.note("containers/none", x, y + 8, ui_text("live.no-containers"), width)
     rows = {party(container): y + 40 * row + 17 for row, container in enumerate(shown)}
@@ -184,7 +184,7 @@ def _draw_devices(
 
 
 def _draw_monitoring(sheet: Sheet, centers: Sequence[float], level: float) -> None:
-    stem = _RIGHT - 10
+    stem = _RIGHT - 14
     with sheet.part("devices/monitors") as canvas:
         for x in centers:
             canvas.line((stem, KUBELET.bottom), (stem, level), (x, level), (x, level + 16))
@@ -206,7 +206,7 @@ def _problems(sheet: Sheet, node: str) -> list[str]:
 
 def draw_node_row(sheet: Sheet, node: str, top: float) -> None:
     """Draw a node as one row that shows its devices and who holds them."""
-    middle, x = top + ROW_HEIGHT / 2, LEFT + 186
+    middle, x = top + ROW_HEIGHT / 2, LEFT + 192
     active = sheet.message is not None and node_of(sheet.message) == node
     with sheet.part(f"row/{node}") as canvas:
         canvas.panel(LEFT, top, WIDTH - LEFT, ROW_HEIGHT, icon="node")

@@ -159,7 +159,7 @@ def test_s8_a_closed_lab_is_stepped_and_says_that_nothing_more_happens() -> None
     lab.forward()
     assert (lab.mode, lab.state) == ("live", end)
     lab.back()
-    with pytest.raises(ClusterError, match="expected an open lab"):
+    with pytest.raises(ClusterError, match="closed"):
         lab.set_health("d0", healthy=False)
     assert lab.mode == "replay"
 

@@ -8,6 +8,7 @@ import pytest
 from kubedev.cluster.history import History
 from kubedev.cluster.state import ContainerState
 from kubedev.lab.session import Lab
+from kubedev.views.texts import ui_text
 from tests.support.claims_world import (
     CONFIG,
     DRIVER,
@@ -102,10 +103,9 @@ def test_why_a_claim_does_not_fit_in_words(lab: Lab) -> None:
         "available: 3 Preemption is not helpful for scheduling."
     )
     lines = said(lab)
-    assert lines[0] == (
-        f'gpu-node-1 gpu-node-1/d0 selector #0 of the request is not true: {GPU}.model == "A100"'
-    )
-    shared = f"its {DRIVER}/switch is 1, and the others have 0: all have to share one"
+    mismatch = ui_text("claims.request-says-no", number=0, expression=f'{GPU}.model == "A100"')
+    assert lines[0] == f"gpu-node-1 gpu-node-1/d0 {mismatch}"
+    shared = ui_text("claims.not-shared", attribute=f"{DRIVER}/switch", found=1, so_far=0)
     assert f"gpu-node-2 gpu-node-2/d1 {shared}" in lines
     assert {line.split()[0] for line in lines} == set(MODELS)
 
@@ -115,10 +115,8 @@ def test_devices_in_use_and_too_few_are_told_apart(lab: Lab) -> None:
     wants(lab, claimed(3, only_here))
     assert wants(lab, claimed(2, only_here), "q") == ("", [])
     assert said(lab, "q")[:4] == [
-        "gpu-node-1 gpu-node-1/d0 in use",
-        "gpu-node-1 gpu-node-1/d1 in use",
-        "gpu-node-1 gpu-node-1/d2 in use",
-        "gpu-node-1 gpu-node-1/d3 would do, but too few are left",
+        *(f"gpu-node-1 gpu-node-1/d{n} {ui_text('claims.in-use')}" for n in range(3)),
+        f"gpu-node-1 gpu-node-1/d3 {ui_text('claims.too-few')}",
     ]
 
 
@@ -129,20 +127,21 @@ def test_another_drivers_class_and_a_node_without_devices_say_so(lab: Lab) -> No
     spec["devices"]["requests"][0]["deviceClassName"] = "nic"
     lab.apply(written(other))
     wants(lab, spec)
-    assert said(lab)[0] == (
-        'gpu-node-1 gpu-node-1/d0 selector #0 of class nic is not true: device.driver == "nic.example.com"'
+    mismatch = ui_text(
+        "claims.class-says-no", number=0, name="nic", expression='device.driver == "nic.example.com"'
     )
+    assert said(lab)[0] == f"gpu-node-1 gpu-node-1/d0 {mismatch}"
     with a_lab() as empty:
         empty.apply(written(a_class()))
         wants(empty, claimed())
-        assert said(empty) == [f"{node}  no driver offers any device here" for node in MODELS]
+        assert said(empty) == [f"{node}  {ui_text('claims.no-devices')}" for node in MODELS]
 
 
 def test_a_device_without_the_attribute_never_shares_it(lab: Lab) -> None:
     spec = claimed(2)
     spec["devices"]["constraints"] = [{"matchAttribute": f"{DRIVER}/rack"}]
     wants(lab, spec)
-    without = f"has no attribute {DRIVER}/rack, which all devices of the claim have to share"
+    without = ui_text("claims.no-attribute", attribute=f"{DRIVER}/rack")
     assert said(lab)[0] == f"gpu-node-1 gpu-node-1/d0 {without}"
 
 

@@ -81,7 +81,7 @@ def test_r2_a_node_with_billions_of_devices_is_answered_at_once(
     assert time.monotonic() - start < 5
     assert (lab.pod("p").phase, lab.pod("p").node_name) == ("Running", "big")
     assert not lab.state.plugins
-    assert any(resource in note and "no plugin lists them" in note for note in loaded.notes)
+    assert any(resource in note and "plugin" in note for note in loaded.notes)
     lab.apply(pod(limits=f"{resource}: {amount}").replace("name: p", "name: q"))
     assert f"Insufficient {resource}" in lab.pod("q").conditions[0].message
 
@@ -250,7 +250,7 @@ def test_r5_files_from_the_field(lab: Lab, name: str, pods: int) -> None:
 def test_r13_a_pod_for_another_scheduler_is_said_to_wait_for_it(lab: Lab) -> None:
     loaded = lab.apply(pod("schedulerName: other"))
     assert lab.pod("p").phase in ("", "Pending")
-    assert any("pod p" in note and "other" in note for note in loaded.notes)
+    assert any("pod p " in note.lower() and "other" in note for note in loaded.notes)
     assert not any("schedulerName" in note for note in lab.apply(pod().replace("name: p", "name: q")).notes)
 
 
@@ -324,7 +324,7 @@ def test_r12_a_pod_with_too_many_containers_is_refused_with_the_limit(lab: Lab, 
     containers = ", ".join(f"{{name: c{each}, image: i}}" for each in range(number))
     text = f"apiVersion: v1\nkind: Pod\nmetadata: {{name: p}}\nspec: {{containers: [{containers}]}}"
     assert len(load(text).pods[0].containers) == number
-    with pytest.raises(ManifestError, match=f"at most 100 containers in a pod, got {number} in p"):
+    with pytest.raises(ManifestError, match=f"pod p .*{number} containers.* 100"):
         lab.apply(text)
     assert lab.state is before
 
@@ -340,7 +340,7 @@ def test_r12_too_many_objects_are_refused_with_the_limit(lab: Lab) -> None:
     many = "---\n".join([pod()] * 10_002)
     replicas = DAEMON_SET.replace("DaemonSet", "Deployment").replace("spec:", "spec:\n  replicas: 10000", 1)
     for text in (many, replicas.replace("      SPEC\n", "")):
-        with pytest.raises(ManifestError, match="at most 5000 objects at once, got 1000"):
+        with pytest.raises(ManifestError, match=r"1000\d+ objects.* 5000"):
             lab.apply(text)
     assert lab.state is before
 

@@ -10,6 +10,7 @@ from kubedev.lab import Lab, magics
 from kubedev.views.texts import ui_text
 
 GPU = "nvidia.com/gpu"
+POD = "apiVersion: v1\nkind: Pod\nmetadata: {name: p, %s}\nspec: {containers: [{name: c, image: i}], %s}"
 FAIL_D0 = {"do": "set_health", "device": "d0", "healthy": False}
 
 
@@ -140,7 +141,7 @@ def test_the_manifest_form_starts_with_a_sample_that_can_be_applied_again(cluste
 
 def test_advice_after_a_manifest_error_is_on_its_own_line(cluster):
     panel = cluster.show()
-    manifest = "apiVersion: v1\nkind: Pod\nmetadata: {name: p, namespace: nowhere}\nspec: {containers: [{name: c, image: i}]}"
+    manifest = POD % ("namespace: nowhere", "")
     send(panel, act={"do": "apply", "manifest": manifest})
     *error, advice = panel._fields["report"]["text"].splitlines()
     assert 'namespaces "nowhere" not found. ' in error[-1]
@@ -175,8 +176,7 @@ def test_a_quantity_inside_a_container_shows_its_value(cluster):
 
 
 def test_apply_prints_its_objects_and_notes(cluster):
-    pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: p}\nspec: {schedulerName: mine, containers: [{name: c, image: i}]}"
-    applied = cluster.apply(pod)
+    applied = cluster.apply(POD % ("", "schedulerName: mine"))
     first, note = pretty(applied).splitlines()
     assert first.startswith("pod/p ")
     assert note.endswith(applied.notes[0])

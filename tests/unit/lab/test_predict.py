@@ -1,6 +1,7 @@
 """Predictions: choose, lock, see."""
 
 import json
+import re
 from pathlib import Path
 from typing import Any
 
@@ -9,6 +10,7 @@ import pytest
 from kubedev.lab import predict
 from kubedev.lab.check import tried
 from kubedev.lab.predict import Prediction
+from kubedev.views.texts import ui_text
 
 
 @pytest.fixture(autouse=True)
@@ -38,7 +40,7 @@ def test_s16_the_gap_is_a_sentence_and_right_is_told_from_wrong() -> None:
     press(prediction, lock=True)
     prediction.compare(capacity=8, allocatable=8)
     shown = card(prediction)
-    assert shown["sentence"] == "Allocatable: you said 7; it is 8."
+    assert shown["sentence"] == ui_text("predict.row", what="Allocatable", said=7, right=8)
     assert [(row["right"], row["said"], row["is"]) for row in shown["seen"]] == [
         (True, 8, [2]),
         (False, 7, [2]),
@@ -57,7 +59,7 @@ def test_s16_unanswered_after_run_all_the_answer_stays_hidden() -> None:
     assert not prediction.locked
     prediction.choose(allocatable=7)
     press(prediction, lock=True)
-    assert card(prediction)["sentence"] == "It is as you said."
+    assert card(prediction)["sentence"] == ui_text("predict.gap.none")
     assert "<b>7</b>" in gap._repr_html_()
 
 
@@ -113,3 +115,12 @@ def test_a_check_tells_as_much_as_is_read() -> None:
     assert repr(checked).count("your answer gives None") == checked._repr_html_().count("<li>case") == 5
     assert repr(checked).endswith("and 19 more like these")
     assert "more like these" not in repr(tried(lambda _: None, {f"case {n}": (n, n) for n in range(5)}))
+
+
+def test_answers_are_quoted_after_a_label_so_that_verbs_stay_grammatical() -> None:
+    prediction = predict("verbs", "What happens to the pod?", outcome=["runs", "is rejected"])
+    press(prediction, choose={"outcome": 0})
+    press(prediction, lock=True)
+    gap = prediction.compare(outcome="is rejected")
+    assert re.fullmatch(r"[\w ]+: runs\. [\w ]+: is rejected\.", gap.sentence)
+    assert repr(gap) == gap.sentence

@@ -28,7 +28,7 @@ def lab(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iter
 
 def without_grpc(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("kubedev.wire.backends.have_grpc", lambda: False)
-    monkeypatch.setattr("kubedev.lab.session.have_grpc", lambda: False)
+    monkeypatch.setattr("kubedev.lab.cluster.have_grpc", lambda: False)
 
 
 def state_of(lab: RegistrationLab) -> RegistrationState:
@@ -152,7 +152,7 @@ def test_what_takes_real_time_is_not_had_in_memory(monkeypatch: pytest.MonkeyPat
     without_grpc(monkeypatch)
     with RegistrationLab("registration") as lab:
         plugin = lab.by_hand(DEV)
-        with pytest.raises(NeedsWireError, match="Not here: a kubelet that dials for ten seconds"):
+        with pytest.raises(NeedsWireError, match=r"gRPC.*a kubelet that dials for ten seconds"):
             plugin.serve_later(2)
         with pytest.raises(NeedsWireError):
             assert plugin.answer

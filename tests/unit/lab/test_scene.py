@@ -11,6 +11,7 @@ from kubedev.views.path.scene import path_state
 from kubedev.views.path.state import DeviceView
 from kubedev.views.picture import Text
 from tests.support.picture_checks import problems
+from tests.unit.views.test_live_diagram import WITH_INIT
 
 GPU = "nvidia.com/gpu"
 
@@ -56,3 +57,11 @@ def test_every_moment_of_a_busy_run_is_in_order_in_a_wide_and_a_narrow_column(la
             picture = draw_path(lab, step, width)
             assert problems(picture) == [], (step, width)
             assert not [m.text for m in picture.marks if isinstance(m, Text) and "…" in m.text]
+
+
+def test_a_reused_device_counts_for_the_init_container_too() -> None:
+    with Lab("reused", nodes=1, transport="memory") as lab:
+        lab.plugin("nvidia.com/gpu", 8)
+        lab.apply(WITH_INIT)
+        texts = " ".join(getattr(mark, "text", "") for mark in draw_path(lab, lab.position).marks)
+    assert "web/app (1), web/load (3)" in texts

@@ -10,6 +10,7 @@ from kubedev.api.manifests import ManifestError
 from kubedev.cluster.history import History, HistoryError
 from kubedev.lab.session import Lab
 from kubedev.scheduler.configuration.errors import ConfigurationError
+from kubedev.views.texts import ui_text
 
 HEADER = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n"
 PACKING = (
@@ -57,8 +58,7 @@ def test_r13_a_pasted_configuration_starts_the_scheduler_anew(lab: Lab) -> None:
     loaded = lab.apply(a_pod("p", "packing"))
     assert node_of(lab, "p") == ""
     assert [note for note in loaded.notes if "packing" in note] == [
-        "pod p asks for the scheduler packing, and there are only default-scheduler: nobody will look at it. "
-        "Write another schedulerName, or configure a profile of this name."
+        ui_text("scheduler.no-profile", pod="p", name="packing", known="default-scheduler")
     ]
     lab.apply(a_pod("other"))
     loaded = lab.apply(f"{PACKING}---\n{a_pod('q', 'packing')}")

@@ -242,5 +242,5 @@ def test_the_four_newest_labs_stay_open() -> None:
 
 def test_s23_what_a_lab_hands_out_says_itself_in_a_line_or_two(lab: Lab) -> None:
     lab.plugin(GPU)
-    handed = [lab.apply("one-gpu"), lab, lab.run(), lab.history, lab.state, lab.pod("trainer"), lab.node()]
+    handed = [lab.apply("one-gpu"), lab, lab.run(), lab.history, lab.state, [lab.pod("trainer"), lab.node()]]
     assert {type(each).__name__: len(pretty(each)) for each in handed if len(pretty(each)) > 240} == {}

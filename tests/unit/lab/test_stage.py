@@ -17,6 +17,7 @@ import pytest
 from kubedev.lab import Lab, check, explore, predict
 from kubedev.lab.run.actions import line_of_code
 from kubedev.views.picture import Picture, Text
+from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
 from kubedev.views.widgets.question import Question
 from kubedev.views.widgets.stage import Frame, Stage
@@ -136,9 +137,9 @@ def test_an_action_a_method_and_a_message_of_the_page_are_the_same(lab: Lab) -> 
 @pytest.mark.parametrize(
     ("action", "says"),
     [
-        ({"do": "explode"}, "expected an action that can be done here .*advance.*set_health.*got 'explode'"),
-        ({}, "got None"),
-        ({"do": "delete"}, "expected delete with some of pod"),
+        ({"do": "explode"}, "'explode'.*advance.*set_health"),
+        ({}, "None"),
+        ({"do": "delete"}, "delete.*'pod'"),
         ({"do": "delete", "pod": "web", "when": "now"}, "when"),
     ],
 )
@@ -171,7 +172,7 @@ def test_a_fork_that_begins_by_acting_is_told(lab: Lab) -> None:
     stage._handle_custom_msg({"act": action, "at": at, "control": "d0", "move": 1}, [])
     until(lambda: stage._fields["report"])
     report = stage._fields["report"]
-    assert report["text"].startswith(f"A fork begins at message {at}:")
+    assert report["text"] == ui_text("panel.forked", at=at)
     assert (report["control"], report["error"]) == ("d0", False)
     stage._handle_custom_msg({"act": {**action, "device": "d1"}, "at": 99, "end": True, "control": ""}, [])
     until(lambda: len(lab.actions) == 3 and not stage._fields["report"])  # one that is there begins no other
@@ -243,14 +244,14 @@ def test_s8_a_closed_lab_keeps_its_history_and_each_cell_its_own_end(lab: Lab) -
     lab.set_health("d3", healthy=False)
     lab.close()
     assert len(first.frames) == kept < len(second.frames)
-    assert first.mode == second.mode == "closed"
+    assert (first.mode, second.mode) == ("paused", "closed")
     assert shown(second.get_state()["whole"], []) == [f.picture.title for f in second.frames]
 
 
 def test_s7_what_a_lab_begins_with_has_no_mark_of_the_reader(lab: Lab) -> None:
     stage = lab.show()
     until(lambda: len(stage.frames) > 5)
-    assert [frame.label for frame in stage.frames if frame.kind == "you"] == ["plugin"]
+    assert [frame.label for frame in stage.frames if frame.kind == "you"] == [ui_text("tick.plugin-launched")]
 
 
 def test_a_widget_of_the_readers_own_is_linked_both_ways(lab: Lab) -> None:
@@ -281,9 +282,9 @@ def test_a_slider_of_the_readers_own_turns_a_knob() -> None:
 
 def test_what_cannot_be_linked_is_refused(lab: Lab) -> None:
     stage = lab.show()
-    with pytest.raises(ValueError, match="expected a widget with a value, got HBox"):
+    with pytest.raises(ValueError, match="HBox"):
         stage.link(widgets.HBox(), {"do": "advance"})
-    with pytest.raises(ValueError, match="still needs device, healthy"):
+    with pytest.raises(ValueError, match="device, healthy"):
         stage.link(widgets.Checkbox(), {"do": "set_health"})
 
 

@@ -108,9 +108,7 @@ def test_r12_as_many_nodes_as_asked_for_up_to_a_limit() -> None:
         assert lab.pod("web").node_name == "gpu-node-299"
     with pytest.raises(ValueError, match="expected 1 to 5000 nodes, got 5001"):
         Lab("many", nodes=5001, transport="memory")
-    with pytest.raises(
-        ValueError, match='expected 1 to 4 nodes, got 5: with transport="memory" there may be up to 5000'
-    ):
+    with pytest.raises(ValueError, match=r'1 to 4 nodes, got 5.*transport="memory".* 5000'):
         Lab("many", nodes=5)
 
 

@@ -232,7 +232,7 @@ def test_tables_and_alternative_text_come_from_the_same_values() -> None:
     assert shown.tables[0].rows == (("one", "1", "1 free"), ("two", "2", "1 free"))
     assert shown.tables[1].rows == (("rule", "d0", "free"),)
     assert shown.tables[2] is extra
-    assert shown.alt.startswith("A sentence. Shown: ")
+    assert shown.alt.startswith("A sentence. ")
     assert "one (1 free)" in shown.alt
     assert "a board of 2 rows and 2 columns" in shown.alt
 

@@ -25,6 +25,7 @@ from kubedev.views.graphs import (
     messages_graph,
 )
 from kubedev.views.picture import Box, Line, Text
+from kubedev.views.texts import ui_text
 from tests.support.picture_checks import problems
 
 GPU = "example.com/gpu"
@@ -168,4 +169,4 @@ def test_the_page_gets_the_graph_behind_the_frame_on_show(lab: Lab) -> None:
     stage.observe(lambda change: updates.append(change["new"]), names="update")
     stage._handle_custom_msg({"graph": len(stage.frames) - 1}, [])
     stage.flush()
-    assert [update["graph"]["head"][0] for update in updates if "graph" in update] == ["Who holds what"]  # type: ignore[index]
+    assert [update["graph"]["head"][0] for update in updates if "graph" in update] == [ui_text("graph.title")]  # type: ignore[index]
