@@ -204,7 +204,7 @@ def limit_problems(name: str, request: Quantity, limits: ResourceList, path: str
             f"{path}.requests",
             str(request),
             f"must be equal to {name} limit of {limits[name]}",
-            "write the same number under both, or leave the request out",
+            "use the same number for the request and the limit, or leave the request out",
         )
     elif request > limits[name]:
         yield invalid(
@@ -237,7 +237,7 @@ def quantity_problems(name: str, quantity: Quantity, field: str) -> Problems:
         yield invalid(field, str(quantity), "must be greater than or equal to 0")
     whole = name in COUNTED_OBJECTS or names.is_extended_resource_name(name)
     if whole and quantity.milli_value() % 1000:
-        advice = "ask for whole devices (1, 2, ...): parts of one cannot be had"
+        advice = "request whole devices (1, 2, ...), because a device can't be split"
         yield invalid(field, str(quantity), "must be an integer", advice)
 
 

@@ -1,9 +1,14 @@
 """`Cluster` methods that act on nodes and their kubelets."""
 
+from typing import TYPE_CHECKING
+
 from kubedev.cluster import events as e
 from kubedev.lab.run.actions import action
 from kubedev.lab.run.branches import Branches
 from kubedev.lab.run.lookup import known_node, matching_taints, node_name, read_taint
+
+if TYPE_CHECKING:
+    from kubedev.views.drawing import Diagram
 
 __all__ = ["NodeActions"]
 
@@ -63,3 +68,14 @@ class NodeActions(Branches):
         `checkpoint` replaces the text of the kubelet's checkpoint file, and an empty string deletes the file.
         """
         self.do(e.KubeletStopped(node_name(self.state, node), reboot, checkpoint=checkpoint))
+
+    def last_restart(self, resource: str = "", node: str = "") -> "Diagram":
+        """Draw a kubelet's latest restart. Raises ValueError if there hasn't been one.
+
+        You can leave out `resource` if the node had only one kind of device.
+        """
+        from kubedev.views.diagrams.restart import read_restart
+        from kubedev.views.diagrams.restart_timeline import draw_restart
+
+        history = self.history.fork(self.position)
+        return draw_restart(read_restart(history, node_name(self.state, node), resource))

@@ -1,0 +1,77 @@
+"""Draw what the kernel does to a container that wants more than its limits."""
+
+from kubedev.kubelet.cgroups.limit_enforcement import PERIOD, LimitsRun, Wants, against_limits
+from kubedev.views.drawing import Box, Canvas, Diagram, Table
+
+__all__ = ["draw_limits"]
+
+_WANTS = Wants(work=1200, threads=4, step=64, peak=512, periods=12)
+
+
+def draw_limits(cpu: str, memory: str) -> Diagram:
+    """Draw one container against a CPU limit, and another against a memory limit."""
+    run = against_limits(_WANTS, cpu, memory)
+    canvas = Canvas(height=290)
+    _draw_cpu(canvas, _frame(canvas, 0, "CPUs in use", _WANTS.threads), run)
+    _draw_memory(canvas, _frame(canvas, 534, "Memory in use (MiB)", _WANTS.peak), run)
+    slower = f"takes {run.done / run.free:g} times as long" if run.done > run.free else "runs at full speed"
+    fate = "keeps running" if run.killed is None else "is killed"
+    rows = tuple(
+        (f"{(n + 1) * PERIOD} ms", f"{ran / PERIOD:g}", f"{used} MiB")
+        for n, (ran, used) in enumerate(zip(run.ran, run.memory, strict=True))
+    )
+    return Diagram(
+        canvas,
+        f"The CPU-hungry container {slower}, and the memory-hungry one {fate}",
+        f"One container has enough work to keep {_WANTS.threads} CPUs busy for {run.free} ms. "
+        f"The other one grows until it uses {_WANTS.peak} MiB.",
+        tables=[Table("Usage", ("Time", "CPUs", "Memory"), rows)],
+    )
+
+
+def _frame(canvas: Canvas, x: float, label: str, top: int) -> Box:
+    canvas.panel(x, 0, 518, 290, label)
+    chart = Box(x + 56, 70, 432, 180)
+    for share in (0, 0.5, 1):
+        y = chart.bottom - chart.height * share
+        canvas.line((chart.x, y), (chart.right, y), color="line", width=1)
+        canvas.text(chart.x - 8, y, f"{top * share:g}", size=13, color="muted", anchor="end")
+        time = f"{_WANTS.periods * PERIOD * share / 1000:g} s"
+        canvas.text(
+            chart.x + chart.width * share, chart.bottom + 18, time, size=13, color="muted", anchor="middle"
+        )
+    return chart
+
+
+def _draw_bar(canvas: Canvas, chart: Box, period: int, share: float, color: str) -> None:
+    step, height = chart.width / _WANTS.periods, chart.height * share
+    canvas.rect(chart.x + step * period + 2, chart.bottom - height, step - 4, height, fill=color, radius=2)
+
+
+def _draw_limit(canvas: Canvas, chart: Box, share: float, label: str) -> None:
+    y = chart.bottom - chart.height * share
+    canvas.line((chart.x, y), (chart.right, y), color="ink", width=2.4)
+    canvas.text(chart.right, y - 13, label, bold=True, anchor="end")
+
+
+def _draw_cpu(canvas: Canvas, chart: Box, run: LimitsRun) -> None:
+    for period, (ran, wanted) in enumerate(zip(run.ran, run.wanted, strict=True)):
+        _draw_bar(canvas, chart, period, wanted / run.most, "unhealthy-flow")
+        _draw_bar(canvas, chart, period, ran / run.most, "accent")
+    canvas.legend(chart.x + 170, 24, [("accent", "running"), ("unhealthy-flow", "throttled")])
+    if run.quota:
+        _draw_limit(canvas, chart, run.quota / run.most, f"limit: {run.cpu_words}")
+
+
+def _draw_memory(canvas: Canvas, chart: Box, run: LimitsRun) -> None:
+    for period, used in enumerate(run.memory):
+        if period != run.killed:
+            _draw_bar(canvas, chart, period, used / _WANTS.peak, "accent")
+    if run.memory_limit:
+        share = run.memory_limit / _WANTS.peak
+        _draw_limit(canvas, chart, share, f"limit: {run.memory_words}")
+        if run.killed is not None:
+            x = chart.x + chart.width / _WANTS.periods * (run.killed + 0.5)
+            y = chart.bottom - chart.height * share
+            canvas.verdict(x, y, good=False)
+            canvas.text(x - 12, y + 24, "OOMKilled", color="unhealthy", bold=True)

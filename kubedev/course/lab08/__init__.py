@@ -1,0 +1,239 @@
+"""Lab 08: what the kubelet remembers after a restart, and why GPU pods fail after a reboot."""
+
+from kubedev.course.lab08.clusters import NODE, corrupt, start_cluster
+from kubedev.course.lab08.exercises import after_the_reboot, restore_allocations_exercise
+from kubedev.course.pod_manifest import GPU, pod_manifest
+from kubedev.lab import Choice, Lesson, Options, Question, Step, Toggle
+from kubedev.views.diagrams.node_devices import NodeDevices, draw_node_devices
+from kubedev.views.diagrams.restart import read_restart
+from kubedev.views.diagrams.restart_timeline import draw_restart
+from kubedev.views.drawing import Diagram
+
+__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+
+lesson = Lesson("08")
+tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+lesson.add_exercise("restore_allocations")(restore_allocations_exercise)
+lesson.add_scenario("after-the-reboot")(after_the_reboot)
+
+INFERENCE_SPEC = """\
+# The spec of inference
+initContainers:
+  - name: download
+    resources:
+      limits:
+        nvidia.com/gpu: 1
+containers:
+  - name: server
+    resources:
+      limits:
+        nvidia.com/gpu: 1
+"""
+
+
+def cover() -> Diagram:
+    """Return the timeline of a kubelet restart."""
+    with start_cluster(web=True) as cluster:
+        cluster.restart_kubelet()
+        restart = read_restart(cluster.history, NODE)
+    title = "A checkpoint file tells a restarted kubelet which pod holds which GPU"
+    caption = "The kubelet writes a checkpoint as it allocates devices, and reads it back when it starts."
+    return draw_restart(restart, title=title, caption=caption, masked=True)
+
+
+@lesson.add_question("allocatable-after-a-restart")
+def allocatable_after_a_restart() -> Question:
+    """Ask whether the new kubelet believes the device list in its checkpoint."""
+    with start_cluster() as cluster:
+        before = NodeDevices.of(cluster.state, NODE, GPU)
+        cluster.restart_kubelet()
+        restart = read_restart(cluster.history, NODE)
+    return Question(
+        "How many GPUs does the new kubelet report as allocatable?",
+        context=(
+            "The kubelet restarts and reads its checkpoint, which lists all four of these GPUs. "
+            "The plugin hasn't registered with the new kubelet yet."
+        ),
+        data=draw_node_devices(
+            before, "Before the restart, trainer uses two of four healthy GPUs", counts=False
+        ),
+        choices=[
+            Choice(0, "None"),
+            Choice(
+                2, "2 GPUs", "The kubelet knows that `trainer` holds two GPUs, but not whether any GPU works."
+            ),
+            Choice(4, "4 GPUs", "The file lists four GPUs, but that list could be out of date."),
+        ],
+        answer=restart.restored.allocatable,
+        explanation=(
+            "**The kubelet doesn't trust its old device list.** A GPU could have failed or been removed in the "
+            "meantime, so allocatable is 0 until the plugin sends a new list."
+        ),
+    )
+
+
+@lesson.add_tour()
+def restart_tour() -> list[Step]:
+    """Walk through a kubelet restart that does no harm."""
+    with start_cluster(web=True) as cluster:
+        cluster.restart_kubelet()
+        restart = read_restart(cluster.history, NODE)
+    steps = [
+        (
+            "Before",
+            "The kubelet keeps a copy of its records on disk",
+            "In memory, it has a set of healthy GPUs and a set of allocated GPUs. It writes both to the checkpoint.",
+        ),
+        (
+            "Down",
+            "The kubelet stops, but the containers keep running",
+            "The containers belong to the container runtime. The node's status keeps its old numbers for now.",
+        ),
+        (
+            "Restore",
+            "The new kubelet restores the allocations, but not the healthy devices",
+            "It knows that `trainer` holds d0 and d1. It also remembers the resource's name, with no healthy devices.",
+        ),
+        (
+            "Admit",
+            "The kubelet decides again whether each pod may run here",
+            "It sees that the container in `trainer` is already running, so it doesn't check that container's GPUs.",
+        ),
+        (
+            "Register",
+            "The plugin registers again, and the GPUs are back",
+            "The plugin notices the new kubelet and sends its list. `trainer` was never interrupted.",
+        ),
+    ]
+    return [
+        Step(label, draw_restart(restart, stages=n, title=title, caption=caption))
+        for n, (label, title, caption) in enumerate(steps, 1)
+    ]
+
+
+@lesson.add_question("plugin-returns")
+def plugin_returns() -> Question:
+    """Ask whether a rejected pod recovers once its devices are healthy again."""
+    with start_cluster(web=True) as cluster:
+        cluster.restart_kubelet(reboot=True)
+        pods = cluster.kubectl("get pods")
+        cluster.advance(20)
+        cluster.start_plugin(GPU, devices=4)
+        cluster.advance(600)
+        phase = cluster.pod("trainer").phase
+    return Question(
+        "What is the state of `trainer` ten minutes later?",
+        context=(
+            "The plugin starts 20 seconds after the reboot and reports four healthy GPUs. "
+            "`trainer` has the default `restartPolicy: Always`."
+        ),
+        data=pods,
+        choices=[
+            Choice(
+                "Running",
+                "It's running again",
+                "`restartPolicy` restarts the containers of an admitted pod. It doesn't repeat admission.",
+            ),
+            Choice(
+                "Pending",
+                "It's waiting to be scheduled again",
+                "A pod is only scheduled once, and this one is already assigned to gpu-node-1.",
+            ),
+            Choice("Failed", "It still shows the error"),
+        ],
+        answer=phase,
+        explanation=(
+            "**A rejection is final.** The kubelet sets the pod's phase to `Failed`, and a `Failed` pod never runs "
+            "again. Someone has to create a new pod."
+        ),
+    )
+
+
+@lesson.add_question("finished-init-container")
+def finished_init_container() -> Question:
+    """Ask which running pods survive a kubelet restart."""
+    with start_cluster(inference=True) as cluster:
+        cluster.restart_kubelet()
+        running = tuple(name for name in ("trainer", "inference") if cluster.pod(name).phase == "Running")
+    return Question(
+        "Which pods are running after the restart?",
+        context=(
+            "`trainer` and `inference` have both been running for hours. You restart only the kubelet. "
+            "The plugin registers again just after the kubelet has gone through its pods."
+        ),
+        data=INFERENCE_SPEC,
+        choices=[
+            Choice(
+                ("trainer", "inference"),
+                "Both",
+                "Both app containers are running, but the kubelet checks every container that requests a device.",
+            ),
+            Choice(("trainer",), "Only `trainer`"),
+            Choice(
+                (), "Neither", "The only container in `trainer` is running, so it skips the device checks."
+            ),
+        ],
+        answer=running,
+        explanation=(
+            "**`download` exited long ago, so it doesn't count as running.** The kubelet goes on to check its GPU, "
+            "finds no healthy devices, and rejects the whole pod. It then stops `server`, which was working fine."
+        ),
+    )
+
+
+@lesson.add_explorer(
+    "restart",
+    reboot=Options("Restart", {"the kubelet": False, "the whole node": True}, value=False),
+    init_container=Toggle("Include the inference pod", value=True),
+    plugin_returns=Toggle("The plugin comes back", value=True),
+    checkpoint=Options("Checkpoint file", ["intact", "corrupted", "missing"], value="intact", more=True),
+)
+def restart_explorer(reboot: bool, init_container: bool, plugin_returns: bool, checkpoint: str) -> Diagram:
+    """Restart a kubelet or its node, and draw what happens."""
+    with start_cluster(web=True, inference=init_container) as cluster:
+        text = {"intact": None, "corrupted": corrupt(cluster.checkpoint()), "missing": ""}[checkpoint]
+        if not (plugin_returns or reboot):
+            cluster.kill_plugin(GPU)
+        cluster.restart_kubelet(reboot=reboot, checkpoint=text)
+        if plugin_returns and reboot:
+            cluster.advance(20)
+            cluster.start_plugin(GPU, devices=4)
+        return cluster.last_restart()
+
+
+@lesson.add_question("corrupted-checkpoint")
+def corrupted_checkpoint() -> Question:
+    """Ask what a kubelet does with a checkpoint whose checksum is wrong."""
+    with start_cluster() as cluster:
+        before = NodeDevices.of(cluster.state, NODE, GPU)
+        held = set(cluster.devices_of("trainer"))
+        cluster.restart_kubelet(checkpoint=corrupt(cluster.checkpoint()))
+        cluster.apply(pod_manifest("notebook", {GPU: 2}))
+        shared = bool(held & set(cluster.devices_of("notebook")))
+        outcome = cluster.pod("trainer").phase, cluster.pod("notebook").phase, shared
+    return Question(
+        "What can happen to the two pods?",
+        context=(
+            "One character in the checkpoint gets corrupted. The kubelet restarts, and the plugin registers again. "
+            "Then you create the pod `notebook`, which requests two GPUs."
+        ),
+        data=draw_node_devices(before, "Before the restart, trainer uses d0 and d1", counts=False),
+        choices=[
+            Choice(
+                ("Failed", "Running", False),
+                "The kubelet stops `trainer`",
+                "Its container is running, so the kubelet admits it without looking at its GPUs.",
+            ),
+            Choice(
+                ("Running", "Running", False),
+                "Both run, always on different GPUs",
+                "Only the checkpoint told the kubelet which GPUs `trainer` has.",
+            ),
+            Choice(("Running", "Running", True), "Both run, possibly on the same GPUs"),
+        ],
+        answer=outcome,
+        explanation=(
+            "**The kubelet logs the problem and starts with no allocations.** It considers all four GPUs free, "
+            "and in this simulation it gives d0 and d1 to `notebook` while `trainer` is still using them."
+        ),
+    )

@@ -1,0 +1,260 @@
+"""Lab 08's exercises: restore allocations from a checkpoint, and repair a node after a reboot."""
+
+from random import Random
+from typing import Any
+
+from kubedev.cluster.events import KubeletStopped
+from kubedev.cluster.step import step
+from kubedev.core import device_manager
+from kubedev.core.checkpoint import CheckpointData, PodDevicesEntry, marshal_checkpoint
+from kubedev.course.lab08.clusters import NODE, inference_manifest, start_cluster
+from kubedev.course.pod_manifest import GPU, pod_manifest
+from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
+
+__all__ = ["after_the_reboot", "restore_allocations", "restore_allocations_exercise"]
+
+NIC = "example.com/nic"
+Entries = list[dict[str, Any]]
+Registered = dict[str, list[str]]
+Restored = tuple[dict[str, set[str]], dict[str, set[str]]]
+
+
+def restore_allocations(entries: Entries, registered: Registered) -> Restored:
+    """Return (allocated, healthy) for a kubelet that has just read its checkpoint."""
+    allocated: dict[str, set[str]] = {}
+    for entry in entries:
+        devices = allocated.setdefault(entry["ResourceName"], set())
+        for ids in entry["DeviceIDs"].values():
+            devices.update(ids)
+
+    # Keep each resource's name, but wait for its plugin to say which devices work.
+    healthy: dict[str, set[str]] = {resource: set() for resource in registered}
+    return allocated, healthy
+
+
+def _ask_kubelet(entries: Entries, registered: Registered) -> Restored:
+    """Write the case as a real checkpoint file, and start a device manager from it."""
+    records = tuple(
+        PodDevicesEntry(
+            entry["PodUID"],
+            "main",
+            entry["ResourceName"],
+            {int(node): tuple(ids) for node, ids in entry["DeviceIDs"].items()},
+            b"",
+        )
+        for entry in entries
+    )
+    text = marshal_checkpoint(CheckpointData(records, {name: tuple(ids) for name, ids in registered.items()}))
+    state = device_manager.restart(text, now=0)
+    return (
+        {resource: set(ids) for resource, ids in state.allocated_devices.items()},
+        {resource: set(ids) for resource, ids in state.healthy_devices.items()},
+    )
+
+
+def _entry(pod: str, ids: dict[str, list[str]], resource: str = GPU) -> dict[str, object]:
+    return {"PodUID": pod, "ResourceName": resource, "DeviceIDs": ids}
+
+
+def _random_case(random: Random) -> dict[str, object]:
+    entries, registered = [], {}
+    for resource, prefix in [(GPU, "d"), (NIC, "nic")][: random.randint(1, 2)]:
+        count = random.choice([2, 4, 6])
+        registered[resource] = [f"{prefix}{n}" for n in range(count)]
+        owners = [random.choice(["trainer", "inference", "", ""]) for _ in range(count)]
+        for pod in sorted(set(owners) - {""}):
+            ids: dict[str, list[str]] = {}
+            for n in (n for n, owner in enumerate(owners) if owner == pod):
+                ids.setdefault(str(2 * n // count), []).append(f"{prefix}{n}")
+            entries.append(_entry(pod, ids, resource))
+    return {"entries": entries, "registered": registered}
+
+
+def _trusts_the_file(entries: Entries, registered: Registered) -> Restored:
+    return restore_allocations(entries, registered)[0], {name: set(ids) for name, ids in registered.items()}
+
+
+def _keeps_the_last_entry(entries: Entries, registered: Registered) -> Restored:
+    return restore_allocations(list({entry["ResourceName"]: entry for entry in entries}.values()), registered)
+
+
+def _reads_one_numa_node(entries: Entries, registered: Registered) -> Restored:
+    cut = [{**entry, "DeviceIDs": dict(list(entry["DeviceIDs"].items())[:1])} for entry in entries]
+    return restore_allocations(cut, registered)
+
+
+def _judge(case: Any, actual: Any) -> str | None:
+    """Accept any collection of IDs, and an empty entry in `allocated` for a resource that no pod holds."""
+    if not (
+        isinstance(actual, tuple | list) and len(actual) == 2 and all(isinstance(one, dict) for one in actual)
+    ):
+        return "Return two dicts, as in `return allocated, healthy`."
+    for name, expected, given in zip(("allocated", "healthy"), _ask_kubelet(**case), actual, strict=True):
+        for resource, ids in given.items():
+            if not isinstance(ids, set | frozenset | list | tuple) or not all(
+                isinstance(i, str) for i in ids
+            ):
+                return f"The value for `{resource}` in `{name}` should be a set of device IDs."
+        unused = set(case["registered"]) - set(expected)
+        if {key: set(ids) for key, ids in given.items() if ids or key not in unused} != expected:
+            return f"Your `{name}` differs from the kubelet's."
+    return None
+
+
+def restore_allocations_exercise() -> Exercise:
+    """Have the reader rebuild the kubelet's two sets of devices from a checkpoint."""
+    registered = {GPU: ["d0", "d1"]}
+    return Exercise(
+        solution=restore_allocations,
+        reference=_ask_kubelet,
+        random_case=_random_case,
+        examples=[
+            {"entries": entries, "registered": registered}
+            for entries in (
+                [],
+                [_entry("trainer", {"0": ["d0"]})],
+                [_entry("inference", {"1": ["d2"]})],  # d2 was unhealthy, but it is still allocated.
+                [_entry("trainer", {"0": ["d0"], "1": ["d1"]})],
+                [_entry("trainer", {"0": ["d0"]}), _entry("inference", {"1": ["d1"]})],
+            )
+        ],
+        judge=_judge,
+        size=lambda case: (not case["entries"], len(str(case))),
+        hints=[
+            "Each entry's `\"DeviceIDs\"` is a dict of lists. Add all of their IDs to the resource's set.",
+            "What did the kubelet know about healthy devices in step 3 of the tour?",
+            "`healthy` needs a key for every resource in `registered`, and each value is an empty set.",
+        ],
+        mistakes=[
+            Mistake(
+                _trusts_the_file,
+                "A GPU could have failed while the kubelet was down. Can it trust the old list?",
+            ),
+            Mistake(
+                _keeps_the_last_entry,
+                "Several pods can hold the same resource. Does one entry overwrite another?",
+            ),
+            Mistake(
+                _reads_one_numa_node, 'A container can have devices under several keys of `"DeviceIDs"`.'
+            ),
+            Mistake(
+                lambda entries, registered: (restore_allocations(entries, registered)[0], {}),
+                "The kubelet doesn't trust the IDs in `registered`, but it does remember the resource names.",
+            ),
+        ],
+    )
+
+
+def _start() -> Cluster:
+    cluster = start_cluster(inference=True, name="broken")
+    cluster.restart_kubelet(reboot=True)
+    cluster.advance(3600)
+    return cluster
+
+
+def _holds(cluster: Cluster, name: str, container: str, count: int) -> bool:
+    pod = cluster.pod(name)
+    held = cluster.state.kubelets[NODE].devices.pod_devices.get(pod.uid, {}).get(container, {})
+    return pod.phase == "Running" and GPU in held and len(held[GPU].devices) == count
+
+
+def _survive_a_restart(cluster: Cluster) -> bool:
+    """Restart the kubelet in a copy of the state, which leaves the reader's cluster alone."""
+    records = step(cluster.state, KubeletStopped(NODE, False)).kubelets[NODE].pods
+    uids = [cluster.pod(name).uid for name in ("trainer", "inference")]
+    return all(uid in records and records[uid].phase == "Running" for uid in uids)
+
+
+def after_the_reboot() -> Scenario:
+    """Have the reader replace the failed pods, and remove the cause of the next failure."""
+
+    def solution(broken: Cluster) -> None:
+        # The plugin didn't come back after the reboot, so the node reports no GPUs.
+        broken.start_plugin("nvidia.com/gpu", devices=4)
+
+        # A Failed pod never runs again, and applying the same manifest doesn't replace it.
+        broken.kubectl("delete pod trainer inference")
+
+        trainer = """
+        apiVersion: v1
+        kind: Pod
+        metadata:
+          name: trainer
+        spec:
+          containers:
+            - name: main
+              image: example.com/trainer:1
+              resources:
+                limits:
+                  nvidia.com/gpu: 2
+        """
+        broken.kubectl("apply -f -", stdin=trainer)
+
+        # download doesn't need a GPU. Without one, it can't fail admission after it has exited.
+        inference = """
+        apiVersion: v1
+        kind: Pod
+        metadata:
+          name: inference
+        spec:
+          initContainers:
+            - name: download
+              image: example.com/download:1
+          containers:
+            - name: server
+              image: example.com/inference:1
+              resources:
+                limits:
+                  nvidia.com/gpu: 1
+        """
+        broken.kubectl("apply -f -", stdin=inference)
+
+    def recreate(broken: Cluster, *, plugin: bool = True, init_gpus: int = 1, server_gpus: int = 1) -> None:
+        if plugin:
+            broken.start_plugin(GPU, devices=4)
+        broken.kubectl("delete pod trainer inference")
+        broken.apply(pod_manifest("trainer", {GPU: 2}))
+        broken.apply(inference_manifest(init_gpus=init_gpus, server_gpus=server_gpus))
+
+    return Scenario(
+        start=_start,
+        goals=[
+            Goal(
+                "The node reports four allocatable GPUs.",
+                lambda cluster: cluster.node(NODE).allocatable[GPU].value() == 4,
+                "Run `broken.last_restart()`. Did the plugin ever come back?",
+            ),
+            Goal(
+                "`trainer` is running with two GPUs.",
+                lambda cluster: _holds(cluster, "trainer", "main", 2),
+                "Does a `Failed` pod ever run again? What does `kubectl apply` do if the pod already exists?",
+            ),
+            Goal(
+                "`inference` is running, `server` has one GPU, and `download` is still an init container.",
+                lambda cluster: (
+                    _holds(cluster, "inference", "server", 1)
+                    and any(
+                        init.name == "download" and not init.restartable
+                        for init in cluster.pod("inference").init_containers
+                    )
+                ),
+                "Delete the failed pod, and then apply its manifest again.",
+            ),
+            Goal(
+                "Both pods would survive a kubelet restart.",
+                _survive_a_restart,
+                "Which container requests a GPU but won't be running when the kubelet restarts?",
+            ),
+        ],
+        hints=[
+            "Start the plugin, delete both pods, and then apply their manifests again.",
+            "`download` only copies files, so you can remove its `resources`.",
+        ],
+        solution=solution,
+        mistakes=[
+            lambda broken: broken.start_plugin(GPU, devices=4),
+            recreate,
+            lambda broken: recreate(broken, plugin=False, init_gpus=0),
+            lambda broken: recreate(broken, init_gpus=0, server_gpus=0),
+        ],
+    )

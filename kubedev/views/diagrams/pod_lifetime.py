@@ -1,0 +1,288 @@
+"""Draw what a pod's containers request in each phase of its life, and the effective request that results."""
+
+import math
+from dataclasses import dataclass
+from typing import Any
+
+import networkx as nx
+
+from kubedev.api.defaults import default_pod
+from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY
+from kubedev.api.objects import Pod, ResourceList
+from kubedev.api.requests import Role, pod_arithmetic
+from kubedev.views.drawing import WIDTH, Box, Canvas, Color, Diagram, Table, text_width
+
+__all__ = ["Lifetime", "Phase", "Share", "draw_pod_lifetime", "read_lifetime"]
+
+INIT, SIDECAR, APP, OVERHEAD = "init container", "sidecar", "app container", "overhead"
+MAX_CONTAINERS = 8
+"""A pod with more containers is drawn as a summary."""
+
+_KINDS = {Role.INIT: INIT, Role.SIDECAR: SIDECAR, Role.CONTAINER: APP}
+_COLORS: dict[str, Color] = {INIT: "reusable", SIDECAR: "preferred", APP: "accent", OVERHEAD: "muted"}
+_ROW, _CHART_HEIGHT = 23, 190
+
+
+@dataclass(frozen=True)
+class Share:
+    """The request of one container, or the pod's overhead, in the lifetime's unit."""
+
+    name: str
+    kind: str
+    amount: float
+
+
+@dataclass(frozen=True)
+class Phase:
+    """A period in which the same containers are running."""
+
+    label: str
+    shares: tuple[Share, ...]
+
+    @property
+    def total(self) -> float:
+        """The sum of the requests during this phase."""
+        return round(sum(share.amount for share in self.shares), 9)
+
+
+@dataclass(frozen=True)
+class Lifetime:
+    """A pod's requests for one resource: a phase per init container or sidecar, and then the app's phase."""
+
+    pod: str
+    resource: str
+    unit: str
+    phases: tuple[Phase, ...]
+    request: float
+
+    @property
+    def shares(self) -> list[Share]:
+        """Every container in the order in which it starts, after the overhead if there is one."""
+        return list(dict.fromkeys(share for phase in self.phases for share in phase.shares))
+
+    @property
+    def peak(self) -> Phase:
+        """The phase that sets the effective request. In a tie, it is the latest one."""
+        return max(reversed(self.phases), key=lambda phase: phase.total)
+
+    def words(self, amount: float) -> str:
+        """Return an amount with its unit, such as `2 CPUs`."""
+        unit = self.unit.removesuffix("s") if amount == 1 else self.unit
+        return f"{_number(amount)} {unit}"
+
+    def graph(self) -> "nx.DiGraph[Any]":
+        """Link each container to the phases that it runs in, and the peak phase to the effective request."""
+        graph: nx.DiGraph[Any] = nx.DiGraph()
+        for phase in self.phases:
+            label = f"{phase.label}: {_number(phase.total)}"
+            graph.add_node(phase.label, kind="phase", label=label, amount=phase.total, layer=1)
+            for share in phase.shares:
+                kind = "overhead" if share.kind == OVERHEAD else "container"
+                label = f"{share.name}: {_number(share.amount)}"
+                graph.add_node(share.name, kind=kind, label=label, amount=share.amount, layer=0)
+                graph.add_edge(share.name, phase.label)
+        label = f"Effective request: {_number(self.request)}"
+        graph.add_node("effective request", kind="pod", label=label, amount=self.request, layer=2)
+        graph.add_edge(self.peak.label, "effective request")
+        return graph
+
+
+def _number(amount: float) -> str:
+    return f"{amount:.3f}".rstrip("0").rstrip(".")
+
+
+def _unit(resource: str, request: float) -> tuple[str, int]:
+    if resource in (MEMORY, EPHEMERAL_STORAGE) or resource.startswith("hugepages-"):
+        units = [("bytes", 1), ("KiB", 2**10), ("MiB", 2**20), ("GiB", 2**30)]
+        return [unit for unit in units if unit[1] <= max(request, 1)][-1]
+    return "CPUs" if resource == CPU else "GPUs" if resource.endswith("/gpu") else "devices", 1
+
+
+def read_lifetime(pod: Pod, resource: str = CPU) -> Lifetime:
+    """Split a pod's request into phases. Raises ValueError if the pod requests other resources but not this one."""
+    arithmetic = pod_arithmetic(default_pod(pod))
+    if resource != CPU and resource not in arithmetic.total:
+        known = ", ".join(arithmetic.total) or "nothing"
+        raise ValueError(f"pod {pod.name} doesn't request {resource!r} (it requests {known})")
+
+    def amount(requests: ResourceList, size: int = 1) -> float:
+        return requests[resource].rounded_up(-3) / 1000 / size if resource in requests else 0
+
+    unit, size = _unit(resource, amount(arithmetic.total))
+    overhead = amount(arithmetic.overhead, size)
+    lasting = [Share("pod overhead", OVERHEAD, overhead)] if overhead else []
+    phases, apps = [], []
+    for step in arithmetic.steps:
+        share = Share(step.container, _KINDS[step.role], amount(step.requests, size))
+        if step.role is Role.CONTAINER:
+            apps.append(share)
+            continue
+        verb = "starts" if step.role is Role.SIDECAR else "runs"
+        phases.append(Phase(f"{share.name} {verb}", (*lasting, share)))
+        if step.role is Role.SIDECAR:
+            lasting.append(share)
+    phases.append(Phase("The app runs", (*lasting, *apps)))
+    return Lifetime(pod.name, resource, unit, tuple(phases), amount(arithmetic.total, size))
+
+
+def _summarize(life: Lifetime) -> Lifetime:
+    """Keep only the largest startup phase and the app's phase, with one block per kind of container."""
+
+    def merged(phase: Phase) -> Phase:
+        shares = []
+        for kind in (OVERHEAD, SIDECAR, INIT, APP):
+            if alike := [share for share in phase.shares if share.kind == kind]:
+                name = alike[0].name if len(alike) == 1 else f"{len(alike)} {kind}s"
+                shares.append(Share(name, kind, sum(share.amount for share in alike)))
+        return Phase(phase.label, tuple(shares))
+
+    kept = [*sorted(life.phases[:-1], key=lambda phase: phase.total)[-1:], life.phases[-1]]
+    return Lifetime(life.pod, life.resource, life.unit, tuple(map(merged, kept)), life.request)
+
+
+def _finding(life: Lifetime) -> tuple[str, str]:
+    request, running = life.words(life.request), life.phases[-1]
+    if not life.request:
+        return f"{life.pod} doesn't reserve any {life.unit}", "None of its containers has a request."
+    terms = [f"{_number(share.amount)} for {share.name}" for share in life.peak.shares if share.amount]
+    listed = " + ".join(terms)
+    if life.peak is running:
+        return f"The pod reserves {request}, its total while the app runs", f"That is {listed}."
+    return (
+        f"The pod reserves {request}, although it needs only {_number(running.total)} while the app runs",
+        f"The peak comes during startup: {listed}.",
+    )
+
+
+def draw_pod_lifetime(
+    pod: Pod,
+    resource: str = CPU,
+    *,
+    title: str = "",
+    caption: str = "",
+    width: float = WIDTH,
+    scale_to: float = 0,
+    rows: int = 0,
+) -> Diagram:
+    """Draw when each container runs, and stack up their requests below.
+
+    `scale_to` and `rows` are the least height of the axis and the least number of container rows. They keep the
+    layout the same across several diagrams.
+    """
+    full = read_lifetime(pod, resource)
+    containers = len(pod.containers) + len(pod.init_containers)
+    narrow = width < WIDTH
+    too_many = containers > MAX_CONTAINERS or (narrow and len(full.phases) > 3)
+    life = _summarize(full) if too_many else full
+
+    canvas = Canvas(width)
+    highest = max(life.request, scale_to) or 1
+    left = 12 + max(text_width(_number(tick), 13) for tick in _ticks(highest)) if narrow else 150
+    step = (width - left) / (len(life.phases) + (0.3 if narrow else 1))
+    edges = [left + step * n for n in range(len(life.phases))] + [width]
+    top = 44 + _ROW * max(rows, len(life.shares)) + 34
+    chart = Box(left, top, width - left, _CHART_HEIGHT)
+    for x in edges[:-1]:
+        canvas.line((x, 30), (x, chart.bottom), color="line", width=1, dashed=True)
+    _draw_phases(canvas, life, edges)
+    _draw_containers(canvas, life, edges)
+    _draw_stacks(canvas, life, edges, chart, highest)
+    if not narrow:
+        for y, name, note in ((56, "Containers", "in starting order"), (chart.cy, "Requests", life.unit)):
+            canvas.text(0, y, name, bold=True)
+            canvas.text(0, y + 19, note, size=13, color="muted")
+
+    finding, reason = _finding(life)
+    if too_many:
+        reason += (
+            f" This summary groups the {containers} containers and shows only the largest startup phase."
+        )
+    table_rows = tuple(
+        (phase.label, ", ".join(share.name for share in phase.shares), full.words(phase.total))
+        for phase in full.phases
+    )
+    table = Table(f"Requests for {resource}", ("Phase", "Counted", "Total"), table_rows)
+    return Diagram(canvas, title or finding, caption or reason, tables=[table], graph=full.graph())
+
+
+def _draw_phases(canvas: Canvas, life: Lifetime, edges: list[float]) -> None:
+    canvas.line((edges[0], 30), (edges[-1], 30), color="edge", width=1.6, arrow=True)
+    for phase, x, end in zip(life.phases, edges, edges[1:], strict=False):
+        canvas.circle(x, 30, 4.5, fill="ink")
+        canvas.text(x, 11, phase.label, size=13, bold=True, max_width=end - x - 8)
+
+
+def _draw_containers(canvas: Canvas, life: Lifetime, edges: list[float]) -> None:
+    for row, share in enumerate(life.shares):
+        during = [n for n, phase in enumerate(life.phases) if share in phase.shares]
+        x, end, y = edges[during[0]] + 1, edges[during[-1] + 1] - 1, 44 + _ROW * row
+        color = _COLORS[share.kind]
+        canvas.rect(x, y, end - x, _ROW - 4, fill=f"{color}-soft", stroke=color, radius=5)
+        name = canvas.text(x + 8, y + 9.5, share.name, size=13, bold=True, max_width=end - x - 14)
+        notes = {
+            INIT: ["init, exits", "init"],
+            SIDECAR: ["sidecar, keeps running", SIDECAR],
+            APP: [APP, "app"],
+            OVERHEAD: ["counts the whole time"],
+        }[share.kind]
+        room = end - name.right - 16
+        if note := next((note for note in notes if text_width(note, 13) <= room), ""):
+            canvas.text(end - 8, y + 9.5, note, size=13, color="muted", anchor="end")
+
+
+def _ticks(top: float) -> list[float]:
+    base = 10.0 ** math.floor(math.log10(top / 5))
+    step = next(base * factor for factor in (1, 2, 5, 10) if top / (base * factor) <= 5.5)
+    step = max(step, 1 if top >= 1 else 0.001)
+    return [step * n for n in range(int(top / step + 1e-9) + 1)]
+
+
+def _draw_stacks(canvas: Canvas, life: Lifetime, edges: list[float], chart: Box, top: float) -> None:
+    def level(amount: float) -> float:
+        return chart.bottom - chart.height * amount / top
+
+    line = level(life.request)
+    canvas.rect(chart.x, line, chart.width, chart.bottom - line, fill="panel")
+    for tick in _ticks(top):
+        canvas.line((chart.x - 4, level(tick)), (chart.x, level(tick)), color="edge", width=1)
+        canvas.text(chart.x - 9, level(tick), _number(tick), size=13, color="muted", anchor="end")
+    for phase, x, end in zip(life.phases, edges, edges[1:], strict=False):
+        middle, reached = (x + end) / 2, 0.0
+        for share in (share for share in phase.shares if share.amount):
+            y, height = level(reached + share.amount), chart.height * share.amount / top
+            reached += share.amount
+            label = f"{share.name}: {_number(share.amount)}"
+            with canvas.group(tooltip=label):
+                color, gap = _COLORS[share.kind], min(1, height / 4)
+                canvas.rect(
+                    x + 1.5,
+                    y + gap,
+                    end - x - 3,
+                    height - 2 * gap,
+                    fill=f"{color}-flow",
+                    stroke=color,
+                    radius=3,
+                )
+                if height >= 15:
+                    label = label if text_width(label, 13, bold=True) < end - x else _number(share.amount)
+                    canvas.text(middle, y + height / 2, label, size=13, bold=True, anchor="middle")
+        is_peak = phase is life.peak and life.request > 0
+        total = f"{_number(phase.total)} (peak)" if is_peak else _number(phase.total)
+        color = "ink" if is_peak else "muted"
+        canvas.text(middle, chart.bottom + 15, total, color=color, bold=is_peak, anchor="middle")
+    if chart.x > 100:  # There is a margin for row labels.
+        canvas.text(chart.x - 24, chart.bottom + 15, "Total", size=13, color="muted", anchor="end")
+
+    unused = life.request - life.phases[-1].total
+    note = f"{life.words(unused)} reserved but no longer needed"
+    if chart.height * unused / top >= 18:
+        note = note if text_width(note, 14, bold=True) < edges[-1] - edges[-2] - 8 else "still reserved"
+        middle, y = (edges[-2] + edges[-1]) / 2, level(life.request - unused / 2)
+        canvas.text(middle, y, note, color="unhealthy", bold=True, anchor="middle")
+        if y - line >= 26:
+            canvas.line((middle, y - 11), (middle, line + 3), color="unhealthy", arrow=True)
+            canvas.line((middle, y + 11), (middle, 2 * y - line - 2), color="unhealthy", arrow=True)
+    canvas.line((chart.x, chart.bottom), (chart.right, chart.bottom), color="edge", width=1.2)
+    canvas.line((chart.x, line), (chart.right, line), color="ink", width=3)
+    label = f"Effective request: {life.words(life.request)}"
+    canvas.text(chart.right, line - 14, label, size=15, bold=True, anchor="end")

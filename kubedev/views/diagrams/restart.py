@@ -1,0 +1,158 @@
+"""Read a kubelet's latest restart from a cluster's history. `restart_timeline` draws it."""
+
+from dataclasses import dataclass
+from typing import Any
+
+import networkx as nx
+
+from kubedev.cluster import events as e
+from kubedev.cluster.history import History
+from kubedev.cluster.state import ClusterState
+from kubedev.core.checkpoint import checkpoint_text
+from kubedev.kubelet.events import ListReceived
+
+__all__ = ["PodOutcome", "Restart", "Snapshot", "read_restart"]
+
+
+@dataclass(frozen=True)
+class Snapshot:
+    """What the kubelet knows about one resource at some moment, and what the node reports."""
+
+    healthy: tuple[str, ...]
+    allocated: tuple[str, ...]
+    allocatable: int
+    plugin_runs: bool
+
+
+@dataclass(frozen=True)
+class PodOutcome:
+    """A pod that was running before the restart.
+
+    `stopped` names its containers that request the resource and weren't running when the new kubelet started.
+    `error` is the kubelet's message if it rejected the pod, and `phase` is the pod's phase at the end.
+    """
+
+    name: str
+    devices: tuple[str, ...]
+    stopped: tuple[str, ...]
+    error: str
+    phase: str
+
+
+@dataclass(frozen=True)
+class Restart:
+    """One restart: before it, right after the checkpoint was read, and after the plugin's first list (or now)."""
+
+    node: str
+    resource: str
+    reboot: bool
+    checkpoint: str | None
+    read_error: str | None
+    before: Snapshot
+    restored: Snapshot
+    after: Snapshot
+    plugin_returned: bool
+    pods: tuple[PodOutcome, ...]
+
+    def graph(self) -> "nx.DiGraph[Any]":
+        """Link the checkpoint to the devices that it restores, and those to their pods and admission results."""
+        graph: nx.DiGraph[Any] = nx.DiGraph()
+        graph.add_node("checkpoint", kind="file", label="Checkpoint file", layer=0)
+        for device in self.restored.allocated:
+            graph.add_node(f"device/{device}", kind="device", label=device, mark="taken", layer=1)
+            graph.add_edge("checkpoint", f"device/{device}")
+        for pod in self.pods:
+            result = "rejected" if pod.error else "admitted"
+            graph.add_node(f"pod/{pod.name}", kind="pod", label=pod.name, layer=2)
+            graph.add_node(result, kind="cross" if pod.error else "check", label=result.title(), layer=3)
+            graph.add_edge(f"pod/{pod.name}", result)
+            for device in sorted(set(pod.devices) & set(self.restored.allocated)):
+                graph.add_edge(f"device/{device}", f"pod/{pod.name}")
+        return graph
+
+
+def _snapshot(state: ClusterState, node: str, resource: str) -> Snapshot:
+    kubelet = state.kubelets[node]
+
+    def ordered(ids: Any) -> tuple[str, ...]:
+        return tuple(sorted(ids.get(resource, ()), key=lambda device: (len(device), device)))
+
+    reported = kubelet.node.allocatable.get(resource)
+    plugins = [plugin for key, plugin in state.plugins.items() if key[0] == node and plugin.alive]
+    return Snapshot(
+        ordered(kubelet.devices.healthy_devices),
+        ordered(kubelet.devices.allocated_devices),
+        reported.value() if reported else 0,
+        any(plugin.name.partition("#")[0] == resource for plugin in plugins),
+    )
+
+
+def _outcomes(states: list[ClusterState], node: str, resource: str) -> tuple[PodOutcome, ...]:
+    before, restored, after = (state.kubelets[node] for state in states)
+    outcomes = []
+    for uid, record in before.pods.items():
+        again = restored.pods.get(uid)
+        if record.phase != "Running" or again is None or again.admission is None:
+            continue
+        held = before.devices.pod_devices.get(uid, {}).values()
+        devices = {device for one in held if resource in one for device in one[resource].devices}
+        stopped = [
+            container.name
+            for container in (*record.pod.init_containers, *record.pod.containers)
+            if resource in container.limits and container.name not in restored.devices.running.get(uid, ())
+        ]
+        phase = after.pods[uid].told[0] if uid in after.pods else "Deleted"
+        outcomes.append(
+            PodOutcome(
+                record.pod.name, tuple(sorted(devices)), tuple(stopped), again.admission.message, phase
+            )
+        )
+    return tuple(outcomes)
+
+
+def read_restart(history: History, node: str, resource: str = "") -> Restart:
+    """Return the latest restart of a node's kubelet.
+
+    Raises ValueError if it has never restarted, or if `resource` doesn't identify one of its device resources.
+    """
+    events = {n: history[n].event for n in range(history.first + 1, len(history))}
+    restarts = {
+        n: event for n, event in events.items() if isinstance(event, e.KubeletStopped) and event.node == node
+    }
+    if not restarts:
+        raise ValueError(f"the kubelet on {node} hasn't restarted yet; call restart_kubelet() first")
+    start = max(restarts)
+    before, restored = history[start - 1].state, history[start].state
+
+    known = sorted(before.kubelets[node].devices.healthy_devices)
+    if not resource and len(known) == 1:
+        resource = known[0]
+    if resource not in known:
+        raise ValueError(
+            f"name a resource that had a device plugin on {node} before the restart "
+            f"(choose from: {', '.join(known) or 'none'})"
+        )
+
+    end, returned = len(history) - 1, False
+    for n in range(start + 1, len(history)):
+        event, state = events[n], history[n].state
+        if isinstance(event, e.OnKubelet) and event.node == node and isinstance(event.event, ListReceived):
+            returned = returned or resource in state.kubelets[node].devices.all_devices
+        if returned and not state.pending:
+            end = n
+            break
+    after = history[end].state
+
+    manager = restored.kubelets[node].devices
+    return Restart(
+        node,
+        resource,
+        restarts[start].reboot,
+        checkpoint_text(manager),
+        manager.read_error,
+        _snapshot(before, node, resource),
+        _snapshot(restored, node, resource),
+        _snapshot(after, node, resource),
+        returned,
+        _outcomes([before, restored, after], node, resource),
+    )
