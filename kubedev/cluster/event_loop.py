@@ -26,7 +26,7 @@ class Loop(Generic[T]):
         self._handle = handle
         self._inbox: queue.SimpleQueue[T | _End] = queue.SimpleQueue()
         self._thread: threading.Thread | None = threading.Thread(target=self._run, name=name, daemon=True)
-        self._started = self._turning = False
+        self._started = self._turning = self._ended = False
 
     @property
     def threaded(self) -> bool:
@@ -56,7 +56,9 @@ class Loop(Generic[T]):
         try:
             while not self._inbox.empty():
                 item = self._inbox.get()
-                if not isinstance(item, _End):
+                if isinstance(item, _End):
+                    self._ended = True
+                elif not self._ended:
                     (handle or self._handle)(item)
         finally:
             self._turning = False

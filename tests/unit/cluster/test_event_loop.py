@@ -120,3 +120,13 @@ def count_calls(of: object, name: str) -> Callable[[], int]:
 
     setattr(of, name, counted)
     return lambda: len(calls)
+
+
+def test_a_closed_loop_without_a_thread_ignores_later_items(alone):
+    handled = []
+    loop = Loop(handled.append, "test")
+    loop.start()
+    loop.put("before")
+    loop.close()
+    loop.put("after")
+    assert handled == ["before"]
