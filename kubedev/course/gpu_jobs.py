@@ -1,0 +1,104 @@
+"""Describe GPU pods briefly, and put them on a cluster or straight in front of the scheduler (labs 10 and 11)."""
+
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from functools import lru_cache
+from typing import NamedTuple
+
+from kubedev.api.defaults import default_pod
+from kubedev.api.manifests import load
+from kubedev.api.objects import Pod
+from kubedev.api.quantity import Quantity
+from kubedev.api.requests import compute_pod_resource_request
+from kubedev.core.node_info import NodeInfo
+from kubedev.course.pod_manifest import GPU, pod_manifest
+from kubedev.lab import Cluster
+from kubedev.lab.run.apply_manifest import new_node
+from kubedev.scheduler.cache.snapshot import Snapshot
+from kubedev.scheduler.context import Context
+from kubedev.scheduler.cycle import Decision, schedule_one
+from kubedev.scheduler.framework import Framework
+from kubedev.scheduler.plugins.default_plugins import default_framework
+
+__all__ = ["Layout", "PodSketch", "count", "decide", "is_running", "make_node", "make_nodes", "start_cluster"]
+
+
+class PodSketch(NamedTuple):
+    """A pod that requests 4 GiB of memory for each CPU, which is the same ratio as the nodes have."""
+
+    name: str
+    gpus: int
+    cpus: int = 1
+    priority: int = 0
+
+    def manifest(self, node: str = "", priority_class: str = "") -> str:
+        """Return the pod's manifest."""
+        requests: dict[str, int | str] = {"cpu": self.cpus, "memory": f"{4 * self.cpus}Gi"}
+        pod = json.loads(
+            pod_manifest(self.name, requests | ({GPU: self.gpus} if self.gpus else {}), node=node)
+        )
+        if priority_class:
+            pod["spec"]["priorityClassName"] = priority_class
+        return json.dumps(pod)
+
+    def pod(self) -> Pod:
+        """Return the pod as the API server would store it."""
+        return replace(_load_pod(self.manifest()), uid=self.name, priority=self.priority)
+
+
+Layout = Sequence[Sequence[PodSketch]]
+"""The pods on each node, in the order in which they started."""
+
+
+@lru_cache(maxsize=512)
+def _load_pod(manifest: str) -> Pod:
+    return default_pod(load(manifest).pods[0])
+
+
+def make_node(pods: Iterable[PodSketch], gpus: int = 8, number: int = 1) -> NodeInfo:
+    """Return a node with 16 CPUs and 64 GiB, whose pods started one second apart."""
+    node = new_node(f"gpu-node-{number}")
+    amounts = {**node.allocatable, GPU: Quantity.parse(str(gpus))}
+    running = [replace(one.pod(), node_name=node.name, start_time=float(n)) for n, one in enumerate(pods)]
+    return NodeInfo.of(replace(node, capacity=amounts, allocatable=amounts), running)
+
+
+def make_nodes(layout: Layout) -> list[NodeInfo]:
+    """Return nodes with 8 GPUs each."""
+    return [make_node(pods, number=number) for number, pods in enumerate(layout, 1)]
+
+
+def decide(pod: PodSketch, nodes: Sequence[NodeInfo], framework: Framework | None = None) -> Decision:
+    """Run one scheduling cycle."""
+    return schedule_one(framework or default_framework(), pod.pod(), Snapshot.of(Context(tuple(nodes))))
+
+
+def start_cluster(layout: Layout, name: str = "cluster", classes: Mapping[int, str] | None = None) -> Cluster:
+    """Start nodes with 8 GPUs each and run the pods on them. `classes` maps priorities to PriorityClass names."""
+    cluster = Cluster(nodes=len(layout), name=name, transport="memory")
+    classes = classes or {}
+    for value, class_name in classes.items():
+        header = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass"}
+        cluster.apply(json.dumps({**header, "metadata": {"name": class_name}, "value": value}))
+    for node, pods in zip(tuple(cluster.state.store.nodes), layout, strict=True):
+        cluster.start_plugin(GPU, devices=8, node=node)
+        for pod in pods:
+            cluster.apply(pod.manifest(node, classes.get(pod.priority, "")))
+            cluster.advance(1)
+    return cluster
+
+
+def is_running(cluster: Cluster, sketch: PodSketch) -> bool:
+    """Return whether the pod is running and still has its GPUs."""
+    return any(
+        pod.name == sketch.name
+        and pod.phase == "Running"
+        and compute_pod_resource_request(pod).get(GPU) == sketch.gpus
+        for pod in cluster.state.store.pods.values()
+    )
+
+
+def count(number: int, noun: str) -> str:
+    """Return a number with its noun, such as `1 GPU` or `2 GPUs`."""
+    return f"{number} {noun}{'' if number == 1 else 's'}"

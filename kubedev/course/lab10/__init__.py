@@ -1,0 +1,214 @@
+"""Lab 10: how the scheduler chooses between nodes, and how to make it pack GPUs."""
+
+from collections.abc import Sequence
+
+from kubedev.core.node_info import NodeInfo
+from kubedev.course.gpu_jobs import PodSketch, count, decide, make_nodes, start_cluster
+from kubedev.course.lab10.exercises import gpu_score_exercise, packing_the_wrong_thing
+from kubedev.course.lab10.profiles import STRATEGIES, configuration, profile, with_plugin
+from kubedev.course.pod_manifest import GPU
+from kubedev.lab import Choice, Lesson, Options, Question, Step, Stepper
+from kubedev.scheduler.cycle import Decision
+from kubedev.views.diagrams.scheduling.cycle import Stage, draw_cycle, draw_nodes
+from kubedev.views.diagrams.scheduling.placement import draw_placement
+from kubedev.views.drawing import Diagram
+
+__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+
+lesson = Lesson("10")
+tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+lesson.add_exercise("gpu_score")(gpu_score_exercise)
+lesson.add_scenario("packing-the-wrong-thing")(packing_the_wrong_thing)
+
+TRAINER = PodSketch("trainer", 8, cpus=8)
+BUSY = (
+    (PodSketch("inference", 4, cpus=8),),
+    (PodSketch("fine-tune", 7, cpus=12),),
+    (),
+    (PodSketch("notebook", 2, cpus=4),),
+)
+
+
+def cover() -> Diagram:
+    """Return one whole scheduling cycle."""
+    return cycle(gpus=2, strategy="Default")
+
+
+def _sweep(pods: int, gpus: int) -> list[PodSketch]:
+    return [PodSketch(f"sweep-{n}", gpus, cpus=2) for n in range(pods)]
+
+
+def _place(pods: Sequence[PodSketch], strategy: str) -> list[NodeInfo]:
+    """Schedule the pods on three empty nodes, one after the other."""
+    nodes = make_nodes([(), (), ()])
+    for pod in pods:
+        decision = decide(pod, nodes, profile(strategy))
+        nodes = [node.add_pod(decision.pod) if node.name == decision.node_name else node for node in nodes]
+    return nodes
+
+
+@lesson.add_explorer(
+    "strategies",
+    strategy=Options("Scoring", list(STRATEGIES), value="MostAllocated by GPUs"),
+    pods=Stepper("Small pods", 1, 9, value=5),
+    gpus=Stepper("GPUs each", 1, 2, value=2),
+)
+def strategies(strategy: str, pods: int, gpus: int) -> Diagram:
+    """Schedule the small pods and then the trainer."""
+    nodes = _place([*_sweep(pods, gpus), TRAINER], strategy)
+    home = next((node.name for node in nodes for info in node.pods if info.pod.name == TRAINER.name), "")
+    if home:
+        caption = f"The scheduler placed {count(pods, 'small pod')} first, and {home} stayed empty."
+        return draw_placement(nodes, GPU, "trainer gets a whole node", caption, new={TRAINER.name})
+    free = [node.allocatable.get(GPU) - node.requested.get(GPU) for node in nodes]
+    title = f"{sum(free)} GPUs are free, but no node has more than {max(free)}"
+    caption = f"`trainer` needs {TRAINER.gpus} GPUs on one node. Each small square is one GPU."
+    return draw_placement(nodes, GPU, title, caption, waiting=TRAINER.pod())
+
+
+@lesson.add_explorer("fragmented")
+def fragmented() -> Diagram:
+    """Show the main cluster after the sweep has started."""
+    return strategies("Default", pods=5, gpus=2)
+
+
+def _result(decision: Decision) -> str:
+    if not decision.node_name:
+        return "No node passes the filters, so the pod stays Pending"
+    if decision.scores is None:
+        return f"Only {decision.node_name} passes the filters, so it gets the pod"
+    return f"{decision.node_name} has the highest total, so it gets the pod"
+
+
+@lesson.add_tour()
+def one_cycle() -> list[Step]:
+    """Follow one pod through a scheduling cycle."""
+    nodes = make_nodes(BUSY)
+    decision = decide(PodSketch("reranker", 2, cpus=2), nodes)
+    texts = {
+        Stage.START: (
+            "The scheduler takes one pod from its queue",
+            "This example has four nodes. `reranker` requests 2 GPUs, 2 CPUs and 8 GiB of memory.",
+        ),
+        Stage.FILTER: (
+            "Filters rule out the nodes that can't run the pod",
+            "gpu-node-2 has only one free GPU. The nodes that pass every filter are called **feasible**.",
+        ),
+        Stage.SCORE: (
+            "Score plugins award points to each feasible node",
+            "Here only NodeResourcesFit tells the nodes apart. It gives more points to a node with more room left.",
+        ),
+        Stage.BIND: (
+            _result(decision),
+            "The scheduler **binds** the pod, which records the node in the pod's spec.",
+        ),
+    }
+    return [
+        Step(stage.name.title(), draw_cycle(decision, nodes, GPU, title, caption, stage=stage))
+        for stage, (title, caption) in texts.items()
+    ]
+
+
+@lesson.add_explorer(
+    "cycle",
+    strategy=Options("Scoring", list(STRATEGIES), value="MostAllocated by GPUs"),
+    gpus=Stepper("GPUs for the pod", 1, 9, value=2),
+)
+def cycle(strategy: str, gpus: int) -> Diagram:
+    """Show one cycle with either strategy."""
+    nodes = make_nodes(BUSY)
+    decision = decide(PodSketch("reranker", gpus, cpus=2), nodes, profile(strategy))
+    caption = f"`reranker` requests {count(gpus, 'GPU')}, 2 CPUs and 8 GiB of memory."
+    return draw_cycle(decision, nodes, GPU, _result(decision), caption)
+
+
+def _best(decision: Decision) -> str:
+    best = decision.scores.best() if decision.scores else (decision.node_name,)
+    return best[0] if len(best) == 1 else "tie"
+
+
+@lesson.add_question("free-gpus-or-free-cpus")
+def free_gpus_or_free_cpus() -> Question:
+    """Ask whether the default scores look at GPUs."""
+    nodes = make_nodes([[PodSketch("data-prep", 0, cpus=8)], [PodSketch("inference", 7, cpus=2)]])
+    decision = decide(PodSketch("notebook", 1, cpus=2), nodes)
+    before = "gpu-node-1 has 8 free GPUs and 8 free CPUs, and gpu-node-2 has 1 free GPU and 14 free CPUs"
+    return Question(
+        "Which node does the default scheduler choose?",
+        context="`notebook` requests 1 GPU and 2 CPUs, and it fits on both nodes. Every pod here also requests "
+        "4 GiB of memory per CPU.",
+        data=draw_nodes(nodes, GPU, before),
+        choices=[
+            Choice(
+                "gpu-node-1",
+                "gpu-node-1",
+                "It has more free GPUs, but GPUs aren't in the list of scored resources.",
+            ),
+            Choice("gpu-node-2", "gpu-node-2"),
+            Choice(
+                "tie",
+                "They tie",
+                "Both are feasible, but they have different amounts of CPU and memory left.",
+            ),
+        ],
+        answer=_best(decision),
+        explanation="**The default scores ignore GPUs.** The filter makes sure that the node has enough of them, but "
+        "only CPU and memory count toward the score. Your sweep was spread out because of its CPU and memory requests.",
+        after=draw_cycle(decision, nodes, GPU, _result(decision)),
+    )
+
+
+@lesson.add_question("plugin-with-weight-one")
+def plugin_with_weight_one() -> Question:
+    """Ask whether a new score plugin overrides the built-in ones."""
+    nodes = make_nodes([[PodSketch("inference", 2, cpus=8)], []])
+    decision = decide(PodSketch("sweep-0", 2, cpus=2), nodes, with_plugin(1))
+    before = "gpu-node-1 has 2 GPUs and 8 CPUs requested, and gpu-node-2 is empty"
+    return Question(
+        "You add PackGPUs to the default scheduler with weight 1. Where does the pod go?",
+        context="`sweep-0` requests 2 GPUs and 2 CPUs. PackGPUs gives gpu-node-1 a score of 50 and gpu-node-2 a score "
+        "of 25. Every pod here also requests 4 GiB of memory per CPU.",
+        data=draw_nodes(nodes, GPU, before),
+        choices=[
+            Choice(
+                "gpu-node-1",
+                "gpu-node-1",
+                "PackGPUs prefers this node, but the built-in plugins still run too.",
+            ),
+            Choice("gpu-node-2", "gpu-node-2"),
+            Choice("tie", "They tie", "The two plugins pull in opposite directions, but not equally hard."),
+        ],
+        answer=_best(decision),
+        explanation="**A score plugin only adds to the total.** PackGPUs puts gpu-node-1 ahead by 25 points, but "
+        "NodeResourcesFit puts the empty node ahead by 50. A higher weight lets your plugin win.",
+        after=draw_cycle(decision, nodes, GPU, _result(decision)),
+    )
+
+
+@lesson.add_question("after-reconfiguring")
+def after_reconfiguring() -> Question:
+    """Ask whether a new configuration moves running pods."""
+    with start_cluster([(), (), ()]) as cluster:
+        for pod in (*_sweep(5, 2), TRAINER):
+            cluster.apply(pod.manifest())
+        cluster.apply(configuration(*STRATEGIES["MostAllocated by GPUs"]))
+        starts = "now" if cluster.pod(TRAINER.name).node_name else ""
+        cluster.advance(360)
+        starts = starts or ("later" if cluster.pod(TRAINER.name).node_name else "never")
+    return Question(
+        "What happens to trainer now that the scheduler uses MostAllocated?",
+        context="The sweep's five pods are still running.",
+        data=fragmented(),
+        choices=[
+            Choice("now", "It starts right away", "Scores only rank feasible nodes, and `trainer` has none."),
+            Choice(
+                "later",
+                "It starts after the scheduler has repacked the sweep",
+                "The scheduler doesn't repack.",
+            ),
+            Choice("never", "It stays Pending"),
+        ],
+        answer=starts,
+        explanation="**The scheduler places each pod once and never moves it.** A new configuration only affects pods "
+        "that don't have a node yet. `trainer` waits until the pods on one node finish or are deleted.",
+    )

@@ -1,0 +1,160 @@
+"""The check of the reader's score function, and the cluster that they fix."""
+
+from collections.abc import Callable, Mapping
+from random import Random
+
+from kubedev.course.gpu_jobs import PodSketch, decide, is_running, make_node, make_nodes, start_cluster
+from kubedev.course.lab10.profiles import configuration, gpu_score, profile
+from kubedev.course.pod_manifest import GPU
+from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
+from kubedev.views.drawing import Canvas, DeviceMark, Diagram, spread
+
+__all__ = ["gpu_score_exercise", "packing_the_wrong_thing"]
+
+
+def _ask_scheduler(request: int, requested: int, allocatable: int) -> int:
+    nodes = [make_node([PodSketch("existing", requested)], allocatable, number) for number in (1, 2)]
+    scores = decide(PodSketch("new", request), nodes, profile("MostAllocated by GPUs")).scores
+    assert scores is not None  # Both nodes are feasible.
+    return next(one.normalized[nodes[0].name] for one in scores.plugins if one.plugin == "NodeResourcesFit")
+
+
+def _case(request: int, requested: int, allocatable: int) -> dict[str, int]:
+    return {"request": request, "requested": requested, "allocatable": allocatable}
+
+
+def _random_case(random: Random) -> dict[str, int]:
+    allocatable = random.choice([2, 4, 8, 8, 16])
+    request = random.randint(0, min(allocatable, 4))
+    return _case(request, random.randint(0, allocatable - request), allocatable)
+
+
+def _draw_case(case: Mapping[str, int], _expected: object, _actual: object) -> Diagram:
+    canvas = Canvas(480, 130)
+    canvas.panel(0, 0, 480, 130, f"A node with {case['allocatable'] or 'no'} GPUs", icon="node")
+    for index, x in enumerate(spread(case["allocatable"], 14, 466, max_step=40)):
+        extra = index - case["requested"]
+        mark: DeviceMark = "other" if extra < 0 else "taken" if extra < case["request"] else "free"
+        canvas.device(x, 66, mark=mark, size=24)
+    canvas.legend(18, 108, [("other", "other pods"), ("taken", "this pod"), ("free", "free")])
+    return Diagram(
+        canvas,
+        "Other pods have {requested} of {allocatable} GPUs, and the pod requests {request}".format(**case),
+    )
+
+
+def gpu_score_exercise() -> Exercise:
+    """Have the reader write the MostAllocated score for GPUs."""
+    return Exercise(
+        solution=gpu_score,
+        reference=_ask_scheduler,
+        random_case=_random_case,
+        examples=[_case(2, 4, 8), _case(1, 0, 8), _case(0, 2, 4), _case(0, 0, 0), _case(1, 1, 2)],
+        count=40,
+        size=lambda case: (not case["request"], case["allocatable"], case["requested"], case["request"]),
+        hints=[
+            "How many of the node's GPUs would be requested once the pod is there?",
+            "Multiply by 100 before you divide, and use `//` to round down to a whole number.",
+            "Handle `request == 0` first. That also avoids dividing by zero on a node without GPUs.",
+        ],
+        mistakes=[
+            Mistake(
+                lambda request, requested, allocatable: request and (requested + request) * 100 / allocatable,
+                "A score must be an `int`. Which division operator rounds down?",
+            ),
+            Mistake(
+                lambda request, requested, allocatable: request and requested * 100 // allocatable,
+                "The score describes the node with the new pod on it. Where does `request` come in?",
+            ),
+            Mistake(
+                lambda request, requested, allocatable: (
+                    allocatable and (requested + request) * 100 // allocatable
+                ),
+                "What should a pod that requests no GPUs score?",
+            ),
+            Mistake(
+                lambda request, requested, allocatable: (
+                    request and (allocatable - requested - request) * 100 // allocatable
+                ),
+                "That is the share that stays free, which spreads pods. Which node should get the higher score?",
+            ),
+        ],
+        diagram=_draw_case,
+    )
+
+
+EXISTING = ((PodSketch("data-prep", 0, cpus=10),), (PodSketch("inference", 4, cpus=2),))
+NOTEBOOK, TRAINER = PodSketch("notebook", 1), PodSketch("trainer", 8, cpus=4)
+
+
+def _start_broken_cluster() -> Cluster:
+    cluster = start_cluster(EXISTING, "broken")
+    cluster.apply(configuration("MostAllocated", ("cpu", "memory")))
+    for pod in (NOTEBOOK, TRAINER):
+        cluster.apply(pod.manifest())
+    return cluster
+
+
+def _packs_gpus(cluster: Cluster) -> bool:
+    """Return whether the cluster's scheduler would now put the notebook next to the other GPU pod, without a tie."""
+    scores = decide(NOTEBOOK, make_nodes(EXISTING), cluster.state.scheduler.framework).scores
+    return scores is not None and scores.best() == ("gpu-node-2",)
+
+
+def packing_the_wrong_thing() -> Scenario:
+    """Have the reader repair a configuration that packs CPUs, and then undo the placement that it made."""
+
+    def solution(broken: Cluster) -> None:
+        # The configuration packed CPU and memory, so notebook followed data-prep.
+        broken.apply("""
+apiVersion: kubescheduler.config.k8s.io/v1
+kind: KubeSchedulerConfiguration
+profiles:
+  - pluginConfig:
+      - name: NodeResourcesFit
+        args:
+          scoringStrategy:
+            type: MostAllocated
+            resources:
+              - name: nvidia.com/gpu
+                weight: 1
+""")
+        # The scheduler never moves a running pod.
+        broken.kubectl("delete pod notebook")
+
+    def attempt(resources: tuple[str, ...], delete: str) -> Callable[[Cluster], object]:
+        return lambda broken: (
+            broken.apply(configuration("MostAllocated", resources)),
+            delete and broken.delete(delete),
+        )
+
+    return Scenario(
+        start=_start_broken_cluster,
+        goals=[
+            Goal(
+                "`data-prep` and `inference` are still running.",
+                lambda cluster: all(is_running(cluster, pod) for pods in EXISTING for pod in pods),
+                "To start over, run the cell that creates `broken` again.",
+            ),
+            Goal(
+                "Next time, the scheduler would put `notebook` on the same node as `inference`.",
+                _packs_gpus,
+                "Which resources does the configuration pack, and which node has more of those requested?",
+            ),
+            Goal(
+                "`trainer` is running with 8 GPUs.",
+                lambda cluster: is_running(cluster, TRAINER),
+                "Does a new configuration affect pods that are already running?",
+            ),
+        ],
+        hints=[
+            "If you list `nvidia.com/gpu` next to `cpu` and `memory` with the same weight, they outvote it.",
+            "Score only `nvidia.com/gpu`, or give it a much higher weight. Then delete `notebook`.",
+        ],
+        solution=solution,
+        mistakes=[
+            attempt((GPU,), ""),
+            attempt(("cpu", "memory", GPU), "notebook"),
+            attempt((GPU,), "inference"),
+        ],
+    )

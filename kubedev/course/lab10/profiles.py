@@ -1,0 +1,58 @@
+"""The scheduler configurations that the lab compares, and the score function that the reader writes."""
+
+import json
+from collections.abc import Sequence
+from functools import cache
+
+from kubedev.api.objects import Pod
+from kubedev.core.node_info import NodeInfo
+from kubedev.course.pod_manifest import GPU
+from kubedev.scheduler.configuration.custom_plugins import own_plugins
+from kubedev.scheduler.configuration.loading import load_configuration
+from kubedev.scheduler.framework import Framework
+from kubedev.views.diagrams.scheduling.placement import devices_of
+
+__all__ = ["STRATEGIES", "PackGPUs", "configuration", "gpu_score", "profile", "with_plugin"]
+
+STRATEGIES = {
+    "Default": ("LeastAllocated", ("cpu", "memory")),
+    "MostAllocated by GPUs": ("MostAllocated", (GPU,)),
+}
+
+
+def gpu_score(request: int, requested: int, allocatable: int) -> int:
+    """Return how full the node's GPUs would be with the pod, from 0 to 100."""
+    if request == 0:
+        return 0
+    return (requested + request) * 100 // allocatable
+
+
+class PackGPUs:
+    """The plugin that the reader builds, with a correct score function."""
+
+    def score(self, _state: None, pod: Pod, node_info: NodeInfo) -> int:
+        """Score one node."""
+        return gpu_score(devices_of(pod, GPU), node_info.requested.get(GPU), node_info.allocatable.get(GPU))
+
+
+def _document(settings: object) -> str:
+    header = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}
+    return json.dumps({**header, "profiles": [settings]})
+
+
+def configuration(strategy: str, resources: Sequence[str]) -> str:
+    """Return a KubeSchedulerConfiguration with this scoring strategy for NodeResourcesFit."""
+    scoring = {"type": strategy, "resources": [{"name": name, "weight": 1} for name in resources]}
+    return _document({"pluginConfig": [{"name": "NodeResourcesFit", "args": {"scoringStrategy": scoring}}]})
+
+
+@cache
+def profile(name: str) -> Framework:
+    """Return the scheduler profile for one of `STRATEGIES`."""
+    return load_configuration(configuration(*STRATEGIES[name])).profiles[0]
+
+
+def with_plugin(weight: int) -> Framework:
+    """Return the default profile plus PackGPUs."""
+    text = _document({"plugins": {"score": {"enabled": [{"name": "PackGPUs", "weight": weight}]}}})
+    return load_configuration(text, own_plugins(PackGPUs)).profiles[0]

@@ -1,0 +1,245 @@
+"""Lab 11: how the scheduler makes room for an urgent pod, and when it tries a waiting pod again."""
+
+from functools import cache
+
+from kubedev.cluster import events as e
+from kubedev.course.gpu_jobs import PodSketch, count, make_node, make_nodes, start_cluster
+from kubedev.course.lab11.exercises import choose_victims_exercise, preempt, priority_without_preemption
+from kubedev.course.pod_manifest import GPU
+from kubedev.lab import Choice, Cluster, Lesson, Options, Question, Slider, Step, Stepper
+from kubedev.views.diagrams.scheduling.placement import draw_placement
+from kubedev.views.diagrams.scheduling.preemption import draw_node_choice, draw_victim_search
+from kubedev.views.diagrams.scheduling.retries import Retries, draw_retries, read_retries
+from kubedev.views.drawing import Diagram
+
+__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+
+lesson = Lesson("11")
+tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+lesson.add_exercise("choose_victims")(choose_victims_exercise)
+lesson.add_scenario("priority-without-preemption")(priority_without_preemption)
+
+BATCH, RESEARCH, URGENT, PRODUCTION = 100, 500, 800, 1000
+CLASSES = {BATCH: "batch", RESEARCH: "research", PRODUCTION: "production"}
+
+
+def _pod(name: str, gpus: int, priority: int) -> PodSketch:
+    return PodSketch(name, gpus, priority=priority)
+
+
+HOTFIX = _pod("hotfix", 4, URGENT)
+FULL = (
+    (
+        _pod("chat-api", 2, PRODUCTION),
+        _pod("fine-tune", 2, RESEARCH),
+        _pod("sweep-1", 2, BATCH),
+        _pod("sweep-2", 2, BATCH),
+    ),
+    (_pod("search-api", 6, PRODUCTION), _pod("sweep-3", 2, BATCH)),
+    (_pod("pretrain", 4, RESEARCH), _pod("notebook", 2, RESEARCH), _pod("sweep-4", 2, BATCH)),
+)
+
+
+def cover() -> Diagram:
+    """Return the finished search for victims on one node."""
+    return victim_search()[-1].diagram
+
+
+@lesson.add_explorer("full-cluster")
+def full_cluster() -> Cluster:
+    """Return the lab's main cluster, in which every GPU is taken."""
+    return start_cluster(FULL, classes=CLASSES)
+
+
+@lesson.add_explorer("who-runs-where")
+def who_runs_where() -> Diagram:
+    """Show the main cluster before the urgent pod arrives."""
+    caption = "Each small square is one GPU."
+    return draw_placement(make_nodes(FULL), GPU, "All 24 GPUs are taken", caption, priorities=True)
+
+
+@lesson.add_tour()
+def victim_search() -> list[Step]:
+    """Follow the search for victims on the main cluster's first node."""
+    node, pod = make_node(FULL[0]), HOTFIX.pod()
+    (trial,) = preempt(HOTFIX, [node]).trials
+    texts = (
+        (
+            "Start",
+            "hotfix needs 4 GPUs, and gpu-node-1 is full",
+            "The scheduler works on a copy of the node, so nothing is deleted yet. Each pod shows its priority.",
+        ),
+        (
+            "Remove",
+            "First, remove every pod with a lower priority",
+            "Only `chat-api` stays, and `hotfix` fits. If it didn't fit now, the scheduler would give up on this node.",
+        ),
+        (
+            "fine-tune",
+            "Then add the pods back, highest priority first",
+            "`fine-tune` fits next to `hotfix`, so it can keep running.",
+        ),
+        (
+            "sweep-1",
+            "A pod that doesn't fit back in becomes a victim",
+            "The two sweep pods have the same priority, so the older one is tried first. There is no room for it.",
+        ),
+        (
+            "sweep-2",
+            "The victims on this node are sweep-1 and sweep-2",
+            "Every removed pod gets its turn, even after an earlier one didn't fit.",
+        ),
+    )
+    return [
+        Step(label, draw_victim_search(pod, node, trial, GPU, title, caption, steps_shown=number))
+        for number, (label, title, caption) in enumerate(texts, 1)
+    ]
+
+
+@lesson.add_question("lowest-priority-pod")
+def lowest_priority_pod() -> Question:
+    """Ask whether the pod with the lowest priority is always a victim."""
+    node = make_node([_pod("pretrain", 6, RESEARCH), _pod("sweep", 2, BATCH)])
+    found = preempt(HOTFIX, [node])
+    return Question(
+        "Which pods does the scheduler preempt on this node?",
+        context=f"`hotfix` has priority {URGENT} and needs {HOTFIX.gpus} GPUs. This is the only node.",
+        data=draw_placement([node], GPU, "The node is full", waiting=HOTFIX.pod(), priorities=True),
+        choices=[
+            Choice(("sweep",), "Only sweep", "That frees 2 GPUs, and `hotfix` needs 4."),
+            Choice(("pretrain",), "Only pretrain"),
+            Choice(
+                ("pretrain", "sweep"),
+                "Both",
+                "Both are removed at first, but then each gets a chance to come back.",
+            ),
+        ],
+        answer=tuple(pod.name for pod in found.victims),
+        explanation="**The pod with the lowest priority isn't always a victim.** `pretrain` doesn't fit back in, and "
+        "that leaves enough room for `sweep`.",
+        after=draw_victim_search(HOTFIX.pod(), node, found.trials[0], GPU, "pretrain is the only victim"),
+    )
+
+
+@lesson.add_question("one-victim-or-three")
+def one_victim_or_three() -> Question:
+    """Ask whether the scheduler minimizes the number of victims."""
+    pod = _pod("hotfix", 6, URGENT)
+    nodes = make_nodes(
+        [
+            [_pod("chat-api", 2, PRODUCTION), _pod("pretrain", 6, RESEARCH)],
+            [_pod("search-api", 2, PRODUCTION), *(_pod(f"eval-{n}", 2, 400) for n in (1, 2, 3))],
+        ]
+    )
+    found = preempt(pod, nodes)
+    return Question(
+        "On which node does the scheduler make room?",
+        context=f"This time `hotfix` needs {pod.gpus} GPUs. No pod has a disruption budget.",
+        data=draw_placement(nodes, GPU, "Both nodes are full", waiting=pod.pod(), priorities=True),
+        choices=[
+            Choice(
+                ("gpu-node-1",),
+                "gpu-node-1",
+                "It has fewer victims and a smaller sum, but those only break ties.",
+            ),
+            Choice(("gpu-node-2",), "gpu-node-2"),
+            Choice(
+                ("gpu-node-1", "gpu-node-2"),
+                "Either one",
+                "Both would free 6 GPUs, but their victims' priorities differ.",
+            ),
+        ],
+        answer=found.tied,
+        explanation="**The most important victim decides.** The scheduler preempts three pods with priority 400 "
+        "rather than one with priority 500. It doesn't consider how much work they lose.",
+        after=draw_node_choice(pod.pod(), nodes, found, GPU, f"The scheduler chooses {found.node_name}"),
+    )
+
+
+@lesson.add_explorer(
+    "which-node",
+    gpus=Stepper("GPUs for hotfix", 1, 8, value=4),
+    priority=Options("Its priority", [BATCH, 300, URGENT, 2000], value=URGENT),
+)
+def which_node(gpus: int, priority: int) -> Diagram:
+    """Show the victims on each node of the main cluster, and the comparison between them."""
+    pod, nodes = _pod("hotfix", gpus, priority), make_nodes(FULL)
+    found = preempt(pod, nodes)
+    if not found.victims:
+        title, caption = (
+            "Preemption can't make room on any node",
+            "`hotfix` stays Pending, and no pod is preempted.",
+        )
+    else:
+        title = f"The scheduler preempts {count(len(found.victims), 'pod')} on {found.node_name}"
+        caption = (
+            "The nodes are compared from left to right, and a node drops out when another one is better."
+        )
+        if len(found.candidates) == 1:
+            caption = "This is the only node on which preemption helps."
+    return draw_node_choice(pod.pod(), nodes, found, GPU, title, caption)
+
+
+@cache
+def wait_for_gpus(gpus: int, interval: int) -> Retries:
+    """Follow a pod that waits for GPUs on a full node, where a one-GPU pod is deleted every `interval` seconds."""
+    small = [PodSketch(f"sweep-{n}", 1) for n in range(8)]
+    with start_cluster([small]) as cluster:
+        cluster.apply(PodSketch("trainer", gpus).manifest())
+        second = 0
+        while not cluster.pod("trainer").node_name:
+            second += 1
+            events: list[e.Event] = [e.ClockAdvanced(1)]
+            if second % interval == 0 and second // interval <= gpus:
+                events.append(e.PodDeletionAsked(cluster.pod(small.pop().name).uid, None))
+            for event in events:  # Cluster.do would skip ahead to the end of the backoff.
+                cluster.simulation.post(event)
+                cluster.simulation.wait()
+        return read_retries(cluster.history, "default/trainer")
+
+
+@lesson.add_explorer(
+    "retries",
+    interval=Slider("A pod is deleted every", 1, 12, value=3, unit="s"),
+    gpus=Stepper("GPUs for trainer", 2, 8, value=5),
+)
+def retries(interval: int, gpus: int) -> Diagram:
+    """Show a pod's attempts while the pods that are in its way are deleted one by one."""
+    found = wait_for_gpus(gpus, interval)
+    free, bound = found.deletions[-1], found.attempts[-1].time
+    title = f"trainer is scheduled after {bound:g} seconds, on attempt {len(found.attempts)}"
+    caption = f"Enough GPUs are free after {free:g} seconds"
+    caption += (
+        f", but the pod's backoff lasts another {count(round(bound - free), 'second')}."
+        if bound > free
+        else ", and the pod is tried right away."
+    )
+    return draw_retries(found, title, caption)
+
+
+@lesson.add_question("quiet-cluster")
+def quiet_cluster() -> Question:
+    """Ask whether backoff makes the scheduler poll."""
+    with start_cluster([[PodSketch("pretrain", 8)]]) as cluster:
+        cluster.apply(PodSketch("trainer", 4).manifest())
+        cluster.advance(360)
+        found = read_retries(cluster.history, "default/trainer")
+    return Question(
+        "How many more attempts does the scheduler make in the next four minutes?",
+        context="The first attempt to schedule `trainer` has just failed, because all GPUs are taken by pods with the "
+        "same priority. Nothing changes in the cluster.",
+        choices=[
+            Choice(0, "None"),
+            Choice(
+                26,
+                "About 26",
+                "That would be one attempt after each backoff. But the end of a backoff doesn't requeue a pod.",
+            ),
+            Choice(240, "About 240", "The scheduler doesn't try waiting pods every second."),
+        ],
+        answer=sum(0 < attempt.time <= 240 for attempt in found.attempts),
+        explanation="**Backoff is a minimum wait, not a retry interval.** Without an event, the pod stays in the "
+        "unschedulable set. As a safety net, the scheduler does retry pods that have been there for more than five "
+        "minutes, and it looks for them every 30 seconds.",
+        after=draw_retries(found, "Without an event, the second attempt comes after more than five minutes"),
+    )

@@ -1,0 +1,225 @@
+"""The function that the reader writes, and the cluster that they fix."""
+
+from collections.abc import Callable, Mapping, Sequence
+from random import Random
+from typing import Any
+
+from kubedev.core.node_info import NodeInfo
+from kubedev.course.gpu_jobs import PodSketch, decide, is_running, make_node, start_cluster
+from kubedev.course.pod_manifest import GPU
+from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
+from kubedev.scheduler.cache.snapshot import priority_of
+from kubedev.scheduler.preemption.preemption import Preemption
+from kubedev.views.diagrams.scheduling.placement import draw_node_row, draw_pod
+from kubedev.views.drawing import Canvas, Diagram
+
+__all__ = ["choose_victims", "choose_victims_exercise", "preempt", "priority_without_preemption"]
+
+Pods = list[dict[str, Any]]
+
+
+def preempt(pod: PodSketch, nodes: Sequence[NodeInfo]) -> Preemption:
+    """Return the scheduler's search for victims. Raises ValueError if the pod fits without preemption."""
+    result = decide(pod, nodes).post_filter
+    if result is None or not isinstance(result.why, Preemption):
+        raise ValueError(f"{pod.name} fits without preemption")
+    return result.why
+
+
+def choose_victims(request: int, priority: int, pods: Pods, allocatable: int) -> list[str]:
+    """Return the names of the pods to preempt, or [] if preemption can't make room."""
+    lower = [pod for pod in pods if pod["priority"] < priority]
+    used = request + sum(pod["gpus"] for pod in pods if pod["priority"] >= priority)
+    if used > allocatable:
+        return []
+
+    victims = []
+    # sorted() keeps equal items in order, so older pods come first within a priority.
+    for pod in sorted(lower, key=lambda pod: -pod["priority"]):
+        if used + pod["gpus"] <= allocatable:
+            used += pod["gpus"]
+        else:
+            victims.append(pod["name"])
+    return victims
+
+
+def _node(pods: Pods, allocatable: int) -> NodeInfo:
+    return make_node([PodSketch(**pod) for pod in pods], allocatable)
+
+
+def _ask_scheduler(request: int, priority: int, pods: Pods, allocatable: int) -> list[str]:
+    found = preempt(PodSketch("hotfix", request, priority=priority), [_node(pods, allocatable)])
+    return [pod.name for pod in found.victims]
+
+
+def _case(request: int, priority: int, allocatable: int, *pods: tuple[int, int]) -> dict[str, Any]:
+    running = [{"name": f"job-{n}", "priority": its, "gpus": gpus} for n, (its, gpus) in enumerate(pods, 1)]
+    return {"request": request, "priority": priority, "pods": running, "allocatable": allocatable}
+
+
+def _random_case(random: Random) -> dict[str, Any]:
+    allocatable = random.choice([4, 8])
+    free, pods = allocatable, []
+    while free > random.randint(0, 1):
+        gpus = random.randint(1, min(free, 4))
+        pods.append((random.choice([100, 100, 300, 500, 800, 1000]), gpus))
+        free -= gpus
+    return _case(random.randint(free + 1, 4), random.choice([500, 800, 800]), allocatable, *pods)
+
+
+def _draw_case(case: Mapping[str, Any], expected: Sequence[str], _actual: object) -> Diagram:
+    canvas, node = Canvas(560), _node(case["pods"], case["allocatable"])
+    slot = min(130, 556 / case["allocatable"])
+    canvas.text(2, 10, "The node, with Kubernetes' victims in dashed outlines", size=13, color="muted")
+    draw_node_row(canvas, 2, 28, slot, node, GPU, victims=expected, priorities=True)
+    canvas.text(2, 96, "The new pod", size=13, color="muted")
+    pod = PodSketch("hotfix", case["request"], priority=case["priority"]).pod()
+    draw_pod(canvas, 2, 110, slot, pod, GPU, "new", priorities=True)
+    return Diagram(canvas, f"Kubernetes preempts {', '.join(expected) or 'no pod'}")
+
+
+def _lowest_first(request: int, priority: int, pods: Pods, allocatable: int) -> list[str]:
+    missing, victims = request + sum(pod["gpus"] for pod in pods) - allocatable, []
+    for pod in sorted(pods, key=lambda pod: -pod["priority"])[::-1]:
+        if missing > 0 and pod["priority"] < priority:
+            missing -= pod["gpus"]
+            victims.append(pod["name"])
+    return victims if missing <= 0 else []
+
+
+def _preempts_in_vain(request: int, priority: int, pods: Pods, allocatable: int) -> list[str]:
+    lower = [pod["name"] for pod in pods if pod["priority"] < priority]
+    return choose_victims(request, priority, pods, allocatable) or lower
+
+
+def choose_victims_exercise() -> Exercise:
+    """Have the reader write the search for victims on one node."""
+    return Exercise(
+        solution=choose_victims,
+        reference=_ask_scheduler,
+        random_case=_random_case,
+        examples=[
+            _case(2, 800, 4, (500, 2), (100, 2)),
+            _case(2, 800, 4, (100, 2), (100, 2)),
+            _case(2, 800, 4, (500, 3), (100, 1)),
+            _case(2, 800, 4, (1000, 3), (100, 1)),
+            _case(2, 800, 4, (800, 4)),
+        ],
+        ordered=False,
+        hints=[
+            "Keep a running total of GPUs. What is it with just the new pod and those that can't be preempted?",
+            '`sorted(lower, key=lambda pod: -pod["priority"])` puts the highest priority first.',
+            "If a pod fits back in, add its GPUs to the total. Otherwise it is a victim, and the loop continues.",
+        ],
+        mistakes=[
+            Mistake(
+                _lowest_first,
+                "Could one of your victims have stayed? Remove all lower pods first, then add them back.",
+            ),
+            Mistake(
+                _preempts_in_vain,
+                "What if the new pod doesn't fit even when all lower-priority pods are gone?",
+            ),
+            Mistake(
+                lambda request, priority, pods, allocatable: choose_victims(
+                    request, priority + 1, pods, allocatable
+                ),
+                "Can a pod preempt another pod that has the same priority?",
+            ),
+            Mistake(
+                lambda request, priority, pods, allocatable: choose_victims(
+                    request, priority, pods[::-1], allocatable
+                ),
+                "If two pods have the same priority, which one is added back first?",
+            ),
+        ],
+        diagram=_draw_case,
+    )
+
+
+CLASSES = {100: "batch", 500: "research", 700: "deadline", 1000: "production"}
+SERVICES = (PodSketch("chat-api", 6, priority=1000), PodSketch("search-api", 4, priority=1000))
+SWEEP, FINE_TUNE, HOTFIX = (
+    PodSketch("sweep", 2, priority=100),
+    PodSketch("fine-tune", 4, priority=500),
+    PodSketch("hotfix", 4),
+)
+PATIENT_CLASS = """\
+apiVersion: scheduling.k8s.io/v1
+kind: PriorityClass
+metadata:
+  name: high-priority
+value: 900
+preemptionPolicy: Never
+"""
+
+
+def _start_broken_cluster() -> Cluster:
+    cluster = start_cluster([(SERVICES[0], SWEEP), (SERVICES[1], FINE_TUNE)], "broken", CLASSES)
+    cluster.apply(PATIENT_CLASS)
+    cluster.apply(HOTFIX.manifest(priority_class="high-priority"))
+    return cluster
+
+
+def _resubmit(priority_class: str) -> Callable[[Cluster], object]:
+    return lambda broken: broken.kubectl("apply --force -f -", HOTFIX.manifest(priority_class=priority_class))
+
+
+def priority_without_preemption() -> Scenario:
+    """Have the reader find out why a pod with a high priority preempts nothing."""
+
+    def solution(broken: Cluster) -> None:
+        # high-priority has preemptionPolicy: Never. deadline (700) may preempt,
+        # and it lies between fine-tune (500) and production (1000).
+        manifest = """
+apiVersion: v1
+kind: Pod
+metadata:
+  name: hotfix
+spec:
+  priorityClassName: deadline
+  containers:
+    - name: main
+      image: example.com/hotfix:1
+      resources:
+        limits:
+          nvidia.com/gpu: 4
+"""
+        broken.kubectl("apply --force -f -", manifest)
+
+    start_over = "To start over, run the cell that creates `broken` again."
+    return Scenario(
+        start=_start_broken_cluster,
+        goals=[
+            Goal(
+                "`chat-api` and `search-api` are still running.",
+                lambda cluster: all(is_running(cluster, pod) for pod in SERVICES),
+                start_over,
+            ),
+            Goal(
+                "`hotfix` has a lower priority than the production pods.",
+                lambda cluster: priority_of(cluster.pod(HOTFIX.name)) < SERVICES[0].priority,
+                "Choose a class with a value below 1000.",
+            ),
+            Goal(
+                "`hotfix` is running with 4 GPUs.",
+                lambda cluster: is_running(cluster, HOTFIX),
+                "Read the part of its latest event that starts with `preemption:`.",
+            ),
+            Goal(
+                "The scheduler made the room by preempting a pod.",
+                lambda cluster: "Preempted" in cluster.kubectl("events"),
+                f"Deleting a pod yourself doesn't count. {start_over}",
+            ),
+        ],
+        hints=[
+            "Look at the PREEMPTIONPOLICY column of the priority classes.",
+            "Preempting `sweep` only frees 2 GPUs. Which other pod would free 4, and what is its priority?",
+        ],
+        solution=solution,
+        mistakes=[
+            _resubmit("research"),
+            _resubmit("production"),
+            lambda broken: broken.delete(FINE_TUNE.name),
+        ],
+    )

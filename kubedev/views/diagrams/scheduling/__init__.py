@@ -1,0 +1,1 @@
+"""Diagrams of the scheduler: placement, the scheduling cycle, preemption and the queue."""

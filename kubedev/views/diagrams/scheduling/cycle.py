@@ -1,0 +1,241 @@
+"""One scheduling cycle. Each node is a ribbon that flows through the filters and the scores, and one gets the pod."""
+
+from collections.abc import Sequence
+from enum import IntEnum
+from itertools import cycle
+from typing import TYPE_CHECKING
+
+from kubedev.core.node_info import NodeInfo
+from kubedev.scheduler.cycle import Decision
+from kubedev.scheduler.scoring import Scores
+from kubedev.views.diagrams.scheduling.placement import MAX_ROWS, devices_of, note_left_out
+from kubedev.views.drawing import WIDTH, Box, Canvas, Color, DeviceMark, Diagram, Table, text_width
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+__all__ = ["Stage", "draw_cycle", "draw_nodes"]
+
+
+class Stage(IntEnum):
+    """How much of the cycle a diagram shows."""
+
+    START = 0
+    FILTER = 1
+    SCORE = 2
+    BIND = 3
+
+
+_TOP, _ROW, _RIBBON = 56, 68, 34
+_CARD, _FILTER, _BARS, _TOTAL, _POD = 252, 316, 390, 806, 912
+_DEVICE_LEGEND = (("other", "requested device"), ("free", "free"))
+_COLORS: dict[str, Color] = {
+    "NodeResourcesFit": "accent",
+    "NodeResourcesBalancedAllocation": "reusable",
+    "TaintToleration": "muted",
+}
+
+
+def draw_cycle(
+    decision: Decision,
+    nodes: Sequence[NodeInfo],
+    resource: str,
+    title: str,
+    caption: str = "",
+    *,
+    stage: Stage = Stage.BIND,
+) -> Diagram:
+    """Draw a decision up to `stage`. The cards show how much CPU and how many devices each node has left."""
+    chosen = decision.node_name
+    kept = {node.name for node in sorted(nodes, key=lambda node: node.name != chosen)[:MAX_ROWS]}
+    shown = [node for node in nodes if node.name in kept]
+    bottom = _TOP + _ROW * len(shown)
+    canvas = Canvas(height=bottom + (70 if len(shown) < len(nodes) else 46))
+    pod = Box(_POD, (_TOP + bottom) / 2 - 36, WIDTH - _POD, 64)
+    scores = decision.scores if stage >= Stage.SCORE else None
+    colors = _plugin_colors(scores) if scores else {}
+    _draw_headings(canvas, stage)
+    for row, node in enumerate(shown):
+        y = _TOP + _ROW * row + 30
+        wins = stage == Stage.BIND and node.name == chosen
+        status = decision.status(node.name)
+        if stage >= Stage.FILTER and status is None:
+            canvas.text(_FILTER - 30, y, "The scheduler didn't look at this node.", size=13, color="muted")
+        elif stage >= Stage.FILTER and status is not None and not status.is_success:
+            canvas.ribbon((_CARD, y), (_FILTER, y), _RIBBON, "unhealthy-flow")
+            _draw_gate(canvas, y, False)
+            canvas.text(
+                _FILTER + 30,
+                y - 9,
+                f"Filtered out by {status.plugin}",
+                color="unhealthy",
+                bold=True,
+                max_width=480,
+            )
+            canvas.text(
+                _FILTER + 30, y + 10, status.message, size=13, color="muted", mono=True, max_width=480
+            )
+        elif stage >= Stage.FILTER:
+            flow = "accent-flow" if wins else "free-flow"
+            canvas.ribbon((_CARD, y), (_TOTAL if stage >= Stage.SCORE else _BARS, y), _RIBBON, flow)
+            _draw_gate(canvas, y, True)
+            if wins:
+                canvas.ribbon((_TOTAL, y), (_TOTAL + 26, y), _RIBBON, flow)
+                canvas.ribbon((_TOTAL + 25.5, y), (pod.x + 2, pod.cy), _RIBBON, flow)
+            if scores:
+                _draw_scores(canvas, y, node.name, scores, colors, wins)
+            elif stage >= Stage.SCORE and chosen:
+                canvas.text(_BARS, y, "This is the only feasible node, so it needs no score.", size=13)
+        _draw_node(canvas, Box(0, y - 30, _CARD, 60), node, resource, wins)
+    _draw_pod(canvas, pod, decision, resource, stage)
+    _draw_legend(canvas, bottom + 10, scores, colors)
+    note_left_out(canvas, bottom + 58, len(shown), len(nodes), "nodes")
+    if stage < Stage.BIND:
+        return Diagram(canvas, title, caption)
+    return Diagram(canvas, title, caption, tables=[_table(decision, nodes)], graph=_graph(decision, nodes))
+
+
+def draw_nodes(nodes: Sequence[NodeInfo], resource: str, title: str) -> Diagram:
+    """Draw only the cycle's node cards, narrow enough to go next to a question."""
+    canvas = Canvas(_CARD + 4)
+    canvas.text(0, 10, "Already requested", size=13, color="muted")
+    for row, node in enumerate(nodes):
+        _draw_node(canvas, Box(0, 24 + _ROW * row, _CARD, 60), node, resource, wins=False)
+    canvas.legend(0, 32 + _ROW * len(nodes), _DEVICE_LEGEND)
+    return Diagram(canvas, title)
+
+
+def _draw_headings(canvas: Canvas, stage: Stage) -> None:
+    canvas.text(0, 12, "Nodes", size=15, bold=True)
+    canvas.text(0, 34, "and what is already requested", size=13, color="muted")
+    for step, x, name, question in (
+        (Stage.FILTER, _FILTER - 46, "Filter", "Can it run here?"),
+        (Stage.SCORE, _BARS + 110, "Score", "How good is this node?"),
+        (Stage.BIND, _POD, "Bind", "The best one wins."),
+    ):
+        color = "accent" if step <= stage else "muted"
+        canvas.badge(x + 12, 12, int(step), color=color, filled=step == stage)
+        canvas.text(x + 30, 12, name, size=15, bold=True, color="ink" if step <= stage else "muted")
+        canvas.text(x, 36, question, size=13, color="muted")
+
+
+def _draw_gate(canvas: Canvas, y: float, passed: bool) -> None:
+    canvas.rect(_FILTER - 17, y - 23, 34, 46, stroke="edge", stroke_width=1.2, radius=10)
+    canvas.verdict(_FILTER, y, passed)
+
+
+def _draw_node(canvas: Canvas, box: Box, node: NodeInfo, resource: str, wins: bool) -> None:
+    canvas.card(box.x, box.y, box.width, box.height, color="accent" if wins else None)
+    canvas.text(12, box.y + 17, node.name, bold=True, max_width=118)
+    cpus = f"{node.requested.milli_cpu / 1000:g} of {node.allocatable.milli_cpu / 1000:g} CPUs"
+    canvas.text(box.right - 10, box.y + 17, cpus, size=13, color="muted", anchor="end", max_width=112)
+    used, total = node.requested.get(resource), node.allocatable.get(resource)
+    if not 0 < total <= 16:
+        canvas.text(12, box.y + 41, f"{used} of {total} {resource}", size=13, max_width=box.width - 20)
+        return
+    pitch = min(24, (box.width - 20) / total)
+    for index in range(total):
+        mark: DeviceMark = "other" if index < used else "free"
+        canvas.device(10 + pitch * (index + 0.5), box.y + 41, mark=mark, size=pitch * 0.75)
+
+
+def _plugin_colors(scores: Scores) -> dict[str, Color]:
+    """Give a color to each plugin that awards any points, in the order in which the bars are stacked."""
+    names = [one.plugin for one in scores.plugins if any(one.normalized.values())]
+    names.sort(key=lambda name: (name != "TaintToleration", name != "NodeResourcesBalancedAllocation"))
+    spare = cycle(("preferred", "free", "unhealthy"))
+    return {name: _COLORS.get(name) or next(spare) for name in names}
+
+
+def _draw_scores(
+    canvas: Canvas, y: float, node: str, scores: Scores, colors: dict[str, Color], wins: bool
+) -> None:
+    scale = (_TOTAL - 54 - _BARS) / max(500, *scores.totals.values())
+    points = {one.plugin: one.weighted(node) for one in scores.plugins}
+    x = float(_BARS)
+    for plugin, color in colors.items():
+        width, label = points[plugin] * scale, str(points[plugin])
+        with canvas.group(tooltip=f"{plugin}: {label} points"):
+            canvas.rect(x, y - 12, width - 1, 24, fill=color, radius=3)
+            if text_width(label, 13, bold=True) + 2 <= width:
+                canvas.text(x + width / 2, y, label, size=13, color="on-accent", bold=True, anchor="middle")
+            elif plugin == next(reversed(colors)):
+                canvas.text(x + width + 4, y, label, size=13, bold=True)
+        x += width
+    fill, outline = ("accent", "accent") if wins else ("card", "edge")
+    canvas.rect(_TOTAL - 28, y - 23, 56, 46, fill=fill, stroke=outline, stroke_width=1.2, radius=10)
+    ink = "on-accent" if wins else "ink"
+    canvas.text(_TOTAL, y - 10, "total", size=13, color=ink if wins else "muted", anchor="middle")
+    canvas.text(_TOTAL, y + 8, str(scores.totals[node]), size=15, color=ink, bold=True, anchor="middle")
+
+
+def _draw_pod(canvas: Canvas, box: Box, decision: Decision, resource: str, stage: Stage) -> None:
+    bound = stage == Stage.BIND and bool(decision.node_name)
+    canvas.card(box.x, box.y, box.width, box.height, color="accent", tinted=bound, dashed=not bound)
+    canvas.icon(box.x + 22, box.y + 20, "pod", color="accent", scale=0.8)
+    canvas.text(box.x + 40, box.y + 20, decision.pod.name, bold=True, max_width=box.width - 46)
+    count = devices_of(decision.pod, resource)
+    if count > 8:
+        canvas.text(box.x + 12, box.y + 46, f"{count} devices", size=13)
+    for index in range(count if count <= 8 else 0):
+        pitch = min(24, (box.width - 20) / count)
+        canvas.device(box.x + 10 + pitch * (index + 0.5), box.y + 46, mark="taken", size=pitch * 0.75)
+    note = f"on {decision.node_name}" if bound else "Pending"
+    canvas.text(
+        box.cx, box.bottom + 16, note, color="accent", bold=True, anchor="middle", max_width=box.width
+    )
+
+
+def _draw_legend(canvas: Canvas, y: float, scores: Scores | None, colors: dict[str, Color]) -> None:
+    canvas.legend(0, y, _DEVICE_LEGEND)
+    weights = {one.plugin: one.weight for one in scores.plugins} if scores else {}
+    x, row = float(_FILTER - 46), 0
+    for plugin, color in colors.items():
+        label = plugin if weights[plugin] == 1 else f"{plugin} × {weights[plugin]}"
+        if x + 26 + text_width(label, 13) > WIDTH:
+            x, row = _FILTER - 46, row + 1
+        canvas.rect(x, y + 22 * row - 7, 19, 14, fill=color, radius=2)
+        x = canvas.text(x + 26, y + 22 * row, label, size=13, color="muted", max_width=600).right + 20
+
+
+def _filter_result(decision: Decision, node: str) -> str:
+    status = decision.status(node)
+    return "not checked" if status is None else "passed" if status.is_success else status.message
+
+
+def _table(decision: Decision, nodes: Sequence[NodeInfo]) -> Table:
+    plugins = decision.scores.plugins if decision.scores else ()
+    totals = decision.scores.totals if decision.scores else {}
+    rows = tuple(
+        (
+            name,
+            _filter_result(decision, name),
+            *(f"{one.normalized[name]} × {one.weight}" if name in totals else "" for one in plugins),
+            str(totals.get(name, "")),
+        )
+        for name in (node.name for node in nodes)
+    )
+    return Table(
+        "Each plugin's score × its weight",
+        ("Node", "Filters", *(one.plugin for one in plugins), "Total"),
+        rows,
+    )
+
+
+def _graph(decision: Decision, nodes: Sequence[NodeInfo]) -> "nx.DiGraph[str]":
+    """Link each plugin to the nodes that it filtered out or gave points to, and the chosen node to the pod."""
+    import networkx as nx
+
+    graph: nx.DiGraph[str] = nx.DiGraph()
+    for node in nodes:
+        graph.add_node(node.name, kind="node", layer=1)
+        if (status := decision.status(node.name)) and not status.is_success:
+            graph.add_node(name := f"{status.plugin} (filter)", kind="filter", color="unhealthy", layer=0)
+            graph.add_edge(name, node.name, color="unhealthy", reason=status.message)
+    for one in decision.scores.plugins if decision.scores else ():
+        graph.add_node(one.plugin, kind="score", layer=0)
+        graph.add_edges_from((one.plugin, name, {"points": one.weighted(name)}) for name in one.normalized)
+    graph.add_node(pod := f"pod {decision.pod.name}", label=decision.pod.name, kind="pod", layer=2)
+    if decision.node_name:
+        graph.add_edge(decision.node_name, pod, color="accent")
+    return graph

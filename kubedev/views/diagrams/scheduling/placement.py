@@ -1,0 +1,174 @@
+"""Which pods have which node's devices. A pod is as wide as its request, so the gaps show what still fits."""
+
+from collections.abc import Collection, Sequence
+from typing import TYPE_CHECKING, Literal
+
+from kubedev.api.objects import Pod
+from kubedev.api.requests import compute_pod_resource_request
+from kubedev.core.node_info import NodeInfo
+from kubedev.scheduler.cache.snapshot import priority_of
+from kubedev.views.drawing import WIDTH, Box, Canvas, Color, DeviceMark, Diagram, Table, text_width
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+__all__ = [
+    "POD_HEIGHT",
+    "devices_of",
+    "draw_node_row",
+    "draw_placement",
+    "draw_pod",
+    "draw_slots",
+    "note_left_out",
+]
+
+Role = Literal["running", "new", "victim"]
+
+POD_HEIGHT = 44
+MAX_ROWS = 8
+_STYLES: dict[Role, tuple[Color, Color, DeviceMark]] = {
+    "running": ("card", "edge", "other"),
+    "new": ("accent-soft", "accent", "taken"),
+    "victim": ("unhealthy-soft", "unhealthy", "other"),
+}
+
+
+def devices_of(pod: Pod, resource: str) -> int:
+    """Return the number of devices that a pod requests."""
+    return compute_pod_resource_request(pod).get(resource)
+
+
+def draw_pod(
+    canvas: Canvas, x: float, y: float, slot: float, pod: Pod, resource: str, role: Role, *, priorities: bool
+) -> float:
+    """Draw a pod that is one `slot` wide for each of its devices, and return the x at which it ends."""
+    count = devices_of(pod, resource)
+    if not count:
+        return x
+    fill, outline, mark = _STYLES[role]
+    box = Box(x + 2, y, count * slot - 4, POD_HEIGHT)
+    with canvas.group(tooltip=f"{pod.name}: {count} {resource}, priority {priority_of(pod)}"):
+        weight, victim = 1.3 if role == "running" else 2, role == "victim"
+        canvas.rect(
+            x + 2,
+            y,
+            box.width,
+            box.height,
+            fill=fill,
+            stroke=outline,
+            stroke_width=weight,
+            radius=8,
+            dashed=victim,
+        )
+        if box.width < 30:
+            return x + count * slot
+        color = "ink" if role == "running" else outline
+        name = canvas.text(
+            box.x + 7, y + 12, pod.name, size=13, bold=True, color=color, max_width=box.width - 10
+        )
+        notes = (f"priority {priority_of(pod)}", str(priority_of(pod))) if priorities else ("",)
+        first, pitch, note_y, room = x, slot, y + 12, box.right - name.right - 14
+        if priorities and text_width(notes[-1], 13) > room:  # Move the priority down, next to the devices.
+            first, pitch, note_y = box.x + 4, min(20, (box.width - 8) / count), y + 31
+            room = box.width - 14 - pitch * count
+        for index in range(count):
+            canvas.device(first + pitch * (index + 0.5), y + 31, mark=mark, size=min(17, pitch * 0.7))
+        note = next((note for note in notes if text_width(note, 13) <= room), "")
+        canvas.text(box.right - 7, note_y, note, size=13, color="muted", anchor="end")
+    return x + count * slot
+
+
+def draw_slots(canvas: Canvas, x: float, y: float, slot: float, used: int, total: int) -> None:
+    """Draw a node's devices as a tray, with a mark for each one that is free."""
+    canvas.rect(x - 2, y - 4, total * slot + 4, POD_HEIGHT + 8, fill="panel", radius=10)
+    for index in range(used, total):
+        canvas.device(x + slot * (index + 0.5), y + POD_HEIGHT / 2, size=min(20, slot * 0.7))
+
+
+def draw_node_row(
+    canvas: Canvas,
+    x: float,
+    y: float,
+    slot: float,
+    node: NodeInfo,
+    resource: str,
+    *,
+    new: Collection[str] = (),
+    victims: Collection[str] = (),
+    priorities: bool = False,
+) -> None:
+    """Draw a node's pods on its devices. `new` and `victims` hold the UIDs of the pods to highlight."""
+    draw_slots(canvas, x, y, slot, node.requested.get(resource), node.allocatable.get(resource))
+    for pod in (info.pod for info in node.pods):
+        role: Role = "victim" if pod.uid in victims else "new" if pod.uid in new else "running"
+        x = draw_pod(canvas, x, y, slot, pod, resource, role, priorities=priorities)
+
+
+def note_left_out(canvas: Canvas, y: float, shown: int, total: int, noun: str) -> None:
+    """Say so if the drawing only has room for some of the things."""
+    if shown < total:
+        note = f"These are {shown} of the {total} {noun}. The table has all of them."
+        canvas.text(0, y, note, size=13, color="muted")
+
+
+def draw_placement(
+    nodes: Sequence[NodeInfo],
+    resource: str,
+    title: str,
+    caption: str = "",
+    *,
+    waiting: Pod | None = None,
+    new: Collection[str] = (),
+    priorities: bool = False,
+) -> Diagram:
+    """Draw one row per node, and below them the `waiting` pod on the same scale."""
+    canvas, shown, left = Canvas(), nodes[:MAX_ROWS], 160
+    counts = [max(node.allocatable.get(resource), node.requested.get(resource)) for node in shown]
+    slot = min(96, (WIDTH - left - 124) / max(1, *counts, devices_of(waiting, resource) if waiting else 1))
+    rows = tuple(
+        (
+            node.name,
+            ", ".join(
+                f"{info.pod.name} ({info.resource.get(resource)}"
+                + (f", priority {priority_of(info.pod)})" if priorities else ")")
+                for info in node.pods
+            )
+            or "none",
+            str(max(node.allocatable.get(resource) - node.requested.get(resource), 0)),
+        )
+        for node in nodes
+    )
+    y = 6.0
+    for node, (_, _, free) in zip(shown, rows, strict=False):
+        canvas.icon(16, y + 22, "node")
+        canvas.text(40, y + 22, node.name, size=15, bold=True, max_width=left - 48)
+        draw_node_row(canvas, left, y, slot, node, resource, new=new, priorities=priorities)
+        color = "muted" if free == "0" else "free"
+        canvas.text(WIDTH - 104, y + 22, "full" if free == "0" else f"{free} free", color=color, bold=True)
+        y += 62
+    if waiting:
+        canvas.line((0, y + 2), (WIDTH, y + 2), color="line", dashed=True)
+        y += 16
+        canvas.icon(16, y + 22, "pod", color="accent")
+        canvas.text(40, y + 22, "Pending", size=15, bold=True, color="accent")
+        draw_pod(canvas, left, y, slot, waiting, resource, "new", priorities=priorities)
+        canvas.text(WIDTH - 104, y + 22, f"needs {devices_of(waiting, resource)}", color="accent", bold=True)
+        y += 56
+    note_left_out(canvas, y + 6, len(shown), len(nodes), "nodes")
+    alt = " ".join(
+        [f"{title}.", *(f"{name} has {free} free, and runs {pods}." for name, pods, free in rows[:MAX_ROWS])]
+    )
+    table = Table(f"Requests for {resource}", ("Node", "Pods", "Free"), rows)
+    return Diagram(canvas, title, caption, alt=alt, tables=[table], graph=_graph(nodes))
+
+
+def _graph(nodes: Sequence[NodeInfo]) -> "nx.DiGraph[str]":
+    import networkx as nx
+
+    graph: nx.DiGraph[str] = nx.DiGraph()
+    for node in nodes:
+        graph.add_node(node.name, kind="node", layer=0)
+        for pod in (info.pod for info in node.pods):
+            graph.add_node(key := f"{pod.namespace}/{pod.name}", label=pod.name, kind="pod", layer=1)
+            graph.add_edge(node.name, key)
+    return graph

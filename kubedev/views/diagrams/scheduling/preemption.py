@@ -1,0 +1,250 @@
+"""Preemption: the search for victims on one node, and the choice between nodes."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from kubedev.api.objects import Pod
+from kubedev.core.node_info import NodeInfo
+from kubedev.scheduler.cache.snapshot import priority_of
+from kubedev.scheduler.preemption.preemption import Preemption
+from kubedev.scheduler.preemption.victims import NodeTrial, start_time_of
+from kubedev.views.diagrams.scheduling.placement import (
+    MAX_ROWS,
+    POD_HEIGHT,
+    devices_of,
+    draw_node_row,
+    draw_pod,
+    draw_slots,
+    note_left_out,
+)
+from kubedev.views.drawing import WIDTH, Canvas, Diagram, Table
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+__all__ = ["SearchStep", "draw_node_choice", "draw_victim_search", "search_steps"]
+
+
+@dataclass(frozen=True, slots=True)
+class SearchStep:
+    """One arrangement that the scheduler tries. `fits` says whether the new pod passes the filters in it."""
+
+    action: str
+    detail: str
+    pods: tuple[Pod, ...]
+    fits: bool
+    result: str
+    added_back: Pod | None = None
+
+
+def search_steps(pod: Pod, node: NodeInfo, trial: NodeTrial) -> list[SearchStep]:
+    """Return the steps of a trial, starting with the node as it is."""
+    running = tuple(info.pod for info in node.pods)
+    steps = [SearchStep("Start", node.name, running, False, f"No room for {pod.name}")]
+    removed = {one.uid for one in trial.potential}
+    kept = (*(one for one in running if one.uid not in removed), pod)
+    fits = bool(trial.reprieves)
+    result = f"{pod.name} fits" if fits else "Still no room" if removed else "No such pods"
+    steps.append(SearchStep("Remove all pods", f"below priority {priority_of(pod)}", kept, fits, result))
+    for one in trial.reprieves:
+        result = f"{one.pod.name} {'stays' if one.spared else 'is a victim'}"
+        detail = f"priority {priority_of(one.pod)}"
+        steps.append(
+            SearchStep(f"Add back {one.pod.name}", detail, (*kept, one.pod), one.spared, result, one.pod)
+        )
+        kept += (one.pod,) * one.spared
+    return steps
+
+
+def draw_victim_search(
+    pod: Pod,
+    node: NodeInfo,
+    trial: NodeTrial,
+    resource: str,
+    title: str,
+    caption: str = "",
+    *,
+    steps_shown: int | None = None,
+) -> Diagram:
+    """Draw one row for each step. With `steps_shown`, the later rows stay empty and the last one is highlighted."""
+    steps = search_steps(pod, node, trial)
+    rows, left, right, top, pitch = steps[:MAX_ROWS], 214, 850, 34, 60
+    total = node.allocatable.get(resource)
+    sums = [sum(devices_of(one, resource) for one in step.pods) for step in steps]
+    slot = min(80, (right - left - 16) / max(1, total, *sums))
+    bottom = top + pitch * len(rows)
+    canvas = Canvas(height=bottom + (24 if len(rows) < len(steps) else 0))
+    visible = rows[:steps_shown]
+    for index, step in enumerate(rows):
+        y = top + pitch * index
+        middle, reached = y + POD_HEIGHT / 2, index < len(visible)
+        if index:
+            canvas.arrow((13, middle - pitch + 14), (13, middle - 14))
+        current = steps_shown == index + 1
+        canvas.badge(13, middle, index + 1, color="accent" if reached else "muted", filled=current)
+        draw_slots(canvas, left, y, slot, sums[index] if reached else total, total)
+        if not reached:
+            continue
+        canvas.text(34, middle - 9, step.action, bold=True, max_width=left - 42)
+        canvas.text(34, middle + 10, step.detail, size=13, color="muted", max_width=left - 42)
+        x = float(left)
+        for one in step.pods:
+            if one is step.added_back and not step.fits:
+                x = draw_pod(canvas, x, y, slot, one, resource, "victim", priorities=True)
+            else:
+                x = draw_pod(
+                    canvas, x, y, slot, one, resource, "new" if one is pod else "running", priorities=True
+                )
+        canvas.verdict(right + 8, middle, step.fits)
+        color, room = "free" if step.fits else "unhealthy", WIDTH - right - 26
+        canvas.text(right + 26, middle - 9, step.result, color=color, bold=True, max_width=room)
+        canvas.text(
+            right + 26,
+            middle + 10,
+            f"{sums[index]} of {total} requested",
+            size=13,
+            color="muted",
+            max_width=room,
+        )
+        if sums[index] <= total:
+            continue
+        # Underline the part that exceeds allocatable.
+        canvas.rect(
+            left + total * slot,
+            y + POD_HEIGHT + 2,
+            x - left - total * slot - 2,
+            4,
+            fill="unhealthy",
+            radius=2,
+        )
+    limit = left + total * slot
+    canvas.bracket(left, limit, 23, f"{total} allocatable {resource}", above=True)
+    note_left_out(canvas, bottom + 10, len(rows), len(steps), "steps")
+    if steps_shown is not None and steps_shown < len(steps):
+        return Diagram(canvas, title, caption)
+    cells = tuple(
+        (f"{step.action} ({step.detail})", f"{n} of {total}", step.result)
+        for step, n in zip(steps, sums, strict=True)
+    )
+    table = Table("The search for victims", ("Step", "Requested", "Result"), cells)
+    return Diagram(canvas, title, caption, tables=[table], graph=_graph(pod, [trial], trial.node_name))
+
+
+def _criteria(trial: NodeTrial) -> tuple[tuple[str, str], ...]:
+    """Return a heading and this node's value for each of `CRITERIA`, in the same order."""
+    priorities = [priority_of(pod) for pod in trial.victims]
+    started = min(start_time_of(pod) for pod in trial.victims if priority_of(pod) == max(priorities))
+    return (
+        ("Budgets\nviolated", str(trial.num_pdb_violations)),
+        ("Highest victim\npriority", str(max(priorities))),
+        ("Count,\nthen sum", f"{len(priorities)}, {sum(priorities)}"),
+        ("Number\nof victims", str(len(priorities))),
+        ("Latest\nstart", f"{started:g} s"),
+    )
+
+
+def _outcome(trial: NodeTrial | None) -> str:
+    if trial is None:
+        return "The scheduler didn't search this node."
+    if trial.status.is_success:
+        return ", ".join(pod.name for pod in trial.victims)
+    return (
+        "Removing the lower-priority pods isn't enough."
+        if trial.potential
+        else "No pod here has a lower priority."
+    )
+
+
+def draw_node_choice(
+    pod: Pod, nodes: Sequence[NodeInfo], preemption: Preemption, resource: str, title: str, caption: str = ""
+) -> Diagram:
+    """Draw each node's victims, and a ribbon that runs through the comparisons until the node drops out."""
+    trials = {trial.node_name: trial for trial in preemption.trials}
+    kept = {
+        node.name for node in sorted(nodes, key=lambda node: node.name != preemption.node_name)[:MAX_ROWS]
+    }
+    shown = [node for node in nodes if node.name in kept]
+    deciding = [
+        (n, one) for n, one in enumerate(preemption.rounds) if n == 1 or len(one.left) < len(one.values)
+    ]
+    canvas, top, end = Canvas(), 58, 680
+    slot = (end - 4) / max(1, *(max(n.allocatable.get(resource), n.requested.get(resource)) for n in shown))
+    columns = [end + 56 + (200 / max(len(deciding) - 1, 2)) * index for index in range(len(deciding))]
+    canvas.text(0, 12, "Victims on each node", size=15, bold=True)
+    for (index, _), x in zip(deciding, columns, strict=True):
+        heading = _criteria(preemption.candidates[0])[index][0]
+        canvas.paragraph(x, 12, 116, heading, size=13, bold=True, anchor="middle")
+    for row, node in enumerate(shown):
+        y, trial = top + 88 * row, trials.get(node.name)
+        middle, wins = y + POD_HEIGHT / 2, node.name == preemption.node_name
+        canvas.icon(12, y - 17, "node", scale=0.65, color="accent" if wins else "ink")
+        canvas.text(28, y - 17, node.name, bold=True, color="accent" if wins else "ink", max_width=600)
+        victims = trial.victims if trial and trial.status.is_success else ()
+        draw_node_row(
+            canvas, 2, y, slot, node, resource, victims={one.uid for one in victims}, priorities=True
+        )
+        if trial is None or not victims:
+            canvas.verdict(end + 22, middle, False)
+            canvas.text(end + 40, middle, _outcome(trial), size=13, color="muted", max_width=WIDTH - end - 40)
+            continue
+        gates = [
+            (n, one, x) for (n, one), x in zip(deciding, columns, strict=True) if node.name in one.values
+        ]
+        tied = node.name in preemption.tied
+        stop = WIDTH - 40 if tied else gates[-1][2]
+        canvas.ribbon((end, middle), (stop, middle), 30, "accent-flow" if wins else "unhealthy-flow")
+        for index, one, x in gates:
+            color = "free" if node.name in one.left else "unhealthy"
+            canvas.rect(x - 33, middle - 19, 66, 38, stroke=color, stroke_width=1.8, radius=10)
+            canvas.text(
+                x,
+                middle,
+                _criteria(trial)[index][1],
+                size=13,
+                color=color,
+                bold=True,
+                anchor="middle",
+                max_width=62,
+            )
+        if tied:
+            canvas.pill(WIDTH - 38, middle, "chosen" if wins else "tied", color="accent", filled=wins)
+        else:
+            canvas.verdict(stop + 50, middle, False)
+    bottom = top + 88 * len(shown) - 18
+    canvas.rect(2, bottom - 7, 22, 14, fill="unhealthy-soft", stroke="unhealthy", radius=4, dashed=True)
+    canvas.text(
+        32,
+        bottom,
+        f"would be preempted if {pod.name} went to this node",
+        size=13,
+        color="muted",
+        max_width=900,
+    )
+    note_left_out(canvas, bottom + 24, len(shown), len(nodes), "nodes")
+    rows = tuple(
+        (node.name, _outcome(trials.get(node.name)), "yes" if node.name == preemption.node_name else "no")
+        for node in nodes
+    )
+    table = Table("The victims on each node", ("Node", "Victims", "Chosen"), rows)
+    return Diagram(
+        canvas, title, caption, tables=[table], graph=_graph(pod, preemption.trials, preemption.node_name)
+    )
+
+
+def _graph(pod: Pod, trials: Sequence[NodeTrial], chosen: str) -> "nx.DiGraph[str]":
+    """Link the pod to the nodes that were searched, and each node to its victims."""
+    import networkx as nx
+
+    graph: nx.DiGraph[str] = nx.DiGraph()
+    graph.add_node(root := f"{pod.namespace}/{pod.name}", label=pod.name, kind="pod", layer=0)
+    for trial in trials:
+        graph.add_node(trial.node_name, kind="node", layer=1)
+        graph.add_edge(root, trial.node_name, color="accent" if trial.node_name == chosen else "edge")
+        for victim in trial.victims:
+            key = f"{victim.namespace}/{victim.name}"
+            graph.add_node(
+                key, label=victim.name, kind="pod", color="unhealthy", layer=2, priority=priority_of(victim)
+            )
+            graph.add_edge(trial.node_name, key, color="unhealthy")
+    return graph

@@ -1,0 +1,175 @@
+"""A timeline of one pod in the scheduling queue: what happened in the cluster, where it waited, and its attempts."""
+
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import TYPE_CHECKING
+
+from kubedev.cluster import events as e
+from kubedev.cluster.history import History
+from kubedev.scheduler.queue.queue_transitions import Place, Trigger
+from kubedev.views.drawing import WIDTH, Canvas, Color, Diagram, Table, text_width
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+__all__ = ["Attempt", "Retries", "draw_retries", "read_retries"]
+
+
+@dataclass(frozen=True, slots=True)
+class Attempt:
+    """One scheduling cycle for the pod. A failed one has the backoff that follows it, in seconds."""
+
+    time: float
+    backoff: float | None
+
+
+@dataclass(frozen=True, slots=True)
+class Retries:
+    """A pod's way through the queue. Times are seconds since it was created."""
+
+    places: tuple[tuple[float, Place], ...]
+    attempts: tuple[Attempt, ...]
+    deletions: tuple[float, ...]
+    requeued: tuple[float, ...]
+    end: float
+
+
+def read_retries(history: History, pod: str) -> Retries:
+    """Follow the pod with this `namespace/name` through a history. Raises ValueError if it never was in the queue."""
+    places: list[tuple[float, Place]] = []
+    attempts: list[Attempt] = []
+    deletions: list[float] = []
+    requeued: list[float] = []
+    start = None
+    for step in range(history.first + 1, len(history)):
+        state = history[step].state
+        queue = state.scheduler.queue
+        if start is not None and isinstance(history[step].event, e.PodDeletionAsked):
+            deletions.append(state.now - start)
+        if queue.moves is history[step - 1].state.scheduler.queue.moves:
+            continue
+        for move in (move for move in queue.moves if move.pod == pod):
+            start = state.now if start is None else start
+            now = state.now - start
+            places.append((now, move.target))
+            if move.trigger is Trigger.CLUSTER_EVENT:
+                requeued.append(now)
+            elif move.trigger is Trigger.ATTEMPT_FAILED:
+                attempts.append(Attempt(now, queue.backoff_of(queue.pods()[pod])))
+            elif move.trigger is Trigger.DONE:
+                attempts.append(Attempt(now, None))
+    if start is None:
+        raise ValueError(f"the pod {pod!r} was never in the scheduling queue (write it as namespace/name)")
+    end = history[len(history) - 1].state.now - start
+    return Retries(tuple(places), tuple(attempts), tuple(deletions), tuple(requeued), end)
+
+
+_LEFT, _RIGHT = 176, WIDTH - 30
+_EVENTS, _ATTEMPTS, _TIMER, _AXIS = 30, 204, 250, 284
+_LANES: dict[Place, tuple[float, Color]] = {
+    Place.UNSCHEDULABLE: (88, "unhealthy"),
+    Place.GATED: (88, "unhealthy"),
+    Place.BACKOFF: (146, "reusable"),
+}
+_LABELS = (
+    (_EVENTS, "Cluster events", "a pod is deleted"),
+    (88, "Unschedulable", "waits for an event"),
+    (146, "Backoff", "waits for the timer"),
+    (_ATTEMPTS, "Active", "scheduling attempts"),
+    (_TIMER, "Backoff timer", "starts at each failure"),
+)
+
+
+def draw_retries(retries: Retries, title: str, caption: str = "") -> Diagram:
+    """Draw the pod's path through the three parts of the queue, on one time axis with the events that move it."""
+    canvas, end = Canvas(), max(retries.end, 1)
+
+    def x(time: float) -> float:
+        return _LEFT + (_RIGHT - _LEFT) * min(time, end) / end
+
+    canvas.rect(_LEFT - 16, 62, WIDTH - _LEFT + 16, 166, fill="panel", radius=12)
+    for y, name, detail in _LABELS:
+        canvas.text(0, y - 9, name, bold=True)
+        canvas.text(0, y + 9, detail, size=13, color="muted")
+    tick = next(n for n in (1, 2, 5, 10, 60, 300, 3600, end) if end / n <= 16)
+    canvas.line((_LEFT, _AXIS), (_RIGHT, _AXIS))
+    for time in (index * tick for index in range(int(end // tick) + 1)):
+        canvas.line((x(time), _AXIS), (x(time), _AXIS + 5))
+        label = f"{time / 60:g} min" if tick >= 60 else f"{time:g} s"
+        canvas.text(x(time), _AXIS + 17, label, size=13, color="muted", anchor="middle")
+
+    canvas.line((_LEFT, _EVENTS), (_RIGHT, _EVENTS), color="line")
+    for time in retries.deletions:
+        moved = time in retries.requeued
+        if moved:
+            canvas.line((x(time), _EVENTS + 12), (x(time), 75), color="accent", width=1.8, arrow=True)
+        canvas.circle(x(time), _EVENTS, 13, fill="accent-soft" if moved else "card")
+        canvas.icon(x(time), _EVENTS, "pod", color="accent" if moved else "muted", scale=0.7)
+
+    path = [(x(time), _LANES.get(place, (_ATTEMPTS,))[0]) for time, place in retries.places]
+    for (x0, y0), (x1, y1) in pairwise(path):
+        if y0 != y1:
+            canvas.line((x0, y0), (x1, y0), (x1, y1), color="ink", width=1.5, radius=0)
+    for (since, place), (until, _) in pairwise((*retries.places, (end, Place.OUTSIDE))):
+        if place in _LANES and until > since:
+            y, color = _LANES[place]
+            _draw_span(canvas, x(since), x(until), y, 24, color, f"{until - since:g} s")
+    for attempt in retries.attempts:
+        if attempt.backoff is not None:
+            canvas.line((x(attempt.time), _ATTEMPTS), (x(attempt.time), _TIMER), color="edge", dashed=True)
+            _draw_span(
+                canvas,
+                x(attempt.time),
+                x(attempt.time + attempt.backoff),
+                _TIMER,
+                20,
+                "accent",
+                f"{attempt.backoff:g} s",
+            )
+        canvas.verdict(x(attempt.time), _ATTEMPTS, attempt.backoff is None)
+    canvas.verdict(_LEFT, _AXIS + 46, False)
+    note = canvas.text(_LEFT + 16, _AXIS + 46, "no node fits", size=13, color="muted")
+    canvas.verdict(note.right + 30, _AXIS + 46, True)
+    note = canvas.text(note.right + 46, _AXIS + 46, "scheduled", size=13, color="muted")
+    canvas.icon(note.right + 30, _AXIS + 46, "pod", color="accent", scale=0.7)
+    note = canvas.text(note.right + 46, _AXIS + 46, "requeues the pod", size=13, color="muted")
+    canvas.icon(note.right + 30, _AXIS + 46, "pod", color="muted", scale=0.7)
+    canvas.text(note.right + 46, _AXIS + 46, "has no effect on the queue", size=13, color="muted")
+    rows = tuple(
+        (
+            str(n),
+            f"{one.time:g} s",
+            "scheduled" if one.backoff is None else f"failed, backoff {one.backoff:g} s",
+        )
+        for n, one in enumerate(retries.attempts, 1)
+    )
+    table = Table("Scheduling attempts", ("Attempt", "Time", "Result"), rows)
+    return Diagram(canvas, title, caption, tables=[table], graph=_graph(retries))
+
+
+def _draw_span(
+    canvas: Canvas, left: float, right: float, y: float, height: float, color: Color, label: str
+) -> None:
+    with canvas.group(tooltip=label):
+        canvas.rect(
+            left, y - height / 2, max(right - left, 2), height, fill=f"{color}-soft", stroke=color, radius=4
+        )
+        if text_width(label, 13) + 4 <= right - left:
+            canvas.text((left + right) / 2, y, label, size=13, anchor="middle")
+
+
+def _graph(retries: Retries) -> "nx.DiGraph[str]":
+    """Link each event that requeued the pod to the attempt that it led to."""
+    import networkx as nx
+
+    graph: nx.DiGraph[str] = nx.DiGraph()
+    causes = list(retries.requeued)
+    for number, attempt in enumerate(retries.attempts, 1):
+        name = f"attempt {number} at {attempt.time:g} s"
+        graph.add_node(name, kind="check" if attempt.backoff is None else "cross", layer=1)
+        cause = "pod created" if number == 1 else f"timer at {attempt.time:g} s"
+        if number > 1 and causes and causes[0] <= attempt.time:
+            cause = f"event at {causes.pop(0):g} s"
+        graph.add_node(cause, layer=0)
+        graph.add_edge(cause, name)
+    return graph

@@ -1,0 +1,90 @@
+"""The facts that lab 10 teaches, and its diagrams."""
+
+import re
+from pathlib import Path
+
+import nbformat
+import pytest
+
+from kubedev import Cluster
+from kubedev.course import lab10 as lab
+from kubedev.course.gpu_jobs import PodSketch, decide, make_node
+from kubedev.course.lab10.profiles import gpu_score
+from kubedev.course.pod_manifest import GPU
+from kubedev.views.diagrams.scheduling.cycle import draw_cycle
+from kubedev.views.diagrams.scheduling.placement import draw_placement
+
+LABS = Path(__file__).parents[3] / "labs"
+
+
+@pytest.fixture(autouse=True)
+def _answers_go_to_a_temporary_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("name", "answer"),
+    [
+        ("free-gpus-or-free-cpus", "gpu-node-2"),  # 12 of 16 CPUs would be free, against 6
+        ("plugin-with-weight-one", "gpu-node-2"),  # 25 + 87 against 50 + 37
+        ("after-reconfiguring", "never"),
+    ],
+)
+def test_question_has_kubernetes_answer(name, answer):
+    assert lab.lesson.questions[name]().answer == answer
+
+
+def test_an_empty_node_scores_87_for_an_eighth_of_its_cpu_and_memory():
+    graph = lab.cycle("Default", gpus=2).graph
+    points = {plugin: value for plugin, _, value in graph.in_edges("gpu-node-3", data="points") if value}
+    assert points == {"TaintToleration": 300, "NodeResourcesBalancedAllocation": 100, "NodeResourcesFit": 87}
+
+
+@pytest.mark.parametrize(("strategy", "most"), [("Default", 2), ("MostAllocated by GPUs", 8)])
+def test_number_of_small_pods_that_leave_room_for_the_trainer(strategy, most):
+    assert "default/trainer" in lab.strategies(strategy, pods=most, gpus=2).graph
+    assert "default/trainer" not in lab.strategies(strategy, pods=most + 1, gpus=2).graph
+
+
+def run_plugin_cells(score):
+    """Run the notebook's own cells up to the cluster that uses the reader's plugin."""
+    cells = {cell.id: cell.source for cell in nbformat.read(LABS / "10-cycle.ipynb", 4).cells}
+    names = {"Cluster": Cluster, "gpu_score": score}
+    exec(cells["start-cluster"], names)
+    with names["cluster"] as cluster:
+        cluster.apply(cells["create-sweep"].partition("\n")[2])
+        exec(cells["pack-gpus"], names)
+        exec(cells["packed-cluster"].partition("%kubectl")[0], names)
+    return names["packed"]
+
+
+@pytest.mark.parametrize(("score", "nodes"), [(gpu_score, "11112"), (lambda *_: 0, "12312")])
+def test_the_readers_function_places_the_pods(score, nodes):
+    with run_plugin_cells(score) as packed:
+        assert [packed.pod(f"sweep-{n}").node_name for n in range(5)] == [f"gpu-node-{n}" for n in nodes]
+
+
+def test_a_score_above_100_leaves_the_pods_pending_with_an_error():
+    with run_plugin_cells(lambda *_: 101) as packed:
+        assert packed.pod("sweep-0").phase == "Pending"
+        assert "returns an invalid score 101" in packed.kubectl("events")
+
+
+def test_the_manuals_plugin_filters_out_a_busy_node(capsys):
+    (example,) = re.findall(r"```python\n(.*?)```", (LABS / "docs/scheduler.md").read_text("utf-8"), re.S)
+    exec(example, names := {})
+    names["cluster"].close()
+    assert "0/1 nodes are available: 1 node(s) already had a pod" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(("count", "gpus"), [(1, 1), (3, 64), (20, 8)])
+def test_diagrams_hold_for_other_clusters(count, gpus):
+    pods = [PodSketch("a-pod-with-a-very-long-name-" * 2 + "0", gpus // 2)]
+    nodes = [make_node(pods if n < count else [], gpus, n) for n in range(1, count + 1)]
+    decision = decide(PodSketch("another-pod-with-a-long-name", 1), nodes)
+    cycle = draw_cycle(decision, nodes, GPU, "Cycle")
+    for diagram in (cycle, draw_placement(nodes, GPU, "Placement", waiting=decision.pod)):
+        assert diagram.layout_problems() == []
+        assert len(diagram.tables[0].rows) == count
+        assert any(f"of the {count} nodes" in text for text, _ in diagram.canvas.texts) == (count > 8)
+    assert f"gpu-node-{count}" in [text for text, _ in cycle.canvas.texts]  # The empty node wins.
