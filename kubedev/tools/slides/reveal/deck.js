@@ -317,6 +317,8 @@ function spreadNotes(stack) {
 }
 
 await document.fonts.ready;
+if (hasCards) // these labs have long cells, which read better small than split across slides
+  for (const pre of document.querySelectorAll(".block.code pre, .block.output > pre")) pre.closest(".block").classList.add("listing");
 const stacks = [...document.querySelectorAll(".slides > section")];
 for (const block of document.querySelectorAll(".chart")) await drawChart(block);
 for (const stack of stacks) {
