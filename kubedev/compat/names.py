@@ -55,7 +55,6 @@ RENAMED: dict[str, dict[str, str]] = {
     "kubedev.tools.why.wording": {"some": "abbreviate"},
     "kubedev.views.controls": {"act": "make_action"},
     "kubedev.views.formatting": {"natural": "natural_sort_key"},
-    "kubedev.views.images.intros": {"First": "IntroAnimation"},
     "kubedev.views.parts.arrows": {"Way": "Arrow"},
     "kubedev.views.texts": {"say": "ui_text"},
     "kubedev.wire.timeout": {"within": "with_timeout"},

@@ -16,12 +16,12 @@ import pytest
 import traitlets
 
 from kubedev.views.devices.timeline import Sample, Timeline, timeline_picture
-from kubedev.views.images import samples
 from kubedev.views.patches import document, to_json
 from kubedev.views.path.path import path_picture
 from kubedev.views.path.state import DeviceView, MessageView, ResourceView
 from kubedev.views.picture import Picture
 from kubedev.views.widgets.stage import Frame, Stage
+from tests.support import sample_pictures as samples
 
 SIZES = (8, 64, 512)
 GPU = "example.com/gpu"

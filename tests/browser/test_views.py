@@ -5,7 +5,6 @@ from dataclasses import replace
 import pytest
 from playwright.sync_api import Browser, Page
 
-from kubedev.views.images import samples
 from kubedev.views.path.path import path_picture
 from kubedev.views.path.state import PathState
 from kubedev.views.picture import Picture
@@ -14,6 +13,7 @@ from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import frames_html
 from kubedev.views.widgets.page import made_of
 from tests.browser.looks import CUT
+from tests.support import sample_pictures as samples
 from tests.unit.views.test_path import path_states
 
 

@@ -4,7 +4,6 @@ import pytest
 
 from kubedev.api.objects import Pod
 from kubedev.lab import Machine, cpus, pods
-from kubedev.views.images.intro_cpus import taking
 from kubedev.views.node.machine_scene import machine_board
 from kubedev.views.node.numa import numa_picture
 from kubedev.views.patches import document
@@ -91,15 +90,6 @@ def test_cards_are_whole_and_say_what_was_refused() -> None:
         picture := cpus.side_by_side("three", {name: (m, asks("t", 3)) for name, m in small.items()}).picture
     )
     assert "SMT Alignment Error" in repr(picture.tables)
-
-
-def test_the_first_screen_does_not_say_which_three() -> None:
-    first = taking()
-    for frame in first.frames:
-        assert problems(frame) == []
-    words = " ".join(m.text for m in first.frames[-1].marks if isinstance(m, Text))
-    assert "which ones?" in words
-    assert "2,6,8" not in words
 
 
 def looks(picture: Picture, cpu: str) -> set[DeviceState]:

@@ -34,7 +34,6 @@ from kubedev.views.charts import hints_figure, timeline_figure
 from kubedev.views.devices.allocation_sets import COLUMNS, allocation_picture
 from kubedev.views.devices.registration import RegistrationState, SequenceCall, registration_picture
 from kubedev.views.devices.timeline import Sample, Timeline, timeline_picture
-from kubedev.views.images import samples
 from kubedev.views.node.hints import hints_picture
 from kubedev.views.node.merge import MOST_PERMUTATIONS, merge_picture, try_permutations
 from kubedev.views.node.numa import CpuView, NumaBoard, NumaNodeView, numa_picture
@@ -43,6 +42,7 @@ from kubedev.views.patches import document
 from kubedev.views.path.state import DeviceView, ResourceView
 from kubedev.views.picture import Box, Cell, Line, Picture, Pill, Text
 from kubedev.views.style import DeviceState
+from tests.support import sample_pictures as samples
 from tests.support.picture_checks import problems
 
 GPU = "example.com/gpu"

@@ -4,10 +4,10 @@ import json
 import re
 from dataclasses import replace
 
-from kubedev.views.images.samples import sample_path
 from kubedev.views.path.path import path_picture
 from kubedev.views.picture import Picture
 from kubedev.views.widgets.live import LivePicture, frames_html, unpacked
+from tests.support.sample_pictures import sample_path
 
 
 def step(number: int) -> Picture:

@@ -9,7 +9,6 @@ from hypothesis import strategies as st
 
 from kubedev.lab import Lab
 from kubedev.lab.panel import draw_path
-from kubedev.views.images.samples import sample_path
 from kubedev.views.patches import document
 from kubedev.views.path.path import path_picture
 from kubedev.views.path.state import (
@@ -28,6 +27,7 @@ from kubedev.views.path.state import (
 from kubedev.views.picture import Box, Cell, Control, Panel, Picture, Pill, Text
 from kubedev.views.style import DeviceState
 from tests.support.picture_checks import problems
+from tests.support.sample_pictures import sample_path
 
 CONTROLS = PathControls(("one-gpu", "two-resources"), "one-gpu")
 LONG = "a-training-job-with-a-name-of-sixty-characters-abcdefghijklm"

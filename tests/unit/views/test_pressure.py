@@ -7,8 +7,6 @@ import pytest
 from kubedev.lab import Lab, listed, pressure
 from kubedev.lab.session import new_node
 from kubedev.views.grammar import picture
-from kubedev.views.images.intro_pressure import pressure as sample
-from kubedev.views.images.intro_pressure import rising
 from kubedev.views.node.memory_gauge import Gauge, Look, Memory, gi
 from kubedev.views.node.pressure import pressure_picture
 from kubedev.views.patches import document
@@ -122,14 +120,6 @@ def test_gauge_and_course_have_one_scale() -> None:
 )
 def test_amounts_read_well(amount: int, words: str) -> None:
     assert gi(amount) == words
-
-
-def test_the_first_screen_and_the_sample_can_be_drawn_and_do_not_tell_who_goes() -> None:
-    first = rising()
-    for frame in first.frames:
-        assert problems(frame) == []
-        assert not [m for m in frame.marks if isinstance(m, Text) and m.text in NAMES]
-    check(sample())
 
 
 def test_what_is_listed_stands_in_a_table_too() -> None:
