@@ -8,8 +8,17 @@ from nbformat import NotebookNode
 
 from kubedev.tools.notebooks import BadNotebookError, all_labs, is_note, read_notebook
 
-__all__ = ["Outline", "Section", "course", "outlined"]
+__all__ = ["PARTS", "Outline", "Section", "course", "outlined"]
 
+PARTS = {
+    "00": "Start here",
+    "02": "Device plugins",
+    "05": "NUMA and the node",
+    "09": "The scheduler",
+    "12": "Beyond devices",
+    "14": "Build your own",
+}
+"""The parts of the course, each under the number of its first lab."""
 FIRST = "Introduction"
 OPTIONAL = "Going deeper"
 """This section and those after it don't count toward a lab's stated time."""
@@ -41,6 +50,11 @@ class Outline:
     def number(self) -> str:
         """The two digits at the start of the file name."""
         return self.name[:2]
+
+    @property
+    def part(self) -> str:
+        """The name of the part of the course that this lab belongs to."""
+        return PARTS[max((first for first in PARTS if first <= self.number), default="00")]
 
 
 def course(folder: Path) -> list[Outline]:
