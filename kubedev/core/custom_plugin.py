@@ -1,6 +1,6 @@
-"""A plugin of one's own: a Python class with at most five methods, the calls of the protocol.
+"""Use a plain Python class as a device plugin. It has one method for each call of the API that it supports.
 
-    class Mine:
+    class MyPlugin:
         resource = "example.com/gpu"
 
         def get_device_plugin_options(self):
@@ -18,10 +18,10 @@
         def pre_start_container(self, device_ids):
             ...
 
-Plain values or the messages of `kubedev.api.messages` are returned. `list_and_watch` returns the list as it is
-now; whoever serves the class asks again, and sends the list when it has changed. `allocate` answers for one container;
-what it returns as a list counts as the answers for several. A method that is not there is Unimplemented, as it is of a
-plugin in Go. What a method raises, or returns wrongly, is an error of the call, which the kubelet gets to hear.
+The methods return plain values or the messages in `kubedev.api.messages`. `list_and_watch` returns the current list.
+The code that serves the class calls it again later, and sends the list if it has changed. `allocate` returns the
+response for one container, and a list counts as the responses for several. A missing method gives the gRPC error
+Unimplemented, as in Go. If a method raises or returns something invalid, the kubelet gets an error.
 """
 
 import inspect
@@ -58,23 +58,23 @@ METHODS = {
     "Allocate": "allocate(self, device_ids)",
     "PreStartContainer": "pre_start_container(self, device_ids)",
 }
-"""The calls of the protocol, and the method that answers each."""
+"""The signature of the Python method for each gRPC method."""
 
 T = TypeVar("T")
 Run = Callable[[Callable[[], Any]], Any]
-"""Runs what a reader wrote. May raise TimeoutError where that does not come to an end."""
+"""Runs the reader's code, and may raise TimeoutError if it takes too long."""
 
 
 def unimplemented(method: str) -> RpcError:
-    """What a gRPC server says of a call that it does not have."""
+    """Return the error that a gRPC server gives for a method that it doesn't implement."""
     return RpcError("Unimplemented", f"unknown method {method} for service v1beta1.DevicePlugin")
 
 
 class OwnPlugin:
-    """An object of a reader's class, asked by calls of the protocol; `run` runs each of its methods.
+    """Translate the API's calls into calls of the reader's methods, each of which goes through `run`.
 
-    `unlisted` is why the last list could not be had, None where it could. Raises ValueError for a class of which no
-    object can be made, and for a `resource` that is not a text.
+    `unlisted` is the error from the latest `list_and_watch` call, if it failed. Raises ValueError if the class can't be
+    instantiated or its `resource` isn't a string.
     """
 
     def __init__(self, cls: Callable[[], object], run: Run = lambda call: call()) -> None:
@@ -85,42 +85,44 @@ class OwnPlugin:
             self._plugin = run(cls) if callable(cls) else cls
         except Exception as error:
             raise ValueError(f"{self._name}() failed: {told(error)}") from None
+        if not isinstance(cls, type):
+            self._name = type(self._plugin).__name__
         self.resource = getattr(self._plugin, "resource", "")
         if not isinstance(self.resource, str):
             raise ValueError(
-                f"{self._name}.resource: expected a text such as 'example.com/gpu', got {self.resource!r}"
+                f"{self._name}.resource: expected a string such as 'example.com/gpu', got {self.resource!r}"
             )
 
     def has(self, method: str) -> bool:
-        """Whether the class answers this call of the protocol."""
+        """Return whether the class implements a gRPC method."""
         return callable(getattr(self._plugin, _called(method), None))
 
     def options(self) -> DevicePluginOptions | RpcError:
-        """What it wants to be asked."""
+        """Return the optional calls that the plugin supports."""
         return self._ask("GetDevicePluginOptions", (), _options)
 
     def devices(self) -> tuple[Device, ...]:
-        """The list as it is now; none where it cannot be had, and then `unlisted` says why."""
+        """Return the current devices. If the call fails, return none and set `unlisted`."""
         found = self._ask("ListAndWatch", (), lambda value: tuple(map(_device, _list(value, "devices"))))
         self.unlisted = found if isinstance(found, RpcError) else None
         return () if isinstance(found, RpcError) else found
 
     def answer(self, request: Request) -> Answer:
-        """Its answer to a request of the kubelet."""
+        """Return the response to a request from the kubelet."""
         match request:
             case PreferredAllocationRequest(containers):
-                wishes = []
+                preferences = []
                 for one in containers:
                     asked = (
                         list(one.available_device_ids),
                         list(one.must_include_device_ids),
                         one.allocation_size,
                     )
-                    wish = self._ask("GetPreferredAllocation", asked, _wish)
-                    if isinstance(wish, RpcError):
-                        return wish
-                    wishes.append(wish)
-                return PreferredAllocationResponse(tuple(wishes))
+                    preferred = self._ask("GetPreferredAllocation", asked, _preference)
+                    if isinstance(preferred, RpcError):
+                        return preferred
+                    preferences.append(preferred)
+                return PreferredAllocationResponse(tuple(preferences))
             case AllocateRequest(groups):
                 answers: list[ContainerAllocateResponse] = []
                 for ids in groups:
@@ -134,7 +136,7 @@ class OwnPlugin:
         return self.options()
 
     def _ask(self, method: str, args: Sequence[object], read: Callable[[Any], T]) -> T | RpcError:
-        """Call the method, and read what it returns."""
+        """Call a method and convert its result."""
         name = _called(method)
         where = f"{self._name}.{name}"
         call = getattr(self._plugin, name, None)
@@ -158,7 +160,7 @@ class OwnPlugin:
             return RpcError("Unknown", f"{where}: {told(error)}")
 
     def _instead(self, name: str) -> str:
-        """A method that may have been meant."""
+        """Point out a method with a similar name."""
         others = (each for each in dir(self._plugin) if each != name and not each.startswith("__"))
         there = {each.lower().replace("_", ""): each for each in others}
         near = get_close_matches(name.replace("_", ""), there, 1, 0.8)
@@ -166,14 +168,16 @@ class OwnPlugin:
 
 
 class _ReadError(Exception):
-    """A method returned what cannot be read."""
+    """A method returned an invalid value."""
 
 
 def _read(value: Any, where: str, read: Callable[[Any], T]) -> T:
     try:
         return read(value)
     except _ReadError as error:
-        hint = ". Is its return missing?" if value is None else ""
+        if inspect.isgenerator(value):
+            raise _ReadError(f"{where} is a generator. Use return, not yield.") from None
+        hint = ". Is its return statement missing?" if value is None else ""
         raise _ReadError(f"{where} returned {value!r:.200}: expected {error}{hint}") from None
 
 
@@ -192,10 +196,10 @@ def _device(value: Any) -> Device:
     return Device(value) if isinstance(value, str) else _message(value, Device, read, "id")
 
 
-def _wish(value: Any) -> tuple[str, ...]:
+def _preference(value: Any) -> tuple[str, ...]:
     if isinstance(value, PreferredAllocationResponse):
         return value.container_responses[0] if value.container_responses else ()
-    return tuple(map(_text, _list(value, "device ids")))
+    return tuple(map(_text, _list(value, "device IDs")))
 
 
 def _containers(value: Any) -> tuple[ContainerAllocateResponse, ...]:
@@ -213,7 +217,7 @@ def _container(value: Any) -> ContainerAllocateResponse:
 
 
 def _message(value: Any, kind: type[T], read: Mapping[str, Callable[[Any], Any]], needed: str = "") -> T:
-    """A message, or a dict with its fields."""
+    """Convert a dict to a message, or accept the message itself."""
     if isinstance(value, kind):
         return value
     if not isinstance(value, Mapping) or not value.keys() <= read.keys() or (needed and needed not in value):
@@ -238,7 +242,7 @@ def _bool(value: Any) -> bool:
 
 def _text(value: Any) -> str:
     if not isinstance(value, str):
-        raise _ReadError(f"a text, got {value!r}")
+        raise _ReadError(f"a string, got {value!r}")
     return value
 
 
@@ -253,12 +257,12 @@ def _nodes(value: Any) -> tuple[int, ...] | None:
 
 def _pairs(value: Any) -> Pairs:
     if not isinstance(value, Mapping):
-        raise _ReadError(f"a dict of texts, got {value!r}")
+        raise _ReadError(f"a dict of strings, got {value!r}")
     return tuple((_text(name), _text(one)) for name, one in value.items())
 
 
 def _paths(kind: type[Any], read: Mapping[str, Callable[[Any], Any]], **more: Any) -> Callable[[Any], Any]:
-    """Reads a list of paths, each a text where it is the same inside and outside, or a message of this kind."""
+    """Return a converter for a list of mounts or devices. A string is a path that is the same in the container."""
 
     def one(value: Any) -> Any:
         if isinstance(value, str):

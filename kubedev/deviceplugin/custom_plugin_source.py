@@ -1,21 +1,23 @@
-"""A plugin of one's own that was written in a notebook, as the text of a file."""
+"""Turn a plugin that was written in a notebook into the source of a file."""
 
 import ast
 import builtins
 import dis
 import inspect
 import linecache
-from collections.abc import Iterator
-from types import CodeType, FunctionType
+import sys
+import textwrap
+from collections.abc import Callable, Iterator, Mapping
+from types import CodeType, FunctionType, ModuleType
 
-__all__ = ["source"]
+__all__ = ["program_source", "source"]
 
 
 def source(cls: type) -> str:
-    """The class and those it is made from, as the text of a file that `kubedev plugin FILE` serves.
+    """Return the source of a class and its bases, as a file that `kubedev plugin FILE` can serve.
 
-    Plain values that they use from the notebook stand before them, and imports. Raises ValueError for a class whose
-    code is not known, and for one that uses something else of the notebook.
+    It starts with the imports and plain values that they use. Raises ValueError if the class's source isn't available,
+    or if it uses any other object from the notebook.
     """
     parts = [_source(each) for each in reversed(cls.__mro__[:-1])]
     read = _globals(compile("\n".join(parts), "plugin", "exec"))
@@ -23,12 +25,49 @@ def source(cls: type) -> str:
     there = {
         name: value for each in cls.__mro__ for f in _functions(each) for name, value in f.__globals__.items()
     }
-    before = [_before(cls, name, there.get(name)) for name in used]
+    before = [_definition(cls.__name__, name, there.get(name)) for name in used]
     return "\n\n".join(["\n".join(before)] * bool(before) + parts) + "\n"
 
 
+def program_source(main: Callable[..., object], replacements: Mapping[ModuleType, str]) -> str:
+    """Return a program that calls `main`, with everything that it uses from its notebook and nothing from kubedev.
+
+    `replacements` has the code that stands in for a module, with `{name}` for the name that it was imported as. Raises
+    ValueError if something that `main` uses can't be written to a file.
+    """
+    scope, seen = main.__globals__, {"__name__", "__annotations__"}
+    imports: list[str] = []
+    values: list[str] = []
+    definitions: list[str] = []
+
+    def add(name: str, user: str) -> None:
+        if name in seen or (name not in scope and hasattr(builtins, name)):
+            return
+        seen.add(name)
+        if name not in scope:
+            raise ValueError(f"{user} uses {name}, which isn't defined. Run the cell that defines it")
+        value = scope[name]
+        if (inspect.isfunction(value) or inspect.isclass(value)) and value.__module__ == main.__module__:
+            code = _source(value) if inspect.isclass(value) else textwrap.dedent(inspect.getsource(value))
+            for used in _globals(compile(code, name, "exec")):
+                add(used, name)
+            alias = f"\n\n\n{name} = {value.__name__}" if name != value.__name__ else ""
+            definitions.append(code.rstrip() + alias)
+        elif inspect.ismodule(value) and value in replacements:
+            values.append(replacements[value].replace("{name}", name))
+        elif (line := _definition(user, name, value)).startswith(("import kubedev", "from kubedev")):
+            raise ValueError(f"{user} uses {name}, which is part of kubedev, so it wouldn't run without it")
+        else:
+            (imports if line.startswith(("import ", "from ")) else values).append(line)
+
+    add(main.__name__, "the program")
+    header = "\n".join(sorted(imports, key=lambda line: (line.startswith("from "), line)))
+    footer = f'if __name__ == "__main__":\n    {main.__name__}()\n'
+    return "\n\n\n".join(filter(None, (header, *values, *definitions, footer)))
+
+
 def _globals(code: CodeType) -> Iterator[str]:
-    """The names that code looks up in its module."""
+    """Yield the names that the code looks up in its module."""
     stored = set()
     for step in dis.get_instructions(code):
         if step.opname == "STORE_NAME":
@@ -39,21 +78,23 @@ def _globals(code: CodeType) -> Iterator[str]:
             yield from _globals(step.argval)
 
 
-def _before(cls: type, name: str, value: object) -> str:
-    """What makes a name that the class uses."""
+def _definition(user: str, name: str, value: object) -> str:
+    """Return the import or assignment that defines a name."""
     if inspect.ismodule(value):
-        return f"import {value.__name__} as {name}"
+        return f"import {value.__name__}" + f" as {name}" * (name != value.__name__)
     module = getattr(value, "__module__", "__main__")
     if getattr(value, "__name__", "") == name and module != "__main__":
-        return f"from {module} import {name}"
+        package = module.partition(".")[0]  # prefer pathlib to pathlib._local
+        public = package if getattr(sys.modules.get(package), name, None) is value else module
+        return f"from {public} import {name}"
     try:
         if value is not None and ast.literal_eval(repr(value)) == value:
             return f"{name} = {value!r}"
     except (ValueError, SyntaxError):
         pass
     raise ValueError(
-        f"{cls.__name__} uses {name}, which is made in the notebook. Expected everything that it uses to be in the "
-        f"class, imported, or a plain value: move {name} into the class"
+        f"{user} uses {name}, which is made in the notebook and can't be written to a file. "
+        f"Create {name} inside {user} instead"
     )
 
 
@@ -67,12 +108,11 @@ def _source(cls: type) -> str:
         found = [
             n for n in ast.walk(ast.parse(text)) if isinstance(n, ast.ClassDef) and n.name == cls.__name__
         ]
-        if found and found[-1].col_offset:  # it loses its indentation, and with it its comments
+        if found and found[-1].col_offset:  # a nested class loses its comments
             return ast.unparse(found[-1])
         if found:
             first = min([found[-1].lineno, *(each.lineno for each in found[-1].decorator_list)])
             return "".join(linecache.getlines(file)[first - 1 : found[-1].end_lineno]).rstrip()
     raise ValueError(
-        f"the code of {cls.__name__} is not known. Expected a class with at least one method, written in a cell or a "
-        "file"
+        f"can't find the source of {cls.__name__}. It needs at least one method, written in a cell or a file"
     )

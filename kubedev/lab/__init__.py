@@ -44,6 +44,7 @@ if TYPE_CHECKING:
     from kubedev.lab.node.machine import Machine, on
     from kubedev.lab.stepper import turns
     from kubedev.lab.tables import listed
+    from kubedev.lab.teaching.checklist import Checklist, Requirement
     from kubedev.lab.teaching.controls import Options, Selection, Slider, Stepper, Toggle
     from kubedev.lab.teaching.exercise import Exercise, Mistake
     from kubedev.lab.teaching.lesson import Lesson
@@ -60,6 +61,7 @@ if TYPE_CHECKING:
     from kubedev.views.scheduling import score_curve as curve
 
 __all__ = [
+    "Checklist",
     "Choice",
     "Cluster",
     "Device",
@@ -72,6 +74,7 @@ __all__ = [
     "Mistake",
     "Options",
     "Question",
+    "Requirement",
     "Scenario",
     "Selection",
     "Slider",
@@ -122,6 +125,8 @@ __all__ = [
 ]
 
 _LAZY_NAMES = {
+    "Checklist": "teaching.checklist",
+    "Requirement": "teaching.checklist",
     "Options": "teaching.controls",
     "Selection": "teaching.controls",
     "Slider": "teaching.controls",

@@ -1,7 +1,7 @@
-"""What a device plugin owes its kubelet, duty by duty, and how a plugin is judged by what was seen of it.
+"""Conformance checks for device plugins.
 
-`DUTIES` are all of them as data. `questions` says what a plugin is asked, `observe` asks one in memory, `judged` says
-which duties it keeps. The command `kubedev check-plugin` collects the same on sockets and processes.
+`DUTIES` lists the checks. `questions` yields the calls to make, `observe` makes them in memory, and `judged` runs the
+checks on the result. `kubedev check-plugin` collects the same observations from sockets and processes.
 """
 
 from collections.abc import Callable, Sequence

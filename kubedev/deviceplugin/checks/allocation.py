@@ -1,4 +1,4 @@
-"""The duties of Allocate: each healthy device can be had, alone and with others, and a container gets what it needs."""
+"""Checks of Allocate: every healthy device can be allocated, and the response is usable."""
 
 import re
 from collections.abc import Iterator
@@ -10,7 +10,7 @@ from kubedev.deviceplugin.checks.observations import Asked, Observations, failed
 
 __all__ = ["DUTIES", "NO_DEVICE", "in_time"]
 
-NO_DEVICE = "there was no healthy device to try it with"
+NO_DEVICE = "there is no healthy device to test with"
 SLOW = 5.0  # seconds
 
 _CDI = re.compile(
@@ -21,7 +21,7 @@ _CDI = re.compile(
 
 
 def in_time(asked: tuple[Asked, ...], seen: Observations) -> Finding:
-    """How calls went that must be answered: the first that failed, or the slowest."""
+    """Report the first call that failed, or else the slowest one."""
     if not asked:
         return not_tried(NO_DEVICE)
     for each in asked:
@@ -29,14 +29,16 @@ def in_time(asked: tuple[Asked, ...], seen: Observations) -> Finding:
         if error is not None and TOO_LARGE not in error.message:
             if error.code == "DeadlineExceeded":
                 how = f"within {each.seconds:.0f} s" if each.seconds else f"({error.message})"
-                return broken(f"{_call(each)} was not answered {how}")
-            return broken(f"{_call(each)} was refused: {error}")
+                return broken(f"{_call(each)} didn't return {how}")
+            return broken(f"{_call(each)} failed: {error}")
     slowest = max(asked, key=lambda each: each.seconds)
     if slowest.seconds > SLOW:
         return warning(
-            f"{_call(slowest)} took {slowest.seconds:.1f} s, for which the kubelet admits no other pod"
+            f"{_call(slowest)} took {slowest.seconds:.1f} s, and the kubelet admits no other pod meanwhile"
         )
-    return fine(f"{len(asked)} answered, the slowest in {slowest.seconds * 1000:.0f} ms")
+    return fine(
+        f"{len(asked)} of {len(asked)} calls succeeded, the slowest in {slowest.seconds * 1000:.0f} ms"
+    )
 
 
 def _call(asked: Asked) -> str:
@@ -66,42 +68,44 @@ def _together(seen: Observations) -> Finding:
 def _several(seen: Observations, why: str) -> Finding:
     asked = seen.about(why)
     if not asked and seen.about("one"):
-        return not_tried("there was one device" if len(seen.about("one")) == 1 else "it did not come to it")
+        return not_tried(
+            "there is only one healthy device" if len(seen.about("one")) == 1 else "an earlier check failed"
+        )
     return in_time(asked, seen)
 
 
 def _odd(seen: Observations, why: str) -> tuple[list[Asked], Finding | None]:
-    """The calls of a kind that no kubelet makes; a finding where the plugin did not outlive them."""
+    """Return the calls of a kind that no kubelet makes, and a finding if the plugin didn't survive them."""
     asked = list(seen.about(why))
     ended = [end for end in seen.ended if end.stage == why]
     if ended:
-        return asked, warning(f"{ended[0]}. No kubelet of this version sends that")
+        return asked, warning(f"{ended[0]}. A kubelet of this version never sends this request")
     hung = [each for each in asked if (error := failed(each)) and error.code == "DeadlineExceeded"]
     if hung:
         return asked, warning(
-            f"it was not answered within {hung[0].seconds:.0f} s. No kubelet of this version sends that"
+            f"the call didn't return within {hung[0].seconds:.0f} s. A kubelet of this version never sends this request"
         )
     if any((error := failed(each)) and error.code == "Unimplemented" for each in asked):
-        return asked, not_tried("the plugin has no Allocate")
+        return asked, not_tried("the plugin doesn't implement Allocate")
     return asked, None
 
 
 def _empty(seen: Observations) -> Finding:
     asked, finding = _odd(seen, "empty")
     if finding or not asked:
-        return finding or not_tried("it did not come to it")
+        return finding or not_tried("an earlier check failed")
     refused = [error for each in asked if (error := failed(each))]
-    return fine(f"refused: {refused[0]}" if refused else "answered")
+    return fine(f"returned an error: {refused[0]}" if refused else "returned a response")
 
 
 def _unknown(seen: Observations) -> Finding:
     asked, finding = _odd(seen, "unknown")
     if finding or not asked:
-        return finding or not_tried("it did not come to it")
+        return finding or not_tried("an earlier check failed")
     error = failed(asked[0])
     if error is None:
-        return warning("an id that was never listed is allocated like any other")
-    return fine(f"refused: {error}")
+        return warning("Allocate succeeded for an ID that was never listed")
+    return fine(f"returned an error: {error}")
 
 
 def _one_answer(seen: Observations) -> Finding:
@@ -115,20 +119,24 @@ def _one_answer(seen: Observations) -> Finding:
         want, got = len(request.container_requests), len(answer.container_responses)
         if want == got:
             continue
-        text = f"{_call(asked)} for {want} container{'s' * (want > 1)} was answered for {got}"
+        text = (
+            f"{_call(asked)} for {want} container{'s' * (want > 1)} returned {got} response{'s' * (got != 1)}"
+        )
         if want > 1:  # the kubelet asks for one at a time
             finding = finding or warning(text)
         elif not got:
-            return broken(f"{text}; the kubelet: no containers return in allocation response")
+            return broken(f"{text}, so the kubelet fails with: no containers return in allocation response")
         elif any(_lost(answer.container_responses[0], more) for more in answer.container_responses[1:]):
-            return broken(f"{text}: the kubelet takes the first, and what the others hold is lost")
+            return broken(f"{text}, but the kubelet uses only the first, so the others are lost")
         else:
             finding = finding or warning(text)
-    return finding or (fine("one for each") if answered else not_tried("no Allocate was answered"))
+    return finding or (
+        fine("one response for each container") if answered else not_tried("no Allocate call succeeded")
+    )
 
 
 def _lost(first: ContainerAllocateResponse, more: ContainerAllocateResponse) -> bool:
-    """Whether an answer holds anything that the first one does not."""
+    """Return whether a response contains anything that the first one doesn't."""
     return any(
         set(getattr(more, part)) - set(getattr(first, part))
         for part in ("envs", "mounts", "devices", "annotations", "cdi_devices")
@@ -143,17 +151,17 @@ def _twice(seen: Observations) -> Finding:
         for kind, place, sources in _places(response):
             if len(sources) < 2:
                 continue
-            text = f"{_call(asked)}: {kind} {place!r} stands there {len(sources)} times"
+            text = f"{_call(asked)}: {kind} {place!r} appears {len(sources)} times"
             if len(set(sources)) > 1:
                 return broken(
-                    f"{text}, for {' and '.join(map(repr, dict.fromkeys(sources)))}: one of them is lost"
+                    f"{text}, for {' and '.join(map(repr, dict.fromkeys(sources)))}, so one of them is lost"
                 )
-            finding = finding or warning(f"{text}: the kubelet takes it once")
-    return finding or (fine("everything once") if tried else not_tried(NO_DEVICE))
+            finding = finding or warning(f"{text}, and the kubelet ignores the duplicates")
+    return finding or (fine("no response contains duplicates") if tried else not_tried(NO_DEVICE))
 
 
 def _places(response: ContainerAllocateResponse) -> Iterator[tuple[str, str, list[str]]]:
-    """Each place in the container, with what is to be there."""
+    """Yield each path or CDI name in the container, with the sources that map to it."""
     kinds = (
         ("the device", [(device.container_path, device.host_path) for device in response.devices]),
         ("the mount", [(mount.container_path, mount.host_path) for mount in response.mounts]),
@@ -169,22 +177,22 @@ def _places(response: ContainerAllocateResponse) -> Iterator[tuple[str, str, lis
 def _cdi(seen: Observations) -> Finding:
     names = dict.fromkeys(name for _, response in seen.answers() for name in response.cdi_devices)
     if not names:
-        return not_tried("it names no CDI device")
+        return not_tried("the plugin returns no CDI devices")
     if wrong := [name for name in names if not _CDI.fullmatch(name)]:
-        return broken(f"{wrong[0]!r} is not VENDOR/CLASS=NAME: the runtime does not start the container")
+        return broken(f"{wrong[0]!r} is not VENDOR/CLASS=NAME, so the runtime won't start the container")
     return fine(", ".join(list(names)[:3]))
 
 
 _MANAGER = "pkg/kubelet/cm/devicemanager/manager.go"
 _OPTIONS = "pkg/kubelet/cm/devicemanager/pod_devices.go: deviceRunContainerOptions"
 _REFUSED = (
-    "A pod whose Allocate fails is refused with UnexpectedAdmissionError: answer for every healthy device."
+    "Return a response for every healthy device. An error rejects the pod with UnexpectedAdmissionError."
 )
 
 DUTIES = (
     Duty(
         "allocate-one",
-        "Allocate is answered for every healthy device alone.",
+        "Allocate succeeds for each healthy device by itself.",
         f"{_MANAGER}: allocateContainerResources",
         _REFUSED,
         "calls",
@@ -192,15 +200,15 @@ DUTIES = (
     ),
     Duty(
         "allocate-again",
-        "A device can be allocated again: nobody tells a plugin that a pod has given it back.",
+        "A device can be allocated again, because a plugin is never told that a pod has released it.",
         f"{_MANAGER}: UpdateAllocatedDevices (no call to the plugin)",
-        "Keep no record of what is in use; the kubelet has it.",
+        "Don't track which devices are in use. The kubelet does that.",
         "calls",
         _again,
     ),
     Duty(
         "allocate-all",
-        "Allocate is answered for all healthy devices together, in one container.",
+        "Allocate succeeds for all healthy devices in one container.",
         f"{_MANAGER}: devicesToAllocate, allocateContainerResources",
         _REFUSED,
         "calls",
@@ -208,25 +216,25 @@ DUTIES = (
     ),
     Duty(
         "allocate-together",
-        "Calls of Allocate for different devices that come at the same time are all answered.",
+        "Concurrent Allocate calls for different devices all succeed.",
         f"{_MANAGER}: GetDeviceRunContainerOptions (called for several pods at a time)",
-        "Guard what calls share, and hold no lock while waiting.",
+        "Protect shared state, and don't hold a lock while waiting.",
         "calls",
         _together,
     ),
     Duty(
         "one-answer",
-        "Allocate answers once a container, however many devices it gets.",
+        "Allocate returns one response for each container, however many devices it gets.",
         f"{_MANAGER}: allocateContainerResources (ContainerResponses[0])",
-        "Gather all of a container's devices in one ContainerAllocateResponse.",
+        "Put all of a container's devices in one ContainerAllocateResponse.",
         "calls",
         _one_answer,
     ),
     Duty(
         "no-duplicates",
-        "No device, mount or CDI name stands twice in a container's answer.",
+        "No device, mount or CDI name appears twice in a container's response.",
         _OPTIONS,
-        "Add what devices have in common once.",
+        "If several devices need the same mount or device file, add it only once.",
         "calls",
         _twice,
     ),
@@ -240,17 +248,17 @@ DUTIES = (
     ),
     Duty(
         "allocate-unknown",
-        "Allocate refuses an id that was never listed, and the plugin runs on.",
+        "Allocate returns an error for an ID that was never listed, and the plugin keeps running.",
         "v1beta1 api.proto: Allocate",
-        "Return an error for ids that are not in the list.",
+        "Return an error for IDs that are not in the list.",
         "calls",
         _unknown,
     ),
     Duty(
         "allocate-empty",
-        "An Allocate without devices, or without containers, does not end the plugin.",
+        "An Allocate request without devices or containers doesn't crash the plugin.",
         f"{_MANAGER}: allocateContainerResources (never sends one)",
-        "Do not reach for the first element of a list that may be empty.",
+        "Don't assume that the lists in the request have a first element.",
         "calls",
         _empty,
     ),

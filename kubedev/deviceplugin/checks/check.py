@@ -1,4 +1,4 @@
-"""A duty of a device plugin, and what becomes of it when a plugin is judged."""
+"""One check of a device plugin, and its result."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -13,7 +13,7 @@ Outcome = Literal["ok", "warning", "broken", "not applicable"]
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """How a duty was kept, and what was seen of it."""
+    """The outcome of a check, and the observation behind it."""
 
     outcome: Outcome
     seen: str
@@ -21,10 +21,10 @@ class Finding:
 
 @dataclass(frozen=True, slots=True)
 class Duty:
-    """What a kubelet, or a pod on it, expects of a plugin.
+    """A check of something that the kubelet or a pod expects from a plugin.
 
-    `source` is where Kubernetes says or does so, `advice` what to do if it is not kept, `stage` when it can be judged.
-    It is broken only where a real kubelet or a pod would visibly fail; what is merely unwise is a warning.
+    `source` points to the Kubernetes code or documentation, `advice` says how to fix a failure, and `stage` is when the
+    check can run. A check fails only if a real kubelet or pod would. Anything that is merely unwise is a warning.
     """
 
     key: str
@@ -37,7 +37,7 @@ class Duty:
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """One duty of one plugin, judged."""
+    """The result of one check for one plugin."""
 
     duty: Duty
     outcome: Outcome
@@ -45,26 +45,26 @@ class Verdict:
 
 
 def judged(duties: tuple[Duty, ...], seen: Observations, stage: str | None = None) -> tuple[Verdict, ...]:
-    """The verdicts on a plugin of which this was seen; with `stage`, only those that can be judged after it."""
+    """Run the checks on the observations. With `stage`, run only the checks of that stage."""
     findings = ((duty, duty.judge(seen)) for duty in duties if stage in (None, duty.stage))
     return tuple(Verdict(duty, finding.outcome, finding.seen) for duty, finding in findings)
 
 
 def fine(seen: str) -> Finding:
-    """It is kept."""
+    """Return a finding for a check that passed."""
     return Finding("ok", seen)
 
 
 def warning(seen: str) -> Finding:
-    """It is kept in a way that may surprise somebody."""
+    """Return a finding for behavior that works but may cause surprises."""
     return Finding("warning", seen)
 
 
 def broken(seen: str) -> Finding:
-    """A real kubelet, or a pod on it, fails."""
+    """Return a finding for behavior that makes a real kubelet or pod fail."""
     return Finding("broken", seen)
 
 
 def not_tried(why: str) -> Finding:
-    """It does not apply, or it did not come to it."""
+    """Return a finding for a check that doesn't apply or wasn't reached."""
     return Finding("not applicable", why)

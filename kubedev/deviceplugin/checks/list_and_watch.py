@@ -1,4 +1,4 @@
-"""The duties of ListAndWatch: a list at once, again when something changed, and devices that keep their names."""
+"""Checks of ListAndWatch and of the devices that it lists."""
 
 from collections import Counter
 from itertools import pairwise
@@ -11,14 +11,14 @@ from kubedev.deviceplugin.checks.registration import NOT_LET_IN
 
 __all__ = ["DUTIES", "NO_LIST", "TOO_LARGE", "shown"]
 
-NO_LIST = "no list came"
+NO_LIST = "no device list arrived"
 TOO_LARGE = "received message larger than max"
 LONGEST_ID = 63
 SOON = 3.0  # seconds
 
 
 def shown(ids: list[str]) -> str:
-    """A few of the ids, and how many more there are."""
+    """Format the first few IDs, and count the rest."""
     more = f" and {len(ids) - 4} more" if len(ids) > 5 else ""
     return ", ".join(map(repr, ids[:4] if more else ids)) + more
 
@@ -28,17 +28,17 @@ def _first(seen: Observations) -> Finding:
         return not_tried(NOT_LET_IN)
     if not seen.listed:
         if _too_large(seen):
-            return not_tried("its list was too large")
+            return not_tried("the list was too large")
         if seen.stream_ends:
-            return broken(f"ListAndWatch ended before a list came: {seen.stream_ends[0].error}")
+            return broken(f"ListAndWatch ended without sending a list: {seen.stream_ends[0].error}")
         if seen.ended:
             return not_tried(str(seen.ended[0]))
-        return broken(f"no list came within {seen.limits.list:g} s after ListAndWatch was called")
+        return broken(f"ListAndWatch sent no list within {seen.limits.list:g} s")
     first = seen.listed[0]
     if not seen.devices():
-        return warning("the list has no devices: what needs one cannot be tried")
+        return warning("the list is empty, so the checks that need a device are skipped")
     healthy = sum(device.health == HEALTHY for device in first.devices)
-    text = f"{len(first.devices)} devices, {healthy} of them healthy, after {first.seconds:.1f} s"
+    text = f"listed {len(first.devices)} devices ({healthy} healthy) after {first.seconds:.1f} s"
     return warning(text) if first.seconds > SOON else fine(text)
 
 
@@ -54,10 +54,10 @@ def _stream(seen: Observations) -> Finding:
     ]
     lasting = [end for end in ends if not end.again]
     if lasting:
-        return broken(f"it ended ListAndWatch ({lasting[0].error}) and did not register again")
+        return broken(f"ListAndWatch ended ({lasting[0].error}), and the plugin didn't register again")
     if ends:
-        return warning(f"it ended ListAndWatch ({ends[0].error}), and registered again after that")
-    return fine("it stayed open")
+        return warning(f"ListAndWatch ended ({ends[0].error}), but the plugin registered again")
+    return fine("the stream stayed open")
 
 
 def _too_large(seen: Observations) -> StreamEnd | None:
@@ -72,7 +72,7 @@ def _size(seen: Observations) -> Finding:
             return broken(f"{asked.call.method} ended with: {asked.answer}")
     if not seen.listed:
         return not_tried(NO_LIST)
-    return fine(f"{max(list_size(listed.devices) for listed in seen.listed):,} bytes at most")
+    return fine(f"the largest list was {max(list_size(listed.devices) for listed in seen.listed):,} bytes")
 
 
 def _ids(seen: Observations) -> Finding:
@@ -82,36 +82,36 @@ def _ids(seen: Observations) -> Finding:
         counts = Counter(device.id for device in listed.devices)
         if twice := [id_ for id_, count in counts.items() if count > 1]:
             return broken(
-                f"{shown(twice)} listed more than once: {len(listed.devices)} are sent, and the kubelet "
-                f"counts {len(counts)}"
+                f"{shown(twice)} listed more than once, so the kubelet counts {len(counts)} devices "
+                f"instead of {len(listed.devices)}"
             )
     ids = [device.id for device in seen.devices()]
     if "" in ids:
-        return warning("a device has an empty id")
+        return warning("a device has an empty ID")
     if long := [id_ for id_ in ids if len(id_) > LONGEST_ID]:
         return warning(f"{shown(long)} has more than {LONGEST_ID} characters")
     return fine(shown(ids))
 
 
 def _health(seen: Observations) -> Finding:
-    """Whether each health is a word that the kubelet knows, and whether devices that turned unhealthy came back."""
+    """Check that each health value is valid, and that devices that became unhealthy recovered."""
     if not seen.devices():
         return not_tried("no device was listed" if seen.listed else NO_LIST)
     words = dict.fromkeys(device.health for listed in seen.listed for device in listed.devices)
     for word in words:
         if word != HEALTHY and word.strip().lower() == HEALTHY.lower():
-            return broken(f"health {word!r} counts as unhealthy: no pod will ever get the device")
+            return broken(f"health {word!r} counts as unhealthy, so no pod will ever get the device")
     if finding := _after_restart(seen):
         return finding
     if strange := [word for word in words if word not in (HEALTHY, UNHEALTHY)]:
-        return warning(f"health {strange[0]!r} is unhealthy to the kubelet, as is every other text")
+        return warning(f"health {strange[0]!r} counts as unhealthy, like every value except {HEALTHY!r}")
     last = {device.id: device.health for device in seen.listed[-1].devices}
     left = [id_ for id_ in _once_unhealthy(seen) if last.get(id_, HEALTHY) != HEALTHY]
     if left:
-        return warning(f"{shown(left)} turned unhealthy while it was tried, and did not come back")
+        return warning(f"{shown(left)} became unhealthy during the test and didn't recover")
     came_back = _once_unhealthy(seen)
     return fine(
-        f"{shown(came_back)} turned unhealthy and came back" if came_back else "no device changed its health"
+        f"{shown(came_back)} became unhealthy and recovered" if came_back else "no device changed its health"
     )
 
 
@@ -126,11 +126,13 @@ def _once_unhealthy(seen: Observations) -> list[str]:
 
 
 def _after_restart(seen: Observations) -> Finding | None:
-    """All were healthy, and none is since the kubelet was restarted: its new node status has nothing to give."""
+    """Report a plugin that had healthy devices before the kubelet restarted, and has none afterward."""
     waited = seen.wait("healthy again")
     if waited is None or waited.came:
         return None
-    text = f"no device is healthy {waited.seconds:.0f} s after the kubelet's restart, and all were before"
+    text = (
+        f"no device is healthy {waited.seconds:.0f} s after the kubelet restarted, although some were before"
+    )
     return warning(text) if waited.cut else broken(text)
 
 
@@ -142,8 +144,8 @@ def _topology(seen: Observations) -> Finding:
     for device in placed:
         if wrong := [node for node in device.numa_nodes or () if not 0 <= node < 64]:
             return broken(
-                f"{device.id!r} is on NUMA node {wrong[0]}: a kubelet with the policy restricted or single-numa-node "
-                "refuses every pod that asks for it"
+                f"{device.id!r} is on NUMA node {wrong[0]}, so a kubelet with the policy restricted or "
+                "single-numa-node rejects every pod that asks for it"
             )
     for device in placed:
         nodes = device.numa_nodes or ()
@@ -162,17 +164,19 @@ def _on_change(seen: Observations) -> Finding:
     )
     if same:
         times = "once" if same == 1 else f"{same} times"
-        return warning(f"the same list came again, {times}: each makes the kubelet write its checkpoint")
-    return fine("no list came without a change")
+        return warning(
+            f"an unchanged list was sent {times}, and each list makes the kubelet write its checkpoint"
+        )
+    return fine("no unchanged list was sent")
 
 
 def _content(listed: Listed) -> list[tuple[str, str, tuple[int, ...]]]:
-    """A list whatever its order, which means nothing."""
+    """Return a list's devices in a form that ignores their order."""
     return sorted((d.id, d.health, tuple(sorted(d.numa_nodes or ()))) for d in listed.devices)
 
 
 def ids_of(devices: tuple[Device, ...]) -> frozenset[str]:
-    """The ids in a list."""
+    """Return the IDs in a list."""
     return frozenset(device.id for device in devices)
 
 
@@ -182,7 +186,7 @@ _CLIENT = "pkg/kubelet/cm/devicemanager/plugin/v1beta1/client.go"
 DUTIES = (
     Duty(
         "list-at-once",
-        "ListAndWatch sends the list of all devices at once: until then the node has none.",
+        "ListAndWatch sends the full device list immediately. Until it does, the node has no devices.",
         f"{_CLIENT}: Run; {_MANAGER}: genericDeviceUpdateCallback",
         "Send the list as soon as ListAndWatch is called, before waiting for anything.",
         "start",
@@ -190,23 +194,23 @@ DUTIES = (
     ),
     Duty(
         "device-ids",
-        "Every device has an id of its own, of at most 63 characters.",
+        "Every device has a unique ID of at most 63 characters.",
         f"{_MANAGER}: genericDeviceUpdateCallback (devices are kept by id); v1beta1 api.proto: Device",
-        "Make ids unique within the resource; devices that are shared need one id for each share.",
+        "Make the IDs unique within the resource. A shared device needs one ID for each share.",
         "start",
         _ids,
     ),
     Duty(
         "topology",
-        "NUMA nodes are numbers from 0 on; a device without one has no topology.",
+        "NUMA node numbers start at 0, and a device without a NUMA node has no topology.",
         "pkg/kubelet/cm/devicemanager/topology_hints.go: generateDeviceTopologyHints",
-        "Leave the topology out where the system says -1.",
+        "Omit the topology if the system reports NUMA node -1.",
         "start",
         _topology,
     ),
     Duty(
         "list-stream",
-        "ListAndWatch stays open: when it ends, the kubelet takes all devices for unhealthy.",
+        "ListAndWatch stays open. When it ends, the kubelet marks all devices as unhealthy.",
         f"{_CLIENT}: Run; {_MANAGER}: PluginDisconnected",
         "Do not return from ListAndWatch while the plugin runs.",
         "whole",
@@ -214,7 +218,7 @@ DUTIES = (
     ),
     Duty(
         "list-on-change",
-        "The list is sent again when something changed, and only then.",
+        "The list is sent again only when it has changed.",
         f"{_MANAGER}: genericDeviceUpdateCallback, writeCheckpoint",
         "Compare before sending, rather than sending on a timer.",
         "whole",
@@ -222,7 +226,7 @@ DUTIES = (
     ),
     Duty(
         "health",
-        "A device is Healthy or Unhealthy, in these letters, and a device that has recovered is Healthy again.",
+        "A device's health is exactly Healthy or Unhealthy, and a device that recovers is Healthy again.",
         f"{_MANAGER}: genericDeviceUpdateCallback; v1beta1 constants.go: Healthy, Unhealthy",
         "Send the list with the new health when a device fails, and again when it has recovered.",
         "whole",
@@ -230,9 +234,9 @@ DUTIES = (
     ),
     Duty(
         "message-size",
-        "A message has less than 4 MiB: a larger one ends the stream or the call.",
+        "Every message is under 4 MiB. A larger one ends the stream or the call.",
         "google.golang.org/grpc/clientconn.go: defaultClientMaxReceiveMessageSize",
-        "List fewer devices, or give them shorter ids.",
+        "List fewer devices, or give them shorter IDs.",
         "whole",
         _size,
     ),

@@ -1,7 +1,7 @@
-"""What was seen of a plugin while it was tried: plain values, which a duty is judged by.
+"""The observations of a plugin under test, as plain values that the checks examine.
 
-Whoever tries a plugin collects them: the command on sockets and processes, a lab in memory. What was not tried is not
-there, and the duties that need it do not apply.
+`kubedev check-plugin` collects them from sockets and processes, and a lab collects them in memory. A check is not
+applicable if its observations are missing.
 """
 
 from collections.abc import Iterator
@@ -120,8 +120,10 @@ class Ended:
     words: str = ""
 
     def __str__(self) -> str:
-        how = f"by signal {-self.code}" if self.code < 0 else f"with exit status {self.code}"
-        return f"it ended {how}" + (f"; its last words: {self.words}" if self.words else "")
+        how = (
+            f"was killed by signal {-self.code}" if self.code < 0 else f"stopped with exit status {self.code}"
+        )
+        return f"the plugin {how}" + (f" after printing: {self.words}" if self.words else "")
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,15 +9,14 @@ from dataclasses import replace
 from functools import partial
 from textwrap import indent
 
-from kubedev.cluster import events as e
 from kubedev.cluster.check_plugin import judge as judge_plugin
 from kubedev.cluster.check_plugin import tried
-from kubedev.cluster.handlers.plugins import relisted
 from kubedev.core.custom_plugin import METHODS, OwnPlugin
 from kubedev.core.plugin import own_plugin
 from kubedev.deviceplugin.checks import DUTIES, Verdict
 from kubedev.deviceplugin.custom_plugin_source import source
 from kubedev.lab.run.lookup import node_name
+from kubedev.lab.run.served_plugin import ServedPlugin
 from kubedev.lab.session import Lab
 from kubedev.lab.stepper import Turns
 from kubedev.views.devices.plugin_checks import Owed, duties_picture, owed
@@ -44,33 +43,10 @@ def serve(lab: Lab, cls: Callable[[], object], node: str = "", name: str = "") -
     return served
 
 
-class Served:
-    """A class that is served in a lab; made by `serve`."""
+class Served(ServedPlugin):
+    """A class that `serve` has started in a lab."""
 
-    def __init__(self, lab: Lab, own: OwnPlugin, node: str, name: str) -> None:
-        self.node, self.name = node, name
-        self._lab, self._own = lab, own
-
-    def start(self) -> None:
-        """Start it, anew if it runs."""
-        plugin = own_plugin(self._own)
-        self._lab.world.answers(self.node, self.name, self._own)
-        self._lab.do(e.PluginLaunched(self.node, self.name, plugin.devices, plugin.options))
-
-    def kill(self) -> None:
-        """End it as SIGKILL would."""
-        self._lab.do(e.PluginKilled(self.node, self.name))
-
-    def look(self) -> None:
-        """Ask the class for its list again, and send it where it has changed. Raises ValueError where it has none."""
-        devices = self._own.devices()
-        if self._own.unlisted:
-            raise ValueError(str(self._own.unlisted))
-        events = relisted(self._lab.state.plugins[self.node, self.name], devices)
-        if events is None:
-            self.start()
-        for event in events or ():
-            self._lab.do(event)
+    look = ServedPlugin.refresh
 
 
 def judge(cls: Callable[[], object]) -> tuple[Owed, ...]:

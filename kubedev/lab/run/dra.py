@@ -11,7 +11,15 @@ from kubedev.lab.run.branches import Branches
 from kubedev.lab.run.lookup import find_pod, plugin_key
 from kubedev.lab.tables import Rows
 from kubedev.scheduler.context import Context
-from kubedev.scheduler.dra.steps import AllocationError, ConstraintMismatch, Look, SelectorMismatch, Step
+from kubedev.scheduler.dra.allocator import Allocator
+from kubedev.scheduler.dra.steps import (
+    Allocation,
+    AllocationError,
+    ConstraintMismatch,
+    Look,
+    SelectorMismatch,
+    Step,
+)
 from kubedev.scheduler.plugins.dynamic_resources import DynamicResources
 from kubedev.views.texts import ui_text
 
@@ -44,24 +52,18 @@ class DRAActions(Branches):
         self.do(e.DriverLaunched(where, name, devices))
 
     def explain_claims(self, pod: str) -> Rows:
-        """What the allocator says of every device for a pod's claims as things are: node by node, in its order.
+        """Return a table of the devices that the scheduler examines for a pod's claims, with the result for each.
 
-        Nothing is allocated by asking. Raises KeyError for a pod that is not there.
+        This doesn't allocate anything. Raises KeyError for an unknown pod.
         """
-        found = find_pod(self.state, pod)
         heads = [ui_text(f"claims.{head}") for head in ("node", "claim", "request", "device", "said")]
-        profile = self.state.scheduler.profile_of(found)
-        plugin = next((one for one in profile.plugins if isinstance(one, DynamicResources)), None)
-        if plugin is None:
-            return Rows(heads, [("", "", "", "", ui_text("claims.gate", gate=CLAIMS_GATE))])
-        state, status, _ = plugin.pre_filter(found, (), Context())
-        if state.allocator is None:
-            text = status.message or ui_text("claims.nothing")
-            return Rows(heads, [("", "", "", "", text)])
+        allocator = self._claim_allocator(pod)
+        if isinstance(allocator, str):
+            return Rows(heads, [("", "", "", "", allocator)])
         rows: list[tuple[str, ...]] = []
         for node in self.state.store.nodes.values():
             try:
-                allocation = state.allocator.allocate(node)
+                allocation = allocator.allocate(node)
             except AllocationError as error:
                 return Rows(heads, [*rows, (node.name, "", "", "", str(error))])
             rows += [_row(node.name, step) for step in allocation.looks()]
@@ -70,6 +72,23 @@ class DRAActions(Branches):
             if allocation.left_out:
                 rows.append((node.name, "", "", "", ui_text("claims.left-out", count=allocation.left_out)))
         return Rows(heads, rows)
+
+    def try_claims(self, pod: str) -> list[Allocation]:
+        """Return the data behind `explain_claims`, one result for each node. Raises ValueError if there is none."""
+        allocator = self._claim_allocator(pod)
+        if isinstance(allocator, str):
+            raise ValueError(allocator)
+        return [allocator.allocate(node) for node in self.state.store.nodes.values()]
+
+    def _claim_allocator(self, pod: str) -> Allocator | str:
+        """Return the scheduler's allocator for a pod's claims, or the reason why it has none."""
+        found = find_pod(self.state, pod)
+        profile = self.state.scheduler.profile_of(found)
+        plugin = next((one for one in profile.plugins if isinstance(one, DynamicResources)), None)
+        if plugin is None:
+            return ui_text("claims.gate", gate=CLAIMS_GATE)
+        state, status, _ = plugin.pre_filter(found, (), Context())
+        return state.allocator or status.message or ui_text("claims.nothing")
 
 
 def _row(node: str, step: Step) -> tuple[str, ...]:

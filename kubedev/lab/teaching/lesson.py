@@ -9,6 +9,7 @@ from typing import Any, TypeVar
 from weakref import WeakKeyDictionary
 
 from kubedev.lab import progress_file
+from kubedev.lab.teaching.checklist import Checklist
 from kubedev.lab.teaching.controls import Control
 from kubedev.lab.teaching.exercise import Exercise
 from kubedev.lab.teaching.explorer import Explorer, ExplorerSpec
@@ -39,7 +40,7 @@ class Lesson:
         self.tours: dict[str, Callable[[], Iterable[Step]]] = {}
         self.questions: dict[str, Callable[[], Question]] = {}
         self.explorers: dict[str, ExplorerSpec] = {}
-        self.exercises: dict[str, Callable[[], Exercise]] = {}
+        self.exercises: dict[str, Callable[[], Exercise | Checklist]] = {}
         self.scenarios: dict[str, Callable[[], Scenario]] = {}
         self._asked: dict[str, AskedQuestion] = {}
         self._started: WeakKeyDictionary[Any, tuple[str, list[bool]]] = WeakKeyDictionary()
@@ -54,8 +55,8 @@ class Lesson:
         self._require_unused(name, self.questions)
         return lambda build: self.questions.setdefault(name, cache(build))
 
-    def add_exercise(self, name: str) -> _Decorator[Exercise]:
-        """Register a function that returns the `Exercise` for the reader's function called `name`."""
+    def add_exercise(self, name: str) -> _Decorator[Exercise | Checklist]:
+        """Register a function that returns the `Exercise` or `Checklist` for the reader's code called `name`."""
         self._require_unused(name, self.exercises, self.scenarios)
         return lambda build: self.exercises.setdefault(name, cache(build))
 
@@ -104,7 +105,7 @@ class Lesson:
         return cluster
 
     def check(self, answer: Any, name: str | None = None) -> CheckResult:
-        """Check a function that you wrote, or a cluster that you got from `explore`.
+        """Check a function or class that you wrote, or a cluster that you got from `explore`.
 
         A function is matched to its exercise by name. Pass `name` if you called yours something else.
         """
@@ -121,7 +122,8 @@ class Lesson:
         if name not in self.exercises:
             return self._refuse(f"This lab has no exercise called `{name}`", self._usage(None))
         exercise = self.exercises[name]()
-        return self._finish(name, grade(name, exercise, answer), lambda: solution_source(exercise.solution))
+        result = exercise.grade(answer) if isinstance(exercise, Checklist) else grade(name, exercise, answer)
+        return self._finish(name, result, lambda: solution_source(exercise.solution))
 
     def _finish(self, name: str, result: CheckResult, solution: Callable[[], str]) -> CheckResult:
         if result.status != "unfinished":  # Run All on an untouched notebook doesn't count as an attempt
@@ -142,7 +144,7 @@ class Lesson:
         paragraphs = []
         if functions:
             paragraphs.append(
-                f"To check a function, pass the function itself without calling it: {' or '.join(functions)}."
+                f"To check a function or a class, pass it without calling it: {' or '.join(functions)}."
             )
         if clusters:
             paragraphs.append(

@@ -38,6 +38,8 @@ def _without_annotations(source: str) -> str:
 
 def solution_source(function: Callable[..., Any]) -> str:
     """Return a function's source, preceded by the imports, constants and helpers it needs to run by itself."""
+    if inspect.isclass(function):  # a class has to be self-contained
+        return _without_annotations(_source(function))
     imports: set[str] = set()
     constants: list[str] = []
     functions: list[str] = []

@@ -5,6 +5,7 @@ from functools import partial
 from typing import Any
 
 from kubedev.lab.teaching.calling import call
+from kubedev.lab.teaching.checklist import Checklist
 from kubedev.lab.teaching.exercise import Exercise
 from kubedev.lab.teaching.explorer import Explorer
 from kubedev.lab.teaching.grading import grade
@@ -97,6 +98,9 @@ def _exercise_problems(lesson: Lesson, name: str) -> Iterator[str]:
     if exercise.solution.__name__ != name:
         yield f"the solution is called {exercise.solution.__name__}, but the reader writes {name}"
         return
+    if isinstance(exercise, Checklist):
+        yield from _checklist_problems(name, exercise)
+        return
     if exercise.reference is exercise.solution:
         yield "the reference must ask the simulator, so it can't be the solution itself"
     if not exercise.hints or len(exercise.mistakes) < 2:
@@ -115,6 +119,20 @@ def _exercise_problems(lesson: Lesson, name: str) -> Iterator[str]:
         if grade(name, exercise, partial(lambda value, *_: value, constant)).passed:
             yield f"a function that always returns {constant!r} passes"
     yield from _mistake_problems(name, exercise)
+
+
+def _checklist_problems(name: str, checklist: Checklist) -> Iterator[str]:
+    if len(checklist.mistakes) < 2:
+        yield "a checklist needs at least two likely mistakes"
+    namespace: dict[str, Any] = {}
+    exec(solution_source(checklist.solution), namespace)
+    if not (result := checklist.grade(namespace[name])).passed:
+        yield f"the solution fails its own check:\n{result!r}"
+    if checklist.grade(lambda *_: None).status != "unfinished":
+        yield "an empty answer meets a requirement"
+    for number, mistake in enumerate(checklist.mistakes, 1):
+        if checklist.grade(mistake).passed:
+            yield f"mistake {number} passes, so the requirements don't cover it"
 
 
 def _mistake_problems(name: str, exercise: Exercise) -> Iterator[str]:

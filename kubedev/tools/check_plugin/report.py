@@ -78,7 +78,7 @@ class Table:
     def __init__(self, resource: str, terminal: bool, stopping: Callable[[], bool]) -> None:
         self._terminal, self._stopping = terminal, stopping
         self._width = shutil.get_terminal_size((100, 24)).columns if terminal else 100
-        self._line(f"{resource}, as a kubelet of Kubernetes {KUBERNETES_VERSION} sees it")
+        self._line(f"Checking {resource} against a Kubernetes {KUBERNETES_VERSION} kubelet")
 
     def says(self, what: str) -> None:
         """Say what goes on, until the next line."""
@@ -98,9 +98,9 @@ class Table:
             self._line(self._coloured(label, verdict.outcome) + first, *rest)
             if verdict.outcome in ("broken", "warning"):
                 for name, text in (
-                    ("asks", verdict.duty.asks),
+                    ("rule", verdict.duty.asks),
                     ("source", verdict.duty.source),
-                    ("to do", verdict.duty.advice),
+                    ("fix", verdict.duty.advice),
                 ):
                     indent = " " * 19
                     first, *rest = self._wrapped(text, 27)
@@ -110,12 +110,12 @@ class Table:
         """The last line; where a duty is broken, the plugin's last words before it."""
         worst = outcome(verdicts)
         if worst == "broken" and words:
-            self._line("", "The plugin printed at last:", *(f"  {word}" for word in words[-10:]))
+            self._line("", "The plugin's last output:", *(f"  {word}" for word in words[-10:]))
         counts = Counter(verdict.outcome for verdict in verdicts)
         parts = [
             f"{counts[each]} {each}" for each in ("ok", "warning", "broken", "not applicable") if counts[each]
         ]
-        self._line("", self._coloured(f"{len(verdicts)} duties: {', '.join(parts)}", worst))
+        self._line("", self._coloured(f"{len(verdicts)} checks: {', '.join(parts)}", worst))
 
     def _wrapped(self, text: str, indent: int) -> list[str]:
         width = max(self._width - indent, 30)

@@ -51,7 +51,7 @@ class PluginCheck(WatchedPlugin):
     # Stages: each says whether the next ones can be tried
 
     def _start(self) -> bool:
-        self._says("waits for it to register")
+        self._says("waiting for the plugin to register")
         self._kubelet.appear()
         self._start_plugin()
         self._wait(lambda: bool(self.seen.mine()) or self._gone(), self._limits.register)
@@ -60,24 +60,24 @@ class PluginCheck(WatchedPlugin):
             self._wait(lambda: self.seen.let_in() is not None or self._gone(), self._limits.renamed)
         if not self.seen.let_in():
             return False
-        self._says("waits for its list")
+        self._says("waiting for the device list")
         self._wait(lambda: bool(self.seen.listed or self.seen.stream_ends) or self._gone(), self._limits.list)
         if self.seen.listed and not self._healthy():
             self._wait(lambda: bool(self._healthy()) or self._gone(), self._limits.list / 4)
         return bool(self.seen.listed) and not self._gone()
 
     def _calls(self) -> bool:
-        self._says("asks it for devices")
+        self._says("allocating devices")
         self._have(questions(self.seen.resource, self._socket, self._healthy(), self._options, self._limits))
         unanswered = hung(self.seen.asked)
         if self._healthy() and not unanswered and not self._gone():
-            self._says("allocates a thousand times")
+            self._says("measuring memory use over 1,000 allocations")
             self._allocate_many()
         self._pump(0)
         if self._gone():
             return False
         if not unanswered:
-            self._says("asks it what no kubelet asks")
+            self._says("sending invalid requests")
             self._have(odd_questions(self.seen.resource, self._socket, self._limits))
             self._pump(0.2)
             if self._gone():
@@ -91,7 +91,7 @@ class PluginCheck(WatchedPlugin):
         self._enter("own socket")
         self._remove_own_socket()
         self._enter("restart")
-        self._says("restarts the kubelet")
+        self._says("restarting the kubelet")
         self._die()
         self._pump(1)
         self._kubelet.appear()
@@ -112,7 +112,7 @@ class PluginCheck(WatchedPlugin):
                 self._ask((self._allocate("after restart", devices[0].id),))
 
     def _silent(self) -> bool:
-        self._says("restarts it once more, and does not answer")
+        self._says("starting a kubelet that doesn't reply")
         self._die()
         self._kubelet.appear(renamed=True, silent=True)
         before = len(self.seen.mine())
@@ -131,7 +131,7 @@ class PluginCheck(WatchedPlugin):
     def _end(self) -> bool:
         if self._keeper is None or not self._running:
             return False
-        self._says("ends it")
+        self._says("sending SIGTERM")
         self._ending, self._followed = True, 0
         self._keeper.signal(signal.SIGTERM)
         waited = self._wait(lambda: not self._running, self._limits.end)
@@ -140,7 +140,7 @@ class PluginCheck(WatchedPlugin):
         self._wait(lambda: not self._running, 5)
         self.seen = replace(self.seen, left=tuple(sorted(self._sockets())))
         self._enter("again")
-        self._says("starts it again")
+        self._says("restarting the plugin")
         self._ending = False
         self._start_plugin()
         self._wait(lambda: self._running, 5)
@@ -178,7 +178,7 @@ class PluginCheck(WatchedPlugin):
     def _remove_own_socket(self) -> None:
         if not is_socket(self._socket):
             return
-        self._says("removes its socket")
+        self._says("deleting the plugin's socket")
         inode, before = os.lstat(self._socket).st_ino, self._streams
         with suppress(OSError):
             os.unlink(self._socket)

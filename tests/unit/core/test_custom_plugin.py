@@ -116,12 +116,12 @@ def test_a_list_of_answers_is_one_for_each_container() -> None:
 @pytest.mark.parametrize(
     ("value", "expected"),
     [
-        (None, "a list of devices. Is its return missing?"),
+        (None, "a list of devices. Is its return statement missing?"),
         ("g0", "a list of devices"),
         ([1], "Device or a dict with id, health, numa_nodes, got 1"),
         ([{"ID": "g0"}], "Device or a dict with id, health, numa_nodes, got {'ID': 'g0'}"),
-        ([{"id": 0}], "a text, got 0 in Device"),
-        ([{"id": "g0", "health": True}], "a text, got True in Device"),
+        ([{"id": 0}], "a string, got 0 in Device"),
+        ([{"id": "g0", "health": True}], "a string, got True in Device"),
         ([{"id": "g0", "numa_nodes": ["0"]}], "the numbers of NUMA nodes, got ['0'] in Device"),
     ],
 )
@@ -132,10 +132,10 @@ def test_a_wrong_list_says_what_was_expected_and_what_came(value: Any, expected:
 @pytest.mark.parametrize(
     ("value", "expected"),
     [
-        (None, "a dict of what one container needs. Is its return missing?"),
+        (None, "a dict of what one container needs. Is its return statement missing?"),
         ({"env": {}}, "a dict with envs, mounts, devices, annotations, cdi_devices, got {'env': {}}"),
-        ({"envs": {"A": 1}}, "a text, got 1 in ContainerAllocateResponse"),
-        ({"envs": ["A"]}, "a dict of texts, got ['A']"),
+        ({"envs": {"A": 1}}, "a string, got 1 in ContainerAllocateResponse"),
+        ({"envs": ["A"]}, "a dict of strings, got ['A']"),
         ({"devices": "/dev/x"}, "a list of paths, or of DeviceSpec"),
         ({"mounts": [{"host_path": "/a", "read_only": "yes"}]}, "True or False, got 'yes'"),
     ],
@@ -144,6 +144,15 @@ def test_a_wrong_answer_says_what_was_expected_and_what_came(value: Any, expecte
     said = allocated(value)
     assert said.startswith(f"Mine.allocate returned {value!r}: expected ")
     assert expected in said
+
+
+def test_a_generator_is_told_to_use_return() -> None:
+    def list_and_watch(self: Any) -> Any:
+        yield ["g0", "g1"]
+
+    plugin = OwnPlugin(like(list_and_watch=list_and_watch))
+    assert plugin.devices() == ()
+    assert "Use return, not yield." in plugin.unlisted.message
 
 
 def test_a_method_that_is_missing_is_unimplemented_and_one_that_was_meant_is_named() -> None:
@@ -197,7 +206,7 @@ def test_a_method_without_self_is_told_what_it_looks_like() -> None:
         ({"list_and_watch": None}, "list-at-once", "Write the method list_and_watch(self)."),
         ({"cards": "g0"}, "list-at-once", "Correct Mine.list_and_watch: "),
         ({"needs": None}, "allocate-one", "Correct Mine.allocate: "),
-        ({"cards": ["g0", "g0"]}, "device-ids", "Make ids unique"),
+        ({"cards": ["g0", "g0"]}, "device-ids", "Make the IDs unique"),
     ],
 )
 def test_what_is_to_do_is_about_the_method_where_that_is_missing_or_fails(
@@ -236,21 +245,21 @@ def test_a_class_of_which_no_object_can_be_made_keeps_no_duty() -> None:
 
     outcomes = {(one.outcome, one.came) for one in judge(like(__init__=fails))}
     assert outcomes == {("broken", "Mine() failed: OSError: no driver")}
-    with pytest.raises(ValueError, match=r"expected a text such as 'example\.com/gpu', got 5"):
+    with pytest.raises(ValueError, match=r"expected a string such as 'example\.com/gpu', got 5"):
         OwnPlugin(like(resource=5))
 
 
 def test_the_good_one_keeps_all_duties_and_the_empty_one_hardly_any() -> None:
     assert own.broken(Good) == []
     empty = own.broken(type("Mine", (), {}))
-    assert empty[0] == "resource-name: '' is not the name of an extended resource"
+    assert empty[0] == "resource-name: '' is not a valid extended resource name"
     assert len(empty) > 15
 
 
 @pytest.mark.parametrize(
     ("more", "key", "came"),
     [
-        ({"resource": "gpu"}, "resource-name", "'gpu' is not the name of an extended resource"),
+        ({"resource": "gpu"}, "resource-name", "'gpu' is not a valid extended resource name"),
         ({"get_device_plugin_options": None}, "options", "unknown method GetDevicePluginOptions"),
         ({"list_and_watch": None}, "list-at-once", "unknown method ListAndWatch"),
         ({"allocate": None}, "allocate-one", "unknown method Allocate"),
@@ -262,7 +271,7 @@ def test_the_good_one_keeps_all_duties_and_the_empty_one_hardly_any() -> None:
         (
             {"needs": [{"envs": {"A": "0"}}, {"envs": {"A": "1"}}]},
             "one-answer",
-            "what the others hold is lost",
+            "the others are lost",
         ),
         ({"needs": []}, "one-answer", "no containers return in allocation response"),
         ({"needs": {"cdi_devices": ["gpu0"]}}, "cdi-names", "'gpu0' is not VENDOR/CLASS=NAME"),

@@ -224,7 +224,7 @@ def test_the_same_list_in_another_order_is_the_same_list() -> None:
 def test_a_device_that_turns_unhealthy_is_watched() -> None:
     sick = (replace(DEVICES[0], health=UNHEALTHY), *DEVICES[1:])
     assert not_kept(seen_of(listed=(DEVICES, sick, DEVICES))) == {}
-    assert "came back" in said(seen_of(listed=(DEVICES, sick, DEVICES)), "health")
+    assert "recovered" in said(seen_of(listed=(DEVICES, sick, DEVICES)), "health")
     assert not_kept(seen_of(listed=(DEVICES, sick))) == {"health": "warning"}
 
 

@@ -1,0 +1,220 @@
+"""The exercise in which the reader writes a plugin's methods."""
+
+from collections.abc import Callable, Mapping
+from copy import deepcopy
+from typing import Any
+
+from kubedev.api.names import is_extended_resource_name
+from kubedev.cluster.check_plugin import judge
+from kubedev.core.custom_plugin import OwnPlugin
+from kubedev.core.plugin import own_plugin
+from kubedev.lab import Checklist, Requirement
+from kubedev.lab.teaching.source import format_value
+
+__all__ = ["AcmePlugin", "Cards", "make_cards", "plugin_checklist", "show"]
+
+Cards = dict[str, dict[str, str]]
+_PluginClass = Callable[[Cards], Any]
+
+
+class AcmePlugin:
+    resource = "acme.example/npu"
+
+    def __init__(self, cards: Cards) -> None:
+        self.cards = cards
+
+    def get_device_plugin_options(self) -> dict[str, bool]:
+        return {}
+
+    def list_and_watch(self) -> list[dict[str, str]]:
+        return [
+            {"id": serial, "health": "Healthy" if card["status"] == "ok" else "Unhealthy"}
+            for serial, card in self.cards.items()
+        ]
+
+    def allocate(self, device_ids: list[str]) -> dict[str, Any]:
+        # An unknown ID raises KeyError here.
+        paths = [self.cards[serial]["path"] for serial in device_ids]
+        return {
+            "envs": {"ACME_VISIBLE_DEVICES": ",".join(device_ids)},
+            "devices": [{"host_path": path, "container_path": path, "permissions": "rw"} for path in paths],
+        }
+
+
+def make_cards() -> Cards:
+    """Return a node's cards. They differ from the notebook's, so an answer can't hard-code them."""
+    statuses = {"K7": "ok", "B2": "overheated", "M5": "ok", "C9": "no link", "F4": "ok"}
+    return {
+        serial: {"path": f"/dev/acme{3 * number % 5}", "status": status}
+        for number, (serial, status) in enumerate(statuses.items())
+    }
+
+
+def show(value: object) -> str:
+    """Format a value from the reader's code for use in a sentence."""
+    text = format_value(value, 10_000).replace("`", "'")
+    return f"`{text[:300]}{'…' * (len(text) > 300)}`"
+
+
+def _resource(cls: _PluginClass) -> str | None:
+    resource = getattr(cls(make_cards()), "resource", None)
+    if isinstance(resource, str) and is_extended_resource_name(resource):
+        return None
+    return f"`resource` is {show(resource)}, which the kubelet would reject."
+
+
+def _options(cls: _PluginClass) -> str | None:
+    options = cls(make_cards()).get_device_plugin_options()
+    optional = ("pre_start_required", "get_preferred_allocation_available")
+    if isinstance(options, dict) and all(key in optional and on is False for key, on in options.items()):
+        return None
+    return f"`get_device_plugin_options()` returned {show(options)}, but it should return `{{}}`."
+
+
+def _list_problem(plugin: Any, cards: Cards, *, health: bool) -> str | None:
+    listed = plugin.list_and_watch()
+    if hasattr(listed, "__next__"):
+        return "`list_and_watch()` is a generator. Use `return`, not `yield`."
+    if not isinstance(listed, list) or not all(
+        isinstance(device, dict) and device.keys() == {"id", "health"} for device in listed
+    ):
+        return (
+            f"`list_and_watch()` returned {show(listed)}, but it should return a list of dicts "
+            'with the keys `"id"` and `"health"`.'
+        )
+    ids = [device["id"] for device in listed]
+    if sorted(ids, key=str) != sorted(cards):
+        return f"The node has the cards {show(list(cards))}, but you listed {show(ids)}."
+    for device in listed if health else ():
+        status = cards[device["id"]]["status"]
+        expected = "Healthy" if status == "ok" else "Unhealthy"
+        if device["health"] != expected:
+            return (
+                f"Card {device['id']} has the status {show(status)}. "
+                f"You reported {show(device['health'])} instead of {show(expected)}."
+            )
+    return None
+
+
+def _follows_changes(cls: _PluginClass) -> str | None:
+    cards = make_cards()
+    plugin = cls(cards)
+    first = plugin.list_and_watch()
+    kept = deepcopy(first) if isinstance(first, list) else first
+    cards["K7"]["status"], cards["B2"]["status"] = "overheated", "ok"
+    if problem := _list_problem(plugin, cards, health=True):
+        return f"We made K7 fail and B2 recover. {problem}"
+    return None if first == kept else "The second call changed the list that the first call had returned."
+
+
+def _response_problem(plugin: Any, ids: list[str], key: str) -> str | None:
+    response, called = plugin.allocate(list(ids)), f"`allocate({format_value(ids)})`"
+    if not isinstance(response, dict) or not {key} <= response.keys() <= {"envs", "devices"}:
+        return (
+            f'{called} returned {show(response)}, but it should return a dict with `"envs"` and `"devices"`.'
+        )
+    actual, expected = response[key], AcmePlugin(make_cards()).allocate(ids)[key]
+    if key == "envs":
+        if isinstance(actual, Mapping) and all(isinstance(t, str) for pair in actual.items() for t in pair):
+            visible = actual.get("ACME_VISIBLE_DEVICES", "")
+            if sorted(visible.split(",")) == sorted(ids):
+                return None
+    elif isinstance(actual, list) and len(actual) == len(ids) and all(each in actual for each in expected):
+        return None
+    return f'For {called}, `"{key}"` is {show(actual)}. We expected {show(expected)}.'
+
+
+def _responds(cls: _PluginClass, key: str) -> str | None:
+    problems = (_response_problem(cls(make_cards()), ids, key) for ids in (["M5"], ["F4", "K7"]))
+    return next(filter(None, problems), None)
+
+
+def _allocates_again(cls: _PluginClass) -> str | None:
+    plugin = cls(make_cards())
+    problems = (_response_problem(plugin, ["K7"], key) for key in ("envs", "devices", "envs"))
+    return next(filter(None, problems), None)
+
+
+def _rejects_unknown_id(cls: _PluginClass) -> str | None:
+    plugin = cls(make_cards())
+    plugin.allocate(["K7"])  # An error only counts if a valid ID doesn't cause one.
+    try:
+        response = plugin.allocate(["K7", "Z0"])
+    except Exception:
+        return None
+    return f"The node has no card Z0, but `allocate()` returned {show(response)} for it."
+
+
+def _passes_kubelet_checks(cls: _PluginClass) -> str | None:
+    verdicts, _ = judge(own_plugin(OwnPlugin(lambda: cls(make_cards()))))
+    failed = (verdict for verdict in verdicts if verdict.outcome == "broken")
+    return next((f"The check `{each.duty.key}` failed: {show(each.seen)}" for each in failed), None)
+
+
+class _HidesFailedCards(AcmePlugin):
+    def list_and_watch(self) -> list[dict[str, str]]:
+        return [device for device in super().list_and_watch() if device["health"] == "Healthy"]
+
+
+class _CopiesTheCards(AcmePlugin):
+    def __init__(self, cards: Cards) -> None:
+        self.cards = deepcopy(cards)
+
+
+class _UsesOnlyTheFirstCard(AcmePlugin):
+    def allocate(self, device_ids: list[str]) -> dict[str, Any]:
+        return super().allocate(device_ids[:1])
+
+
+def plugin_checklist() -> Checklist:
+    """Return the requirements for the reader's class, in the order in which the methods are written."""
+    return Checklist(
+        solution=AcmePlugin,
+        requirements=[
+            Requirement(
+                "`resource` is a valid resource name.",
+                _resource,
+                "It needs a lowercase domain, a slash and a name, such as `acme.example/npu`.",
+            ),
+            Requirement(
+                "`get_device_plugin_options` asks for no optional calls.", _options, "Return an empty dict."
+            ),
+            Requirement(
+                "`list_and_watch` lists every card by its serial number.",
+                lambda cls: _list_problem(cls(make_cards()), make_cards(), health=False),
+                "Loop over `self.cards.items()`. Should a failed card be missing, or listed as unhealthy?",
+            ),
+            Requirement(
+                "Each card is `Healthy` or `Unhealthy`.",
+                lambda cls: _list_problem(cls(make_cards()), make_cards(), health=True),
+                'Only the status `"ok"` means healthy. The capital letters in the two words matter.',
+            ),
+            Requirement(
+                "The list changes when a card fails or recovers.",
+                _follows_changes,
+                "Build a new list from `self.cards` on every call.",
+            ),
+            Requirement(
+                "`allocate` sets `ACME_VISIBLE_DEVICES`.",
+                lambda cls: _responds(cls, "envs"),
+                "An environment variable holds one string. How can you join the IDs with commas?",
+            ),
+            Requirement(
+                "`allocate` gives the container each card's device file.",
+                lambda cls: _responds(cls, "devices"),
+                'The path of a card is `self.cards[serial]["path"]`. Use it both on the host and in the container.',
+            ),
+            Requirement(
+                "A card can be allocated again.",
+                _allocates_again,
+                "Does the plugin ever find out that a pod has finished with a card?",
+            ),
+            Requirement(
+                "`allocate` raises an exception for an unknown ID.",
+                _rejects_unknown_id,
+                "What happens if you look the ID up with `self.cards[serial]`?",
+            ),
+            Requirement("A simulated kubelet can register and use the plugin.", _passes_kubelet_checks),
+        ],
+        mistakes=[_HidesFailedCards, _CopiesTheCards, _UsesOnlyTheFirstCard],
+    )

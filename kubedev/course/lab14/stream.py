@@ -1,0 +1,146 @@
+"""The exercise in which the reader writes the ListAndWatch stream."""
+
+from collections.abc import Callable, Iterator
+from copy import deepcopy
+from dataclasses import dataclass, field
+from typing import Any
+
+from kubedev.course.lab14.plugin_class import AcmePlugin, make_cards, show
+from kubedev.lab import Checklist, Requirement
+
+__all__ = ["device_updates", "stream_checklist"]
+
+_Stream = Callable[[Any, Callable[[], bool]], Any]
+_STATUSES = ("ok", "ok", "overheated", "overheated", "ok", "ok")
+"""The status of one card at the start, and after each call of `wait`. The next call returns False."""
+_CHANGES = {2: "failed", 4: "recovered"}
+_LIMIT = 30
+
+
+def device_updates(plugin: Any, wait: Callable[[], bool]) -> Iterator[Any]:
+    sent = plugin.list_and_watch()
+    yield sent
+    while wait():
+        devices = plugin.list_and_watch()
+        if devices != sent:
+            yield devices
+            sent = devices
+
+
+class _NeverStopsError(BaseException):
+    """Ends a stream that ignores the result of `wait`."""
+
+
+@dataclass
+class _Recording:
+    """What a stream did. `sent` has the number of `wait` calls before each list."""
+
+    sent: list[int] = field(default_factory=list)
+    waits: int = 0
+    problem: str | None = None
+
+
+def _record(stream: _Stream) -> _Recording:
+    cards, recording = make_cards(), _Recording()
+    plugin = AcmePlugin(cards)
+
+    def wait() -> bool:
+        recording.waits += 1
+        if recording.waits > _LIMIT:
+            raise _NeverStopsError
+        cards["K7"]["status"] = _STATUSES[min(recording.waits, len(_STATUSES) - 1)]
+        return recording.waits < len(_STATUSES)
+
+    updates = stream(plugin, wait)
+    if not isinstance(updates, Iterator):
+        recording.problem = f"Your function returned {show(updates)}. It has to send each list with `yield`."
+        return recording
+    try:
+        for devices in updates:
+            if devices != (current := plugin.list_and_watch()):
+                recording.problem = (
+                    f"You yielded {show(deepcopy(devices))}, but the full list was {show(current)}."
+                )
+            recording.sent.append(recording.waits)
+            if recording.problem or len(recording.sent) > _LIMIT:
+                break
+    except _NeverStopsError:
+        pass
+    return recording
+
+
+def _requirement(sentence: str, test: Callable[[_Recording], str | None], hint: str) -> Requirement:
+    def run(stream: _Stream) -> str | None:
+        recording = _record(stream)
+        return recording.problem or test(recording)
+
+    return Requirement(sentence, run, hint)
+
+
+def _sends_changes(recording: _Recording) -> str | None:
+    missed = (what for waits, what in _CHANGES.items() if waits not in recording.sent)
+    return next((f"A card {what} during `wait()`, but you didn't yield a new list." for what in missed), None)
+
+
+def _sends_only_changes(recording: _Recording) -> str | None:
+    expected = [0, *_CHANGES]
+    if recording.sent == expected:
+        return None
+    return f"The list changed twice, so we expected {len(expected)} lists. You yielded {len(recording.sent)}."
+
+
+def _ends_with_the_connection(recording: _Recording) -> str | None:
+    if recording.waits < len(_STATUSES):
+        return "Your function stopped calling `wait()` while the kubelet was still connected."
+    return (
+        "Your function kept going after `wait()` returned `False`."
+        if recording.waits > len(_STATUSES)
+        else None
+    )
+
+
+def _sends_once(plugin: Any, wait: Callable[[], bool]) -> Iterator[Any]:
+    yield plugin.list_and_watch()
+
+
+def _sends_on_a_timer(plugin: Any, wait: Callable[[], bool]) -> Iterator[Any]:
+    yield plugin.list_and_watch()
+    while wait():
+        yield plugin.list_and_watch()
+
+
+def _compares_with_the_first_list(plugin: Any, wait: Callable[[], bool]) -> Iterator[Any]:
+    yield (first := plugin.list_and_watch())
+    while wait():
+        if plugin.list_and_watch() != first:
+            yield plugin.list_and_watch()
+
+
+def stream_checklist() -> Checklist:
+    """Return the requirements for the reader's generator."""
+    return Checklist(
+        solution=device_updates,
+        requirements=[
+            _requirement(
+                "It sends the full list right away.",
+                lambda recording: None if 0 in recording.sent else "You didn't yield a list before `wait()`.",
+                "Start with `yield plugin.list_and_watch()`.",
+            ),
+            _requirement(
+                "It sends the full list again when a card fails or recovers.",
+                _sends_changes,
+                "In a `while wait():` loop, get the list again. Are you comparing it with the latest one you sent?",
+            ),
+            _requirement(
+                "It sends nothing else.",
+                _sends_only_changes,
+                "Keep the latest list that you sent in a variable.",
+            ),
+            _requirement(
+                "It ends when the kubelet disconnects, and not before.",
+                _ends_with_the_connection,
+                "Use the result of `wait()` as the loop's condition.",
+            ),
+        ],
+        mistakes=[_sends_once, _sends_on_a_timer, _compares_with_the_first_list],
+    )

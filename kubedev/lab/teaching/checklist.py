@@ -1,0 +1,77 @@
+"""An exercise that is graded against a list of requirements, such as a class with several methods."""
+
+import linecache
+import traceback
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import kubedev
+from kubedev.lab.teaching.calling import EndlessLoopError, call
+from kubedev.lab.teaching.result import CheckResult, Fact
+
+__all__ = ["Checklist", "Requirement"]
+
+_PACKAGE = Path(kubedev.__file__).parent
+
+
+@dataclass(frozen=True)
+class Requirement:
+    """One line of a checklist. `test(answer)` returns None if it is met, or a sentence that says what is wrong."""
+
+    sentence: str
+    test: Callable[[Any], str | None]
+    hint: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Checklist:
+    """A class or function to write, its requirements, and some wrong answers that must not pass."""
+
+    solution: Callable[..., Any]
+    requirements: Sequence[Requirement]
+    mistakes: Sequence[Callable[..., Any]] = ()
+
+    def grade(self, answer: Callable[..., Any]) -> CheckResult:
+        """Test every requirement, and explain the first one that isn't met. The result has no solution."""
+        problems = [_problem(requirement, answer) for requirement in self.requirements]
+        goals = [(each.sentence, not facts) for each, facts in zip(self.requirements, problems, strict=True)]
+        if not any(problems):
+            return CheckResult(status="passed", title=f"All {len(goals)} checks pass", goals=goals)
+        first = next(index for index, facts in enumerate(problems) if facts)
+        passed, hint = problems.count([]), self.requirements[first].hint
+        return CheckResult(
+            status="failed" if passed else "unfinished",
+            title=f"{passed} of {len(goals)} checks {'passes' if passed == 1 else 'pass'}",
+            message="Work down the list, and run the cell again after each change.",
+            goals=goals,
+            case_title="The first check that fails",
+            facts=problems[first],
+            hints=[hint] if hint else [],
+        )
+
+
+def _problem(requirement: Requirement, answer: Callable[..., Any]) -> list[Fact]:
+    """Return what went wrong, or an empty list if the requirement is met."""
+    result = call(requirement.test, [answer])
+    if isinstance(result.error, EndlessLoopError):
+        fact = Fact("Stopped", _reader_line(result.error), "Your code seems to loop forever.", good=False)
+    elif result.error is not None:
+        summary = traceback.format_exception_only(result.error)[-1]
+        fact = Fact("Error", f"{summary}{_reader_line(result.error)}".strip(), good=False)
+    elif result.value is not None:
+        fact = Fact("Problem", sentence=result.value, good=False)
+    else:
+        return []
+    return [fact, Fact("Printed", result.printed.rstrip())] if result.printed.strip() else [fact]
+
+
+def _reader_line(error: BaseException) -> str:
+    """Return the deepest line of the reader's own cell or file that ran before the error."""
+    frames = [(frame.f_code.co_filename, number) for frame, number in traceback.walk_tb(error.__traceback__)]
+    outside = [(file, number) for file, number in frames if not Path(file).is_relative_to(_PACKAGE)]
+    if not outside:
+        return ""
+    file, number = next(frame for frame in reversed(outside) if frame[0] == outside[0][0])
+    return f"Line {number}: {linecache.getline(file, number or 0).strip()}".removesuffix(": ")
