@@ -274,6 +274,4 @@ def _check_names(loaded: Manifests, store: Store) -> None:
     taken += [f'nodes "{node.name}"' for node in new_nodes(loaded, store) if node.name in store.nodes]
     taken += [f'{type(one).__name__.lower()}s "{one.name}"' for one in _others(loaded, store)]
     if taken:
-        raise ClusterError(
-            f"another one of {taken[0]} already exists: delete it first, or give this one another name"
-        )
+        raise ClusterError(f"{taken[0]} already exists. Delete it first, or give the new object another name")

@@ -26,7 +26,7 @@ def find_pod(state: ClusterState, name: str) -> Pod:
         if name in (pod.name, f"{pod.namespace}/{pod.name}"):
             return pod
     names = ", ".join(pod.name for pod in state.store.pods.values()) or "none"
-    raise KeyError(f"no pod {name!r}; there are: {names}")
+    raise KeyError(f"there is no pod named {name!r} (existing pods: {names})")
 
 
 def devices_of(state: ClusterState, pod: Pod) -> tuple[str, ...]:
@@ -52,7 +52,7 @@ def plugin_key(state: ClusterState, resource: str = "", node: str = "") -> tuple
         if resource in ("", plugin.name) and node in ("", plugin.node):
             return key
     there = ", ".join(f"{plugin.name} on {plugin.node}" for _, plugin in running) or "none"
-    raise ValueError(f"no such plugin runs; running: {there}")
+    raise ValueError(f"that device plugin isn't running, so start it first (running plugins: {there})")
 
 
 def read_devices(devices: Iterable[Device]) -> tuple[Device, ...]:

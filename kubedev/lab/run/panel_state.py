@@ -2,23 +2,28 @@
 
 from collections.abc import Iterable
 from functools import cached_property
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
 from kubedev.api.objects import Pod
 from kubedev.lab.run.apply_manifest import asked_resources, manifests
 from kubedev.lab.run.branches import Branches
 
 if TYPE_CHECKING:
-    from kubedev.lab.panel import Panel
     from kubedev.views.path.state import PathMode
 
 __all__ = ["PanelState"]
 
 
+class Follower(Protocol):
+    """The part of a live diagram that its cluster needs."""
+
+    def sleep(self) -> None: ...
+
+
 class PanelState(Branches):
     """The private members that `kubedev.lab.panel` reads."""
 
-    _panel: "Panel | None" = None  # The diagram that is following this cluster.
+    _panel: Follower | None = None  # The diagram that is following this cluster.
     _shown_as_closed = False
     _diagram_rewinds = False  # Whether stepping through the diagram also rewinds the cluster.
     _variable = "cluster"  # The name that the diagram uses when it shows actions as code.

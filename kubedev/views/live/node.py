@@ -87,7 +87,7 @@ def _draw_plugins(sheet: Sheet, node: str, plugins: Sequence[PluginState]) -> fl
     for plugin in (plugin for plugin in plugins if plugin in first[:_MAX_PLUGINS]):
         party = plugin_party(node, plugin.name)
         with sheet.part(party, tooltip=f"{plugin.resource} {plugin.socket}") as canvas:
-            title = ui_text("component.plugin") if plugin.alive else plugin.resource
+            title = ui_text("component.plugin") if plugin.alive or len(plugins) == 1 else plugin.resource
             subtitle = plugin.resource if plugin.alive else ui_text("live.stopped")
             color, dashed = sheet.highlight(party), not plugin.alive
             canvas.card(

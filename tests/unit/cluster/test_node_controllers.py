@@ -145,7 +145,7 @@ def test_n05_a_toleration_that_is_added_later_counts_from_then_on(lab: Lab) -> N
     lab.apply(ever)
     lab.advance(1000)
     assert (evictions(lab), lab.pod("web").phase) == ([], "Running")
-    with pytest.raises(ClusterError, match='another one of pods "web" already exists'):
+    with pytest.raises(ClusterError, match='pods "web" already exists'):
         lab.apply(pod("web", f"nodeName: {N1}"))
     assert len(lab.pod("web").tolerations) == 4
 
@@ -168,7 +168,7 @@ def test_n05_a_pod_that_is_another_now_is_refused(lab: Lab, spec: str) -> None:
     lab.cordon(N2)
     lab.apply(pod("web"))
     before = lab.state
-    with pytest.raises(ClusterError, match='another one of pods "web" already exists'):
+    with pytest.raises(ClusterError, match='pods "web" already exists'):
         lab.apply(pod("web", spec))
     assert lab.state == before
 

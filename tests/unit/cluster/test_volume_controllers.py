@@ -201,7 +201,7 @@ def test_applying_a_bound_claim_again_changes_nothing_and_another_one_of_its_nam
     before = claim_of(lab, "data")
     lab.apply(text)
     assert claim_of(lab, "data") == before
-    with pytest.raises(ClusterError, match='another one of persistentvolumeclaims "data" already exists'):
+    with pytest.raises(ClusterError, match='persistentvolumeclaims "data" already exists'):
         lab.apply(a_claim("data", storage="6Gi"))
 
 

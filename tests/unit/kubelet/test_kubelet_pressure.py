@@ -238,7 +238,7 @@ def test_what_is_kept_from_pods_comes_off_allocatable() -> None:
 def test_what_a_reader_mistypes_is_said() -> None:
     with pressed() as lab:
         lab.apply(manifest("first"))
-        with pytest.raises(KeyError, match="no pod 'frist'; there are: first"):
+        with pytest.raises(KeyError, match=r"'frist'.*: first"):
             lab.use("frist", memory=1)
         with pytest.raises(ValueError, match=r"expected a container of first \(c\), got 'd'"):
             lab.use("first", "d", memory=1)

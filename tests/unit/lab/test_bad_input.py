@@ -142,10 +142,10 @@ def test_a_name_that_is_taken_twice_over(lab: Lab) -> None:
     [
         (lambda lab: lab.plugin("a.b/c", node="elsewhere"), "expected one of the nodes .*, got 'elsewhere'"),
         (lambda lab: lab.plugin("a.b/c", devices=-1), "-1"),
-        (lambda lab: lab.kill_plugin("a.b/c"), "no such plugin runs; running: nvidia.com/gpu on gpu-node-1"),
+        (lambda lab: lab.kill_plugin("a.b/c"), "running plugins: nvidia.com/gpu on gpu-node-1"),
         (lambda lab: lab.set_health("d7", healthy=False), r"expected a device .*\(d0, d1\), got 'd7'"),
         (lambda lab: lab.advance(-1), "expected 0 seconds or more, got -1"),
-        (lambda lab: lab.delete("nobody"), "no pod 'nobody'; there are: "),
+        (lambda lab: lab.delete("nobody"), "no pod named 'nobody'"),
         (lambda lab: lab.seek(10**6), "expected a step from 0 to "),
         (lambda lab: lab.restart_kubelet("elsewhere"), "got 'elsewhere'"),
         (lambda _: Lab("other", nodes=9), "expected 1 to 4 nodes, got 9"),

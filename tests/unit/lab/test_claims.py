@@ -278,7 +278,7 @@ def test_a_driver_is_refused_in_words(lab: Lab) -> None:
         lab.driver(RESOURCE, "gpu-node-1", attributes={"switch": [0, 1]})
     with pytest.raises(ValueError, match="a valid C identifier must start with"):
         lab.driver(RESOURCE, "gpu-node-1", attributes={"my-switch": 0})
-    with pytest.raises(ValueError, match="no such plugin runs"):
+    with pytest.raises(ValueError, match="plugin isn't running"):
         lab.driver("example.com/nic", "gpu-node-1")
     with pytest.raises(ValueError, match="quantities must match"):
         lab.driver(RESOURCE, "gpu-node-1", capacity={"memory": "much"})

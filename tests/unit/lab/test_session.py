@@ -177,7 +177,7 @@ def test_a_taken_name_is_refused_or_replaced_and_the_same_again_changes_nothing(
     before = lab.state
     lab.apply(pod("web", 1))
     assert lab.state == before
-    with pytest.raises(ClusterError, match='another one of pods "web" already exists'):
+    with pytest.raises(ClusterError, match='pods "web" already exists'):
         lab.apply(pod("web", 2))
     assert lab.state == before
     lab.apply(pod("web", 2), rename=True)
