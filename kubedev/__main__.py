@@ -76,7 +76,7 @@ def _missing(command: str, name: str | None) -> str:
             f"kubedev {command} speaks real gRPC, which this Python does not have: `pip install grpcio` brings it, "
             "but not in a browser. The labs' in-memory transport works without it."
         )
-    return f"kubedev {command} needs the package {name}, which is not installed: `pip install kubedev-lab` brings it."
+    return f"kubedev {command} needs the package {name}. To install it, run `pip install .` in a copy of kubedev."
 
 
 def _parser() -> Parser:

@@ -1,4 +1,4 @@
-"""`import kubedev` has a face: a few names, each imported when it is asked for."""
+"""The names that `kubedev` exports, each of which is imported on first use."""
 
 import re
 import subprocess
@@ -11,17 +11,17 @@ from tests.conftest import ROOT
 
 
 @pytest.mark.parametrize("name", dir(kubedev))
-def test_every_name_of_the_face_is_there_and_completes(name: str) -> None:
+def test_every_public_name_resolves(name: str) -> None:
     assert getattr(kubedev, name) is not None
     assert name in kubedev.__all__
 
 
-def test_an_unknown_name_is_refused_with_the_names_there_are() -> None:
+def test_an_unknown_name_lists_the_known_ones() -> None:
     with pytest.raises(AttributeError, match=r"no attribute 'Labb'; its names are: .*Lab,"):
         _ = kubedev.Labb
 
 
-def test_the_face_loads_a_room_only_when_it_is_asked() -> None:
+def test_a_package_is_imported_only_when_one_of_its_names_is_used() -> None:
     script = (
         "import sys, kubedev; kubedev.Quantity; print(*(m for m in sys.modules if m.startswith('kubedev.')))"
     )
@@ -30,13 +30,13 @@ def test_the_face_loads_a_room_only_when_it_is_asked() -> None:
     assert "kubedev.lab" not in run.stdout
 
 
-def test_readmes_three_lines_say_what_stands_below_them() -> None:
+def test_the_readme_example_prints_what_its_comment_says() -> None:
     readme = (ROOT / "README.md").read_text("utf-8")
     block = re.search(r"```python\n(.*?)```", readme, re.DOTALL)
     assert block is not None
     lines = block[1].splitlines()
     code = [line for line in lines if line and not line.startswith("#")]
     expected = "".join(line.removeprefix("# ") + "\n" for line in lines if line.startswith("# "))
-    assert len(code) == 4  # an import, and three lines
+    assert expected
     run = subprocess.run([sys.executable, "-c", "\n".join(code)], capture_output=True, text=True, check=True)
     assert run.stdout == expected

@@ -155,7 +155,7 @@ def test_bytes_that_are_no_message(method: Method) -> None:
 
 def test_generated_code_is_up_to_date(tmp_path: Path) -> None:
     if importlib.util.find_spec("grpc_tools") is None:
-        pytest.skip("needs grpcio-tools: pip install 'kubedev-lab[proto]'")
+        pytest.skip("needs grpcio-tools: pip install '.[proto]'")
     from kubedev.wire.proto import regenerate
 
     regenerate.regenerate(tmp_path)
