@@ -9,7 +9,7 @@ from kubedev.api.messages import Answer, Call
 from kubedev.api.objects import Node, Pod
 from kubedev.core.device_state import DeviceManagerState
 from kubedev.kubelet.config import KubeletConfig
-from kubedev.kubelet.cpu.cpu_manager import CPUManagerState
+from kubedev.kubelet.cpu.cpu_manager import CPUManagerState, remove_stale_state
 from kubedev.kubelet.events import Effect, PluginRegistering, PodBound, PodDeleted, PodRemoved, SourcesReady
 from kubedev.kubelet.memory.memory_manager import MemoryManagerState
 from kubedev.kubelet.pods import PodRecord
@@ -71,6 +71,19 @@ class KubeletState:
     def active_pods(self) -> tuple[Pod, ...]:
         """The pods that may hold devices, the one being admitted among them."""
         return _active(IdentityKey(self.pods))
+
+    def cpuset(self, pod_uid: str, container: str) -> frozenset[int]:
+        """Return the CPUs that a container may run on. Without the static policy, that is all of them."""
+        if self.cpus.policy is None:
+            return self.config.cpus_of_machine.details.cpus
+        return self.reconciled_cpus().cpus_of(pod_uid, container)
+
+    def reconciled_cpus(self) -> CPUManagerState:
+        """Return the CPU Manager's state with the CPUs of departed pods back in the shared pool.
+
+        A real kubelet releases them every ten seconds. `cpus` only catches up at the next admission.
+        """
+        return remove_stale_state(self.cpus, [*self.active_pods(), *(one.pod for one in self.found.values())])
 
     def with_affinity(self, pod_uid: str, container: str, hint: TopologyHint) -> "KubeletState":
         """The state with this affinity in its store."""

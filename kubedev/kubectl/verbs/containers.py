@@ -12,11 +12,15 @@ from kubedev.kubectl.objects.values import Json, dig
 from kubedev.kubectl.objects.workloads import owned_pods
 from kubedev.kubectl.printers.describe_pod import resource_field_value
 from kubedev.kubectl.resources import BY_KIND, find_resource
+from kubedev.kubelet.cgroups.tree import cgroups_of_node
+from kubedev.kubelet.cpu.cpuset import format_cpus
 
 __all__ = ["execute", "logs"]
 
 DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container"
 DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+CGROUP_ROOT = "/sys/fs/cgroup/"
+CGROUP_FILES = ("cpu.max", "cpu.weight", "cpuset.cpus.effective", "memory.max")
 BAD_REQUEST = "Error from server (BadRequest):"
 
 
@@ -77,7 +81,7 @@ def _output(client: Client, pod: Pod, name: str, previous: bool) -> tuple[str, .
 
 
 def execute(client: Client, arguments: Arguments, _stdin: str) -> str:
-    """Print a container's environment. `env` and `printenv` are the only programs that can be run."""
+    """Print a container's environment with `env` or `printenv`, or some files of its cgroup with `cat`."""
     if not arguments.words:
         raise KubectlError("error: pod, type/name or --filename must be specified")
     if len(arguments.words) > 1:
@@ -87,10 +91,16 @@ def execute(client: Client, arguments: Arguments, _stdin: str) -> str:
     if not arguments.command:
         raise KubectlError("error: you must specify at least one command for the container")
     program, *names = arguments.command
-    if program not in ("env", "printenv") or (program == "env" and names) or any(n[:1] == "-" for n in names):
+    supported = {
+        "env": not names,
+        "printenv": not any(name.startswith("-") for name in names),
+        "cat": bool(names) and set(names) <= {CGROUP_ROOT + file for file in CGROUP_FILES},
+    }
+    if not supported.get(program):
         raise KubectlError(
             f"error: kubedev's kubectl exec can't run {' '.join(arguments.command)}",
-            "The simulated containers have no image, so the only commands are env and printenv [NAME...].",
+            "The simulated containers have no image, so the only commands are env, printenv [NAME...] and "
+            f"cat {CGROUP_ROOT}FILE, where FILE is one of {', '.join(CGROUP_FILES)}.",
         )
     try:
         pod = _find_pod(client, arguments)
@@ -112,6 +122,9 @@ def execute(client: Client, arguments: Arguments, _stdin: str) -> str:
     if process is None or process.phase != "running":
         problem = f'unable to upgrade connection: container not found ("{name}")'
         raise KubectlError(f"error: Internal error occurred: {problem}", output=notice)
+    if program == "cat":
+        files = _cgroup_files(client, pod, name)
+        return notice + "".join(f"{files[path.removeprefix(CGROUP_ROOT)]}\n" for path in names)
     variables, warnings = _environment(client, pod, name, dict(process.envs))
     if not names:
         return notice + warnings + "".join(f"{key}={value}\n" for key, value in variables.items())
@@ -122,6 +135,15 @@ def execute(client: Client, arguments: Arguments, _stdin: str) -> str:
             "command terminated with exit code 1", f"The container doesn't have {unset}.", output=output
         )
     return output
+
+
+def _cgroup_files(client: Client, pod: Pod, name: str) -> dict[str, str]:
+    """Return the contents of CGROUP_FILES for a running container."""
+    kubelet = client.state.kubelets[pod.node_name]
+    tree = cgroups_of_node(kubelet.node, [pod], kubelet.config.node_allocatable())
+    own = next(one for one in tree.walk() if (one.kind, one.name) == ("container", name))
+    cpus = format_cpus(kubelet.cpuset(pod.uid, name))
+    return {"cpu.max": "max 100000", "memory.max": "max", **own.files, "cpuset.cpus.effective": cpus}
 
 
 def _environment(client: Client, pod: Pod, name: str, given: dict[str, str]) -> tuple[dict[str, str], str]:

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from kubedev.api.quantity import Quantity
 from kubedev.cluster import events as e
@@ -12,6 +12,10 @@ from kubedev.kubelet.pressure.eviction import EvictionRound
 from kubedev.lab.run.actions import action
 from kubedev.lab.run.branches import Branches
 from kubedev.lab.run.lookup import find_pod, node_name
+
+if TYPE_CHECKING:
+    from kubedev.views.diagrams.eviction.record import Check
+    from kubedev.views.drawing import Diagram
 
 __all__ = ["Amount", "ResourceUsageActions"]
 
@@ -82,6 +86,44 @@ class ResourceUsageActions(Branches):
     def last_eviction_sync(self, node: str = "") -> EvictionRound | None:
         """Return the node's latest eviction check with its reasons, or None before the first one."""
         return self.state.kubelets[node_name(self.state, node)].look
+
+    def memory_timeline(self, node: str = "") -> "Diagram":
+        """Draw a node's available memory over time, with its eviction thresholds and evictions."""
+        from kubedev.views.diagrams.eviction.timeline import draw_memory_timeline
+
+        return draw_memory_timeline(self._eviction_checks(node))
+
+    def eviction_ranking(self, node: str = "") -> "Diagram":
+        """Draw how the kubelet ranked a node's pods for its latest memory eviction."""
+        from kubedev.views.diagrams.eviction.ranking import draw_ranking
+
+        rankings = [check.round.ranking for check in self._eviction_checks(node) if check.eviction]
+        if not rankings or rankings[-1] is None:
+            raise ValueError("the kubelet hasn't evicted a pod for memory yet. memory_timeline() shows why")
+        return draw_ranking(rankings[-1])
+
+    def cpusets(self, pod: str = "", node: str = "") -> "Diagram":
+        """Draw which CPUs each container may run on. With a `pod`, highlight it and draw its node."""
+        from kubedev.views.diagrams.cpusets import draw_cpusets
+
+        if not pod:
+            return draw_cpusets(self.state.kubelets[node_name(self.state, node)])
+        found = find_pod(self.state, pod)
+        if not found.node_name or node not in ("", found.node_name):
+            raise ValueError(
+                f"pod {pod} isn't on {node or 'a node'}. `kubectl get pods -o wide` shows where it is"
+            )
+        return draw_cpusets(self.state.kubelets[node_name(self.state, found.node_name)], found.uid)
+
+    def _eviction_checks(self, node: str) -> "list[Check]":
+        from kubedev.views.diagrams.eviction.record import read_checks
+
+        checks = read_checks(self.history, self.position, node_name(self.state, node))
+        if not checks:
+            raise ValueError(
+                "the kubelet hasn't measured any memory yet. Call set_usage(), and then advance(10)"
+            )
+        return checks
 
     def cgroups(self, node: str = "") -> Cgroup:
         """Return the cgroup tree of a node's pods, with the contents of its files."""

@@ -1,0 +1,229 @@
+"""The function that the reader writes, and the pod that they protect."""
+
+import json
+from collections.abc import Callable, Mapping
+from itertools import pairwise
+from random import Random
+from typing import Any
+
+from kubedev.api.names import MEMORY
+from kubedev.api.objects import Pod
+from kubedev.course.lab12.night import (
+    NEIGHBORS,
+    NODE,
+    PEAK,
+    PODS,
+    Pods,
+    priority_class,
+    rank_pods,
+    run_night,
+    start_node,
+)
+from kubedev.course.pod_manifest import GPU, pod_manifest
+from kubedev.kubelet.pressure.critical import is_critical_pod
+from kubedev.kubelet.pressure.ranking import AMOUNT, OVER_REQUEST, PRIORITY
+from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
+from kubedev.views.diagrams.eviction.ranking import draw_pod_memory
+from kubedev.views.diagrams.eviction.record import GIB
+
+__all__ = ["eviction_order", "eviction_order_exercise", "next_night"]
+
+
+def eviction_order(pods: dict[str, dict[str, int]]) -> list[str]:
+    """Return the names of the pods, starting with the one that is evicted first."""
+
+    def key(name: str) -> tuple[bool, int, int]:
+        pod = pods[name]
+        excess = pod["usage"] - pod["request"]
+        return (excess <= 0, pod["priority"], -excess)
+
+    return sorted(pods, key=key)
+
+
+_RULES = {
+    OVER_REQUEST: "it is over its request and `{other}` isn't",
+    PRIORITY: "the first rule ties and it has the lower priority",
+    AMOUNT: "the first two rules tie and its usage minus its request is larger",
+}
+
+
+def _judge(case: Mapping[str, Pods], actual: Any) -> str | None:
+    """Accept any order of pods that tie."""
+    if not isinstance(actual, list | tuple) or sorted(map(repr, actual)) != sorted(map(repr, case["pods"])):
+        return "Return a list that has each pod's name exactly once."
+    ranking = rank_pods(case["pods"])
+    ranked = {one.pod.name: one for one in ranking.ranked}
+    for first, second in pairwise(actual):
+        rule = ranking.compare(ranked[first], ranked[second]).key
+        if rule and list(ranked).index(second) < list(ranked).index(first):
+            return f"`{second}` must come before `{first}`, because {_RULES[rule].format(other=first)}."
+    return None
+
+
+def _pod(request: int, usage: int, priority: int = 0) -> dict[str, int]:
+    return {"request": request, "usage": usage, "priority": priority}
+
+
+def _random_case(random: Random) -> dict[str, Pods]:
+    pods = {}
+    for name in random.sample(["api", "cache", "etl", "notebook", "trainer"], random.randint(2, 5)):
+        request = random.choice([0, 4, 8, 8, 16])
+        pods[name] = _pod(request, max(request + random.randint(-4, 5), 1), random.choice([0, 0, 1000]))
+    return {"pods": pods}
+
+
+def eviction_order_exercise() -> Exercise:
+    """Have the reader write the kubelet's ranking for memory pressure."""
+
+    def sorted_by(key: Callable[[int, int, int], object], hint: str) -> Mistake:
+        """Return the mistake of sorting by a key of (usage minus request, priority, usage)."""
+
+        def order(pods: Pods) -> list[str]:
+            keys: dict[str, Any] = {
+                name: key(pod["usage"] - pod["request"], pod["priority"], pod["usage"])
+                for name, pod in pods.items()
+            }
+            return sorted(pods, key=keys.__getitem__)
+
+        return Mistake(order, hint)
+
+    return Exercise(
+        solution=eviction_order,
+        reference=lambda pods: [one.pod.name for one in rank_pods(pods).ranked],
+        random_case=_random_case,
+        examples=[
+            {"pods": {"etl": _pod(8, 6), "api": _pod(4, 5, 1000)}},
+            {"pods": {"etl": _pod(8, 8), "api": _pod(4, 5, 1000)}},
+            {"pods": {"api": _pod(4, 9, 1000), "etl": _pod(4, 5)}},
+            {"pods": {"etl": _pod(16, 17), "cache": _pod(4, 9)}},
+            {"pods": {"etl": _pod(16, 9), "cache": _pod(4, 3)}},
+        ],
+        judge=_judge,
+        hints=[
+            "Which three values does the kubelet compare, and in which order?",
+            "`sorted` puts the smallest key first, and `False` is smaller than `True`. "
+            "How can you make the largest number come first?",
+            "With `excess = usage - request`, the key is `(excess <= 0, priority, -excess)`.",
+        ],
+        mistakes=[
+            sorted_by(lambda excess, priority, _: (priority, -excess), "Is priority the first rule?"),
+            sorted_by(
+                lambda excess, priority, _: (excess > 0, priority, -excess),
+                "`False` sorts before `True`. Which pods does your first value put in front?",
+            ),
+            sorted_by(
+                lambda excess, priority, _: (excess < 0, priority, -excess),
+                "Is a pod that uses exactly its request over it?",
+            ),
+            sorted_by(
+                lambda excess, priority, _: (excess <= 0, priority, excess),
+                "`sorted` puts the smallest value first. Which pod should the third rule put first?",
+            ),
+            sorted_by(
+                lambda excess, priority, usage: (excess <= 0, priority, -usage),
+                "Does the third rule compare usage alone?",
+            ),
+        ],
+        diagram=lambda case, _expected, _actual: draw_pod_memory(
+            rank_pods(case["pods"]).ranked, "The kubelet's order", numbered=True
+        ),
+    )
+
+
+def _running(cluster: Cluster, name: str) -> Pod:
+    pod = cluster.pod(name)
+    if pod.phase != "Running" or pod.node_name != NODE:
+        raise LookupError(f"{name} isn't running on {NODE}")
+    return pod
+
+
+def _has_gpu(cluster: Cluster) -> bool:
+    return any(container.limits.get(GPU) for container in _running(cluster, "trainer").containers)
+
+
+def _limit_allows_peak(cluster: Cluster) -> bool:
+    limit = cluster.pod("trainer").containers[0].limits.get(MEMORY)
+    return not limit or limit.value() >= PEAK * GIB
+
+
+def _survives(cluster: Cluster) -> bool:
+    """Replay the night on a copy of the node, with the reader's version of the trainer."""
+    trainer = _running(cluster, "trainer")
+    with start_node(NEIGHBORS) as copy:
+        spec = {**trainer.manifest["spec"], "nodeName": NODE}
+        if trainer.priority and not is_critical_pod(trainer):
+            copy.apply(priority_class("replay", trainer.priority))
+            spec["priorityClassName"] = "replay"
+        elif not trainer.priority:
+            spec.pop("priorityClassName", None)
+        copy.apply(json.dumps({**trainer.manifest, "spec": spec}))
+        run_night(copy)
+        return copy.pod("trainer").phase == "Running"
+
+
+def _recreate(request: int, limit: int = 0) -> Callable[[Cluster], object]:
+    manifest = json.loads(pod_manifest("trainer", {MEMORY: f"{request}Gi", GPU: 1}))
+    if limit:
+        manifest["spec"]["containers"][0]["resources"]["limits"][MEMORY] = f"{limit}Gi"
+    return lambda tonight: tonight.kubectl("apply --force -f -", json.dumps(manifest))
+
+
+def next_night() -> Scenario:
+    """Have the reader move the trainer down the ranking."""
+
+    def solution(tonight: Cluster) -> None:
+        # A request that covers the peak puts the trainer behind every pod that is over its request.
+        manifest = """
+        apiVersion: v1
+        kind: Pod
+        metadata:
+          name: trainer
+        spec:
+          containers:
+            - name: main
+              image: example.com/trainer:1
+              resources:
+                requests:
+                  memory: 28Gi
+                limits:
+                  nvidia.com/gpu: 1
+        """
+        tonight.kubectl("apply --force -f -", manifest)
+
+    return Scenario(
+        start=lambda: start_node(PODS, name="tonight"),
+        goals=[
+            Goal(
+                "The other four pods are still running.",
+                lambda cluster: all(_running(cluster, name) for name in NEIGHBORS),
+                "To start over, run the cell that creates `tonight` again.",
+            ),
+            Goal(
+                "`trainer` is running with a GPU.",
+                _has_gpu,
+                "If it's Pending, its request may not fit. `describe node` shows how much is already requested.",
+            ),
+            Goal(
+                f"`trainer` is allowed to use {PEAK} GiB.",
+                _limit_allows_peak,
+                "The kernel kills a container that needs more memory than its limit.",
+            ),
+            Goal(
+                "`trainer` survives a replay of the night.",
+                _survives,
+                "One eviction is enough to end the shortage. What would put another pod ahead of `trainer`?",
+            ),
+        ],
+        hints=[
+            "The ranking never looks at limits. Which of the values that it does look at can you change?",
+            f"At its peak, `trainer` uses {PEAK} GiB. Which request would keep it from being over?",
+        ],
+        solution=solution,
+        mistakes=[
+            _recreate(16, limit=32),
+            _recreate(16, limit=16),
+            _recreate(24),
+            _recreate(40),
+            lambda tonight: tonight.kubectl("delete pod notebook"),
+        ],
+    )

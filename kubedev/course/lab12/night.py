@@ -1,0 +1,125 @@
+"""The node of lab 12, its pods, and what happens to it overnight. Amounts of memory are in GiB."""
+
+import json
+from collections.abc import Mapping
+
+from kubedev.api.defaults import default_pod
+from kubedev.api.names import MEMORY
+from kubedev.api.objects import Container, Pod
+from kubedev.api.quantity import Quantity
+from kubedev.course.pod_manifest import GPU, pod_manifest
+from kubedev.kubelet.pressure.ranking import RankBy, Ranking, rank
+from kubedev.kubelet.pressure.stats import PodStats
+from kubedev.lab import Cluster
+from kubedev.views.diagrams.eviction.record import GIB, Check, read_checks
+
+__all__ = [
+    "NEIGHBORS",
+    "NODE",
+    "PEAK",
+    "PODS",
+    "Pods",
+    "checks_of",
+    "priority_class",
+    "rank_pods",
+    "run_night",
+    "start_node",
+]
+
+Pods = Mapping[str, Mapping[str, int]]
+"""Pod name -> its request, usage and priority."""
+
+NODE = "gpu-node-1"
+KUBELET_CONFIG = """\
+apiVersion: kubelet.config.k8s.io/v1beta1
+kind: KubeletConfiguration
+systemReserved:
+  memory: 2Gi
+evictionHard:
+  memory.available: 1Gi
+evictionSoft:
+  memory.available: 4Gi
+evictionSoftGracePeriod:
+  memory.available: 90s
+evictionMaxPodGracePeriod: 30
+"""
+SYSTEM_USAGE, NORMAL, PEAK = 2, 22, 28
+NEIGHBORS: Pods = {
+    "api": {"request": 8, "usage": 10, "priority": 1000},
+    "database": {"request": 8, "usage": 7, "priority": 0},
+    "etl": {"request": 14, "usage": 12, "priority": 0},
+    "notebook": {"request": 0, "usage": 2, "priority": 0},
+}
+PODS: Pods = {**NEIGHBORS, "trainer": {"request": 16, "usage": NORMAL, "priority": 0}}
+_GUARANTEED = "database"
+
+
+def priority_class(name: str, value: int) -> str:
+    """Return the manifest of a PriorityClass."""
+    header = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass"}
+    return json.dumps({**header, "metadata": {"name": name}, "value": value})
+
+
+def _resources(name: str, request: int) -> tuple[dict[str, str], dict[str, str]]:
+    requests = {MEMORY: f"{request}Gi"} if request else {}
+    if name == _GUARANTEED:
+        requests["cpu"] = "2"
+        return requests, requests
+    return requests, {}
+
+
+def _manifest(name: str, pod: Mapping[str, int]) -> str:
+    requests, limits = _resources(name, pod["request"])
+    manifest = json.loads(pod_manifest(name, {**requests, **({GPU: 1} if name == "trainer" else {})}))
+    if limits:
+        manifest["spec"]["containers"][0]["resources"]["limits"] = limits
+    if pod["priority"]:
+        manifest["spec"]["priorityClassName"] = "production"
+    return json.dumps(manifest)
+
+
+def start_node(pods: Pods = PODS, *, name: str = "cluster", age: int = 0) -> Cluster:
+    """Start a node with 64 GiB whose pods have been running for `age` seconds. Priorities are 0 or 1000."""
+    cluster = Cluster(nodes=1, name=name, transport="memory", config=KUBELET_CONFIG)
+    cluster.start_plugin(GPU, devices=4)
+    cluster.apply(priority_class("production", 1000))
+    for pod_name, pod in pods.items():
+        cluster.apply(_manifest(pod_name, pod))
+    cluster.advance(age)
+    cluster.set_machine_usage(memory=f"{SYSTEM_USAGE}Gi")
+    for pod_name, pod in pods.items():
+        cluster.set_usage(pod_name, memory=f"{pod['usage']}Gi")
+    return cluster
+
+
+def run_night(cluster: Cluster, peak: int = PEAK, seconds: int = 180) -> None:
+    """Run ten minutes in which the trainer's usage climbs to `peak`, stays there for `seconds`, and drops again."""
+    cluster.advance(30)
+    for usage in range(NORMAL + 1, min(peak, PEAK - 1) + 1):
+        cluster.set_usage("trainer", memory=f"{usage}Gi")
+        cluster.advance(10)
+    climb = 10 * max(min(peak, PEAK - 1) - NORMAL, 0)
+    cluster.set_usage("trainer", memory=f"{peak}Gi")
+    cluster.advance(seconds)
+    cluster.set_usage("trainer", memory=f"{NORMAL}Gi")
+    cluster.advance(570 - climb - seconds)
+
+
+def checks_of(cluster: Cluster) -> list[Check]:
+    """Return the node's eviction checks so far."""
+    return read_checks(cluster.history, cluster.position, NODE)
+
+
+def rank_pods(pods: Pods) -> Ranking:
+    """Ask the kubelet's ranking function for the eviction order."""
+    made = []
+    for name, pod in pods.items():
+        requests, limits = (
+            {resource: Quantity.parse(amount) for resource, amount in amounts.items()}
+            for amounts in _resources(name, pod["request"])
+        )
+        container = Container("main", requests=requests, limits=limits)
+        made.append(default_pod(Pod(name, uid=name, containers=(container,), priority=pod["priority"])))
+    return rank(
+        made, {name: PodStats(name, pod["usage"] * GIB) for name, pod in pods.items()}, RankBy(MEMORY)
+    )

@@ -1,0 +1,205 @@
+"""The function that the reader writes, and the pod that they fix."""
+
+from collections.abc import Callable, Mapping
+from random import Random
+
+from kubedev.api.objects import Container, Pod
+from kubedev.api.quantity import Quantity
+from kubedev.course.lab13.nodes import NEIGHBORS, NODE, exclusive_cpus_of, limits, pod_with, start_node
+from kubedev.course.pod_manifest import GPU
+from kubedev.kubelet.cpu.cpu_manager import guaranteed_cpus
+from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
+from kubedev.views.diagrams.cpusets import split_cores
+
+__all__ = ["exclusive_cpus", "exclusive_cpus_exercise", "unpinned_server"]
+
+Resources = dict[str, dict[str, int]]
+Containers = dict[str, Resources]
+
+
+def exclusive_cpus(containers: dict[str, dict[str, dict[str, int]]]) -> dict[str, int]:
+    """Return the number of exclusive CPUs that each container gets."""
+    guaranteed = all(
+        name in resources["limits"] and resources["requests"].get(name) == resources["limits"][name]
+        for resources in containers.values()
+        for name in ("cpu", "memory")
+    )
+    counts = {}
+    for name, resources in containers.items():
+        cpu = resources["requests"].get("cpu", 0)
+        counts[name] = cpu // 1000 if guaranteed and cpu % 1000 == 0 else 0
+    return counts
+
+
+def _ask_cpu_manager(containers: Containers) -> dict[str, int]:
+    def quantities(amounts: Mapping[str, int]) -> dict[str, Quantity]:
+        return {name: Quantity.parse(f"{n}{'m' if name == 'cpu' else 'Gi'}") for name, n in amounts.items()}
+
+    made = tuple(
+        Container(name, requests=quantities(resources["requests"]), limits=quantities(resources["limits"]))
+        for name, resources in containers.items()
+    )
+    return {container.name: guaranteed_cpus(Pod("trainer", containers=made), container) for container in made}
+
+
+def _equal(cpu: int, memory: int = 8) -> Resources:
+    return {"requests": {"cpu": cpu, "memory": memory}, "limits": {"cpu": cpu, "memory": memory}}
+
+
+def _random_case(random: Random) -> dict[str, Containers]:
+    containers = {}
+    for name in ("main", "proxy", "logger")[: random.choice([1, 2, 2, 3])]:
+        resources = _equal(random.choice([100, 500, 1000, 1500, 2000, 4000]), random.choice([1, 2, 8]))
+        resource, roll = random.choice(["cpu", "memory"]), random.random()
+        if roll < 0.1:
+            resources["limits"][resource] *= 2
+        elif roll < 0.25:
+            del resources["limits"][resource]
+            if roll < 0.17:
+                del resources["requests"][resource]
+        containers[name] = resources
+    return {"containers": containers}
+
+
+def exclusive_cpus_exercise() -> Exercise:
+    """Have the reader write the static policy's test for exclusive CPUs."""
+
+    def judges_containers_alone(containers: Containers) -> dict[str, int]:
+        return {name: exclusive_cpus({name: resources})[name] for name, resources in containers.items()}
+
+    def variant(passes: Callable[[Resources], bool], *, whole: bool = True) -> Callable[[Containers], object]:
+        def count(containers: Containers) -> dict[str, int]:
+            guaranteed = all(map(passes, containers.values()))
+            cpus = {name: resources["requests"].get("cpu", 0) for name, resources in containers.items()}
+            return {
+                name: n // 1000 if guaranteed and not (whole and n % 1000) else 0 for name, n in cpus.items()
+            }
+
+        return count
+
+    return Exercise(
+        solution=exclusive_cpus,
+        reference=_ask_cpu_manager,
+        random_case=_random_case,
+        examples=[
+            {"containers": {"main": _equal(2000)}},
+            {"containers": {"main": _equal(1500)}},
+            {"containers": {"main": {"requests": {"cpu": 2000}, "limits": {"cpu": 2000}}}},
+            {"containers": {"main": {**_equal(2000), "limits": {"cpu": 2000, "memory": 16}}}},
+            {"containers": {"main": _equal(2000), "proxy": {"requests": {}, "limits": {}}}},
+            {"containers": {"main": _equal(2000), "proxy": _equal(100, 1)}},
+        ],
+        hints=[
+            "One condition is about the whole pod, and the other is about a single container. Which is which?",
+            "First loop over all containers and over `cpu` and `memory`. The pod isn't Guaranteed if a limit is "
+            "missing, or if a request differs from its limit.",
+            "In a Guaranteed pod, a container gets `cpu // 1000` CPUs if `cpu % 1000 == 0`, and otherwise 0.",
+        ],
+        mistakes=[
+            Mistake(judges_containers_alone, "Does the QoS class belong to a container or to the whole pod?"),
+            Mistake(
+                variant(
+                    lambda one: len(one["limits"]) == 2 and one["requests"] == one["limits"], whole=False
+                ),
+                "Does a request of 1500 count as a whole number of CPUs?",
+            ),
+            Mistake(
+                variant(lambda one: one["requests"] == one["limits"]),
+                "Requests and limits can be equal because both are missing. Which limits must be there?",
+            ),
+            Mistake(
+                variant(
+                    lambda one: "cpu" in one["limits"] and one["requests"]["cpu"] == one["limits"]["cpu"]
+                ),
+                "Is CPU the only resource that counts toward the QoS class?",
+            ),
+        ],
+    )
+
+
+def _server(cpu: int | str, metrics: Mapping[str, Mapping[str, int | str]] | None) -> str:
+    others = {} if metrics is None else {"metrics": metrics}
+    return pod_with("model-server", main=limits(cpu, "8Gi", gpus=1), **others)
+
+
+def _is_complete(cluster: Cluster) -> bool:
+    pod = cluster.pod("model-server")
+    containers = {container.name: container for container in pod.containers}
+    return pod.phase == "Running" and "metrics" in containers and bool(containers["main"].limits.get(GPU))
+
+
+def _has_whole_cores(cluster: Cluster) -> bool:
+    split = split_cores(cluster.state.kubelets[NODE], cluster.pod("model-server").uid)
+    own = exclusive_cpus_of(cluster, "model-server")
+    return bool(own) and not any(own & set(core) for core in split)
+
+
+def unpinned_server() -> Scenario:
+    """Have the reader find both reasons why a pod has no exclusive CPUs."""
+    unlimited = {"requests": {"cpu": "100m", "memory": "128Mi"}}
+
+    def solution(broken: Cluster) -> None:
+        # metrics needs limits to make the pod Guaranteed, and main needs a whole, even number of CPUs.
+        manifest = """
+        apiVersion: v1
+        kind: Pod
+        metadata:
+          name: model-server
+        spec:
+          containers:
+            - name: main
+              image: example.com/model-server:1
+              resources:
+                limits:
+                  cpu: 4
+                  memory: 8Gi
+                  nvidia.com/gpu: 1
+            - name: metrics
+              image: example.com/metrics:1
+              resources:
+                limits:
+                  cpu: 100m
+                  memory: 128Mi
+        """
+        broken.kubectl("apply --force -f -", manifest)
+
+    def recreate(manifest: str) -> Callable[[Cluster], object]:
+        return lambda broken: broken.kubectl("apply --force -f -", manifest)
+
+    return Scenario(
+        start=lambda: start_node([*NEIGHBORS, _server("2500m", unlimited)], name="broken"),
+        goals=[
+            Goal(
+                "`model-server` is running with its GPU and both containers.",
+                _is_complete,
+                "Keep the containers' names, `main` and `metrics`.",
+            ),
+            Goal(
+                "`main` has at least 3 exclusive CPUs.",
+                lambda cluster: len(exclusive_cpus_of(cluster, "model-server")) >= 3,
+                "There are two conditions for exclusive CPUs. Does the pod meet either of them?",
+            ),
+            Goal(
+                "`main` has whole cores.",
+                _has_whole_cores,
+                "Each core has two CPUs. Which requests leave no core half used?",
+            ),
+            Goal(
+                "`metrics` stays in the shared pool.",
+                lambda cluster: not exclusive_cpus_of(cluster, "model-server", "metrics"),
+                "A container of a Guaranteed pod can still request a fraction of a CPU.",
+            ),
+        ],
+        hints=[
+            "`%kubectl --context broken describe pod model-server` shows the QoS class. Which container spoils it?",
+            "Give `metrics` limits that equal its requests, and give `main` an even number of CPUs.",
+        ],
+        solution=solution,
+        mistakes=[
+            recreate(_server(4, unlimited)),
+            recreate(_server("2500m", limits("100m", "128Mi"))),
+            recreate(_server(3, limits("100m", "128Mi"))),
+            recreate(_server(4, limits(1, "128Mi"))),
+            recreate(_server(4, None)),
+        ],
+    )

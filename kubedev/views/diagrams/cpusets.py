@@ -1,0 +1,201 @@
+"""Draw which CPUs each container on a node may run on, next to the node's hardware."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from kubedev.kubelet.cpu.cpuset import CPUSet, format_cpus
+from kubedev.kubelet.kubelet_state import KubeletState
+from kubedev.views.diagrams.numa.hardware import BOARD_HEIGHT, MAX_DETAILED_NODES, draw_hardware
+from kubedev.views.diagrams.numa.machine import count_text, read_hardware
+from kubedev.views.drawing import WIDTH, Canvas, Diagram, Table, text_width
+
+if TYPE_CHECKING:
+    import networkx as nx
+
+__all__ = ["ContainerCPUs", "draw_cpusets", "read_cpusets", "split_cores"]
+
+_MAX_ROWS, _MAX_DETAILED_CPUS = 8, 16
+_NARROW, _HARDWARE_WIDTH = 496, 492
+_ROW, _ROWS_TOP = 42, 104
+
+
+@dataclass(frozen=True, slots=True)
+class ContainerCPUs:
+    """A container's cpuset. The `name` includes the container's own name only if its pod has several."""
+
+    pod_uid: str
+    name: str
+    cpus: CPUSet
+    exclusive: bool
+
+
+def read_cpusets(kubelet: KubeletState) -> list[ContainerCPUs]:
+    """Return the app containers and sidecars of the node's active pods."""
+    found = []
+    for uid, record in kubelet.pods.items():
+        pod = record.pod
+        containers = [*(one for one in pod.init_containers if one.restartable), *pod.containers]
+        for container in containers if record.active else ():
+            name = pod.name if len(containers) == 1 else f"{pod.name}/{container.name}"
+            exclusive = kubelet.cpus.assigned(uid, container.name) is not None
+            found.append(ContainerCPUs(uid, name, kubelet.cpuset(uid, container.name), exclusive))
+    return found
+
+
+def _cores(kubelet: KubeletState) -> dict[int, list[list[int]]]:
+    """Return each NUMA node's cores, with each core as a list of CPUs."""
+    details = kubelet.config.cpus_of_machine.details
+    return {
+        node: [
+            sorted(details.cpus_in("core", core))
+            for core in sorted(details.ids_in("core", "numa_node", node))
+        ]
+        for node in sorted(details.ids("numa_node"))
+    }
+
+
+def split_cores(kubelet: KubeletState, pod_uid: str) -> list[list[int]]:
+    """Return the cores of which the pod has some CPUs exclusively, but not all."""
+    own = frozenset[int]().union(*kubelet.reconciled_cpus().assignments.get(pod_uid, {}).values())
+    return [
+        core for cores in _cores(kubelet).values() for core in cores if 0 < len(own & {*core}) < len(core)
+    ]
+
+
+def draw_cpusets(
+    kubelet: KubeletState, pod_uid: str = "", title: str = "", *, narrow: bool = False
+) -> Diagram:
+    """Draw one row of CPUs per container, with one pod highlighted.
+
+    The hardware is drawn too, unless the machine is large or `narrow` asks for the size of a question's data.
+    """
+    rows = sorted(read_cpusets(kubelet), key=lambda row: (row.pod_uid != pod_uid, not row.exclusive))
+    cores, hardware = _cores(kubelet), read_hardware(kubelet, pod_uid)
+    small = kubelet.config.cpus_of_machine.num_cpus <= _MAX_DETAILED_CPUS and len(cores) <= MAX_DETAILED_NODES
+    canvas = Canvas(_NARROW if narrow else WIDTH)
+    left = _HARDWARE_WIDTH + 28 if small and not narrow else 0
+    height = max(_ROWS_TOP + _ROW * min(len(rows), _MAX_ROWS) + 8, BOARD_HEIGHT + 50 if left else 0)
+    if left:
+        canvas.panel(0, 0, left - 12, height, "The machine", icon="node")
+        draw_hardware(canvas, 8, 42, _HARDWARE_WIDTH, hardware)
+    canvas.panel(left, 0, canvas.width - left, height, "Where each container may run", icon="container")
+    _draw_grid(canvas, left, kubelet, rows[:_MAX_ROWS], pod_uid, height - 8)
+
+    legend = [("accent-flow", "shared")] if any(not row.exclusive for row in rows) else []
+    legend += [("taken", "exclusive")] * any(row.exclusive and row.pod_uid == pod_uid for row in rows)
+    others = "exclusive to another pod" if pod_uid else "exclusive"
+    legend += [("other", others)] * any(row.exclusive and row.pod_uid != pod_uid for row in rows)
+    legend += [("unknown", "reserved for the system")] * bool(kubelet.cpus.policy)
+    end = canvas.legend(4, height + 18, legend)
+    if split_cores(kubelet, pod_uid):
+        x, y = (4, end.bottom + 14) if narrow else (end.right + 22, end.cy)
+        canvas.rect(x, y - 8, 16, 16, stroke="unhealthy", stroke_width=2.4, radius=4)
+        canvas.text(x + 26, y, "a core that the pod only has part of", size=13, color="muted")
+
+    finding, caption = _describe(kubelet, rows, pod_uid)
+    if len(rows) > _MAX_ROWS:
+        caption += f" The diagram shows {_MAX_ROWS} of {len(rows)} containers, and the table has them all."
+    table = tuple((row.name, _kind(row), format_cpus(row.cpus)) for row in rows)
+    tables = [Table("Containers", ("Container", "CPUs", "cpuset"), table)]
+    return Diagram(canvas, title or finding, caption, tables=tables, graph=_graph(rows))
+
+
+def _kind(row: ContainerCPUs) -> str:
+    return "exclusive" if row.exclusive else "shared"
+
+
+def _columns(
+    cores: Mapping[int, Sequence[Sequence[int]]], x: float, width: float
+) -> tuple[dict[int, float], float]:
+    """Return the left edge of each CPU's column and the columns' width, leaving gaps between cores and nodes."""
+    offsets, end = {}, 0.0
+    for of_node in cores.values():
+        for core in of_node:
+            offsets |= {cpu: end + index for index, cpu in enumerate(core)}
+            end += len(core) + 0.2
+        end += 0.4
+    size = min(width / (end - 0.6), 40)
+    return {cpu: x + offset * size for cpu, offset in offsets.items()}, size
+
+
+def _draw_grid(
+    canvas: Canvas,
+    x: float,
+    kubelet: KubeletState,
+    rows: Sequence[ContainerCPUs],
+    pod_uid: str,
+    bottom: float,
+) -> None:
+    cores, split = _cores(kubelet), split_cores(kubelet, pod_uid)
+    reserved = kubelet.cpus.policy.reserved if kubelet.cpus.policy else frozenset()
+    label = 128 if canvas.width - x < 600 else 200
+    lefts, size = _columns(cores, x + label + 14, canvas.width - x - label - 24)
+    step, gap = min((bottom - _ROWS_TOP) / max(len(rows), 1), 72), min(2, size / 8)
+    canvas.text(x + 14, 85, "CPUs, by core", size=13, color="muted")
+    for node, of_node in cores.items():
+        start, end = lefts[of_node[0][0]], lefts[of_node[-1][-1]] + size
+        name = f"NUMA node {node}" if end - start > 110 else str(node)
+        canvas.text((start + end) / 2, 56, name, size=13, color="muted", anchor="middle")
+        for core in of_node:
+            stroke, weight = ("unhealthy", 2.4) if core in split else ("line", 1)
+            canvas.rect(
+                lefts[core[0]],
+                70,
+                size * len(core),
+                bottom - 70,
+                stroke=stroke,
+                stroke_width=weight,
+                radius=5,
+            )
+    for cpu, left in lefts.items():
+        if cpu in reserved:
+            canvas.rect(left + gap / 2, 74, size - gap, 22, stroke="edge", radius=4, dashed=True)
+        if all(text_width(str(number), 13) <= size - 1 for number in (cpu, max(lefts))):
+            canvas.text(left + size / 2, 85, str(cpu), size=13, anchor="middle")
+    for index, row in enumerate(rows):
+        y, own = _ROWS_TOP + step * (index + 0.5) - 3, row.pod_uid == pod_uid
+        canvas.text(x + 14, y - 8, row.name, bold=True, color="accent" if own else "ink", max_width=label - 4)
+        summary = f"{len(row.cpus)} exclusive" if row.exclusive else f"shares {len(row.cpus)}"
+        canvas.text(x + 14, y + 10, summary, size=13, color="muted")
+        fill = ("accent" if own else "muted") if row.exclusive else "accent-flow"
+        tall = step * (0.7 if row.exclusive else 0.36)
+        with canvas.group(tooltip=f"{row.name}: {format_cpus(row.cpus)}"):
+            for cpu in sorted(row.cpus):
+                canvas.rect(
+                    lefts[cpu] + gap, y - tall / 2, size - 2 * gap, tall, fill=fill, radius=min(4, size / 4)
+                )
+
+
+def _describe(kubelet: KubeletState, rows: Sequence[ContainerCPUs], pod_uid: str) -> tuple[str, str]:
+    if kubelet.cpus.policy is None:
+        return (
+            "Every container may run on every CPU",
+            "Linux decides from moment to moment which one runs where.",
+        )
+    shared = kubelet.reconciled_cpus().default
+    pool = f"The shared pool is {format_cpus(shared) or 'empty'}."
+    if pod_uid not in kubelet.pods:
+        return f"The shared pool has {count_text(len(shared), 'cpu')}", pool
+    name = kubelet.pods[pod_uid].pod.name
+    own = frozenset[int]().union(*(row.cpus for row in rows if row.pod_uid == pod_uid and row.exclusive))
+    if not own:
+        return f"`{name}` has no exclusive CPUs", pool
+    title = f"`{name}` has {count_text(len(own), 'cpu')} to itself"
+    if split := split_cores(kubelet, pod_uid):
+        title += f", but it shares {'a core' if len(split) == 1 else f'{len(split)} cores'}"
+    return title, f"No other pod may use the cpuset {format_cpus(own)}. {pool}"
+
+
+def _graph(rows: Sequence[ContainerCPUs]) -> "nx.DiGraph[str]":
+    """Return a graph with an edge from each container to its cpuset."""
+    import networkx as nx
+
+    graph: nx.DiGraph[str] = nx.DiGraph()
+    for row in rows:
+        name = row.name if row.name not in graph else f"{row.name} ({row.pod_uid})"
+        cpuset = f"{_kind(row)} {format_cpus(row.cpus)}"
+        graph.add_node(name, kind="container", layer=0)
+        graph.add_node(cpuset, kind="cpu", cpus=row.cpus, layer=1)
+        graph.add_edge(name, cpuset)
+    return graph

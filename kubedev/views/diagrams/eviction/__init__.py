@@ -1,0 +1,1 @@
+"""Diagrams of node-pressure eviction: when the kubelet acts, and which pod it picks."""

@@ -1,0 +1,103 @@
+"""Read a node's eviction checks from a cluster's history."""
+
+from dataclasses import dataclass
+
+from kubedev.api.names import MEMORY
+from kubedev.cluster.history import History
+from kubedev.kubelet.pressure.eviction import IMMEDIATE, EvictionRound
+from kubedev.kubelet.pressure.thresholds import MEMORY_PRESSURE, Threshold
+
+__all__ = ["GIB", "SIGNAL", "Check", "Eviction", "duration_text", "memory_text", "read_checks"]
+
+GIB = 2**30
+SIGNAL = "memory.available"
+
+
+def memory_text(amount: float) -> str:
+    """Return a number of bytes as "1.5 GiB" or "100 MiB"."""
+    for unit, size in (("GiB", GIB), ("MiB", 2**20), ("KiB", 2**10)):
+        if amount >= size:
+            return f"{round(amount / size, 2):g} {unit}"
+    return f"{amount:g} B" if amount else "0"
+
+
+def duration_text(seconds: float) -> str:
+    """Return a duration as "90 s" or "6 min 20 s"."""
+    minutes, rest = divmod(round(seconds), 60)
+    if minutes < 2:
+        return f"{round(seconds)} s"
+    return f"{minutes} min {rest} s" if rest else f"{minutes} min"
+
+
+@dataclass(frozen=True, slots=True)
+class Eviction:
+    """A pod that was evicted for memory, and the number of seconds that it got to shut down."""
+
+    pod: str
+    threshold: Threshold
+    seconds: int
+
+
+@dataclass(frozen=True, slots=True)
+class Check:
+    """What one pass of the eviction manager saw and did about memory."""
+
+    round: EvictionRound
+
+    @property
+    def at(self) -> float:
+        """The time of the check, in seconds."""
+        return self.round.at
+
+    @property
+    def available(self) -> int:
+        """The node's available memory, in bytes."""
+        return self.round.observations[SIGNAL].available.value()
+
+    @property
+    def capacity(self) -> int:
+        """The node's memory, in bytes."""
+        return self.round.observations[SIGNAL].capacity.value()
+
+    @property
+    def thresholds(self) -> list[tuple[int, Threshold]]:
+        """The thresholds for available memory, each with its value in bytes, highest first."""
+        capacity = self.round.observations[SIGNAL].capacity
+        own = (one for one in self.round.state.thresholds if one.signal == SIGNAL)
+        return sorted(((one.value.of(capacity).value(), one) for one in own), key=lambda pair: -pair[0])
+
+    @property
+    def crossed(self) -> bool:
+        """Whether available memory is below a threshold."""
+        return any(one.signal == SIGNAL for one in self.round.crossed)
+
+    @property
+    def waiting(self) -> bool:
+        """Whether the grace period of a soft threshold is running."""
+        due = {one.key for one in self.round.state.met}
+        return any(one.signal == SIGNAL and one.key not in due for one in self.round.crossed)
+
+    @property
+    def pressure(self) -> bool:
+        """Whether the node reports MemoryPressure."""
+        return MEMORY_PRESSURE in self.round.state.conditions
+
+    @property
+    def eviction(self) -> Eviction | None:
+        """The pod that this check evicted for memory, if any."""
+        ranking, threshold = self.round.ranking, self.round.threshold
+        if self.round.resource != MEMORY or not self.round.kills or ranking is None or threshold is None:
+            return None
+        (kill,) = self.round.kills
+        name = next(one.pod.name for one in ranking.ranked if one.pod.uid == kill.uid)
+        return Eviction(name, threshold, max(kill.grace_seconds or 0, IMMEDIATE))
+
+
+def read_checks(history: History, position: int, node: str) -> list[Check]:
+    """Return the node's eviction checks up to a position in the history, oldest first."""
+    rounds: dict[float, EvictionRound] = {}
+    for index in range(history.first, position + 1):
+        kubelet = history[index].state.kubelets.get(node)
+        if kubelet is not None and kubelet.look is not None and SIGNAL in kubelet.look.observations:
+            rounds[kubelet.look.at] = kubelet.look
+    return [Check(one) for one in rounds.values()]
