@@ -88,13 +88,13 @@ def too_few_aligned() -> Question:
             ),
             Choice(
                 0,
-                "d4, d5 and d6",
+                "d4, d5 and d6, which share a NUMA node",
                 "That would keep the GPUs together, but the kubelet never skips an available GPU that is aligned.",
             ),
             Choice(2, "d2, d3 and one from NUMA node 1"),
         ],
         answer=None if chosen is None else len(chosen & {"d2", "d3"}),
-        explanation="**The kubelet takes all the aligned GPUs and then fills up with unaligned ones.**",
+        explanation="**The kubelet takes the aligned GPUs first, and unaligned ones for the rest.**",
         after=_draw_node(BUSY_NODE, "The container gets d2, d3 and d4", decided=True),
     )
 
@@ -131,8 +131,8 @@ def preference_for_busy_gpus() -> Question:
         ],
         answer=None if chosen is None else chosen & set(situation.preferred),
         explanation=(
-            "**A preference is only advice.** The kubelet keeps the IDs that it offered, silently drops the others, "
-            "and makes up the difference itself."
+            "**A preference is only advice.** The kubelet ignores any ID that wasn't one of the choices, "
+            "and picks the remaining GPUs itself."
         ),
         after=_draw_node(situation, "The container gets d2 and d5", decided=True),
     )
@@ -170,9 +170,7 @@ def variable_set_twice() -> Question:
         ),
         data=manifest,
         choices=[
-            Choice(
-                "d0", "`d0`", "The plugin's response isn't enforced. Its variables are ordinary variables."
-            ),
+            Choice("d0", "`d0`", "The kubelet doesn't protect the plugin's variables from being overridden."),
             Choice("all", "`all`"),
             Choice(
                 None, "Neither, because the pod is rejected", "The kubelet doesn't treat this as an error."
@@ -181,8 +179,8 @@ def variable_set_twice() -> Question:
         answer=value,
         explanation=(
             "**The manifest wins**, because the kubelet lists the plugin's variables first and the last value "
-            "counts. Depending on how NVIDIA's runtime is configured, this container can then reach every GPU on "
-            "the node, while the kubelet's records say that it has one."
+            "counts. Depending on how the node's NVIDIA software is configured, this container can then "
+            "reach every GPU on the node, while the kubelet's records say that it has one."
         ),
     )
 

@@ -27,15 +27,18 @@ def topology_hints(
     if all(node is None for node in devices.values()):
         return None
 
-    usable = []
-    sizes = []  # The sizes of the masks that would work on an idle machine
+    minimum = max(len(mask) for mask in masks)
     for mask in masks:
-        inside = {device for device, node in devices.items() if node in mask}
+        inside = {name for name, node in devices.items() if node in mask}
         if len(inside) >= request:
-            sizes.append(len(mask))
+            minimum = min(minimum, len(mask))
+
+    hints = []
+    for mask in masks:
+        inside = {name for name, node in devices.items() if node in mask}
         if len(inside & free) >= request:
-            usable.append(mask)
-    return [(mask, len(mask) == min(sizes)) for mask in usable]
+            hints.append((mask, len(mask) == minimum))
+    return hints
 
 
 def _kubelet_hints(
@@ -117,8 +120,8 @@ def topology_hints_exercise() -> Exercise:
         hints=[
             "For each mask, which devices are inside it? How many of those are free?",
             "A mask gets a hint if it has enough free devices. It counts toward the minimum if it has enough "
-            "devices of any kind.",
-            "Collect the usable masks and find the minimum in one loop. Decide which are preferred after that loop.",
+            "devices, free or not.",
+            "The devices inside a mask are `{name for name, node in devices.items() if node in mask}`.",
         ],
         mistakes=[
             Mistake(narrowest_free, "Does the minimum come from the free devices, or from all of them?"),

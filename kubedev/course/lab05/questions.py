@@ -37,7 +37,9 @@ def one_free_on_each() -> Question:
         choices=[
             Choice((), "No hints", "A mask can hold both NUMA nodes, and together they have two free GPUs."),
             Choice(
-                _PREFERRED, "{0, 1}, preferred", "It's the best mask that is left, but that isn't the test."
+                _PREFERRED,
+                "{0, 1}, preferred",
+                "It's the best mask that is left, but that doesn't make it preferred.",
             ),
             Choice(_NOT_PREFERRED, "{0, 1}, not preferred"),
         ],
@@ -79,14 +81,14 @@ def one_gpu_reports_topology() -> Question:
     """Ask what one device with topology does to the others."""
     machine = build_machine(without_topology=["d1", "d2", "d3"])
     return Question(
-        "Which hints does a request for 2 GPUs get?",
+        "What does the Device Manager answer for 2 GPUs?",
         context="After an upgrade, the plugin reports a NUMA node for d0 only. All four GPUs are free and healthy.",
         data=draw_machine(machine, "d0 is on NUMA node 0, and d1, d2 and d3 have no topology"),
         choices=[
             Choice(None, "No preference", "That is only the answer when no GPU at all reports a NUMA node."),
             Choice(
                 (("{0}", True), ("{0,1}", False)),
-                "{0}, preferred, and {0, 1}",
+                "{0} (preferred) and {0, 1} (not preferred)",
                 "You counted the GPUs without topology, but the kubelet can't put them in any mask.",
             ),
             Choice((), "An empty list"),
@@ -105,7 +107,7 @@ def unhealthy_or_unlisted() -> Question:
     reported = build_machine(unhealthy=["d1", "d3"])
     dropped = reported.without("d1").without("d3")
     return Question(
-        "With which plugin is {0, 1} preferred for 2 GPUs?",
+        "Which plugin makes {0, 1} preferred for 2 GPUs?",
         context="d1 and d3 have failed. Plugin A reports them as unhealthy, and plugin B leaves them off its list.",
         data=draw_machine(reported, "Two NUMA nodes, each with one free GPU and one failed GPU"),
         choices=[

@@ -99,7 +99,5 @@ def combination_steps() -> list[Step]:
         steps.append(Step(f"Combination {index + 1}", _draw(combinations, index + 1, index, title, caption)))
     winner = [combination.merged for combination in combinations].index(merge.hint)
     title = f"The best hint is {hint_label(merge.hint, ', ')}, but it isn't preferred"
-    caption = (
-        "Each request would fit on one NUMA node, so one-node masks win. The tie goes to the lower number."
-    )
+    caption = "No merged hint is preferred. {0} and {1} are the narrowest, and the lower number wins the tie."
     return [*steps, Step("Best hint", _draw(combinations, len(combinations) + 1, winner, title, caption))]

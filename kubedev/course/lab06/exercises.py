@@ -233,7 +233,7 @@ def idle_node() -> Scenario:
                 lambda cluster: (
                     cluster.pod("trainer").phase == "Running" and len(cluster.devices_of("trainer")) == 3
                 ),
-                "The GPUs prefer only {0, 1}. For which CPU requests is that mask preferred too?",
+                "The GPUs prefer only {0, 1}. How many CPUs are too many for one NUMA node?",
             ),
             Goal(
                 "`trainer` requests at least 4 CPUs.", _requests_enough_cpu, "The job needs at least 4 CPUs."

@@ -43,7 +43,9 @@ def draw_groups(mask: int | None) -> Diagram:
     if mask is None:
         title = "Without a mask, no GPU is aligned or unaligned"
     else:
-        title = f"The mask {mask_label(nodes_of(mask))} makes {len(found.aligned)} of the 5 free GPUs aligned"
+        title = (
+            f"With the mask {mask_label(nodes_of(mask))}, {len(found.aligned)} of the 5 free GPUs are aligned"
+        )
     rows = tuple((name, _place_text(name), label) for label, _, members in groups for name in sorted(members))
     return Diagram(
         canvas,

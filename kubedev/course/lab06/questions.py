@@ -33,7 +33,9 @@ def three_gpus() -> Question:
         data=draw_machine(machine, "An idle machine with two NUMA nodes and two GPUs on each"),
         choices=[
             Choice(
-                (), "All four admit it", "Three GPUs need two NUMA nodes, and one policy never allows that."
+                (),
+                "No policy rejects it",
+                "Three GPUs need two NUMA nodes, and one policy never allows that.",
             ),
             Choice(("single-numa-node",), "Only `single-numa-node`"),
             Choice(
@@ -44,8 +46,8 @@ def three_gpus() -> Question:
         ],
         answer=tuple(policy for policy in POLICIES if not machine.decide(policy, gpu=3).admit),
         explanation=(
-            "**`restricted` lets a pod span NUMA nodes if the hardware leaves no other way.** Three GPUs can't fit "
-            "on one node, so {0, 1} is preferred. `single-numa-node` will never admit this pod on this machine."
+            "**`restricted` lets a pod span NUMA nodes if it has to.** Three GPUs can't fit "
+            "on one NUMA node, so {0, 1} is preferred. `single-numa-node` will never admit this pod on this machine."
         ),
         after=_draw_answer(machine, "The only hint is {0, 1}, and it is preferred", gpu=3),
     )
@@ -92,7 +94,7 @@ def start_busy_cluster() -> Cluster:
 def after_the_rejection() -> Question:
     """Ask whether a rejected pod gets another chance."""
     with start_busy_cluster() as cluster:
-        pods = str(cluster.kubectl("get pods"))
+        pods = str(cluster.kubectl("get pod trainer"))
         cluster.delete("preprocess")
         cluster.advance(600)
         phase = cluster.pod("trainer").phase

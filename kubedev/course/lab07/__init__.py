@@ -40,13 +40,8 @@ def reuse_tour() -> list[Step]:
     allocation = allocate_pod(WARMUP_POD, 4)
     texts = (
         (
-            "Admission",
-            "The pod arrives at a node with four free GPUs",
-            "Nothing is running yet. The kubelet goes through the containers in order and picks GPUs for each one.",
-        ),
-        (
             "warmup",
-            "`warmup` takes three free GPUs",
+            "During admission, `warmup` gets three of the four free GPUs",
             "It will have exited before the next container starts, so the kubelet marks its GPUs as reusable.",
         ),
         (
@@ -62,7 +57,7 @@ def reuse_tour() -> list[Step]:
     )
     return [
         Step(label, replace(allocation.draw(columns), title=title, caption=caption))
-        for columns, (label, title, caption) in enumerate(texts, 1)
+        for columns, (label, title, caption) in enumerate(texts, 2)
     ]
 
 
@@ -75,8 +70,8 @@ def gpus_of_the_app() -> Question:
     return Question(
         "Which GPUs does `main` get?",
         context=(
-            "The node has four free GPUs, d0 to d3. During admission, the kubelet has just allocated d0 and d1 to "
-            "`warmup`. Now it's the turn of `main`. Neither container has started yet."
+            "The node has four GPUs, d0 to d3, and no other pods. During admission, the kubelet has just "
+            "allocated d0 and d1 to `warmup`. `main` is next. Neither container has started yet."
         ),
         data=spec_yaml(containers),
         choices=[

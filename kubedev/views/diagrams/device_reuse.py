@@ -258,7 +258,7 @@ def _heading(turns: Sequence[Turn], noun: str, *, failed: bool) -> tuple[str, st
     if not last.reusable:
         return f"The pod holds {count_of(len(held), noun)}, and none stays idle", caption
     idle = f"{len(last.reusable)} {'stays' if len(last.reusable) == 1 else 'stay'} idle"
-    caption += f" The init containers leave {list_devices(last.reusable, noun)} behind."
+    caption += f" No running container uses {list_devices(last.reusable, noun)}."
     return f"The pod holds {count_of(len(held), noun)}, and {idle}", caption
 
 

@@ -105,7 +105,7 @@ def draw_hints(hardware: Hardware, hints: ResourceHints, *, control: str | None 
     return Diagram(
         canvas,
         title,
-        "Each mask is a set of NUMA nodes. It gets a hint if enough devices are free on those nodes.",
+        "A mask is a set of NUMA nodes. It gets a hint if enough devices are free on those nodes.",
         alt=f"{title}. {reason} {f'The first hints are {listed}.' * bool(listed)}".strip(),
         tables=[mask_table(graph, [hints]), hardware.table()],
         graph=with_devices(graph, hardware),

@@ -173,7 +173,7 @@ def _draw_masks(
             canvas.circle(
                 x, y, radius + 5, fill="ground", stroke="mask" if picked else "none", stroke_width=3
             )
-            _draw_circle(canvas, (x, y), radius, data["hints"], named=not small and len(hints) <= 2)
+            _draw_circle(canvas, (x, y), radius, data["hints"], named=not small and len(hints) == 2)
         label, margin = name.replace(" ", "") if small else name, radius + (9 if picked or not small else 4)
         _draw_backed(
             canvas, x - margin, y, label, "accent" if picked else "ink", size=13 if small else 15, left=True
@@ -187,9 +187,9 @@ def _draw_masks(
             canvas.pill(x, y + radius + 13, "best hint")
     if width >= 600:
         order = " and ".join(f"{resource_label(one.resource)[:8]}s" for one in hints if one.hints is not None)
-        note = "Each line adds one NUMA node. " * (
-            len(layers) > 1
-        ) + f"The numbers count free {order}." * bool(order)
+        note = "Each circle is a mask. " * (len(layers) > 1) + f"The numbers count free {order}." * bool(
+            order
+        )
         canvas.paragraph(0, 0, width / 2 - 140, note, size=13, color="muted")
 
 
@@ -228,7 +228,7 @@ def _draw_circle(
         x, y = toward(index + 0.5, radius * 0.51 if count > 1 else 0)
         ink = {"preferred": "on-accent", "possible": "ink"}.get(verdict, "muted")
         if named:
-            room = radius * (1.7 if count == 1 else 0.92)
+            room = radius * 0.92
             canvas.text(
                 x,
                 y - 9,
@@ -243,9 +243,9 @@ def _draw_circle(
         if verdict == "any":
             canvas.line((x - 4, y), (x + 4, y), color=ink, width=2)
         elif verdict == "preferred":
-            canvas.icon(x, y, "star", color=ink, scale=0.9 if named else 0.75)
+            canvas.icon(x, y, "star", color=ink, scale=0.9 if named else max(0.75, radius / 26 / count))
         else:
-            canvas.icon(x, y, "cross" if dashed else "check", color=ink, scale=0.65)
+            canvas.icon(x, y, "cross" if dashed else "check", color=ink, scale=max(0.65, radius / 36 / count))
 
 
 def _draw_summary(

@@ -185,9 +185,7 @@ def _explain(
         elif decision.policy == RESTRICTED:
             reason = "No mask is preferred by every resource, and `restricted` requires that."
         else:
-            reason = (
-                "This policy keeps only the preferred hints with one NUMA node, and the resources share none."
-            )
+            reason = "This policy needs a single NUMA node that every resource prefers, and there isn't one."
         return "rejected with `TopologyAffinityError`", reason
     if admission.refusal:
         reason = (
