@@ -58,6 +58,10 @@ class Explorer:
         if self._widget is not None:
             self._widget.html = self._html(live=True)
 
+    def html(self) -> str:
+        """Return the card as it looks without a kernel, with its controls disabled."""
+        return self._html(live=False)
+
     def _receive(self, message: Mapping[str, Any]) -> None:
         try:
             name = message["control"]

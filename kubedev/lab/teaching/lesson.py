@@ -1,5 +1,6 @@
 """A lab's tours, questions, explorers and exercises, behind the four verbs that a notebook uses."""
 
+import os
 import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
@@ -20,10 +21,12 @@ from kubedev.lab.teaching.scenario import Scenario
 from kubedev.lab.teaching.source import body_source, solution_source
 from kubedev.lab.teaching.tour import Step, Tour
 
-__all__ = ["STUDENT_MARKER", "Lesson"]
+__all__ = ["STUDENT_MARKER", "STUDENT_VARIABLE", "Lesson"]
 
 STUDENT_MARKER = Path(".kubedev-student")
 """If the notebook's folder has this file, checks offer hints but no solutions."""
+STUDENT_VARIABLE = "KUBEDEV_STUDENT"
+"""Setting this environment variable has the same effect."""
 
 T = TypeVar("T")
 Draw = TypeVar("Draw", bound=Callable[..., Any])
@@ -128,7 +131,8 @@ class Lesson:
     def _finish(self, name: str, result: CheckResult, solution: Callable[[], str]) -> CheckResult:
         if result.status != "unfinished":  # Run All on an untouched notebook doesn't count as an attempt
             progress_file.checked(f"{self.number}:{name}-check", result.passed)
-        return result if STUDENT_MARKER.exists() else replace(result, solution=solution())
+        student = STUDENT_MARKER.exists() or os.environ.get(STUDENT_VARIABLE)
+        return result if student else replace(result, solution=solution())
 
     def _refuse(self, title: str, message: str) -> CheckResult:
         return CheckResult(status="refused", title=title, message=message)
