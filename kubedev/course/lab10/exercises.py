@@ -107,18 +107,18 @@ def packing_the_wrong_thing() -> Scenario:
     def solution(broken: Cluster) -> None:
         # The configuration packed CPU and memory, so notebook followed data-prep.
         broken.apply("""
-apiVersion: kubescheduler.config.k8s.io/v1
-kind: KubeSchedulerConfiguration
-profiles:
-  - pluginConfig:
-      - name: NodeResourcesFit
-        args:
-          scoringStrategy:
-            type: MostAllocated
-            resources:
-              - name: nvidia.com/gpu
-                weight: 1
-""")
+        apiVersion: kubescheduler.config.k8s.io/v1
+        kind: KubeSchedulerConfiguration
+        profiles:
+          - pluginConfig:
+              - name: NodeResourcesFit
+                args:
+                  scoringStrategy:
+                    type: MostAllocated
+                    resources:
+                      - name: nvidia.com/gpu
+                        weight: 1
+        """)
         # The scheduler never moves a running pod.
         broken.kubectl("delete pod notebook")
 

@@ -42,7 +42,7 @@ FULL = (
 
 def cover() -> Diagram:
     """Return the finished search for victims on one node."""
-    return victim_search()[-1].diagram
+    return list(victim_search())[-1].diagram
 
 
 @lesson.add_explorer("full-cluster")
@@ -173,7 +173,7 @@ def which_node(gpus: int, priority: int) -> Diagram:
     else:
         title = f"The scheduler preempts {count(len(found.victims), 'pod')} on {found.node_name}"
         caption = (
-            "The nodes are compared from left to right, and a node drops out when another one is better."
+            "The rules apply from left to right, and a node drops out as soon as another one does better."
         )
         if len(found.candidates) == 1:
             caption = "This is the only node on which preemption helps."

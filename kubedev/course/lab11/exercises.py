@@ -172,19 +172,19 @@ def priority_without_preemption() -> Scenario:
         # high-priority has preemptionPolicy: Never. deadline (700) may preempt,
         # and it lies between fine-tune (500) and production (1000).
         manifest = """
-apiVersion: v1
-kind: Pod
-metadata:
-  name: hotfix
-spec:
-  priorityClassName: deadline
-  containers:
-    - name: main
-      image: example.com/hotfix:1
-      resources:
-        limits:
-          nvidia.com/gpu: 4
-"""
+        apiVersion: v1
+        kind: Pod
+        metadata:
+          name: hotfix
+        spec:
+          priorityClassName: deadline
+          containers:
+            - name: main
+              image: example.com/hotfix:1
+              resources:
+                limits:
+                  nvidia.com/gpu: 4
+        """
         broken.kubectl("apply --force -f -", manifest)
 
     start_over = "To start over, run the cell that creates `broken` again."

@@ -170,7 +170,7 @@ def draw_node_choice(
     ]
     canvas, top, end = Canvas(), 58, 680
     slot = (end - 4) / max(1, *(max(n.allocatable.get(resource), n.requested.get(resource)) for n in shown))
-    columns = [end + 56 + (200 / max(len(deciding) - 1, 2)) * index for index in range(len(deciding))]
+    columns = [end + 56 + (196 / max(len(deciding) - 1, 2)) * index for index in range(len(deciding))]
     canvas.text(0, 12, "Victims on each node", size=15, bold=True)
     for (index, _), x in zip(deciding, columns, strict=True):
         heading = _criteria(preemption.candidates[0])[index][0]
@@ -192,7 +192,7 @@ def draw_node_choice(
             (n, one, x) for (n, one), x in zip(deciding, columns, strict=True) if node.name in one.values
         ]
         tied = node.name in preemption.tied
-        stop = WIDTH - 40 if tied else gates[-1][2]
+        stop = WIDTH - 70 if tied else gates[-1][2]
         canvas.ribbon((end, middle), (stop, middle), 30, "accent-flow" if wins else "unhealthy-flow")
         for index, one, x in gates:
             color = "free" if node.name in one.left else "unhealthy"
@@ -208,7 +208,11 @@ def draw_node_choice(
                 max_width=62,
             )
         if tied:
-            canvas.pill(WIDTH - 38, middle, "chosen" if wins else "tied", color="accent", filled=wins)
+            fill, ink = ("accent", "on-accent") if wins else ("card", "accent")
+            canvas.rect(WIDTH - 78, middle - 19, 76, 38, fill=fill, stroke="accent", radius=10)
+            canvas.text(
+                WIDTH - 40, middle, "chosen" if wins else "tied", color=ink, bold=True, anchor="middle"
+            )
         else:
             canvas.verdict(stop + 50, middle, False)
     bottom = top + 88 * len(shown) - 18

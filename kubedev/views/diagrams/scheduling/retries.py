@@ -111,9 +111,9 @@ def draw_retries(retries: Retries, title: str, caption: str = "") -> Diagram:
         if y0 != y1:
             canvas.line((x0, y0), (x1, y0), (x1, y1), color="ink", width=1.5, radius=0)
     for (since, place), (until, _) in pairwise((*retries.places, (end, Place.OUTSIDE))):
-        if place in _LANES and until > since:
-            y, color = _LANES[place]
-            _draw_span(canvas, x(since), x(until), y, 24, color, f"{until - since:g} s")
+        if place in _LANES:
+            lane, color = _LANES[place]
+            _draw_span(canvas, x(since), x(until), lane, 24, color, f"{until - since:g} s")
     for attempt in retries.attempts:
         if attempt.backoff is not None:
             canvas.line((x(attempt.time), _ATTEMPTS), (x(attempt.time), _TIMER), color="edge", dashed=True)
