@@ -95,14 +95,14 @@ def start_node(pods: Pods = PODS, *, name: str = "cluster", age: int = 0) -> Clu
 def run_night(cluster: Cluster, peak: int = PEAK, seconds: int = 180) -> None:
     """Run ten minutes in which the trainer's usage climbs to `peak`, stays there for `seconds`, and drops again."""
     cluster.advance(30)
-    for usage in range(NORMAL + 1, min(peak, PEAK - 1) + 1):
+    climb = range(NORMAL + 1, min(peak, PEAK))
+    for usage in climb:
         cluster.set_usage("trainer", memory=f"{usage}Gi")
         cluster.advance(10)
-    climb = 10 * max(min(peak, PEAK - 1) - NORMAL, 0)
     cluster.set_usage("trainer", memory=f"{peak}Gi")
     cluster.advance(seconds)
     cluster.set_usage("trainer", memory=f"{NORMAL}Gi")
-    cluster.advance(570 - climb - seconds)
+    cluster.advance(570 - 10 * len(climb) - seconds)
 
 
 def checks_of(cluster: Cluster) -> list[Check]:

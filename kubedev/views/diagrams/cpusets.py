@@ -109,7 +109,8 @@ def _columns(
     cores: Mapping[int, Sequence[Sequence[int]]], x: float, width: float
 ) -> tuple[dict[int, float], float]:
     """Return the left edge of each CPU's column and the columns' width, leaving gaps between cores and nodes."""
-    offsets, end = {}, 0.0
+    offsets: dict[int, float] = {}
+    end = 0.0
     for of_node in cores.values():
         for core in of_node:
             offsets |= {cpu: end + index for index, cpu in enumerate(core)}
@@ -155,9 +156,11 @@ def _draw_grid(
             canvas.text(left + size / 2, 85, str(cpu), size=13, anchor="middle")
     for index, row in enumerate(rows):
         y, own = _ROWS_TOP + step * (index + 0.5) - 3, row.pod_uid == pod_uid
-        canvas.text(x + 14, y - 8, row.name, bold=True, color="accent" if own else "ink", max_width=label - 4)
+        pod, _, container = row.name.partition("/")
+        canvas.text(x + 14, y - 8, pod, bold=True, color="accent" if own else "ink", max_width=label - 4)
         summary = f"{len(row.cpus)} exclusive" if row.exclusive else f"shares {len(row.cpus)}"
-        canvas.text(x + 14, y + 10, summary, size=13, color="muted")
+        summary = f"{container}: {summary}" if container else summary
+        canvas.text(x + 14, y + 10, summary, size=13, color="muted", max_width=label - 2)
         fill = ("accent" if own else "muted") if row.exclusive else "accent-flow"
         tall = step * (0.7 if row.exclusive else 0.36)
         with canvas.group(tooltip=f"{row.name}: {format_cpus(row.cpus)}"):

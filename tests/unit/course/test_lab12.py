@@ -63,7 +63,7 @@ def test_the_check_accepts_either_order_of_tied_pods():
             excess = pods[name]["usage"] - pods[name]["request"]
             return excess <= 0, pods[name]["priority"], -excess
 
-        return sorted(list(pods)[::-1], key=key)
+        return sorted(pods, key=key, reverse=True)[::-1]
 
     assert lab.check(eviction_order).passed
 
@@ -87,6 +87,10 @@ def test_a_request_that_fits_or_a_priority_protects_the_trainer(request_gib, pri
         tonight.apply(priority_class("own", 5))
         tonight.kubectl("apply --force -f -", json.dumps(manifest))
         assert lab.check(tonight).passed == passes
+
+
+def test_the_title_names_the_hard_threshold_when_it_is_crossed():
+    assert "hard threshold" in lab.spike(peak=31, seconds=20).title
 
 
 def test_the_soft_threshold_is_far_from_both_ends_of_the_axis():

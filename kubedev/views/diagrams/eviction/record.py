@@ -75,7 +75,8 @@ class Check:
     def waiting(self) -> bool:
         """Whether the grace period of a soft threshold is running."""
         due = {one.key for one in self.round.state.met}
-        return any(one.signal == SIGNAL and one.key not in due for one in self.round.crossed)
+        pending = any(one.signal == SIGNAL and one.key not in due for one in self.round.crossed)
+        return pending and not self.eviction
 
     @property
     def pressure(self) -> bool:
@@ -90,7 +91,9 @@ class Check:
             return None
         (kill,) = self.round.kills
         name = next(one.pod.name for one in ranking.ranked if one.pod.uid == kill.uid)
-        return Eviction(name, threshold, max(kill.grace_seconds or 0, IMMEDIATE))
+        # A hard threshold applies to both the node and the pods' cgroup. If both are crossed, name the node's.
+        same = (one for one in self.round.acting if (one.signal, one.hard) == (SIGNAL, threshold.hard))
+        return Eviction(name, next(same, threshold), max(kill.grace_seconds or 0, IMMEDIATE))
 
 
 def read_checks(history: History, position: int, node: str) -> list[Check]:

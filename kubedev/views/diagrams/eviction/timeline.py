@@ -160,10 +160,10 @@ def _draw_actions(canvas: Canvas, scale: _Scale, checks: Sequence[Check]) -> Non
         _draw_bar(canvas, scale.x(start), scale.x(end), _PRESSURE_Y, "unhealthy", *labels)
     evictions = [(check, check.eviction.pod) for check in checks if check.eviction]
     for check, pod in evictions:
-        x, y = scale.x(check.at), scale.y(check.available)
-        canvas.line((x, 30), (x, y), color="unhealthy", width=1.4)
+        x, level = scale.x(check.at), scale.y(check.available)
+        canvas.line((x, 30), (x, level), color="unhealthy", width=1.4)
         with canvas.group(tooltip=f"{pod} is evicted"):
-            canvas.verdict(x, y, False)
+            canvas.verdict(x, level, False)
     if evictions:
         names = ", then ".join(pod for _, pod in evictions)
         label = f"evicts {names}" if len(names) <= 60 else f"evicts {len(evictions)} pods"
