@@ -14,8 +14,8 @@ _Results = dict[tuple[str, str], tuple[DeviceMark, str]]
 
 _NOTES = {
     Look.TAKEN: "would also fit",
-    Look.GIVEN_BACK: "no full match",
-    Look.TOO_FEW: "no full match",
+    Look.GIVEN_BACK: "too few match",
+    Look.TOO_FEW: "too few match",
     Look.NOT_SELECTED: "too small",
     Look.CONSTRAINED: "other switch",
     Look.IN_USE: "in use",
@@ -32,9 +32,7 @@ def _allocate(manifest: str) -> _Results:
         results: _Results = {}
         for allocation in cluster.try_claims("trainer"):
             for step in allocation.looks():
-                rejected = step.look in (Look.NOT_SELECTED, Look.CONSTRAINED)
-                mark: DeviceMark = "unknown" if rejected else "free"
-                results[allocation.node, step.device.device] = mark, _NOTES[step.look]
+                results[allocation.node, step.device.device] = "free", _NOTES[step.look]
         cluster.kubectl(f"uncordon {' '.join(FLEET)}")
         return results | dict.fromkeys(allocated(cluster, "trainer"), ("taken", "allocated"))
 
@@ -47,13 +45,15 @@ def _draw_nodes(
         canvas.panel(x, top, width, 172, f"ResourceSlice of {node}", icon="node")
         for index, center in enumerate(spread(len(gpus), x + 8, x + width - 8, 170)):
             gpu, (mark, note) = gpus[index], results.get((node, f"d{index}"), ("free", default))
-            canvas.gpu(center, top + 72, f"d{index}", mark)
+            rejected = note in (_NOTES[Look.NOT_SELECTED], _NOTES[Look.CONSTRAINED])
+            with canvas.group(opacity=0.35 if rejected else None):
+                canvas.gpu(center, top + 72, f"d{index}", mark)
             canvas.text(
                 center, top + 117, f"{gpu.model}, {gpu.memory}Gi", bold=True, size=13, anchor="middle"
             )
             canvas.text(center, top + 135, f"switch {gpu.switch}", size=13, color="muted", anchor="middle")
-            color = "accent" if mark == "taken" else "unhealthy" if mark == "unknown" else "muted"
-            canvas.text(center, top + 155, note, size=13, color=color, bold=mark != "free", anchor="middle")
+            color = "accent" if mark == "taken" else "unhealthy" if rejected else "muted"
+            canvas.text(center, top + 155, note, size=13, color=color, bold=color != "muted", anchor="middle")
 
 
 def draw_gpus(fleet: Fleet, taken: tuple[str, str] | None = None) -> Diagram:
@@ -105,6 +105,6 @@ def draw_claim(count: int, memory: int, same_switch: bool) -> Diagram:
         )
     else:
         title = "No node can satisfy the claim, so the pod stays Pending"
-        caption = "All of these GPUs have to come from one node, because the pod can only run on one."
+        caption = "A single node has to provide all of the GPUs that the claim asks for."
     table = Table("GPUs", ("Node", "Device", "Model", "Memory", "Switch", "Result"), tuple(rows))
     return Diagram(canvas, title, caption, tables=[table], graph=graph)

@@ -84,7 +84,16 @@ def body_source(function: Callable[..., Any]) -> str:
     start = first.lineno - 2
     while lines[start - 1].lstrip().startswith("#"):
         start -= 1
-    return "\n".join(line.removeprefix(" " * first.col_offset) for line in lines[start:])
+    prefix, verbatim = " " * first.col_offset, set[int]()
+    for node in ast.walk(definition):
+        if isinstance(node, ast.Constant | ast.JoinedStr):
+            inside = range(node.lineno - 1, (node.end_lineno or 0) - 1)
+            if any(lines[index].strip() and not lines[index].startswith(prefix) for index in inside):
+                verbatim.update(inside)  # a string that starts at the left margin, such as YAML
+    return "\n".join(
+        line if index in verbatim else line.removeprefix(prefix)
+        for index, line in enumerate(lines[start:], start)
+    )
 
 
 def has_placeholder(function: Callable[..., Any]) -> bool:

@@ -4,6 +4,7 @@ import pytest
 
 from kubedev.course import lab15 as lab
 from kubedev.course.lab15.clusters import allocated, claim, pod_with_claim, start
+from kubedev.lab.teaching.source import body_source
 
 
 def test_the_first_matching_device_wins():
@@ -55,3 +56,10 @@ spec:
 """)
         cluster.apply(pod_with_claim("renderer", "linked"))
         assert outcome in cluster.kubectl("events --for pod/renderer")
+
+
+def test_the_displayed_solution_keeps_its_yaml_indented():
+    scenario = lab.lesson.scenarios["pending-claim"]()
+    with scenario.start() as broken:
+        exec(body_source(scenario.solution), {"broken": broken})
+        assert all(scenario.progress(broken))
