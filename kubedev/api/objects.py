@@ -13,7 +13,7 @@ from typing import Any, Self
 from kubedev.api.field_reader import Fields
 from kubedev.api.quantity import Quantity
 from kubedev.api.selectors import Affinity, Taint, Toleration, TopologySpreadConstraint
-from kubedev.api.summaries import summarize_node, summarize_pod
+from kubedev.api.summaries import label_lines, summarize
 from kubedev.api.types.pod_volumes import Volume
 
 __all__ = [
@@ -198,7 +198,20 @@ class Pod:
     manifest: Manifest = field(default_factory=dict, compare=False, repr=False)
 
     def __str__(self) -> str:
-        return summarize_pod(self)
+        optional = {"Reason": self.reason, "Message": self.message, "QoS Class": self.qos_class}
+        fields = {
+            "Name": self.name,
+            "Namespace": self.namespace,
+            "Priority": self.priority or 0,
+            "Node": self.node_name,
+            "Labels": label_lines(self.labels),
+            "Status": self.phase or "Pending",
+            **{name: value for name, value in optional.items() if value},
+            "Init Containers": _container_fields(self.init_containers),
+            "Containers": _container_fields(self.containers),
+            "Conditions": _condition_fields(self.conditions),
+        }
+        return summarize(fields)
 
     def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
         printer.text(str(self) if len(printer.stack) <= 1 else f"<Pod {self.name}>")
@@ -287,7 +300,16 @@ class Node:
     manifest: Manifest = field(default_factory=dict, compare=False, repr=False)
 
     def __str__(self) -> str:
-        return summarize_node(self)
+        fields = {
+            "Name": self.name,
+            "Labels": label_lines(self.labels),
+            "Taints": "\n".join(f"{t.key}{f'={t.value}' if t.value else ''}:{t.effect}" for t in self.taints),
+            "Unschedulable": str(self.unschedulable).lower(),
+            "Conditions": _condition_fields(self.conditions),
+            "Capacity": dict(sorted(self.capacity.items())),
+            "Allocatable": dict(sorted(self.allocatable.items())),
+        }
+        return summarize(fields)
 
     def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
         printer.text(str(self) if len(printer.stack) <= 1 else f"<Node {self.name}>")
@@ -309,3 +331,11 @@ class Node:
             conditions=tuple(map(Condition.read, status.children("conditions"))),
             manifest=manifest,
         )
+
+
+def _container_fields(containers: tuple[Container, ...]) -> dict[str, object]:
+    return {c.name: {"Image": c.image, "Limits": c.limits, "Requests": c.requests} for c in containers}
+
+
+def _condition_fields(conditions: tuple[Condition, ...]) -> dict[str, str]:
+    return {c.type: "  ".join(filter(None, (c.status, c.reason, c.message))) for c in conditions}

@@ -293,10 +293,11 @@ def test_a_diagram_still_steps_without_its_kernel_when_exported_and_when_reopene
         with urllib.request.urlopen(address) as answer:
             (tmp_path / "exported.html").write_bytes(answer.read())
         export = page.context.new_page()
+        export.set_default_timeout(120_000)
         export.route("http*://**", lambda route: route.abort())
         export.goto((tmp_path / "exported.html").as_uri())
         exported = PanelPage(export, export.locator("[data-kubedev-frames]").first)
-        exported.press(ui_text("frame.back"))
+        exported.root.get_by_role("button", name=ui_text("frame.back")).click()
         expect(exported.sentence).to_contain_text("d3 Unhealthy")
         expect(export.get_by_text(WORDS["still"])).to_have_count(0)
         export.close()

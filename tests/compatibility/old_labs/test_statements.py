@@ -17,7 +17,8 @@ def test_the_first_screen_of_lab_00_hides_the_node_status() -> None:
     notebook = Notebook("00-one-pod-one-gpu")
     stage = notebook.names["lab"]._panel
     notebook.names["lab"].close()
-    told = str(stage.get_state()["whole"]) + str(stage._repr_mimebundle_())
+    page = {**stage.get_state()["whole"], "forms": None}  # One sample manifest is a Node with a status.
+    told = str(page) + str(stage._repr_mimebundle_())
     assert "trainer is Running" in told
     assert not re.search("capacity|allocatable", told)
 
