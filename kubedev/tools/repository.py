@@ -5,7 +5,7 @@ from pathlib import Path
 
 from kubedev import __version__
 
-__all__ = ["NOBODY", "ROOT", "badge", "page", "repository"]
+__all__ = ["NOBODY", "ROOT", "badge", "binder_url", "page", "repository"]
 
 ROOT = Path(__file__).resolve().parents[2]
 NOBODY = "OWNER"
@@ -19,10 +19,15 @@ def repository() -> str:
     return "" if address.split("/")[3] == NOBODY else address
 
 
+def binder_url(address: str, lab: str) -> str:
+    """Return the URL that opens a lab on Binder."""
+    where = address.removeprefix("https://github.com/")
+    return f"https://mybinder.org/v2/gh/{where}/v{__version__}?urlpath=lab%2Ftree%2Flabs%2F{lab}.ipynb"
+
+
 def badge(address: str, lab: str = "00-one-pod-one-gpu") -> str:
     """Return the badge that opens a lab on Binder, of the repository at `https://github.com/OWNER/NAME`."""
-    where = address.removeprefix("https://github.com/")
-    opens = f"https://mybinder.org/v2/gh/{where}/v{__version__}?urlpath=lab%2Ftree%2Flabs%2F{lab}.ipynb"
+    opens = binder_url(address, lab)
     return f"[![Open lab {lab[:2]} on Binder](https://mybinder.org/badge_logo.svg)]({opens})"
 
 
