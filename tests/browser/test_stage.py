@@ -102,7 +102,7 @@ def panel(opened):
 # Step back while the diagram is hidden for a few frames, as it is during a change of theme.
 _STEP_WHILE_HIDDEN = """async (root, hidden) => {
   root.style.display = "none";
-  root.querySelector(".kd-step").click();
+  root.querySelector(".kd-nav").click();
   while (hidden--) await new Promise(requestAnimationFrame);
   root.style.display = "";
 }"""

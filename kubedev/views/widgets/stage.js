@@ -251,13 +251,13 @@ class StageView {
   makeTransport(words) {
     const { run } = this;
     this.bar = element("div", "kd-transport", this.root);
-    this.back = button(this.bar, words.back, () => run.go(run.at - 1), "kd-step");
+    this.back = button(this.bar, words.back, () => run.go(run.at - 1), "kd-nav");
     const line = element("div", "kd-line", this.bar);
     this.rail = element("div", "kd-rail", line);
     this.slider = element("input", "", line);
     Object.assign(this.slider, { type: "range", min: 0, ariaLabel: words.history });
     this.slider.oninput = () => run.go(Number(this.slider.value));
-    this.forward = button(this.bar, words.forward, () => run.go(run.at + 1), "kd-step primary");
+    this.forward = button(this.bar, words.forward, () => run.go(run.at + 1), "kd-nav primary");
     this.mode = element("div", "kd-mode", this.bar);
     this.modeWord = element("b", "", this.mode);
     this.about = element("span", "kd-about", this.mode);
