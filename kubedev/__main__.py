@@ -42,7 +42,7 @@ COMMANDS = {
     "progress": ("kubedev.tools.progress", "show what was predicted and solved"),
     "course": ("kubedev.tools.course_page", "what each lab needs, how long it takes, and plans for a day"),
     "slides": ("kubedev.tools.slides.command", "make slides of labs"),
-    "site": ("kubedev.tools.site.command", "build a site in which a browser runs all labs by itself"),
+    "site": ("kubedev.tools.site.command", "build the course as a static website"),
 }
 
 

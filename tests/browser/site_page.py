@@ -78,11 +78,11 @@ class _Server(ThreadingHTTPServer):
 
 @contextmanager
 def served(folder: Path) -> Iterator[Served]:
-    """Serve files while it is entered."""
+    """Serve a site under a sub-path, as GitHub Pages does."""
     sent: Counter[str] = Counter()
-    server = _Server(("127.0.0.1", 0), partial(_Files, sent, directory=str(folder)))
+    server = _Server(("127.0.0.1", 0), partial(_Files, sent, directory=str(folder.parent)))
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    yield Served(f"http://127.0.0.1:{server.server_port}/", sent)
+    yield Served(f"http://127.0.0.1:{server.server_port}/{folder.name}/", sent)
     server.shutdown()
     server.server_close()
 
@@ -111,8 +111,8 @@ class SitePage:
         self.errors: list[str] = []
         page.on("console", lambda said: self.errors.append(said.text) if _UNSHOWN.search(said.text) else None)
 
-    def start(self, where: str = "") -> None:
-        """Open the site and wait for its kernel."""
+    def start(self, where: str = "lab/index.html") -> None:
+        """Open the browser-only version and wait for its kernel."""
         self.page.goto(self.base + where)
         self.page.locator(f"{SHOWN} .jp-CodeCell").first.wait_for(timeout=SECONDS)
         self.page.wait_for_function("window.jupyterapp?.shell.currentWidget?.sessionContext", timeout=SECONDS)

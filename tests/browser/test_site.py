@@ -1,17 +1,28 @@
-"""The browser-only version: every lab runs from the top, and the reader's work is kept."""
+"""The website, served under a sub-path to a browser that can't reach any other host.
+
+The articles and the browser-only version are tested in one file, because they share one slow build.
+"""
 
 import re
 from collections.abc import Iterator
+from urllib.parse import unquote, urldefrag
 
 import pytest
-from playwright.sync_api import Browser, expect
+from playwright.sync_api import Browser, Page, expect
 
 from kubedev.course import load_lesson
 from kubedev.views.texts import ui_text
-from tests.browser.cards import use_one_of_each, wait_for_widgets
+from tests.browser.cards import (
+    answer_question,
+    change_control,
+    press,
+    step_tour,
+    use_one_of_each,
+    wait_for_widgets,
+)
 from tests.browser.jupyterlab import SHOWN
 from tests.browser.panel import CellPage
-from tests.browser.site_page import SECONDS, SitePage, alone, built, served
+from tests.browser.site_page import SECONDS, Served, SitePage, alone, built, served
 from tests.notebooks.labs import (
     LABS,
     WITH_LESSON,
@@ -26,13 +37,150 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 
 @pytest.fixture(scope="module")
-def site(chromium: Browser, tmp_path_factory: pytest.TempPathFactory) -> Iterator[SitePage]:
-    with served(built(tmp_path_factory.mktemp("site"))) as there, alone(chromium) as context:
-        page = SitePage(context.new_page(), there.base)
-        page.start()
-        yield page
-        own = (there.base, "data:", "blob:")
-        assert {asked for asked in page.asked if not asked.startswith(own)} == set()
+def server(chromium: Browser, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
+    with served(built(tmp_path_factory.mktemp("site"))) as there:
+        yield there
+
+
+@pytest.fixture(scope="module")
+def offline(chromium: Browser) -> Iterator[Browser]:
+    with alone(chromium) as context:
+        yield context.browser
+
+
+@pytest.fixture
+def page(offline: Browser, server: Served) -> Iterator[Page]:
+    """A new visitor. The test fails if a script fails, a file is missing, or a request leaves the site."""
+    context = offline.new_context(base_url=server.base, reduced_motion="reduce")
+    page, problems = context.new_page(), []
+    page.set_default_timeout(SECONDS)
+    own = (server.base, "data:", "blob:")
+    page.on("pageerror", problems.append)
+    page.on("request", lambda request: request.url.startswith(own) or problems.append(request.url))
+    page.on("response", lambda response: response.status < 400 or problems.append(response.url))
+    yield page
+    context.close()
+    assert problems == []
+
+
+@pytest.fixture(scope="module")
+def site(offline: Browser, server: Served) -> Iterator[SitePage]:
+    """The browser-only version, opened from the landing page."""
+    context = offline.new_context(viewport={"width": 1280, "height": 800}, reduced_motion="reduce")
+    page = SitePage(context.new_page(), server.base)
+    page.page.goto(server.base)
+    page.start(page.page.get_by_role("link", name="Run in your browser").get_attribute("href"))
+    yield page
+    context.close()
+    own = (server.base, "data:", "blob:")
+    assert {asked for asked in page.asked if not asked.startswith(own)} == set()
+
+
+def article(lab) -> str:
+    return f"labs/{lab.stem}.html"
+
+
+READ_PAGE = """async (url) => {
+  const response = await fetch(url);
+  if (!response.ok) return null;
+  const text = response.headers.get("content-type").startsWith("text/html") ? await response.text() : "";
+  const parsed = new DOMParser().parseFromString(text, "text/html");
+  const values = (name) => [...parsed.querySelectorAll(`[${name}]`)].map((each) => each.getAttribute(name));
+  const links = ["href", "src", "action", "data-settings"].flatMap(values);
+  return { ids: values("id"), links: links.map((link) => new URL(link, url).href) };
+}"""
+
+
+def test_every_internal_link_leads_somewhere(page: Page, server: Served) -> None:
+    page.goto("index.html")
+    pages, broken, seen, queue = {}, [], set(), [(page.url, "")]
+    while queue:
+        link, source = queue.pop()
+        url, anchor = urldefrag(link)
+        if url not in pages:
+            inside = url.startswith(server.base)
+            pages[url] = page.evaluate(READ_PAGE, url) if inside else None
+            found = set(pages[url]["links"]) - seen if pages[url] else set()
+            seen |= found
+            queue += [(each, url) for each in found if each.startswith("http://127.0.0.1")]
+        is_slide = anchor.startswith("/")
+        if not pages[url] or (anchor and not is_slide and unquote(anchor) not in pages[url]["ids"]):
+            broken.append(f"{link} on {source}")
+    assert broken == []
+    reached = {url.removeprefix(server.base) for url in pages}
+    for lab in LABS:
+        assert {article(lab), f"slides/{lab.stem}.html", f"lab/index.html?path={lab.name}"} <= reached
+    assert {"solutions.html", "search.html", "labs/docs/website.html"} <= reached
+
+
+def test_a_reader_steps_a_tour_and_answers_a_question_without_the_network(page: Page) -> None:
+    page.goto("index.html")
+    page.get_by_role("link", name="Read", exact=True).click()
+    page.wait_for_url(f"**/{article(LABS[0])}")
+    page.context.set_offline(True)
+    step_tour(page.locator("[data-kubedev=tour]").first)
+    answer_question(page.locator("[data-kubedev=question]").first)
+
+
+def test_the_live_diagram_replays_its_messages(page: Page) -> None:
+    page.goto(article(LABS[0]))
+    diagram = page.locator("[data-kubedev-frames]").first
+    button = diagram.locator(".kd-steps button:enabled").first
+    expect(button).to_be_visible()
+    caption = diagram.locator(".kd-sentence").text_content()
+    press(button)
+    expect(diagram.locator(".kd-sentence")).not_to_have_text(caption)
+
+
+def test_an_explorer_redraws_without_python(page: Page) -> None:
+    page.goto(article(LABS[0]))
+    explorer = page.locator("[data-kubedev=explorer]").first
+    explorer.scroll_into_view_if_needed()
+    expect(explorer.locator("fieldset:enabled")).to_be_attached()
+    change_control(explorer)
+
+
+def test_a_chart_is_drawn_when_it_scrolls_into_view(page: Page) -> None:
+    page.goto(article(next(lab for lab in LABS if ".chart()" in lab.read_text("utf-8"))))
+    chart = page.locator(".site-chart").first
+    chart.scroll_into_view_if_needed()
+    expect(chart.locator(".trace").first).to_be_attached()
+
+
+def test_the_search_finds_a_lab(page: Page) -> None:
+    page.goto("index.html")
+    page.get_by_role("searchbox").fill("sidecar")
+    page.get_by_role("searchbox").press("Enter")
+    expect(page.locator(".md-search-result a[href*='07-init-and-sidecars.html']").first).to_be_visible()
+
+
+def test_articles_are_complete_light_and_fit_a_phone(page: Page, server: Served) -> None:
+    page.set_viewport_size({"width": 375, "height": 667})
+    page.route("**/*", lambda route: route.continue_())  # turns off the cache, so every visit is a first one
+    for lab, url in [(None, "index.html"), (None, "solutions.html"), *((lab, article(lab)) for lab in LABS)]:
+        server.sent.clear()
+        page.goto(url)
+        assert sum(size for path, size in server.sent.copy().items() if "/explorers/" not in path) < 1.1e6, (
+            url
+        )
+        assert page.evaluate("document.documentElement.scrollWidth") <= 375, url
+        if lab in WITH_LESSON:
+            lesson = load_lesson(lab.name[:2])
+            assert page.locator("[data-kubedev=question]").count() >= len(lesson.questions), url
+            assert page.locator("[data-kubedev=tour]").count() >= len(lesson.tours), url
+
+
+BRIGHTNESS = """(element) => ["backgroundColor", "color"].map((name) =>
+  getComputedStyle(element)[name].match(/\\d+/g).slice(0, 3).reduce((sum, each) => sum + each / 765, 0))"""
+
+
+@pytest.mark.parametrize("scheme", ["light", "dark"])
+def test_the_page_and_its_diagrams_follow_the_color_scheme(page: Page, scheme) -> None:
+    page.emulate_media(color_scheme=scheme)
+    page.goto(article(LABS[0]))
+    for selector in ("body", ".md-header", "[data-kubedev=tour]", ".highlight code"):
+        background, text = page.locator(selector).first.evaluate(BRIGHTNESS)
+        assert (text - background if scheme == "dark" else background - text) > 0.5, selector
 
 
 def test_the_page_opens_lab_00_in_the_clean_layout(site: SitePage) -> None:
@@ -128,7 +276,7 @@ def test_what_a_reader_changes_is_kept_in_the_browser_until_it_is_reset(site: Si
     site.open(notebook)
     before = title.text_content()
     site.page.evaluate(WRITE_AND_SAVE, "# changed by a reader")
-    site.page.goto(site.base)
+    site.page.goto(f"{site.base}lab/index.html")
     expect(title).to_have_text("# changed by a reader", timeout=SECONDS)
     site.page.goto(f"{site.base}reset.html")
     site.page.get_by_role("button").click()

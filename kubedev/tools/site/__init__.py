@@ -1,6 +1,6 @@
-"""`kubedev site`: the labs as a site of files, in which a browser runs them all by itself.
+"""`kubedev site`: the whole course as one static website.
 
-`command` is the command. `wheels` makes wheels of the packages that stand in this Python, `pyodide` writes down which
-of them a page loads and when, `rehearsal` compiles them. In the page's kernel `startup` runs, and
-`later` brings what is imported late.
+`command` puts together its two halves. `pages` makes the landing page, the articles and the manual with MkDocs.
+`lite` makes the browser-only JupyterLab, with help from `wheels`, `pyodide` and `precompile`. `startup` and
+`lazy_imports` run in that JupyterLab's kernel.
 """

@@ -4,7 +4,7 @@ import json
 import shutil
 import subprocess
 import urllib.request
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -115,14 +115,20 @@ def _entry(wheel: Wheel, there: set[str]) -> dict[str, object]:
     }
 
 
-def settings(wheels: Sequence[Wheel], python: str, *, own: bool) -> dict[str, object]:
-    """The kernel's settings for JupyterLite, with the site's own Pyodide or the one that the kernel knows by itself."""
+def settings(
+    wheels: Sequence[Wheel], python: str, *, own: bool, variables: Mapping[str, str] | None = None
+) -> dict[str, object]:
+    """Return the kernel's settings. `own` uses the site's copy of Pyodide, and `variables` go into its environment."""
     return {
         **({"pyodideUrl": f"{FOLDER}/{ENTRY}"} if own else {}),
         "disablePyPIFallback": True,
         "loadPyodideOptions": {
             "lockFileURL": f"{FOLDER}/{LOCK}",
             "packages": _first(wheels),
-            "env": {"HOME": "/home/pyodide", "PYTHONSTARTUP": STARTUP.format(python=python)},
+            "env": {
+                "HOME": "/home/pyodide",
+                "PYTHONSTARTUP": STARTUP.format(python=python),
+                **(variables or {}),
+            },
         },
     }

@@ -14,6 +14,7 @@ from packaging.utils import canonicalize_name
 
 from kubedev import __version__
 from kubedev.tools.notebooks import is_installed, packaged_labs_dir
+from kubedev.tools.site.errors import INSTALL
 
 __all__ = ["OWN", "MissingPackageError", "Wheel", "from_file", "made", "reachable"]
 
@@ -90,10 +91,7 @@ def _distribution(name: str) -> Distribution:
     try:
         return distribution(name)
     except PackageNotFoundError:
-        raise MissingPackageError(
-            f"the page needs the package {name}, which is not installed here: "
-            "`pip install 'kubedev-lab[site]'` brings it"
-        ) from None
+        raise MissingPackageError(f"the package {name} is not installed. {INSTALL}") from None
 
 
 def _needs(package: Distribution, python: str) -> Iterator[str]:

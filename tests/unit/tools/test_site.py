@@ -5,9 +5,9 @@ import zipfile
 from pathlib import Path
 
 import pytest
-import yaml
 
-from kubedev.tools.badge import with_address
+from kubedev.course import load_lesson
+from kubedev.lab.teaching.lesson import STUDENT_VARIABLE
 from kubedev.tools.site.command import main
 from kubedev.tools.site.pyodide import CORE, LATER, NotPyodideError, fetch_lock, settings
 from kubedev.tools.site.wheels import OWN, Wheel, made, reachable
@@ -86,18 +86,18 @@ def test_a_folder_without_pyodide_says_what_is_missing(
     assert not (tmp_path / "out").exists()
 
 
-def test_the_page_is_linked_beside_the_badge() -> None:
-    readme = with_address((ROOT / "README.md").read_text("utf-8"), "https://github.com/ada/labs")
-    assert "](https://ada.github.io/labs/)" in readme
-    again = with_address(readme, "https://github.com/Bob/other")
-    assert "](https://bob.github.io/other/)" in again
-    assert "ada.github.io" not in again
+def test_an_unknown_lab_is_reported_before_anything_is_written(tmp_path: Path, capsys) -> None:
+    with pytest.raises(SystemExit, match="2"):
+        main(["97", "--out", str(tmp_path / "out"), "--pyodide", str(tmp_path)])
+    assert "'97'" in capsys.readouterr().err
+    assert not (tmp_path / "out").exists()
 
 
-def test_the_workflow_builds_what_the_test_builds() -> None:
-    workflow = yaml.safe_load((ROOT / ".github/workflows/pages.yml").read_text("utf-8"))
-    commands = [step["run"] for step in workflow["jobs"]["site"]["steps"] if "run" in step]
-    assert commands[1:] == [
-        "python -m tests.pyodide_folder pyodide",
-        "kubedev site --out site --pyodide pyodide",
-    ]
+def test_the_kernel_of_a_student_site_hides_solutions(tmp_path: Path, monkeypatch) -> None:
+    def node_status(health): ...
+
+    monkeypatch.chdir(tmp_path)
+    assert load_lesson("00").check(node_status).solution
+    options = settings([], PYTHON, own=True, variables={STUDENT_VARIABLE: "1"})["loadPyodideOptions"]
+    monkeypatch.setenv(STUDENT_VARIABLE, options["env"][STUDENT_VARIABLE])
+    assert not load_lesson("00").check(node_status).solution

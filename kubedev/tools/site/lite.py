@@ -1,0 +1,168 @@
+"""The browser-only version of the labs: JupyterLite, with Pyodide as its Python.
+
+A browser has no sockets or processes, so clusters use the in-memory transport there.
+"""
+
+import json
+import re
+import shutil
+import subprocess
+import sys
+from html import escape
+from pathlib import Path
+from typing import Any
+
+from kubedev.lab.teaching.lesson import STUDENT_VARIABLE
+from kubedev.tools.course_outline import course
+from kubedev.tools.course_page import labs_table
+from kubedev.tools.notebooks import all_labs, read_notebook
+from kubedev.tools.site.errors import INSTALL, SiteError
+from kubedev.tools.site.pyodide import copy_core, fetch_lock, precompile, python_version, settings, write_lock
+from kubedev.tools.site.wheels import OWN, MissingPackageError, Wheel, from_file, made, reachable
+from kubedev.views.texts import ui_text
+
+__all__ = ["EXTENSIONS", "KERNEL", "BrowserLab"]
+
+_HERE = Path(__file__).parent
+_SETTINGS = _HERE.with_name("jupyter")
+KERNEL = "@jupyterlite/pyodide-kernel-extension:kernel"
+EXTENSIONS = (
+    "@jupyterlite/pyodide-kernel-extension",
+    "@jupyter-widgets/jupyterlab-manager",
+    "anywidget",
+    "jupyterlab-plotly",
+)
+"""The JupyterLab extensions that the labs need."""
+
+
+class BrowserLab:
+    """A build of the browser-only version, which keeps its intermediate files in the folder `scratch`.
+
+    Creating it only gets Pyodide, so a wrong `pyodide` folder raises NotPyodideError before any slow work starts.
+    """
+
+    def __init__(self, scratch: Path, pyodide: Path | None) -> None:
+        self._scratch, self._bundled = scratch, pyodide is not None
+        self._target = scratch / "files" / "static" / "pyodide"
+        self._micropip = (
+            copy_core(pyodide, self._target) if pyodide else fetch_lock(_known_lock(), self._target)
+        )
+
+    def build(self, labs: Path, out: Path, node: str | None, *, student: bool) -> None:
+        """Write JupyterLite and the labs to `out`. With `node`, the path of Node.js, Python is precompiled."""
+        python = python_version(self._target)
+        wheels = [self._micropip, *_wheels(self._target, python)]
+        write_lock(self._target, wheels)
+        if self._bundled and node:
+            precompile(self._target, wheels, node)
+        # Static hosts often skip hidden files, so a variable takes the place of the student folder's marker.
+        kernel = settings(
+            wheels, python, own=self._bundled, variables={STUDENT_VARIABLE: "1"} if student else {}
+        )
+        _run_jupyterlite(labs, self._scratch, out, kernel)
+        shutil.copytree(self._scratch / "files", out, dirs_exist_ok=True)
+        _explain_stale_widgets(out / "lab" / "index.html")
+        words = {name: ui_text(f"site.reset.{name}") for name in ("title", "what", "press", "done", "labs")}
+        page = (_HERE / "reset.html").read_text("utf-8")
+        (out / "reset.html").write_text(page.format_map({n: escape(w) for n, w in words.items()}), "utf-8")
+
+
+def _explain_stale_widgets(page: Path) -> None:
+    """Add a hint to widgets from an earlier visit. They never load, because JupyterLite ignores comm_info_request."""
+    waits = ".lm-Panel.jp-OutputArea-output:not(.jupyter-widgets,:empty,:has(>*))::after"
+    style = f"<style>{waits}{{content:{json.dumps(ui_text('site.waits'), ensure_ascii=False)}}}</style>"
+    page.write_text(page.read_text("utf-8").replace("</head>", f"{style}</head>"), "utf-8")
+
+
+def _known_lock() -> str:
+    """Return the URL of the package list of the Pyodide version that the kernel expects."""
+    from jupyterlite_pyodide_kernel.constants import PYODIDE_LOCK_DEFAULT_URL
+
+    return str(PYODIDE_LOCK_DEFAULT_URL)
+
+
+def _wheels(target: Path, python: str) -> list[Wheel]:
+    """Put the kernel's own wheels and those that kubedev needs into `target`."""
+    there = sorted(_extension(EXTENSIONS[0]).glob("static/pypi/*.whl"))
+    wheels = {wheel.name: wheel for wheel in map(from_file, there)}  # the newest version wins
+    for path in there:
+        shutil.copyfile(path, target / path.name)
+    for name in reachable(["comm", "ipython", "jedi", "packaging", OWN], python, without=wheels):
+        wheels[name] = made(name, target, python)
+    return list(wheels.values())
+
+
+def _extension(name: str) -> Path:
+    for prefix in dict.fromkeys((sys.prefix, sys.base_prefix)):
+        folder = Path(prefix) / "share" / "jupyter" / "labextensions" / name
+        if folder.is_dir():
+            return folder
+    raise MissingPackageError(f"the JupyterLab extension {name} is not installed. {INSTALL}")
+
+
+def _run_jupyterlite(labs: Path, lite: Path, out: Path, kernel: dict[str, object]) -> None:
+    contents = lite / "contents"
+    _copy_labs(labs, contents)
+    workspace = lite / "default.jupyterlab-workspace"
+    workspace.write_text(json.dumps(_workspace(all_labs(labs)[0].name)))
+    config = {
+        "LiteBuildConfig": {
+            "contents": [str(contents)],
+            "output_dir": str(out),
+            "apps": ["lab"],
+            "no_unused_shared_packages": True,
+            "no_sourcemaps": True,
+            "ignore_sys_prefix": ["federated_extensions"],
+            "federated_extensions": [str(_extension(name)) for name in EXTENSIONS],
+            "workspaces": [str(workspace)],
+        }
+    }
+    (lite / "jupyter_lite_config.json").write_text(json.dumps(config))
+    overrides = json.loads((_SETTINGS / "overrides.json").read_text("utf-8"))
+    del overrides["@jupyter-widgets/jupyterlab-manager:plugin"]  # a saved state would never be shown
+    page = {
+        "jupyter-lite-schema-version": 0,
+        "jupyter-config-data": {
+            "appName": "kubedev",
+            "litePluginSettings": {KERNEL: kernel},
+            "disabledExtensions": [],
+            "settingsOverrides": overrides,
+        },
+    }
+    (lite / "jupyter-lite.json").write_text(json.dumps(page))
+    command = [sys.executable, "-m", "jupyterlite_core", "build", "--lite-dir", str(lite)]
+    done = subprocess.run(command, cwd=lite, capture_output=True, text=True)
+    if done.returncode:
+        raise SiteError(
+            f"JupyterLite could not build the page: {(done.stdout + done.stderr).strip()[-2000:]}"
+        )
+
+
+def _copy_labs(labs: Path, folder: Path) -> None:
+    """Copy the labs, add a note about the browser to each, and replace the course page with a short list."""
+    shutil.copytree(labs, folder, ignore=shutil.ignore_patterns(".*", "hub.md", "teaching.md"))
+    (folder / "README.md").write_text(ui_text("site.overview", table=labs_table(course(folder))), "utf-8")
+    for path in all_labs(folder):
+        notebook = read_notebook(path)
+        notebook.cells[0].source += f"\n\n{ui_text('site.here')}"
+        path.write_text(json.dumps(notebook), "utf-8")
+        _copy_linked_sources("\n".join(cell.source for cell in notebook.cells), folder)
+
+
+def _copy_linked_sources(text: str, folder: Path) -> None:
+    """Add the source files that a lab links to. JupyterLab opens `../kubedev/x.py` as `kubedev/x.py`."""
+    for name in re.findall(r"\]\(\.\./(kubedev/[\w/]+\.\w+)", text):
+        source = _HERE.parents[2] / name
+        if source.is_file() and source.name != "__init__.py":  # that one would shadow the real package
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(source, folder / name)
+
+
+def _workspace(first: str) -> dict[str, Any]:
+    """Return the window layout of `kubedev lab`, with one lab open."""
+    layout: dict[str, Any] = json.loads((_SETTINGS / "workspace.json").read_text("utf-8"))
+    tab = f"notebook:{first}"
+    dock = {"type": "tab-area", "currentIndex": 0, "widgets": [tab]}
+    layout["data"]["layout-restorer:data"]["main"] = {"dock": dock, "current": tab}
+    layout["data"][tab] = {"data": {"path": first, "factory": "Notebook"}}
+    return layout

@@ -1,0 +1,118 @@
+"""Turn a notebook that has run into an article."""
+
+import json
+import re
+from collections.abc import Iterator
+from html import escape
+from typing import Any
+
+from nbformat import NotebookNode
+
+from kubedev.course import lab_numbers, load_lesson
+from kubedev.tools.course_outline import Outline
+from kubedev.tools.site.pages.explorers import find_explorer, precompute
+from kubedev.tools.site.pages.links import Links, browser_url
+from kubedev.tools.site.pages.page import Page, fenced, from_github_markdown
+
+__all__ = ["Article", "short_title"]
+
+CHART = "application/vnd.plotly.v1+json"
+_WIDGET = "application/vnd.jupyter.widget-view+json"
+_ANSI = re.compile(r"\x1b\[[0-9;]*[A-Za-z]")
+_SETUP = re.compile(r"\s*($|#|%load_ext |from kubedev\b)")
+_HOW_TO_RUN = re.compile(r"^[^#\n]*Shift ?\+ ?Enter.*$", re.M)
+_ONLY_SHOWS = re.compile(r"lab\.(tour|ask|explore|check)\([^()]*\)")
+
+
+def short_title(lab: Outline) -> str:
+    """Return a lab's title without "Lab NN:"."""
+    return re.sub(r"^Lab \d+: *", "", lab.title)
+
+
+class Article:
+    """A lab's `page`, and the `files` that the page loads when the reader reaches them, by their paths in the site."""
+
+    def __init__(self, lab: Outline, notebook: NotebookNode, links: Links) -> None:
+        self._lab = lab
+        self.page = Page(f"labs/{lab.name}.md")
+        self.files: dict[str, str] = {}
+        self.has_charts = False
+        for cell in notebook.cells:
+            if cell.cell_type == "markdown":
+                text = links.rewrite(_HOW_TO_RUN.sub("", cell.source), f"labs/{lab.name}.ipynb")
+                self.page.blocks.append(from_github_markdown(re.sub(r"\A# Lab \d+: *", "# ", text)))
+            elif cell.cell_type == "code":
+                self._add_code(cell)
+
+    def _add_code(self, cell: NotebookNode) -> None:
+        source = cell.source.strip()
+        outputs = list(_joined(cell.outputs))
+        is_setup = not outputs and all(map(_SETUP.match, source.splitlines()))
+        if not (is_setup or _ONLY_SHOWS.fullmatch(source)):
+            self.page.blocks.append(_listing(source))
+        for output in outputs:
+            self._add_output(output, source)
+
+    def _add_output(self, data: dict[str, Any], source: str) -> None:
+        if CHART in data:
+            self.has_charts = True
+            figure = escape(json.dumps(data[CHART]))
+            self.page.add_html(f'<div class="site-chart" data-figure="{figure}"></div>')
+        elif "text/html" in data:
+            self.page.add_html(self._card(data["text/html"], source))
+        elif "image/svg+xml" in data:
+            self.page.add_html(data["image/svg+xml"])
+        elif "image/png" in data:
+            self.page.add_html(f'<img alt="" src="data:image/png;base64,{data["image/png"].strip()}">')
+        elif _WIDGET in data:
+            self.page.add_html(self._run_note("This widget needs Python."))
+        elif text := _ANSI.sub("", data.get("text/plain", "")).rstrip():
+            self.page.blocks.append(fenced(text, css_class="site-printed"))
+
+    def _card(self, html: str, source: str) -> str:
+        if 'data-kubedev="check"' in html:
+            return html + self._run_note("Checking your own answer needs Python.")
+        if 'data-kubedev="explorer"' not in html or self._lab.number not in lab_numbers():
+            return html
+        if not (found := find_explorer(source, load_lesson(self._lab.number))):
+            return html
+        name = f"explorers/{self._lab.number}-{len(self.files) + 1}.json"
+        settings = precompute(*found)
+        self.files[f"labs/{name}"] = json.dumps(settings)
+        note = ""
+        if not settings["complete"]:
+            note = self._run_note(
+                "This page has only some of the settings, so one control may reset the others."
+            )
+        return f'<div class="site-explorer" data-settings="{name}">{html}</div>{note}'
+
+    def _run_note(self, reason: str) -> str:
+        url = escape(browser_url(f"{self._lab.name}.ipynb"))
+        return f'<p class="site-note">{reason} <a href="../{url}">Run this lab in your browser</a></p>'
+
+
+def _listing(source: str) -> str:
+    """Show kubectl cells the way you would type them in a terminal, and other cells as Python."""
+    if source.startswith("%%kubectl"):
+        command, _, manifest = source.removeprefix("%%").partition("\n")
+        return f"{fenced(f'$ {command}', 'console', 'site-command')}\n\n{fenced(manifest, 'yaml')}"
+    if all(line.startswith("%kubectl") for line in source.splitlines() if line):
+        return fenced(re.sub(r"^%", "$ ", source, flags=re.M), "console")
+    return fenced(source, "ipython3")
+
+
+def _joined(outputs: list[NotebookNode]) -> Iterator[dict[str, Any]]:
+    """Yield each output's data by MIME type. Text that was printed in several pieces becomes one output."""
+    printed = ""
+    for output in outputs:
+        if output.output_type == "stream":
+            printed += output.text
+        elif output.output_type == "error":
+            printed += f"{output.ename}: {output.evalue}\n"
+        else:
+            if printed:
+                yield {"text/plain": printed}
+            printed = ""
+            yield dict(output.data)
+    if printed:
+        yield {"text/plain": printed}

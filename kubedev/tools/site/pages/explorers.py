@@ -1,0 +1,108 @@
+"""Precompute an explorer's diagrams, so that its controls work in an article without Python.
+
+A small explorer gets every combination of its controls. A larger one gets each control's values one at a time, with
+the others at their starting values. The controls under "More options" are left out.
+"""
+
+import ast
+import itertools
+import math
+from collections.abc import Mapping
+from typing import Any
+
+from kubedev.lab.teaching.controls import Control, Options, Selection, Slider, Stepper
+from kubedev.lab.teaching.explorer import Explorer, ExplorerSpec
+from kubedev.lab.teaching.lesson import Lesson
+from kubedev.views.drawing.card import card_style
+
+__all__ = ["find_explorer", "precompute"]
+
+MAX_COMBINATIONS = 40
+MAX_VALUES = 9
+"""The most values that one stepper or slider gets."""
+
+Values = dict[str, Any]
+
+
+def find_explorer(source: str, lesson: Lesson) -> tuple[ExplorerSpec, Values] | None:
+    """Return the explorer and its starting values if a cell ends with `lab.explore("name", control=constant)`."""
+    try:
+        match ast.parse(source).body:
+            case [
+                *_,
+                ast.Expr(ast.Call(ast.Attribute(attr="explore"), [ast.Constant(str(name))], keywords)),
+            ] if name in lesson.explorers:
+                return lesson.explorers[name], {str(k.arg): ast.literal_eval(k.value) for k in keywords}
+    except (SyntaxError, ValueError):  # magics, or arguments that only the kernel knows
+        pass
+    return None
+
+
+def precompute(spec: ExplorerSpec, values: Values) -> dict[str, Any]:
+    """Return `cards`, of which the first is the starting one, and `moves`, which say where the controls lead.
+
+    `moves[card][control][pick]` is the index of the next card, and `complete` says whether all combinations exist.
+    """
+    explorer = Explorer(spec, values)
+    start = explorer.values
+    controls = {name: control for name, control in spec.controls.items() if not control.more}
+    choices = {name: _choices(control, start[name]) for name, control in controls.items()}
+    complete = math.prod(map(len, choices.values())) <= MAX_COMBINATIONS
+    if complete:
+        changes = [dict(zip(choices, each, strict=True)) for each in itertools.product(*choices.values())]
+    else:
+        changes = [{name: value} for name in choices for value in choices[name]]
+    states = [start, *(start | change for change in changes if start | change != start)]
+    cards = []
+    for state in states:
+        explorer.set(**state)
+        cards.append(explorer.html().replace(f"<style>{card_style()}</style>", ""))
+    moves = [_moves(state, states, controls, choices) for state in states]
+    complete = complete and all(
+        name in choices and _count(control) == len(choices[name]) for name, control in spec.controls.items()
+    )
+    return {"cards": cards, "moves": moves, "complete": complete}
+
+
+def _count(control: Control) -> int:
+    """Return how many values a control can have."""
+    if isinstance(control, Stepper | Slider):
+        return len(control.range)
+    return 1 << len(control.options) if isinstance(control, Selection) else len(control.extremes())
+
+
+def _choices(control: Control, start: Any) -> list[Any]:
+    if isinstance(control, Stepper):
+        return sorted(control.range, key=lambda value: abs(value - start))[:MAX_VALUES]
+    if isinstance(control, Slider):
+        last = len(control.range) - 1
+        return sorted(
+            {start, *(control.range[round(last * n / (MAX_VALUES - 1))] for n in range(MAX_VALUES))}
+        )
+    if isinstance(control, Selection):
+        return [start, *(start ^ {option} for option in control.options.values())]
+    return control.extremes()
+
+
+def _picks(control: Control, choices: list[Any]) -> list[str]:
+    """Return what the page can send for a control. A shape in the drawing sends a value instead of a label."""
+    if isinstance(control, Options | Selection):
+        return [*control.options, *map(str, control.options.values())]
+    return ["down", "up"] if isinstance(control, Stepper) else [str(value) for value in choices]
+
+
+def _moves(
+    state: Values, states: list[Values], controls: Mapping[str, Control], choices: Mapping[str, list[Any]]
+) -> dict[str, dict[str, int]]:
+    """Follow each pick from a state. If the result wasn't computed, the other controls go back to the start."""
+    start = states[0]
+    moves: dict[str, dict[str, int]] = {name: {} for name in controls}
+    for name, control in controls.items():
+        for pick in _picks(control, choices[name]):
+            value = control.pick(state[name], pick)
+            candidates = [state | {name: value}, start | {name: value}]
+            if isinstance(control, Selection):
+                candidates.append(start | {name: control.pick(start[name], pick)})
+            if found := [states.index(each) for each in candidates if each in states]:
+                moves[name][pick] = found[0]
+    return moves

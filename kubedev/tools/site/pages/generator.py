@@ -1,0 +1,154 @@
+"""Collect the site's pages, and have MkDocs turn them into HTML with navigation and a search index."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+import yaml
+
+from kubedev.tools.course_outline import Outline, course
+from kubedev.tools.notebooks import visible_files
+from kubedev.tools.repository import binder_url, repository
+from kubedev.tools.site.errors import SiteError
+from kubedev.tools.site.pages.article import Article, short_title
+from kubedev.tools.site.pages.links import Links, browser_url, page_name
+from kubedev.tools.site.pages.overviews import by_part, landing_page, search_page, slides_page, solutions_page
+from kubedev.tools.site.pages.page import Page, fenced, from_github_markdown
+from kubedev.tools.site.pages.recording import run_labs
+from kubedev.views.drawing.colors import theme_variables
+from kubedev.views.style import FONT, MONO
+
+__all__ = ["build_pages"]
+
+_HERE = Path(__file__).parent
+_OVERVIEW = "labs/index.md"
+_UNUSED = ("sitemap.xml", "sitemap.xml.gz")  # these need the site's final URL
+
+
+def build_pages(
+    folder: Path, names: Sequence[str], scratch: Path, *, student: bool, on_lab: Callable[[str], None]
+) -> Path:
+    """Build everything but the browser-only version inside `scratch`, and return the folder that holds it.
+
+    `folder` has the labs and the manual, and `names` are the labs that get an article and slides.
+    """
+    labs = [lab for lab in course(folder) if lab.name in names]
+    links = Links(folder, names, repository(), student)
+    manual = _manual(links)
+    pages = [landing_page(labs), slides_page(labs, student=student), search_page(), *manual]
+    pages += [] if student else [solutions_page(labs)]
+    files = {"assets/colors.css": _colors()}
+    runs = run_labs([folder / f"{lab.name}.ipynb" for lab in labs], student=student)
+    for lab, (notebook, deck) in zip(labs, runs, strict=True):
+        article = Article(lab, notebook, links)
+        article.page.meta |= _lab_meta(lab, links.address)
+        pages.append(article.page)
+        files |= {**article.files, f"slides/{lab.name}.html": deck}
+        if article.has_charts:
+            from plotly.offline import get_plotlyjs
+
+            files["assets/plotly.min.js"] = get_plotlyjs()
+        on_lab(lab.name)
+    pages += [_source_page(name, file) for name, file in links.sources.items()]
+
+    for name, text in (files | {page.name: page.markdown() for page in pages}).items():
+        _prepare(scratch / "docs" / name).write_text(text, "utf-8", errors="replace")
+    for name, image in links.images.items():
+        shutil.copyfile(image, _prepare(scratch / "docs" / name))
+    extra = {"header": _header(pages, links.address), **_lab_links(labs[0], links.address)}
+    out = _run_mkdocs(scratch, {"nav": _navigation(labs, manual, student=student), "extra": extra})
+    for page in pages:
+        if page.slots:
+            file = (out / page.name).with_suffix(".html")
+            file.write_text(page.fill(file.read_text("utf-8")), "utf-8", errors="replace")
+    return out
+
+
+def _prepare(file: Path) -> Path:
+    file.parent.mkdir(parents=True, exist_ok=True)
+    return file
+
+
+def _colors() -> str:
+    """Return CSS that gives the whole page the colors and fonts of the diagrams."""
+    return f":root{{--kd-font:{FONT};--kd-mono:{MONO}}}{theme_variables().replace('.kdl', ':root')}"
+
+
+def _manual(links: Links) -> list[Page]:
+    """Return a page for each Markdown file among the labs."""
+    pages = []
+    for file in visible_files(links.labs):
+        if file.suffix == ".md":
+            path = f"labs/{file.as_posix()}"
+            text = links.rewrite((links.labs / file).read_text("utf-8"), path)
+            pages.append(Page(page_name(path), blocks=[from_github_markdown(text)]))
+    return pages
+
+
+def _source_page(name: str, file: Path) -> Page:
+    title = name.removeprefix("source/").removesuffix(".md")
+    listing = fenced(file.read_text("utf-8"), file.suffix[1:])
+    return Page(name, {"search": {"exclude": True}}, [f"# `{title}`", listing])
+
+
+def _lab_links(lab: Outline, address: str) -> dict[str, str]:
+    return {
+        "run": browser_url(f"{lab.name}.ipynb"),
+        "binder": binder_url(address, lab.name) if address else "",
+    }
+
+
+def _lab_meta(lab: Outline, address: str) -> dict[str, object]:
+    facts = [lab.part, f"Lab {lab.number}", *([f"{lab.minutes} minutes"] if lab.minutes else [])]
+    return {
+        "title": lab.title,
+        "description": lab.summary.replace('"', "'"),  # the theme doesn't escape it
+        "facts": facts,
+        "slides": f"slides/{lab.name}.html",
+        **_lab_links(lab, address),
+    }
+
+
+def _header(pages: Sequence[Page], address: str) -> list[list[str]]:
+    """Return the label and URL of each link at the top of the page."""
+    names = [page.name for page in pages]
+    teaching = next((name for name in names if name.endswith("/teaching.md")), "")
+    links = {"Labs": _OVERVIEW, "For instructors": teaching, "Slides": "slides/index.md"}
+    found = [[label, re.sub(r"\.md$", ".html", name)] for label, name in links.items() if name in names]
+    return found + [["GitHub", address]] * bool(address)
+
+
+def _navigation(labs: Sequence[Outline], manual: Sequence[Page], *, student: bool) -> list[object]:
+    names = sorted((page.name for page in manual), key=lambda name: name.rpartition("/")[2])
+    parts = [
+        {part: [{f"{lab.number}\u2002{short_title(lab)}": f"labs/{lab.name}.md"} for lab in members]}
+        for part, members in by_part(labs).items()
+    ]
+    return [
+        {"Home": "index.md"},
+        *[{"About the course": _OVERVIEW}] * (_OVERVIEW in names),
+        *parts,
+        {"The whole course": ["slides/index.md", *["solutions.md"] * (not student)]},
+        {"Manual": [name for name in names if name != _OVERVIEW and not name.startswith("labs/answers/")]},
+    ]
+
+
+def _run_mkdocs(scratch: Path, settings: dict[str, object]) -> Path:
+    config = {"INHERIT": str(_HERE / "mkdocs.yml"), "theme": {"custom_dir": str(_HERE / "theme")}, **settings}
+    (scratch / "mkdocs.yml").write_text(yaml.safe_dump(config), "utf-8")
+    done = subprocess.run(
+        [sys.executable, "-m", "mkdocs", "build", "--quiet"],
+        cwd=scratch,
+        env={**os.environ, "NO_MKDOCS_2_WARNING": "1"},
+        capture_output=True,
+        text=True,
+    )
+    if done.returncode:
+        raise SiteError(f"MkDocs could not build the pages: {(done.stdout + done.stderr).strip()[-2000:]}")
+    for name in _UNUSED:
+        (scratch / "site" / name).unlink(missing_ok=True)
+    return scratch / "site"

@@ -1,0 +1,112 @@
+"""Turn links between the repository's files into links between the site's pages.
+
+The site mirrors the repository: `labs/02-registration.ipynb` becomes `labs/02-registration.html`, and
+`labs/docs/kubectl.md` becomes `labs/docs/kubectl.html`. A linked source file gets a page under `source/`.
+"""
+
+import posixpath
+import re
+from collections.abc import Collection
+from dataclasses import dataclass, field
+from pathlib import Path
+from urllib.parse import quote, unquote
+
+__all__ = ["CODE", "Links", "browser_url", "page_name"]
+
+CODE = r"(?P<code>^[ \t]*(?P<fence>```+|~~~+)(?s:.*?)^[ \t]*(?P=fence)|`[^`\n]+`)"
+"""Matches fenced and inline code. Put it first in a pattern to skip text that only looks like Markdown."""
+
+_ROOT = Path(__file__).parents[4]
+_LINK = re.compile(
+    CODE
+    + r"|(?P<bang>!?)\[(?P<text>(?:[^\[\]]|\[[^\[\]]*\])*)\]\((?P<target>[^()\s]+)\)"
+    + r'|\b(?P<attribute>href|src|srcset)="(?P<value>[^"]+)"',
+    re.M,
+)
+_EXTERNAL = re.compile(r"[a-zA-Z][\w+.-]*:|//")
+_IMAGES = (".svg", ".png", ".jpg", ".jpeg", ".gif")
+_SOURCES = (".py", ".proto", ".yaml", ".yml", ".toml", ".js", ".css", ".md")
+
+
+def page_name(path: str) -> str:
+    """Return the Markdown file that stands for a notebook or a Markdown file of the repository."""
+    return re.sub(r"(^|/)README\.md$", r"\1index.md", re.sub(r"\.ipynb$", ".md", path))
+
+
+def browser_url(notebook: str) -> str:
+    """Return the URL that opens a notebook in the browser-only version, relative to the site's root."""
+    return f"lab/index.html?path={quote(notebook)}"
+
+
+@dataclass
+class Links:
+    """Rewrites links, and collects the `images` and `sources` that the site needs for them, by their paths there.
+
+    `labs` is the folder of labs that is being published, `articles` are the names of the labs that get an article,
+    and `address` is the repository's URL, or "" if it has none.
+    """
+
+    labs: Path
+    articles: Collection[str]
+    address: str = ""
+    student: bool = False
+    images: dict[str, Path] = field(default_factory=dict)
+    sources: dict[str, Path] = field(default_factory=dict)
+
+    def rewrite(self, markdown: str, path: str) -> str:
+        """Rewrite the links in the file at `path`. A link to something that isn't published becomes plain text."""
+
+        def replace(match: re.Match[str]) -> str:
+            if match["code"]:
+                return match[0]
+            if match["attribute"]:
+                url = self._resolve(match["value"], path, embedded=match["attribute"] != "href")
+                return f'{match["attribute"]}="{_html_url(url)}"' if url else ""
+            text = self.rewrite(match["text"], path)
+            url = self._resolve(match["target"], path, embedded=bool(match["bang"]))
+            return f"{match['bang']}[{text}]({url})" if url else text
+
+        return _LINK.sub(replace, markdown)
+
+    def _resolve(self, target: str, path: str, *, embedded: bool) -> str:
+        if _EXTERNAL.match(target):
+            return "" if embedded and not target.startswith("data:") else target  # pages must work offline
+        name, _, fragment = target.partition("#")
+        anchor = f"#{unquote(fragment).lower()}" if fragment else ""
+        if not name:
+            return anchor
+        folder = posixpath.dirname(path) or "."
+        found = self._publish(posixpath.normpath(posixpath.join(folder, unquote(name))))
+        if not found or _EXTERNAL.match(found):
+            return found
+        has_headings = found.startswith("labs/")
+        return posixpath.relpath(found, folder) + anchor * has_headings
+
+    def _publish(self, path: str) -> str:
+        """Return where the site has a file of the repository, or "" if it leaves the file out."""
+        if path.startswith(("..", "/")):
+            return ""
+        in_labs = path.startswith("labs/")
+        file = self.labs / path.removeprefix("labs/") if in_labs else _ROOT / path
+        if self.student and (path.startswith("kubedev/course/") or (in_labs and not file.exists())):
+            return ""
+        if file.is_file():
+            if in_labs and file.suffix == ".ipynb":
+                name = path.removeprefix("labs/")
+                return page_name(path) if file.stem in self.articles else browser_url(name)
+            if in_labs and file.suffix == ".md":
+                return page_name(path)
+            if file.suffix in _IMAGES:
+                self.images[path] = file
+                return path
+            if file.suffix in _SOURCES and (in_labs or path.startswith("kubedev/")):
+                self.sources[f"source/{path}.md"] = file
+                return f"source/{path}.md"
+        if path == "README.md" and not self.address:
+            return "index.md"
+        return f"{self.address}/blob/HEAD/{quote(path)}" if self.address else ""
+
+
+def _html_url(url: str) -> str:
+    """MkDocs turns `.md` into `.html` in Markdown links, but not in raw HTML."""
+    return url if _EXTERNAL.match(url) else re.sub(r"\.md(?=#|$)", ".html", url)

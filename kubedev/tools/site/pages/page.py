@@ -1,0 +1,74 @@
+"""A page of the site: Markdown for MkDocs, plus finished HTML that is put in afterward.
+
+Diagrams and questions stay out of the Markdown, so that they are neither parsed again nor indexed for the search.
+"""
+
+import re
+from dataclasses import dataclass, field
+
+import yaml
+
+from kubedev.tools.site.pages.links import CODE
+
+__all__ = ["Page", "fenced", "from_github_markdown"]
+
+_SLOT = re.compile(r'<div data-slot="(\d+)"></div>')
+_STYLE = re.compile(r"<style>.*?</style>", re.S)
+_LIST_ITEM = r"(?:[-*+]|\d+\.) "
+
+
+@dataclass
+class Page:
+    """`name` is the path of the Markdown file in the site, and `meta` is available to the theme's templates."""
+
+    name: str
+    meta: dict[str, object] = field(default_factory=dict)
+    blocks: list[str] = field(default_factory=list)
+    slots: list[str] = field(default_factory=list)
+
+    def add_html(self, html: str) -> None:
+        """Append HTML that brings its own style."""
+        self.blocks.append(f'<div data-slot="{len(self.slots)}"></div>')
+        self.slots.append(html)
+
+    def markdown(self) -> str:
+        """Return the file that MkDocs reads."""
+        return f"---\n{yaml.safe_dump(self.meta)}---\n\n" + "\n\n".join(self.blocks) + "\n"
+
+    def fill(self, html: str) -> str:
+        """Put the HTML into the page that MkDocs wrote. A style sheet that several cards bring is kept once."""
+        seen: set[str] = set()
+
+        def once(style: re.Match[str]) -> str:
+            first = style[0] not in seen
+            seen.add(style[0])
+            return style[0] * first
+
+        def card(slot: re.Match[str]) -> str:
+            # The theme styles everything inside .md-typeset, so close that element around the card.
+            content = _STYLE.sub(once, self.slots[int(slot[1])])
+            return f'</div><div class="site-output">{content}</div><div class="md-typeset">'
+
+        return _SLOT.sub(card, html)
+
+
+def fenced(text: str, language: str = "text", css_class: str = "") -> str:
+    """Return a Markdown code block that holds any text."""
+    fence = "`" * max([3, *(len(run) + 1 for run in re.findall("`+", text))])
+    header = f"{{ .{language} .{css_class} }}" if css_class else language
+    return f"{fence}{header}\n{text.rstrip()}\n{fence}"
+
+
+def from_github_markdown(text: str) -> str:
+    """Adapt Markdown as GitHub and Jupyter read it to Python-Markdown, which is stricter."""
+    for pattern, replacement in (
+        (r"<details>", '<details markdown="1">'),
+        (rf"^(?!\s|{_LIST_ITEM}).+\n(?={_LIST_ITEM})", "\\g<0>\n"),  # a list needs a blank line before it
+        (rf"^ {{2,3}}(?={_LIST_ITEM})", "    "),  # and a nested list needs four spaces
+    ):
+        text = _replace_outside_code(pattern, replacement, text)
+    return text
+
+
+def _replace_outside_code(pattern: str, replacement: str, text: str) -> str:
+    return re.sub(f"{CODE}|{pattern}", lambda m: m["code"] or m.expand(replacement), text, flags=re.M)

@@ -1,0 +1,35 @@
+"""Run each lab once, for both its article and its slides."""
+
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from jupyter_client.kernelspec import NoSuchKernel
+from nbformat import NotebookNode
+
+from kubedev.console import describe_error
+from kubedev.tools.course_outline import outlined
+from kubedev.tools.site.errors import SiteError
+from kubedev.tools.slides.command import BrokenLabError, record
+from kubedev.tools.slides.deck import deck_html
+
+__all__ = ["run_labs"]
+
+_KERNELS = 2
+
+
+def run_labs(notebooks: Sequence[Path], *, student: bool) -> Iterator[tuple[NotebookNode, str]]:
+    """Yield each notebook with its outputs, and the HTML of its deck. Raises SiteError if a lab fails."""
+    with ThreadPoolExecutor(_KERNELS) as pool:
+        yield from pool.map(lambda notebook: _run_lab(notebook, student=student), notebooks)
+
+
+def _run_lab(notebook: Path, *, student: bool) -> tuple[NotebookNode, str]:
+    try:
+        document, pictures = record(notebook)
+    except (BrokenLabError, NoSuchKernel, RuntimeError) as error:
+        reason = describe_error(error).partition("\n")[0]
+        raise SiteError(f"{notebook.stem} failed to run: {reason}") from error
+    return document, deck_html(
+        document, pictures, notebook.parent, "read", outlined(notebook.stem, document).minutes
+    )

@@ -1,0 +1,118 @@
+// Runs the landing page's animation, and loads explorers and charts when the reader scrolls near them.
+
+const SECONDS_PER_STEP = 3.5;
+
+function whenNear(element, load) {
+  const observer = new IntersectionObserver((entries) => {
+    if (!entries.some((entry) => entry.isIntersecting)) return;
+    observer.disconnect();
+    load(element).catch(() => {
+      const text = "The interactive version didn't load. Reload the page to try again.";
+      element.after(Object.assign(document.createElement("p"), { className: "site-note", textContent: text }));
+    });
+  }, { rootMargin: "300px" });
+  observer.observe(element);
+}
+
+function animate(tour) {
+  const steps = [...tour.querySelectorAll("figure")];
+  const dots = [...tour.querySelectorAll(".home-dots button")];
+  const pause = tour.querySelector(".home-pause");
+  let current = steps.length - 1;
+  let timer;
+
+  function show(index) {
+    current = index % steps.length;
+    steps.forEach((step, each) => step.classList.toggle("home-current", each === current));
+    dots.forEach((dot, each) => dot.setAttribute("aria-current", each === current));
+  }
+
+  function play(playing) {
+    clearInterval(timer);
+    timer = playing ? setInterval(() => show(current + 1), SECONDS_PER_STEP * 1000) : undefined;
+    pause.setAttribute("aria-pressed", !playing);
+  }
+
+  pause.onclick = () => play(timer === undefined);
+  dots.forEach((dot, index) => (dot.onclick = () => (play(false), show(index))));
+  if (matchMedia("(prefers-reduced-motion: reduce)").matches) return;
+  show(0);
+  play(true);
+}
+
+/** Make an explorer's controls switch between the cards that explorers.py computed. */
+async function enableExplorer(explorer) {
+  const { cards, moves } = await (await fetch(explorer.dataset.settings)).json();
+  let current = 0;
+
+  function show(index) {
+    current = index;
+    const fresh = Object.assign(document.createElement("template"), { innerHTML: cards[index] }).content;
+    const parts = fresh.querySelectorAll("[data-part]");
+    explorer.querySelectorAll("[data-part]").forEach((part, each) => update(part, parts[each]));
+    for (const button of explorer.querySelectorAll("button[data-pick]")) {
+      if (moves[current][button.dataset.control]?.[button.dataset.pick] === undefined) button.ariaDisabled = "true";
+    }
+  }
+
+  function update(part, fresh) {
+    const slider = part.querySelector("input[type=range]");
+    if (slider) { // replacing it would end the drag
+      slider.value = fresh.querySelector("input").value;
+      part.querySelector("output").textContent = fresh.querySelector("output").textContent;
+      return;
+    }
+    const focused = [...part.querySelectorAll("button, select")].indexOf(document.activeElement);
+    const open = [...part.querySelectorAll("details")].map((details) => details.open);
+    // The heading never shrinks, so the controls below it stay under the pointer.
+    if (part.dataset.part === "heading") part.style.minHeight = `${part.offsetHeight}px`;
+    part.innerHTML = fresh.innerHTML;
+    part.querySelectorAll("details").forEach((details, each) => (details.open = open[each]));
+    part.querySelectorAll("button, select")[focused]?.focus({ preventScroll: true });
+  }
+
+  function pick(control, picked) {
+    show(moves[current][control]?.[picked] ?? current);
+  }
+
+  /** Return the computed value that is closest to a slider's position. */
+  function nearest(slider) {
+    const distance = (value) => Math.abs(value - slider.value);
+    return Object.keys(moves[current][slider.dataset.control]).sort((a, b) => distance(a) - distance(b))[0];
+  }
+
+  explorer.addEventListener("click", ({ target }) => {
+    const picked = target.closest("[data-pick]");
+    if (picked && picked.ariaDisabled !== "true") pick(picked.dataset.control, picked.dataset.pick);
+  });
+  explorer.addEventListener("input", ({ target }) => {
+    pick(target.dataset.control, target.type === "range" ? nearest(target) : target.value);
+  });
+  explorer.addEventListener("keydown", (event) => {
+    // One native step would snap back to the same computed value, so jump to the next one.
+    const direction = { ArrowLeft: -1, ArrowDown: -1, ArrowRight: 1, ArrowUp: 1 }[event.key];
+    const slider = event.target;
+    if (!direction || slider.type !== "range") return;
+    event.preventDefault();
+    const values = Object.keys(moves[current][slider.dataset.control]).sort((a, b) => a - b);
+    pick(slider.dataset.control, values[values.indexOf(slider.value) + direction]);
+  });
+  show(0);
+  explorer.querySelector("fieldset").disabled = false;
+}
+
+let plotly;
+
+async function drawChart(chart) {
+  plotly ??= new Promise((onload, onerror) => {
+    const src = new URL("plotly.min.js", import.meta.url);
+    document.head.append(Object.assign(document.createElement("script"), { src, onload, onerror }));
+  });
+  await plotly;
+  const { data, layout, config } = JSON.parse(chart.dataset.figure);
+  await window.Plotly.newPlot(chart, data, layout, { ...config, responsive: true, displaylogo: false });
+}
+
+document.querySelectorAll(".home-tour").forEach(animate);
+document.querySelectorAll(".site-explorer").forEach((explorer) => whenNear(explorer, enableExplorer));
+document.querySelectorAll(".site-chart").forEach((chart) => whenNear(chart, drawChart));
