@@ -80,11 +80,24 @@ class _AliasLoader:
         return compile(source, name, "exec")
 
 
+class _PackageWithOldNames(ModuleType):
+    """A package in which an old name also names an old submodule, such as the function `kubedev.lab.check`.
+
+    Python binds a submodule to its package after importing it, which would hide the function.
+    """
+
+    def __setattr__(self, name: str, value: object) -> None:
+        if not (isinstance(value, ModuleType) and name in RENAMED[self.__name__]):
+            super().__setattr__(name, value)
+
+
 def _add_old_names(module: ModuleType) -> None:
     """Give the module a `__getattr__` that tries the tables, and then the module's own `__getattr__`."""
     path, own_getattr = module.__name__, vars(module).get("__getattr__")
     if path in MOVED and "__file__" not in vars(module):
         vars(module)["__doc__"] = f"This package has moved to {MOVED[path]}."
+    if any(f"{path}.{name}" in MOVED for name in RENAMED.get(path, ())):
+        module.__class__ = _PackageWithOldNames
 
     def getattr_with_old_names(name: str) -> object:
         if replacement := RENAMED.get(path, {}).get(name):

@@ -27,9 +27,9 @@ def begin() -> None:
     shell.display_formatter.mimebundle_formatter.for_type(AskedQuestion, _with_answer)
     import_module("kubedev.lab.panel").CONTROLS = False  # type: ignore[attr-defined]
     import_module("kubedev.lab.progress_file").FILE = Path(os.devnull)  # type: ignore[attr-defined]
-    # `kubedev.lab.explore` and `kubedev.lab.predict` are the names of functions, too
-    import_module("kubedev.lab.explore").RECORDS = True  # type: ignore[attr-defined]
-    import_module("kubedev.lab.predict").REVEAL = True  # type: ignore[attr-defined]
+    # Released notebooks can still be turned into slides.
+    import_module("kubedev.compat.old_lab.explore").RECORDS = True  # type: ignore[attr-defined]
+    import_module("kubedev.compat.old_lab.predict").REVEAL = True  # type: ignore[attr-defined]
 
 
 def _with_answer(question: AskedQuestion) -> dict[str, str]:

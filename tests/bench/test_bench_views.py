@@ -15,7 +15,7 @@ import anywidget
 import pytest
 import traitlets
 
-from kubedev.views.devices.timeline import Sample, Timeline, timeline_picture
+from kubedev.compat.old_views.devices.timeline import Sample, Timeline, timeline_picture
 from kubedev.views.patches import document, to_json
 from kubedev.views.path.path import path_picture
 from kubedev.views.path.state import DeviceView, MessageView, ResourceView

@@ -11,7 +11,7 @@ from tests.contract.harness import PATIENCE
 
 SOURCE = """
 from kubedev.kubelet.devices import registration
-from kubedev.lab.devices.manual_plugin import RegistrationLab
+from kubedev.compat.old_lab.devices.manual_plugin import RegistrationLab
 registration.DIAL_TIMEOUT = 600.0
 lab = RegistrationLab("end")
 lab.by_hand("example.com/a").start()

@@ -6,6 +6,17 @@ from kubedev.api.messages import HEALTHY, UNHEALTHY, Device, PreferredAllocation
 from kubedev.api.objects import Pod
 from kubedev.api.qos import compute_pod_qos
 from kubedev.api.requests import pod_arithmetic as work_out
+from kubedev.compat.old_views.devices.allocation_sets import allocation_picture
+from kubedev.compat.old_views.devices.registration import (
+    RegistrationState,
+    SequenceCall,
+    registration_picture,
+)
+from kubedev.compat.old_views.devices.timeline import Sample, Timeline, timeline_picture
+from kubedev.compat.old_views.node.hints import hints_picture
+from kubedev.compat.old_views.node.merge import merge_picture
+from kubedev.compat.old_views.node.numa import CpuView, NumaBoard, NumaNodeView, numa_picture
+from kubedev.compat.old_views.node.pod_requests import arithmetic_picture
 from kubedev.core.allocation import DeviceRequest, DevicesToAllocate, devices_to_allocate
 from kubedev.core.device_state import DeviceManagerState
 from kubedev.core.list_and_watch import with_plugin
@@ -19,13 +30,6 @@ from kubedev.kubelet.topology.topology import (
     TopologyManager,
     decide,
 )
-from kubedev.views.devices.allocation_sets import allocation_picture
-from kubedev.views.devices.registration import RegistrationState, SequenceCall, registration_picture
-from kubedev.views.devices.timeline import Sample, Timeline, timeline_picture
-from kubedev.views.node.hints import hints_picture
-from kubedev.views.node.merge import merge_picture
-from kubedev.views.node.numa import CpuView, NumaBoard, NumaNodeView, numa_picture
-from kubedev.views.node.pod_requests import arithmetic_picture
 from kubedev.views.path.path import path_picture
 from kubedev.views.path.state import (
     ContainerView,

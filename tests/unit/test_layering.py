@@ -36,7 +36,6 @@ MAY_IMPORT = {
 }
 COMPAT_HOOKS = {  # the only places outside kubedev/__init__.py that call into compat
     "kubedev.cluster.history": ("kubedev.compat.history", "kubedev.compat.replay"),
-    "kubedev.lab.exercise_help": ("kubedev.compat.exercises",),
 }
 JUPYTER = {
     "IPython",

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from kubedev.lab.devices import allocation_scene as current
+from kubedev.compat.old_lab.devices import allocation_scene as current
 from kubedev.views.picture import Picture
 
 MOMENTS = {label: moment.replace("unhealthy", "sick") for label, moment in current.MOMENTS.items()}

@@ -6,14 +6,14 @@ from timeit import repeat
 from typing import Any
 
 from kubedev.api.messages import Device
+from kubedev.compat.old_lab.check import Checked, check
+from kubedev.compat.old_lab.node import hint_merge, machine_checks
+from kubedev.compat.old_lab.node.machine import Machine, on, pod_asking
+from kubedev.compat.old_views.charts import MergeTime
 from kubedev.kubelet.topology.bitmask import iterate_bit_masks
 from kubedev.kubelet.topology.hints import TopologyHint
 from kubedev.kubelet.topology.merge import FilteredHints, NUMAInfo, filter_providers_hints, merge_at_once
 from kubedev.kubelet.topology.topology import RESTRICTED, TopologyManager
-from kubedev.lab.check import Checked, check
-from kubedev.lab.node import hint_merge, machine_checks
-from kubedev.lab.node.machine import Machine, on, pod_asking
-from kubedev.views.charts import MergeTime
 from kubedev.views.picture import Picture
 
 LISTS = ("aligned", "unaligned", "no_affinity")

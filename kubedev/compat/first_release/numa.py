@@ -4,13 +4,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Self
 
 from kubedev.api.messages import Device
-from kubedev.lab.explore import Explorer
-from kubedev.lab.node import machine as current
-from kubedev.lab.node import numa
+from kubedev.compat.old_lab.explore import Explorer
+from kubedev.compat.old_lab.node import machine as current
+from kubedev.compat.old_lab.node import numa
+from kubedev.compat.old_views.node.machine_scene import machine_board, machine_part
+from kubedev.compat.old_views.node.numa import numa_picture
 from kubedev.lab.session import Lab
 from kubedev.views.grammar import picture
-from kubedev.views.node.machine_scene import machine_board, machine_part
-from kubedev.views.node.numa import numa_picture
 from kubedev.views.picture import Picture
 
 STATES = ("free", "in use", "sick", "not listed")

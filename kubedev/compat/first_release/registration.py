@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from kubedev.lab.devices import manual_plugin
+from kubedev.compat.old_lab.devices import manual_plugin
 
 
 class RegistrationLab(manual_plugin.RegistrationLab):

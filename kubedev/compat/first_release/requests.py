@@ -4,8 +4,8 @@ from collections.abc import Mapping
 
 from kubedev.api.names import CPU
 from kubedev.api.objects import Pod
+from kubedev.compat.old_lab.pods import container, draw, pod, side_by_side
 from kubedev.kubelet.cgroups import limit_enforcement
-from kubedev.lab.pods import container, draw, pod, side_by_side
 from kubedev.views.picture import Picture
 
 QOS_PARTS: Mapping[str, Mapping[str, str]] = {

@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
+from kubedev.compat.old_lab.check import Checked
 from kubedev.lab import exercise_help, progress_file
-from kubedev.lab.check import Checked
 from tests.compatibility.old_labs.exercises import FROZEN, answers
 
 

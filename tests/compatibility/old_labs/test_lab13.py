@@ -5,10 +5,10 @@ from typing import Any
 import pytest
 
 from kubedev.api.podresources import ListPodResourcesRequest, ListPodResourcesResponse
+from kubedev.compat.old_views.node.cpus import came
 from kubedev.core import device_manager
 from kubedev.kubelet.pod_resources import answer
 from kubedev.lab import Machine, cpus, numa
-from kubedev.views.node.cpus import came
 from tests.compatibility.old_labs.exercises import Notebook, answers, facts
 from tests.support.picture_checks import problems
 

@@ -25,10 +25,10 @@ from kubedev.api.messages import (
     Request,
     RpcError,
 )
+from kubedev.compat.old_lab.devices.custom_plugin import judge
 from kubedev.core.custom_plugin import OwnPlugin
 from kubedev.core.plugin import own_plugin
 from kubedev.lab import Lab, own
-from kubedev.lab.devices.custom_plugin import judge
 from kubedev.tools.plugin import _from_file
 from kubedev.wire.processes.plugin_runner import PluginRunner
 from kubedev.wire.timeout import with_timeout

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 import pytest
 
+from kubedev.compat.old_lab.node.admin import pod_yaml
 from kubedev.lab import Lab
-from kubedev.lab.node.admin import pod_yaml
 from kubedev.lab.panel import draw_path
 from kubedev.views.path.scene import path_state
 from kubedev.views.path.state import DeviceView

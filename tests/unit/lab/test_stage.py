@@ -14,12 +14,12 @@ import ipywidgets as widgets
 import jedi
 import pytest
 
+from kubedev.compat.old_views.question import Question
 from kubedev.lab import Lab, check, explore, predict
 from kubedev.lab.run.actions import line_of_code
 from kubedev.views.picture import Picture, Text
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
-from kubedev.views.widgets.question import Question
 from kubedev.views.widgets.stage import Frame, Stage
 
 GPU = "nvidia.com/gpu"

@@ -8,8 +8,8 @@ from types import SimpleNamespace
 import nbformat
 import pytest
 
+from kubedev.compat.old_lab.check import Checked
 from kubedev.lab import Choice, Lesson, Question, predict, progress_file
-from kubedev.lab.check import Checked
 from kubedev.tools import course_page, notebooks, progress, reset
 from kubedev.tools import lab as lab_tool
 from kubedev.tools.course_outline import course, outlined

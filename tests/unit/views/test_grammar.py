@@ -6,13 +6,13 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kubedev.compat.old_views.parts.board import Board, BoardRow, Decision, Decisions, Head
+from kubedev.compat.old_views.parts.plots import Bar, Bars, Piece, Steps
+from kubedev.compat.old_views.parts.sequence_diagram import Calls, Said, StateDiagram, Transition
 from kubedev.views.controls import Button, make_action
 from kubedev.views.grammar import Card, Column, Facts, Field, Grid, Knob, Part, Row, Space, Words, picture
 from kubedev.views.parts.arrows import Arrow, Wired
-from kubedev.views.parts.board import Board, BoardRow, Decision, Decisions, Head
 from kubedev.views.parts.cells import Cells, Device, Legend
-from kubedev.views.parts.plots import Bar, Bars, Piece, Steps
-from kubedev.views.parts.sequence_diagram import Calls, Said, StateDiagram, Transition
 from kubedev.views.patches import document
 from kubedev.views.picture import Band, Box, Cell, Line, Panel, Picture, Pill, Table, Text
 from kubedev.views.style import DeviceState, flow, text_width

@@ -1,0 +1,1 @@
+"""The pictures that the helpers in `old_lab` draw."""

@@ -1,0 +1,1 @@
+"""Old pictures that compare clusters and forks."""

@@ -1,0 +1,1 @@
+"""Old pictures of the scheduler."""
