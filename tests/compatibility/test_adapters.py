@@ -5,10 +5,10 @@ import subprocess
 import sys
 
 from kubedev.lab.numa_machine import Machine, on
-from kubedev.views.live import LivePicture
 
 from kubedev.cluster.events import ClockAdvanced
 from kubedev.lab import KubeletConfig, Lab, allocation_scene, numa_scene, timeline_scene
+from kubedev.views.live import LivePicture
 
 
 def test_reserved_cpu_keeps_cpus_from_pods():

@@ -144,3 +144,8 @@ def test_a_command_may_gain_flags_but_not_lose_or_change_them(released, works):
 
 def test_an_unknown_command_is_reported():
     assert surface.problem("cli kubedev frobnicate") == "the command is gone"
+
+
+def test_importing_an_old_submodule_does_not_hide_the_function_of_the_same_name():
+    module = importlib.import_module("kubedev.lab.predict")
+    assert kubedev.lab.predict is module.predict
