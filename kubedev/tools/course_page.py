@@ -1,6 +1,8 @@
 """`kubedev course`: list the labs with their time and prerequisites, and suggest plans for teaching them."""
 
 from collections.abc import Iterator, Sequence
+from itertools import groupby
+from pathlib import Path
 
 from rich.console import Console
 from rich.table import Table
@@ -11,11 +13,17 @@ from kubedev.tools.notebooks import BadNotebookError, UnknownLabError, find, is_
 from kubedev.tools.repository import badge, repository
 from kubedev.views.texts import ui_text
 
-__all__ = ["labs_table", "main", "plans", "written"]
+__all__ = ["labs_table", "main", "plans", "with_plans", "write_pages", "written"]
 
-HALF_DAY = ("00", "03", "04", "09")
+SHORTEST_PATH = ("00", "03", "04", "09")
 """The overview, the plugin's device list, the kubelet's choice of devices, and the scheduler."""
 DAY = ("00", "01", "02", "03", "04", "05", "06", "09")
+TOPICS = {
+    "plugin": ("00", "02", "03", "04", "14"),
+    "numa": ("00", "05", "06", "13"),
+    "scheduler": ("00", "01", "09", "10", "11"),
+    "failures": ("00", "03", "08", "12"),
+}
 BREAK = QUESTIONS = 20
 WEEKS = 5
 BEGIN, END = "<!-- kubedev course --write -->", "<!-- end -->"
@@ -29,7 +37,9 @@ def main(argv: Sequence[str] | None = None) -> int:
         description="List the labs with their time and prerequisites, and suggest teaching plans.",
     )
     parser.add_argument("lab", nargs="?", metavar="LAB", help="list the sections of this lab instead")
-    parser.add_argument("--write", action="store_true", help="update the tables in labs/README.md")
+    parser.add_argument(
+        "--write", action="store_true", help="update the tables in labs/README.md and labs/teaching.md"
+    )
     options = parser.parse_args(argv)
     if options.write and is_installed():
         parser.error(ui_text("course.not-a-checkout"))
@@ -39,8 +49,10 @@ def main(argv: Sequence[str] | None = None) -> int:
     except (UnknownLabError, BadNotebookError) as error:
         parser.error(describe_error(error))
     if options.write:
-        page = packaged_labs_dir() / "README.md"
-        page.write_text(written(page.read_text("utf-8"), labs, repository()), "utf-8")
+        try:
+            write_pages(packaged_labs_dir(), labs, repository())
+        except (OSError, ValueError) as error:
+            parser.error(describe_error(error))
         return 0
     chosen = next((lab for lab in labs if lab.name == name), None)
     if name and chosen is None:
@@ -53,7 +65,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def plans(labs: Sequence[Outline]) -> dict[str, list[list[Outline]]]:
     """Return the sessions of each plan: one for half a day, two for a day, and five for five weeks."""
-    half, day = ([lab for lab in labs if lab.number in numbers] for numbers in (HALF_DAY, DAY))
+    half, day = ([lab for lab in labs if lab.number in numbers] for numbers in (SHORTEST_PATH, DAY))
     return {"half": [half], "day": _split(day, 2), "weeks": _split(labs, WEEKS)}
 
 
@@ -72,13 +84,36 @@ def _facts(lab: Outline) -> list[str]:
     return [str(lab.minutes), ", ".join(lab.prerequisites) or ui_text("course.none"), lab.summary]
 
 
+def _parts(labs: Sequence[Outline]) -> list[tuple[str, list[Outline]]]:
+    return [(part, list(members)) for part, members in groupby(labs, lambda lab: lab.part)]
+
+
+def _mark(lab: Outline) -> str:
+    return " ★" if lab.number in SHORTEST_PATH else ""
+
+
+def _shortest_path(labs: Sequence[Outline]) -> str:
+    """Return the sentence that explains the mark."""
+    marked = [lab for lab in labs if _mark(lab)]
+    return ui_text(
+        "course.shortest-path",
+        labs=", ".join(lab.number for lab in marked),
+        minutes=sum(lab.minutes for lab in marked),
+        total=sum(lab.minutes for lab in labs),
+    )
+
+
 def _course(labs: Sequence[Outline]) -> Iterator[Table | str]:
     table = Table(box=None)
     for column in _COLUMNS:
         table.add_column(ui_text(f"course.{column}"), justify="right" if column == "minutes" else "left")
-    for lab in labs:
-        table.add_row(lab.title, *_facts(lab))
+    for part, members in _parts(labs):
+        table.add_row(part, style="bold")
+        for lab in members:
+            table.add_row(f"{lab.title}{_mark(lab)}", *_facts(lab))
+        table.add_row()
     yield table
+    yield _shortest_path(labs)
     for name, sessions in plans(labs).items():
         yield f"\n{ui_text(f'course.plan.{name}')}"
         yield from (f"  {line}" for line in _session_lines(sessions))
@@ -105,25 +140,61 @@ def _sections(lab: Outline) -> Table:
     return table
 
 
+def write_pages(folder: Path, labs: Sequence[Outline], address: str) -> None:
+    """Update the course page and the instructor's guide. If either has lost its markers, change neither."""
+    readme, guide = folder / "README.md", folder / "teaching.md"
+    pages = {
+        readme: written(readme.read_text("utf-8"), labs, address),
+        guide: with_plans(guide.read_text("utf-8"), labs),
+    }
+    for path, text in pages.items():
+        path.write_text(text, "utf-8")
+
+
 def written(page: str, labs: Sequence[Outline], address: str) -> str:
-    """Return the course page with new tables between its two markers."""
+    """Return the course page with a table and a picture for each part of the course between its two markers."""
+    blocks = [_shortest_path(labs)]
+    for part, members in _parts(labs):
+        first = members[0]
+        alt = ui_text("course.cover", lab=first.number)
+        cover = f'<img src="img/{first.number}.svg" width="640" alt="{alt}">'
+        blocks += [f"### {part}", labs_table(members, address, marked=True), cover]
+    return _between_markers(page, blocks, "README.md")
+
+
+def _between_markers(page: str, blocks: Sequence[str], name: str) -> str:
     head, _, rest = page.partition(BEGIN)
-    return f"{head}{BEGIN}\n{markdown(labs, address)}\n{END}{rest.partition(END)[2]}"
+    _, end, tail = rest.partition(END)
+    if not end:
+        raise ValueError(ui_text("course.no-markers", page=name, begin=BEGIN, end=END))
+    return "\n\n".join([f"{head}{BEGIN}", *blocks, f"{END}{tail}"])
 
 
-def markdown(labs: Sequence[Outline], address: str) -> str:
-    """Return the table of labs and the plans in Markdown."""
-    parts = [labs_table(labs, address)]
+def with_plans(page: str, labs: Sequence[Outline]) -> str:
+    """Return the instructor's guide with the teaching plans between its two markers."""
+    parts = []
     for name, sessions in plans(labs).items():
         parts.append(f"**{ui_text(f'course.plan.{name}')}**")
         parts.append(_timetable(sessions[0]) if name == "half" else "\n".join(_session_lines(sessions)))
-    return "\n\n".join(parts)
+    parts += [f"**{ui_text('course.plan.topics')}**", _topics(labs)]
+    return _between_markers(page, parts, "teaching.md")
 
 
-def labs_table(labs: Sequence[Outline], address: str = "") -> str:
-    """Return a Markdown table that links to each lab. With the repository's address, it also has Binder badges."""
+def _topics(labs: Sequence[Outline]) -> str:
+    rows = [[ui_text(f"course.{column}") for column in ("topic", "labs", "minutes")]]
+    for topic, numbers in TOPICS.items():
+        minutes = sum(lab.minutes for lab in labs if lab.number in numbers)
+        rows.append([ui_text(f"course.topic.{topic}"), ", ".join(numbers), str(minutes)])
+    return _table(rows)
+
+
+def labs_table(labs: Sequence[Outline], address: str = "", *, marked: bool = False) -> str:
+    """Return a Markdown table that links to each lab.
+
+    With the repository's address, it also has Binder badges. `marked` adds a star to the labs on the shortest path.
+    """
     rows = [[ui_text(f"course.{column}") for column in _COLUMNS]]
-    rows += [[f"[{lab.title}]({lab.name}.ipynb)", *_facts(lab)] for lab in labs]
+    rows += [[f"[{lab.title}]({lab.name}.ipynb){_mark(lab) if marked else ''}", *_facts(lab)] for lab in labs]
     if address:
         badges = (ui_text("course.badge"), *(badge(address, lab.name) for lab in labs))
         rows = [[*row, last] for row, last in zip(rows, badges, strict=True)]

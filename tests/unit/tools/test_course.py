@@ -13,8 +13,9 @@ from kubedev.lab import Choice, Lesson, Question, predict, progress_file
 from kubedev.tools import course_page, notebooks, progress, reset
 from kubedev.tools import lab as lab_tool
 from kubedev.tools.course_outline import course, outlined
-from kubedev.tools.course_page import BEGIN, END, labs_table, plans, written
+from kubedev.tools.course_page import BEGIN, END, labs_table, plans, with_plans, write_pages, written
 from kubedev.tools.notebooks import all_labs, find, section_cell
+from kubedev.tools.repository import repository
 from tests.compatibility.old_labs.exercises import FROZEN
 from tests.conftest import ROOT
 
@@ -68,6 +69,45 @@ def test_writing_the_course_page_only_changes_the_text_between_the_markers() -> 
     assert (page.splitlines()[0], page.splitlines()[-1], "stale" in page) == ("before", "after", False)
     assert all(f"({lab.name})" in page for lab in all_labs(LABS))
     assert written(page, course(LABS), "") == page
+
+
+def test_each_lab_is_listed_under_its_part_and_the_shortest_path_is_marked() -> None:
+    labs = course(LABS)
+    _, *parts = written(BEGIN + END, labs, "").split("\n### ")
+    listed = [(part.splitlines()[0], name) for part in parts for name in re.findall(r"\((\S+)\.ipynb", part)]
+    assert listed == [(lab.part, lab.name) for lab in labs]
+    assert re.findall(r"\((\d\d)\S+\) ★", "".join(parts)) == ["00", "03", "04", "09"]
+
+
+def test_the_command_groups_the_labs_into_parts(capsys, monkeypatch) -> None:
+    monkeypatch.setenv("COLUMNS", "250")
+    assert course_page.main([]) == 0
+    out = capsys.readouterr().out
+    expected = dict.fromkeys(text for lab in course(LABS) for text in (lab.part, lab.title))
+    places = [out.index(f"\n {text} ") for text in expected]
+    assert places == sorted(places)
+
+
+def test_no_plan_has_a_lab_without_its_prerequisites() -> None:
+    needs = {lab.number: set(lab.prerequisites) for lab in course(LABS)}
+    for plan in (course_page.SHORTEST_PATH, course_page.DAY, *course_page.TOPICS.values()):
+        assert all(needs[number] <= set(plan[:index]) for index, number in enumerate(plan)), plan
+
+
+def test_the_committed_tables_are_up_to_date() -> None:
+    readme, guide = ((LABS / name).read_text("utf-8") for name in ("README.md", "teaching.md"))
+    assert readme == written(readme, course(LABS), repository()), "run `kubedev course --write`"
+    assert guide == with_plans(guide, course(LABS)), "run `kubedev course --write`"
+
+
+@pytest.mark.parametrize("guide", ["no markers", f"{BEGIN} my text", f"{END} my text {BEGIN}"])
+def test_nothing_is_written_if_a_page_has_lost_a_marker(guide, tmp_path) -> None:
+    pages = {tmp_path / "README.md": BEGIN + END, tmp_path / "teaching.md": guide}
+    for path, text in pages.items():
+        path.write_text(text)
+    with pytest.raises(ValueError, match=r"teaching\.md"):
+        write_pages(tmp_path, course(LABS), "")
+    assert {path: path.read_text() for path in pages} == pages
 
 
 def test_the_command_lists_links_that_open_each_section(capsys: pytest.CaptureFixture[str]) -> None:

@@ -32,8 +32,8 @@ def test_the_image_has_the_exact_versions_of_binders() -> None:
 
 
 def test_a_student_may_have_more_than_was_measured() -> None:
-    kernel = float(re.search(r"counted in parts \| (\d+) MB", NOTE)[1])  # type: ignore[index]
-    server = float(re.search(r"server is not in the table: it took (\d+) MB", NOTE)[1])  # type: ignore[index]
+    kernel = max(map(float, re.findall(r"(\d+) MB", re.search(r"^\| Memory.*", NOTE, re.M)[0])))
+    server = float(re.search(r"JupyterLab server.*?(\d+) MB", NOTE, re.S)[1])
     memory = VALUES["singleuser"]["memory"]
     assert kernel + server < megabytes(memory["guarantee"]) < megabytes(memory["limit"])
 
