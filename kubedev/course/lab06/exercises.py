@@ -117,6 +117,7 @@ def merge_hints_exercise() -> Exercise:
         count=50,
         ordered=False,
         judge=_judge_merge,
+        judge_note="Order and duplicates don't matter.",
         describe=describe_hints,
         hints=[
             "Which NUMA nodes suit both resources? Python's `&` operator gives the intersection of two sets.",

@@ -40,6 +40,7 @@ class Exercise:
     count: int = 60
     ordered: bool = True
     judge: Callable[[Any, Any], str | None] | None = None
+    judge_note: str = "Other answers may also be correct."
     describe: Callable[[Any, Any], str] | None = None
     diagram: Callable[[Any, Any, Any], Diagram] | None = None
     size: Callable[[Any], Any] | None = None

@@ -208,7 +208,7 @@ def _inputs(exercise: Exercise, case: Case) -> Fact:
 def _expected(exercise: Exercise, trial: _Trial) -> Fact:
     sentence = exercise.describe(trial.case, trial.expected) if exercise.describe else ""
     if exercise.judge:
-        sentence = f"{sentence} Other answers may also be correct.".strip()
+        sentence = f"{sentence} {exercise.judge_note}".strip()
     return Fact("Expected", format_value(trial.expected, _width(exercise)), sentence, good=True)
 
 

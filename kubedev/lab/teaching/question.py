@@ -189,7 +189,9 @@ class _Card:
 
     def _button(self) -> str:
         if self.answered:
-            return '<button type="button" class="kdl-button kdl-submit">Try again</button>'
+            right = self.chosen is not None and self.question.choices[self.chosen] is self.question.correct
+            label = "Clear my answer" if right else "Try again"
+            return f'<button type="button" class="kdl-button kdl-submit">{label}</button>'
         attributes = 'class="kdl-button kdl-submit kdl-primary" aria-disabled="true"'
         return f'<button type="button" {attributes}>Check my answer</button>'
 

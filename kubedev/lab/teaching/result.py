@@ -74,8 +74,8 @@ class CheckResult:
 
     def _goals_html(self) -> str:
         rows = "".join(
-            f'<div class="kdl-value kdl-{"good" if met else "bad"}"><b>{"✓ Done" if met else "✕ Not yet"}</b>'
-            f"<span>{inline_html(goal)}</span></div>"
+            f'<div class="kdl-value kdl-{"good" if met else "bad"}">'
+            f"<b>{'✓ Goal met' if met else '✕ Goal not met'}</b><span>{inline_html(goal)}</span></div>"
             for goal, met in self.goals
         )
         return f'<div class="kdl-goals">{rows}</div>' if rows else ""

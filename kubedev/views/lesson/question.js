@@ -21,7 +21,8 @@ for (const choice of choices) {
   input.disabled = answered;
   input.checked &&= answered;
 }
-button.textContent = answered ? "Try again" : "Check my answer";
+const again = choices[chosen].classList.contains("kdl-correct") ? "Clear my answer" : "Try again";
+button.textContent = answered ? again : "Check my answer";
 button.classList.toggle("kdl-primary", !answered);
 button.setAttribute("aria-disabled", !answered);
 if (answered) this.dispatchEvent(new CustomEvent("kubedev-answer", { detail: chosen, bubbles: true }));

@@ -111,6 +111,15 @@ def test_judge_accepts_other_answers_and_explains_rejections():
     assert check(lambda numbers, count: [[1]], judge=judge).status == "failed"
 
 
+def test_expected_value_says_what_else_the_judge_accepts():
+    def wrong(numbers, count):
+        return [1]
+
+    judged = check(wrong, judge=lambda case, actual: "no", judge_note="Any order.")
+    assert fact(judged, "Expected").sentence == "Any order."
+    assert fact(check(wrong, judge_note="Any order."), "Expected").sentence == ""
+
+
 def test_judge_that_returns_a_bool_is_an_error_in_the_lab():
     with pytest.raises(TypeError, match="None or a sentence"):
         check(evens, judge=lambda case, actual: True)

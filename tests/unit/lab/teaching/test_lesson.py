@@ -97,6 +97,13 @@ def test_first_answer_counts_and_older_answers_are_kept(lesson):
     assert json.loads(FILE.read_text())["00-old"] == {"gpus": 4}
 
 
+@pytest.mark.parametrize(("label", "offered"), [("3 GPUs", True), ("2 GPUs", False)])
+def test_only_a_wrong_answer_is_asked_to_try_again(lesson, label, offered):
+    question = lesson.ask("one-gpu-fails")
+    question.answer(label)
+    assert (">Try again</button>" in question._answered_html()) is offered
+
+
 def test_unknown_choice_is_not_saved(lesson):
     with pytest.raises(ValueError, match="'2 GPUs'"):
         lesson.ask("one-gpu-fails").answer("7")
