@@ -270,13 +270,29 @@ def large_node_explorer(gpus: int, numa: int, needed: int, in_use: int, unhealth
     return Situation(needed, 0b1, devices, share(in_use), share(unhealthy)).draw()
 
 
+_PINNED_TRAINER = f"""\
+apiVersion: v1
+kind: Pod
+metadata:
+  name: trainer
+spec:
+  nodeName: {NODE}
+  containers:
+    - name: main
+      image: example.com/trainer:1
+      resources:
+        limits:
+          {GPU}: 2
+"""
+
+
 def _start_broken_cluster() -> Cluster:
     cluster = Cluster(nodes=2, name="broken", transport="memory")
     for node in cluster.state.store.nodes:
         cluster.start_plugin(GPU, devices=4, node=node)
     cluster.apply(pod_manifest("inference", {GPU: 2}, node=NODE))
     cluster.set_health("d3", healthy=False, node=NODE)
-    cluster.apply(pod_manifest("trainer", {GPU: 2}, node=NODE))
+    cluster.apply(_PINNED_TRAINER)
     return cluster
 
 

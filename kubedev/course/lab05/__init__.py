@@ -5,10 +5,9 @@ from dataclasses import replace
 from kubedev.cluster.machine import pod_asking
 from kubedev.course.lab05 import questions
 from kubedev.course.lab05.exercises import still_slow, topology_hints_exercise
-from kubedev.course.lab05.machines import build_machine, exclusive_pod, gpu_names, kubelet_yaml, placement_in
+from kubedev.course.lab05.machines import build_machine, gpu_names
 from kubedev.course.lab05.overview import overview_steps
-from kubedev.course.pod_manifest import GPU
-from kubedev.lab import Cluster, Lesson, Options, Selection, Slider, Stepper
+from kubedev.lab import Lesson, Options, Selection, Slider, Stepper
 from kubedev.views.diagrams.numa.alignment import draw_placement
 from kubedev.views.diagrams.numa.hints import draw_hints
 from kubedev.views.diagrams.numa.machine import read_hardware
@@ -41,12 +40,11 @@ def cover() -> Diagram:
     policy=Options("Topology Manager policy", ["none", "best-effort"]),
 )
 def replicas_explorer(pod: str, policy: str) -> Diagram:
-    """Start the notebook's three replicas, and show where one of them runs."""
-    with Cluster(nodes=1, transport="memory", config=kubelet_yaml(policy)) as cluster:
-        cluster.start_plugin(GPU, devices=4, numa=2)
-        for name in REPLICAS:
-            cluster.apply(exclusive_pod(name, {"cpu": 2, GPU: 1}))
-        return draw_placement(placement_in(cluster, pod), pod)
+    """Admit the notebook's three replicas to the tour's machine, and show where one of them runs."""
+    machine = build_machine()
+    for name in REPLICAS:
+        machine, _ = machine.admit(pod_asking(name, {"cpu": 2, "gpu": 1}), policy)
+    return draw_placement(read_hardware(machine.kubelet, pod), pod)
 
 
 @lesson.add_explorer(

@@ -52,7 +52,7 @@ def reuse_tour() -> list[Step]:
         (
             "Running",
             "Two GPUs are allocated, but no container uses them",
-            "Only this pod could reuse d1 and d2, but it has no more containers. Other pods can only get d3.",
+            "d1 and d2 still belong to `trainer`, which has no container left to reuse them. Other pods can only get d3.",
         ),
     )
     return [
@@ -239,7 +239,7 @@ def does_not_fit() -> Scenario:
         goals=[
             Goal("`trainer` is running.", _is_running),
             Goal(
-                "All four containers keep their names, their kinds and their GPU requests.",
+                "All four containers keep their names, their GPU requests and their roles (init, sidecar or app).",
                 _containers_are_unchanged,
                 "You don't have to add, remove or edit any line. What else can you change?",
             ),

@@ -31,7 +31,7 @@ _PASSING: Mapping[str, Callable[[str], DeviceMark]] = {
 }
 _LEGEND = (
     ("free-flow", "free"),
-    ("reusable-flow", "reusable after an init container exits"),
+    ("reusable-flow", "held by an init container, and reusable after it exits"),
     ("accent-flow", "held by a container that keeps running"),
 )
 
@@ -195,8 +195,9 @@ def _lay_out(
 def _draw_container(
     canvas: Canvas, flow: DeviceFlow, stack: Stack, turn: Turn, step: float, failed: bool
 ) -> None:
-    color = "unhealthy" if failed else "accent" if turn.devices else None
-    box = flow.draw_stack(canvas, stack, lambda _: "taken", color=color)
+    mark, held = _OUTCOMES[_IDLE if turn.kind == "init" else _IN_USE]
+    color = "unhealthy" if failed else held if turn.devices else None
+    box = flow.draw_stack(canvas, stack, lambda _: mark, color=color)
     if failed:
         canvas.verdict(box.cx, box.cy, good=False)
     width = min(text_width(turn.name, 14, bold=True), step - 44)

@@ -19,6 +19,16 @@ def test_only_a_policy_moves_the_third_replica_next_to_its_gpu(policy, cpu_nodes
             cluster.apply(exclusive_pod(name, {"cpu": 2, GPU: 1}))
         assert [cluster.devices_of(name) for name in lab.REPLICAS] == [("d0",), ("d1",), ("d2",)]
         assert [placement_in(cluster, name).memory for name in lab.REPLICAS] == [{node} for node in cpu_nodes]
+    for name, node, gpu in zip(lab.REPLICAS, cpu_nodes, ("d0", "d1", "d2"), strict=True):
+        (table,) = lab.explore("replicas", pod=name, policy=policy).diagram.tables
+        *cpus, device = [row for row in table.rows if row[3] == f"used by {name}"]
+        assert ([row[2] for row in cpus], device[1]) == ([str(node)] * 2, gpu)
+
+
+def test_the_replicas_and_the_tour_number_their_cpus_alike():
+    for diagram in (lab.explore("replicas").diagram, lab.cover()):
+        cpus = [row[1:3] for row in diagram.tables[0].rows if row[0] == "CPU"]
+        assert cpus == [(str(cpu), str(cpu // 8)) for cpu in range(16)]
 
 
 @pytest.mark.parametrize(
