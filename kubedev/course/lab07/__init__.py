@@ -52,7 +52,7 @@ def reuse_tour() -> list[Step]:
         (
             "Running",
             "Two GPUs are allocated, but no container uses them",
-            "d1 and d2 still belong to `trainer`, which has no container left to reuse them. Other pods can only get d3.",
+            "d1 and d2 still belong to `trainer`, although it has no use for them now. Other pods can only get d3.",
         ),
     )
     return [
