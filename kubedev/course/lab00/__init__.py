@@ -152,7 +152,7 @@ def node_status_explorer(pods: int, failed: frozenset[str]) -> Diagram:
         "Click a GPU to change its health."
     )
     return draw_node_devices(
-        node, f"The scheduler sees room for {room}", caption, width=WIDTH, control="failed"
+        node, f"The scheduler sees room for {room}", caption, width=WIDTH, control="failed", show_room=True
     )
 
 
@@ -188,7 +188,7 @@ def node_status_exercise() -> Exercise:
         random_case=random_case,
         examples=[{"devices": {}}, {"devices": {"d0": HEALTHY, "d1": UNHEALTHY}}],
         count=40,
-        size=lambda case: (not case["devices"], len(case["devices"])),
+        size=lambda case: (len(set(case["devices"].values())) < 2, len(case["devices"])),
         hints=[
             "Which of the two numbers changed when d0 failed?",
             'Capacity is the number of entries in the dict. Allocatable is the number of values that are `"Healthy"`.',

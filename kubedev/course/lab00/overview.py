@@ -83,7 +83,7 @@ def _captions(run: Run) -> dict[str, tuple[str, str]]:
         "Register": (
             "A device plugin registers with the kubelet",
             f"The GPU vendor's plugin finds the four GPUs and registers the name `{GPU}`. "
-            "The kubelet calls its `ListAndWatch` method, which sends each GPU's ID and health.",
+            "The kubelet then calls the plugin's `ListAndWatch` method to get each GPU's ID and health.",
         ),
         "Report": (
             "The kubelet reports the GPUs to the API server",

@@ -189,7 +189,7 @@ def same_name() -> Question:
             plugin.stop()
     active = next(name for name, devices in plugins.items() if len(devices) == allocatable)
     return Question(
-        "How many GPUs are allocatable after both have registered?",
+        "How many GPUs are allocatable after both plugins register?",
         context=f"Two plugins on one node manage different GPUs. Both use the resource name `{GPU}`.",
         data=_draw_plugins(plugins),
         choices=[
@@ -204,7 +204,8 @@ def same_name() -> Question:
         answer=allocatable,
         explanation=(
             "**The newest registration replaces the older one, and neither plugin gets an error.** That lets a "
-            "restarted plugin take over its own name. Two plugins that run side by side need different names."
+            "restarted plugin take over its own name. Two plugins that run side by side need different names, "
+            "or each new list overwrites the other plugin's."
         ),
         after=_draw_plugins(plugins, active),
     )
@@ -223,7 +224,7 @@ def kubelet_restart() -> Question:
         "What happens to the number of allocatable GPUs?",
         context=(
             "Your plugin has registered once, and its four GPUs are healthy. Now an upgrade restarts the kubelet. "
-            "The plugin keeps running, but it doesn't react to the restart."
+            "The plugin keeps running, and you leave it alone."
         ),
         choices=[
             Choice(

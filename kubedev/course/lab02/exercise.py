@@ -25,18 +25,20 @@ __all__ = ["check_register_exercise"]
 OPTIONS_CALL = "GetDevicePluginOptions"
 
 
+def is_valid_name(resource: str) -> bool:
+    """Return whether a plugin may register this resource name."""
+    domain, _, name = resource.partition("/")
+    well_formed = domain != "" and domain == domain.lower() and "/" not in name and 1 <= len(name) <= 63
+    reserved = "kubernetes.io/" in resource or resource.startswith("requests.")
+    return well_formed and not reserved
+
+
 def check_register(request: dict[str, str], sockets: dict[str, list[str]]) -> str:
     """Return "ok", or the first check that a Register request fails."""
     if request["version"] != "v1beta1":
         return "bad version"
-
-    resource = request["resource"]
-    domain, _, name = resource.partition("/")
-    well_formed = domain != "" and domain == domain.lower() and "/" not in name and 1 <= len(name) <= 63
-    reserved = "kubernetes.io/" in resource or resource.startswith("requests.")
-    if not well_formed or reserved:
+    if not is_valid_name(request["resource"]):
         return "bad name"
-
     if request["socket"] not in sockets:
         return "dial failed"
     if "GetDevicePluginOptions" not in sockets[request["socket"]]:
@@ -86,6 +88,13 @@ _BAD_NAMES = (
     "requests.nvidia.com/gpu",
     f"example.com/{'x' * 64}",
 )
+_MEANINGS = {
+    "ok": "All four checks pass.",
+    "bad version": "The kubelet doesn't support this API version.",
+    "bad name": "The resource name isn't valid.",
+    "dial failed": "Nothing is serving on the plugin's socket.",
+    "options failed": "The plugin doesn't implement `GetDevicePluginOptions`.",
+}
 _REQUIRED = (OPTIONS_CALL, "ListAndWatch", "Allocate")
 
 
@@ -126,14 +135,15 @@ def check_register_exercise() -> Exercise:
             _case(methods=[OPTIONS_CALL]),
         ],
         random_case=_random_case,
+        describe=lambda _case, outcome: _MEANINGS.get(str(outcome), ""),
         hints=[
             "Which check does the kubelet make first? Write one `if` for each check, and return as soon as one fails.",
-            '`domain, _, name = request["resource"].partition("/")` splits a name at its first slash.',
+            'The dial fails if `request["socket"]` is not in `sockets`. Otherwise, look at the methods of that socket.',
         ],
         mistakes=[
             Mistake(
                 _with_name_rule(lambda name: "/" in name),
-                "A slash isn't enough. Which of the rules for resource names does this one break?",
+                "A slash isn't enough. What does `is_valid_name` say about this name?",
             ),
             Mistake(
                 lambda request, sockets: check_register(

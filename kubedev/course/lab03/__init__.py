@@ -38,9 +38,9 @@ def _connect(cluster: Cluster) -> ManualPlugin:
 
 @lesson.add_explorer(
     "list-and-watch",
-    failure=Options("One GPU", {"Fails and recovers": "recovers", "Fails for good": "stays"}),
+    failure=Options("One GPU", {"Fails and recovers": "recovers", "Fails for good": "stays"}, more=True),
     returns_after=Options(
-        "The plugin returns after", {"1 min": 60, "4 min": 240, "6 min": 360, "Never": 0}, value=0
+        "The plugin is back after", {"1 min": 60, "4 min": 240, "6 min": 360, "Never": 0}, value=360
     ),
     devices=Slider("GPUs", 1, 64, value=4, more=True),
 )
@@ -70,9 +70,9 @@ def list_and_watch_explorer(failure: str, returns_after: int, devices: int) -> D
     elif any(moment.kind == "removed" for moment in timeline.moments):
         title = "A plugin that misses the grace period can still register again"
     else:
-        title = "The plugin returns within the grace period, so capacity never drops"
+        title = "The plugin is back within the grace period, so capacity never drops"
     return timeline.diagram(
-        title, "Every message contains the full list. An unhealthy GPU lowers allocatable but not capacity."
+        title, "The grace period starts when the stream ends, and it lasts up to five minutes."
     )
 
 
@@ -104,7 +104,7 @@ def partial_list() -> Question:
         status, (first, second) = _status(cluster), cluster.timeline().messages
     return Question(
         "What does the node report after the second message?",
-        context="Another vendor's plugin has four GPUs. When d2 fails, it sends a message with only d2 in it.",
+        context="Another vendor's plugin has four GPUs. When d2 fails, the plugin sends a message with only d2 in it.",
         data=_draw_messages({"First message": first, "Second message": second}),
         choices=[
             Choice(
@@ -142,7 +142,9 @@ def frozen_plugin() -> Question:
         choices=[
             Choice((4, 4), "Capacity 4, allocatable 4"),
             Choice(
-                (4, 0), "Capacity 4, allocatable 0", "The kubelet expects no heartbeat, so nothing times out."
+                (4, 0),
+                "Capacity 4, allocatable 0",
+                "The kubelet doesn't expect regular messages, so nothing times out.",
             ),
             Choice(
                 (0, 0), "Capacity 0, allocatable 0", "A device list doesn't expire while the stream is open."
@@ -151,7 +153,7 @@ def frozen_plugin() -> Question:
         answer=status,
         explanation=(
             "**To the kubelet, silence means that nothing has changed.** It can't tell a hung plugin from a "
-            "healthy one with nothing to report. If a GPU failed now, the node would keep advertising it."
+            "healthy one with nothing to report. If a GPU failed now, the node would keep offering it to pods."
         ),
     )
 
@@ -177,7 +179,7 @@ def pod_without_plugin() -> Question:
             Choice(
                 ("Running", False),
                 "It keeps running but loses its GPU",
-                "A running container talks to its GPU through the driver, and not through the plugin.",
+                "A running container talks to its GPU through the driver, not through the plugin.",
             ),
             Choice(("Running", True), "It keeps running with its GPU"),
         ],
@@ -200,7 +202,7 @@ def stream_returns() -> Question:
         "What does the node report ten minutes later?",
         context=(
             "A plugin with four healthy GPUs has a bug: its `ListAndWatch` function returns, without an error, "
-            "after sending the first list. The plugin keeps running and still listens on its socket."
+            "after sending the first list. The plugin keeps running, and it would answer another call."
         ),
         choices=[
             Choice(
@@ -253,7 +255,7 @@ def two_outages() -> Scenario:
                 lambda cluster: (
                     _status(cluster, FIRST_NODE)[1] == 0 and _status(cluster, SECOND_NODE)[0] <= 2
                 ),
-                "A node now advertises GPUs that can't work. To start over, run the cell that creates `broken` again.",
+                "A node now offers GPUs that can't work. To start over, run the cell that creates `broken` again.",
             ),
             Goal(
                 "`inference` is running on two working GPUs.",

@@ -91,7 +91,7 @@ def handle_update_exercise() -> Exercise:
                     resource,
                     {d: health if health == UNHEALTHY else HEALTHY for d, health in devices.items()},
                 ),
-                'What does the kubelet do with a health that is neither `"Healthy"` nor `"Unhealthy"`?',
+                'What does the kubelet do with a health status that is neither `"Healthy"` nor `"Unhealthy"`?',
             ),
             Mistake(
                 lambda known, resource, devices: handle_update(
@@ -99,7 +99,7 @@ def handle_update_exercise() -> Exercise:
                     resource,
                     {d: health for d, health in devices.items() if health in (HEALTHY, UNHEALTHY)},
                 ),
-                "Every device in the message counts toward capacity. Which set gets one with an unexpected health?",
+                "Every device in the message counts toward capacity. Which set gets one with an unexpected status?",
             ),
         ],
     )

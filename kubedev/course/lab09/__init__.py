@@ -99,7 +99,7 @@ def three_nodes(cpus: int, gpus: int, memory: int, tainted: frozenset[str]) -> D
         title = f"{wants}, and no node can take it"
         reasons = sum(len(node.reasons) for node in verdicts)
         caption = (
-            f"The {len(nodes)} nodes give {reasons} reasons, and the message counts how often each occurs."
+            f"The scheduler found {reasons} reasons on {len(nodes)} nodes, and the message counts each kind."
         )
     return draw_fits(decision, nodes, title, caption, resources=RESOURCES)
 
@@ -131,9 +131,9 @@ def memory_in_use() -> Question:
         scheduled = bool(cluster.pod("batch-job").node_name)
     allocatable = nodes[0].allocatable.memory >> 30
     rows = [
-        ("`cache` requests", requested, "other"),
-        ("`cache` really uses", used, "reusable"),
-        ("`batch-job` requests", wanted, "accent"),
+        ("Requested by cache", requested, "other"),
+        ("Really used by cache", used, "reusable"),
+        ("Requested by batch-job", wanted, "accent"),
     ]
     return Question(
         "Does the new pod fit on this node?",
@@ -158,7 +158,7 @@ def memory_in_use() -> Question:
 @lesson.add_question("more-requested-than-allocatable")
 def more_requested_than_allocatable() -> Question:
     """Ask whether a shortage matters to a pod that doesn't request that resource."""
-    pods = {"web": requests(2, 0, 0), "notebook": requests(2, 0, 1)}
+    pods = {"web": requests(2, 0, 0), "render": requests(2, 0, 1)}
     with start_cluster([pod_manifest("fine-tune", requests(4, 0, 4))], nodes=1) as cluster:
         cluster.set_health("d3", healthy=False)
         nodes, devices = nodes_of(cluster), NodeDevices.of(cluster.state, NODES[0], GPU)
@@ -169,21 +169,21 @@ def more_requested_than_allocatable() -> Question:
     return Question(
         "Which of the new pods fit on this node?",
         context=f"A GPU has failed, so {devices.requested} GPUs are requested and only {devices.allocatable} are "
-        "allocatable. The node has plenty of CPU. You create `web`, which requests 2 CPUs, and `notebook`, which "
+        "allocatable. The node has plenty of CPU. You create `web`, which requests 2 CPUs, and `render`, which "
         "requests 2 CPUs and a GPU.",
         data=draw_node_devices(devices, "fine-tune holds all four GPUs, and one is unhealthy", counts=False),
         choices=[
             Choice(
                 (),
                 "Neither",
-                f"{devices.requested} + 0 is more than {devices.allocatable}, but the scheduler skips that sum "
+                f"{devices.requested} + 0 is more than {devices.allocatable}, but the scheduler skips that check "
                 "for `web`.",
             ),
             Choice(("web",), "Only web"),
             Choice(
-                ("web", "notebook"),
+                ("web", "render"),
                 "Both",
-                f"`notebook` needs a GPU, and {devices.requested} + 1 is more than {devices.allocatable}.",
+                f"`render` needs a GPU, and {devices.requested} + 1 is more than {devices.allocatable}.",
             ),
         ],
         answer=scheduled,
@@ -196,16 +196,16 @@ def more_requested_than_allocatable() -> Question:
 @lesson.add_question("message-with-a-taint")
 def message_with_a_taint() -> Question:
     """Ask whether a node reports the reasons of every filter that it would fail."""
-    before, after = _with_taints(()), _with_taints(["gpu-node-2"])
+    after = _with_taints(["gpu-node-2"])
     decision = decide(TRAINER, after)
     verdicts = read_node_fits(decision, after)
     return Question(
-        "After you taint gpu-node-2, how many nodes report Insufficient cpu?",
-        context="`trainer` doesn't tolerate the taint. No pod moves, so gpu-node-2 is just as full as before.",
-        data=draw_fits(decide(TRAINER, before), before, "The three nodes before the taint", message=False),
+        "After the taint, how many nodes does the message count as short of CPU?",
+        context="Before the taint, the message said `2 Insufficient cpu`, for gpu-node-1 and gpu-node-2. "
+        "`trainer` doesn't tolerate the taint, and gpu-node-2 is just as full as before.",
         choices=[
             Choice(
-                0, "No node", "A taint only affects its own node, so gpu-node-1 still reaches the Fits check."
+                0, "None", "A taint only affects its own node, so gpu-node-1 still reaches the Fits check."
             ),
             Choice(1, "1 node"),
             Choice(2, "2 nodes", "gpu-node-2 is still short of CPU, but the scheduler never finds that out."),

@@ -105,7 +105,7 @@ def fits_exercise() -> Exercise:
             ),
             Mistake(
                 lambda request, _requested, allocatable: fits(request, {}, allocatable),
-                "The node isn't empty. Where do the other pods' requests come into the sum?",
+                "The node isn't empty. Where do the other pods' requests come in?",
             ),
             Mistake(
                 skips_unknown_resources,
@@ -165,7 +165,7 @@ def stuck_trainer() -> Scenario:
         # gpu-node-3 is the only node with two free GPUs, but it is cordoned.
         broken.kubectl("uncordon gpu-node-3")
 
-        # Now Fits runs there and reports "Insufficient cpu", because 15 + 4 is more than 16.
+        # Now the scheduler runs Fits there and reports "Insufficient cpu", because 15 + 4 is more than 16.
         broken.kubectl("delete pod load-test")
 
     def run(*commands: str) -> Callable[[Cluster], object]:

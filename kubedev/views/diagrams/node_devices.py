@@ -75,12 +75,14 @@ def draw_node_devices(
     width: float = 480,
     counts: bool = True,
     control: str | None = None,
+    show_room: bool = False,
 ) -> Diagram:
     """Draw a node's GPUs. With `counts`, brackets show which of them each number includes.
 
-    In an explorer, a click on a device picks it in the control named `control`.
+    In an explorer, a click on a device picks it in the control named `control`. With `show_room`,
+    a line at the bottom shows the scheduler's arithmetic.
     """
-    height = 300 if counts else 170
+    height = (300 if counts else 170) + (40 if show_room else 0)
     canvas = Canvas(width, height)
     canvas.panel(0, 0, width, height, f"Node {node.node}", icon="node")
     room = width - 28
@@ -101,6 +103,10 @@ def draw_node_devices(
         canvas.text(width / 2, 128, note, size=13, color="muted", anchor="middle")
     if counts:
         _draw_counts(canvas, node, centers if complete else (), 44 if as_cards else 15)
+    if show_room:
+        result = f"= room for {node.room}" if node.requested <= node.allocatable else "leaves no room"
+        line = f"Scheduler: {node.allocatable} allocatable \N{MINUS SIGN} {node.requested} requested {result}"
+        canvas.text(width / 2, height - 24, line, color="accent", bold=True, anchor="middle")
     rows = tuple((d.id, "healthy" if d.healthy else "unhealthy", d.pod or "none") for d in node.devices)
     tables = [Table(f"Devices of {node.node}", ("Device", "Health", "Pod"), rows)]
     return Diagram(canvas, title, caption, tables=tables, graph=_graph(node))

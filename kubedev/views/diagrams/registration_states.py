@@ -36,7 +36,7 @@ _MAIN_PATH = (_START, "Dialing", "Getting options", "Connected", "Disconnected",
 _RESTART: Transition = ("absent", "kubelet restarts")
 _LABELS: dict[Transition, str] = {
     ("absent", "Register"): "plugin calls\nRegister",
-    _RESTART: "kubelet restarts\n(capacity is 0)",
+    _RESTART: "kubelet restarts\n(both numbers are 0)",
     ("dialing", "dialed"): "socket\nconnects",
     ("dialing", "dial fails"): f"no answer in {DIAL_TIMEOUT:g} s",
     ("asking options", "options come"): "options\narrive",
@@ -144,9 +144,8 @@ def draw_registration_states(path: Sequence[Transition], devices: int = 4, capti
     for name, box in boxes.items():
         _draw_state(canvas, name, box, name == current, status.get(name), devices)
     note = (
-        "The graph follows one registration, and blue shows its path. A new registration starts on the left. "
-        "The numbers are for a node with no other plugin. Two more loops, on Disconnected and Superseded, "
-        "are listed in the table."
+        "Blue shows the path of one registration. The numbers are for a node with no other plugin. "
+        "The table also lists the events that don't change the state."
     )
     canvas.paragraph(0, 324, 470, note, size=13, color="muted")
 
