@@ -1,4 +1,4 @@
-"""`kubedev place`: many pods on the nodes of a dump, which go where, and which are left over."""
+"""`kubedev place`: simulate scheduling many pods on the nodes of a dump."""
 
 import argparse
 import gc
@@ -15,45 +15,51 @@ from kubedev.tools.dump.scheduler_view import world_of
 from kubedev.tools.dump.select_pods import pods_in_manifest
 from kubedev.tools.dump.sources import DumpError, Progress
 from kubedev.tools.why.amounts import amount
+from kubedev.tools.why.command import NO_NODES
 from kubedev.tools.why.placement import Placement, place
 from kubedev.tools.why.report import victims_of
-from kubedev.tools.why.wording import abbreviate, evicted
+from kubedev.tools.why.wording import abbreviate, counted, evicted
 
 __all__ = ["as_json", "main", "table"]
 
 NAME = "kubedev place"
 VERSION = "kubedev.place/v1"
 MOST_ROWS = 40
-EPILOG = """Nobody is preempted for the pods. Of several nodes with the best score the first by name is taken, where
-Kubernetes takes any. The JSON has `placed` (node by pod), `left` (Kubernetes' message by pod), `nodes`,
-`preemption` (whom those left over would evict) and `running` (pods that run under the same name).
+EPILOG = """No pods are preempted, but the report says when preemption would help. If several nodes tie for the best
+score, kubedev picks the first by name, whereas Kubernetes picks one at random.
+To learn how to create a dump, run `kubedev why --help`.
 
-exit status: 0 where all pods have a node, 1 where some are left over, 2 where the input cannot be used"""
+exit status:
+  0  every pod gets a node
+  1  at least one pod doesn't fit
+  2  the input can't be used"""
 
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Place the pods, and return the exit status."""
     parser = Parser(
         NAME,
-        description="Puts many pods, such as a Job of 500, on the nodes of a dump, one after the other.",
+        description="Simulate scheduling many pods, such as a large Job, and show where each one would run.",
         epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
+    parser.add_argument("dumps", nargs="+", metavar="DUMP", help="dump files (- for standard input)")
     parser.add_argument(
-        "dumps", nargs="+", metavar="DUMP", help="what kubectl printed, or - for standard input"
+        "-f",
+        dest="manifest",
+        metavar="FILE",
+        required=True,
+        help="a manifest with pods or workloads, such as a Job",
     )
-    parser.add_argument(
-        "-f", dest="manifest", metavar="FILE", required=True, help="the pods, or what makes them"
-    )
-    parser.add_argument("--json", action="store_true", help="print JSON")
+    parser.add_argument("--json", action="store_true", help="print JSON (see labs/docs/why-json.md)")
     options = parser.parse_args(argv)
-    gc.disable()  # it makes much, throws little away, and ends soon
+    gc.disable()  # this short-lived process allocates many objects and frees few
     progress = Progress(is_terminal(2))
     try:
         dump = read_dump(options.dumps, progress)
         pods = pods_in_manifest(dump, options.manifest)
         if not dump.nodes:
-            raise DumpError("there are no nodes in the dump: expected `kubectl get nodes,pods -A -o json`")
+            raise DumpError(NO_NODES)
         progress.says(f"placing {len(pods)} pods")
         found = place(world_of(dump, pods), pods)
     except (DumpError, FieldError) as error:
@@ -99,11 +105,10 @@ def of_eviction(found: Preemption) -> dict[str, Any]:
 
 
 def table(found: Placement) -> list[str]:
-    """The same as lines for people."""
-    lines = [
-        f"{len(found.placed) + len(found.left)} pods: {len(found.placed)} placed, {len(found.left)} left over"
-    ]
-    rows = [("node", "pods", *found.resources)]
+    """Format the placement as text."""
+    total = len(found.placed) + len(found.left)
+    lines = [f"{len(found.placed)} of {counted(total, 'pod')} can be scheduled."]
+    rows = [("node", "new pods", *found.resources)]
     nodes = found.nodes or tuple((info, info, 0) for info in found.others)
     for before, after, count in nodes[:MOST_ROWS]:
         numbers = (
@@ -116,19 +121,30 @@ def table(found: Placement) -> list[str]:
         widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
         lines += [
             "",
+            "Each resource column shows the total requested before -> after, out of the node's allocatable amount.",
             *("  ".join(cell.ljust(w) for cell, w in zip(row, widths, strict=True)).rstrip() for row in rows),
         ]
     if len(nodes) > MOST_ROWS:
-        lines.append(f"and {len(nodes) - MOST_ROWS} nodes more (--json has all)")
+        lines.append(
+            f"... and {counted(len(nodes) - MOST_ROWS, 'more node')} (--json lists every node that gets a pod)"
+        )
     for message, pods in found.reasons.items():
-        lines += ["", f"left over: {len(pods)} ({abbreviate(pods, 4)})", f"  {message}"]
+        lines += [
+            "",
+            f"{counted(len(pods), 'pod')} can't be scheduled: {abbreviate(pods, 4)}",
+            f"  {message}",
+        ]
         helped = next((found.evictions[pod] for pod in pods if pod in found.evictions), None)
         if helped is not None:
             who = evicted(of_eviction(helped[0]), helped[1])
-            lines.append(f"  preemption would help the first of them: it would evict {who}")
+            lines.append(f"  Preemption could make room for one of these pods by evicting {who}.")
     if found.twins:
         same = [f"{pod} (on {node})" for pod, node in found.twins.items()]
-        lines += ["", f"running already under the same name, and counted beside: {abbreviate(same, 4)}"]
+        lines += [
+            "",
+            f"Note: Some of these pod names already exist in the cluster: {abbreviate(same, 4)}.",
+            "kubedev counted the new pods in addition to the existing ones.",
+        ]
     return lines
 
 

@@ -1,6 +1,5 @@
-"""`kubedev why`: why a pod is Pending or was refused, from what `kubectl get ... -o json` prints.
+"""`kubedev why`: explain why a pod is Pending or was rejected, using a dump of the cluster.
 
-`sources` and `documents` read, `typed` is the quick way through large dumps, `dump` is all that was read. `world` has
-the scheduler decide; `groups`, `remedies`, `waking`, `preempting` and `refusals` ask it further. `answer` puts that
-together as plain values, which are the JSON, and `lines` writes them for people. `command` is the command.
+`kubedev.tools.dump` reads the dump. `rejection_groups`, `remedies`, `requeue_events` and `kubelet_rejections` analyze
+the scheduler's decision. `report` collects the results as JSON values, and `text_report` formats them for people.
 """

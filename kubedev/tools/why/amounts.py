@@ -2,12 +2,12 @@
 
 from collections.abc import Mapping
 
-from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY, PODS
+from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY
 from kubedev.api.quantity import MILLI, Quantity
 from kubedev.api.requests import Resource
 from kubedev.core.fits import InsufficientResource
 
-__all__ = ["amount", "amounts", "quantity", "requested", "sum_that_does_not_work_out"]
+__all__ = ["amount", "amounts", "quantity", "requested", "shortage", "sum_that_does_not_work_out"]
 
 UNITS = ((1 << 40, "Ti"), (1 << 30, "Gi"), (1 << 20, "Mi"), (1 << 10, "Ki"))
 EXACT = (*UNITS[:3], (10**9, "G"), (10**6, "M"), *UNITS[3:], (10**3, "k"))
@@ -43,14 +43,18 @@ def requested(resource: Resource) -> str:
 
 
 def sum_that_does_not_work_out(lack: InsufficientResource) -> str:
-    """`nvidia.com/gpu: requested 2 > free 1 (allocatable 8 - requested 7)`."""
+    """Describe a shortage in a unit that lets the reader check the arithmetic."""
     numbers = (lack.requested, lack.free, lack.capacity, lack.used)
     unit = None
     if lack.resource_name in (MEMORY, EPHEMERAL_STORAGE):
         unit = next((one for one in UNITS if clear(numbers, one[0])), (1, ""))
     asked, free, capacity, used = (amount(lack.resource_name, number, unit) for number in numbers)
-    name = "pods" if lack.resource_name == PODS else lack.resource_name
-    return f"{name}: requested {asked} > free {free} (allocatable {capacity} - requested {used})"
+    return shortage(lack.resource_name, asked, free, capacity, used)
+
+
+def shortage(name: str, needed: str, free: str, allocatable: str, used: str) -> str:
+    """Compare a request with what is free on a node."""
+    return f"{name}: {needed} needed, {free} free ({allocatable} allocatable - {used} already requested)"
 
 
 def clear(numbers: tuple[int, ...], size: int) -> bool:

@@ -1,4 +1,4 @@
-"""`kubedev why`: why a pod waits for a node, or was refused by one."""
+"""`kubedev why`: explain why a pod is Pending or was rejected by a kubelet."""
 
 import argparse
 import gc
@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from kubedev.api.field_reader import FieldError
-from kubedev.console import Parser, escape_control_chars, is_terminal, json_line, report_error
+from kubedev.console import Parser, is_terminal, json_line, report_error
 from kubedev.tools.dump.dump import Dump, read_dump
 from kubedev.tools.dump.scheduler_view import world_of
 from kubedev.tools.dump.select_pods import Asked, all_waiting, asked_by_name, asked_in_manifest
@@ -23,30 +23,37 @@ KINDS = (
     "nodes,pods,namespaces,services,rc,rs,sts,pvc,pv,sc,"
     "csinodes,csidrivers,csistoragecapacities,pdb,priorityclasses"
 )
-EPILOG = f"""A DUMP is a file, or - for standard input, with what kubectl prints (JSON or YAML, gzip too):
+EPILOG = f"""A dump is a saved copy of your cluster's objects, in JSON or YAML, optionally gzipped. To create one, run:
 
   kubectl get {KINDS} -A -o json > dump.json
 
-(and resourceslices,resourceclaims,deviceclasses where devices are claimed). A KubeSchedulerConfiguration and a
-KubeletConfiguration may be among the files, and of a node its kubelet_internal_checkpoint or what its PodResources API
-answers (`kubedev devices --json`). Without a POD all pods are listed that wait for a node or were refused by one.
-Nothing leaves this machine, and nothing is written; `kubedev anonymize` makes a dump that can be shown to others.
+If your pods use Dynamic Resource Allocation, add resourceslices,resourceclaims,deviceclasses to that list.
+You can also pass a KubeSchedulerConfiguration, a KubeletConfiguration, a node's kubelet_internal_checkpoint,
+or the output of `kubedev devices --json`.
 
-exit status: 0 where the pod would be scheduled (of several: all), 1 where not, 2 where the input cannot be used"""
+If you don't name a pod, kubedev lists every pod that is waiting for a node or was rejected by one.
+The command only reads the files you give it, and nothing leaves your machine.
+To share a dump, run `kubedev anonymize` on it first.
+
+exit status:
+  0  every pod you asked about can be scheduled, or already has been
+  1  at least one pod can't be scheduled, or was rejected
+  2  the input can't be used"""
+NO_NODES = "there are no nodes in the dump. Create it with `kubectl get nodes,pods -A -o json`."
 
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Explain, and return the exit status."""
     options = _parser().parse_args(argv)
-    gc.disable()  # it makes much, throws little away, and ends soon
+    gc.disable()  # this short-lived process allocates many objects and frees few
     progress = Progress(is_terminal(2))
     try:
         files, name = _told_apart(options.arguments, bool(options.manifest))
         dump = read_dump(files, progress)
-        progress.says("asking the scheduler")
+        progress.says("running the scheduler")
         asked = _asked(dump, name, options.manifest)
         if not (dump.nodes or dump.node_files or any(one.pod.phase == "Failed" for one in asked)):
-            raise DumpError("there are no nodes in the dump: expected `kubectl get nodes,pods -A -o json`")
+            raise DumpError(NO_NODES)
         brief = not (name or options.manifest)
         world = world_of(dump, [one.pod for one in asked])
         found = answer(dump, world, asked, options.explain, brief, progress.says)
@@ -55,7 +62,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         return report_error(NAME, str(error), 2)
     progress.clear()
     _print(found, options.json, brief, options.explain)
-    gc.freeze()  # what is left is not looked through once more at the end of the process
+    gc.freeze()  # skip the final garbage collection at exit
     return 0 if all(pod["scheduled"] for pod in found["pods"]) else 1
 
 
@@ -63,20 +70,28 @@ def _parser() -> Parser:
     parser = Parser(
         NAME,
         usage=f"{NAME} [-h] [--json] [--explain] [-f FILE] DUMP [DUMP ...] [[NAMESPACE/]POD]",
-        description="Why a pod is Pending or was refused: in Kubernetes' own words, and what helps.",
+        description="Explain why a pod is Pending or was rejected, and suggest how to fix it.",
         epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    parser.add_argument("arguments", nargs="+", metavar="DUMP", help="files, or -, and at last a pod")
-    parser.add_argument("-f", dest="manifest", metavar="FILE", help="ask about a pod that is not there yet")
+    parser.add_argument(
+        "arguments",
+        nargs="+",
+        metavar="DUMP",
+        help="dump files (- for standard input), optionally followed by a pod name",
+    )
+    parser.add_argument(
+        "-f",
+        dest="manifest",
+        metavar="FILE",
+        help="explain the pods in a manifest that you haven't applied yet",
+    )
     parser.add_argument(
         "--explain",
         action="store_true",
-        help="say what every single node answers, and what would wake the pod",
+        help="also show the result for each node and the events that would requeue the pod",
     )
-    parser.add_argument(
-        "--json", action="store_true", help="print JSON (kubedev/tools/why/FORM.md describes it)"
-    )
+    parser.add_argument("--json", action="store_true", help="print JSON (see labs/docs/why-json.md)")
     return parser
 
 
@@ -86,11 +101,11 @@ def _told_apart(arguments: Sequence[str], has_manifest: bool) -> tuple[list[str]
     others = [one for one in arguments if one not in files]
     if not files:
         raise DumpError(
-            f"there is no file {others[0]}: expected what `kubectl get nodes,pods -A -o json` prints, or -"
+            f"file not found: {others[0]}. Create a dump with `kubectl get nodes,pods -A -o json`."
         )
     if len(others) > 1 or (others and has_manifest):
         raise DumpError(
-            f"there is no file {others[0]}: expected files, and at most one pod (here or with -f)"
+            f"file not found: {others[0]}. Pass dump files, followed by either one pod name or -f FILE."
         )
     return files, others[0] if others else ""
 
@@ -107,7 +122,7 @@ def _print(found: dict[str, Any], as_json: bool, listed: bool, explain: bool) ->
         return
     coloured = is_terminal(1) and not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb"
     for line in lines_of(found, coloured, listed, explain):
-        print(line if coloured else escape_control_chars(line))
+        print(line)
 
 
 if __name__ == "__main__":

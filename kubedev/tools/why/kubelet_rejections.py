@@ -1,4 +1,4 @@
-"""Pods that their kubelet refused or ended: what the words mean, what the node's figures say, what to look at next."""
+"""Explain pods that a kubelet rejected or terminated."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -26,75 +26,82 @@ class Reason:
 
 ALLOCATE, MERGE, FITS = "04-allocate", "06-numa-merge", "09-fits"
 QUEUE, PRESSURE, CPUS = "11-queue-and-preemption", "12-pressure", "13-cpus-are-not-devices"
+SHUTDOWN = Reason(
+    "The pod was stopped because its node shut down.", "Find out when and why the node shut down."
+)
 REASONS: Mapping[str, Reason] = {
     "UnexpectedAdmissionError": Reason(
-        "the kubelet could not allocate what the pod asks for, although the scheduler had counted it as free",
-        "the device plugin on the node, whether it is registered and which devices it reports as healthy",
+        "The scheduler counted the pod's resources as free, but the kubelet couldn't allocate them.",
+        "Check that the node's device plugin is registered, and which devices it reports as healthy.",
         ALLOCATE,
     ),
     "TopologyAffinityError": Reason(
-        "the devices, CPUs and memory that are free are not on NUMA nodes that the topology manager's policy accepts; "
-        "the scheduler knows no NUMA nodes",
-        "who holds what on which NUMA node (`kubedev devices` on the node), and topologyManagerPolicy",
+        "The free devices, CPUs and memory aren't on NUMA nodes that the Topology Manager's policy accepts. "
+        "The scheduler couldn't foresee this, because it doesn't know about NUMA nodes.",
+        "Check topologyManagerPolicy, and run `kubedev devices` on the node to see what is in use on each NUMA node.",
         MERGE,
     ),
     "SMTAlignmentError": Reason(
-        "the CPU manager's option full-pcpus-only gives whole cores only, and the pod's number of CPUs is not a "
-        "multiple of the threads of a core, or too few whole cores are free",
-        "cpuManagerPolicyOptions, and the container's CPU request",
+        "With the full-pcpus-only option, the CPU Manager assigns only whole cores. Either the CPU request "
+        "isn't a multiple of the number of threads per core, or too few whole cores are free.",
+        "Check cpuManagerPolicyOptions and the container's CPU request.",
         CPUS,
     ),
     "OutOf": Reason(
-        "the kubelet counted again, over the pods that it has itself, and there was not enough: somebody else took it "
-        "between the scheduler's decision and the pod's arrival, or the node gives less now than it did then",
-        "what became of allocatable, and pods that are bound by others than this scheduler",
+        "The kubelet checked the pod's requests again and found too little free. Either another pod arrived "
+        "first, or the node's allocatable amount dropped after the pod was scheduled.",
+        "Check whether allocatable changed, and look for pods that bypass the scheduler, such as static pods.",
         FITS,
     ),
     "NodeAffinity": Reason(
-        "the node's labels do not match the pod's nodeSelector or affinity: they changed after the decision, or the "
-        "pod was bound by hand",
-        "the node's labels",
+        "The node's labels didn't match the pod's nodeSelector or node affinity. Either the labels changed "
+        "after the pod was scheduled, or the pod bypassed the scheduler.",
+        "Check the node's labels.",
         FITS,
     ),
-    "NodeName": Reason("the pod names another node", "spec.nodeName", FITS),
+    "NodeName": Reason("The pod names a different node.", "Check the pod's spec.nodeName.", FITS),
     "NodePorts": Reason(
-        "another pod on the node has one of its host ports",
-        "hostPort and hostNetwork of the pods on the node",
+        "Another pod on the node was using one of this pod's host ports.",
+        "Check the hostPort and hostNetwork settings of the pods on the node.",
         FITS,
     ),
     "TaintToleration": Reason(
-        "the node has a NoExecute taint that the pod does not tolerate",
-        "the node's taints and conditions",
+        "The node had a NoExecute taint that the pod doesn't tolerate.",
+        "Check the node's taints and conditions.",
         FITS,
     ),
     "PodOSSelectorNodeLabelDoesNotMatch": Reason(
-        "the pod's label kubernetes.io/os names another operating system", "the pod's labels", FITS
+        "The pod's kubernetes.io/os label doesn't match the node's operating system.",
+        "Check the pod's labels.",
+        FITS,
     ),
-    "PodOSNotSupported": Reason("spec.os names another operating system than the node's", "spec.os"),
+    "PodOSNotSupported": Reason(
+        "The pod's spec.os doesn't match the node's operating system.", "Check the pod's spec.os."
+    ),
     "Preempting": Reason(
-        "the kubelet ended it to make room for a critical pod, such as one of the node's static pods",
-        "which critical pod came to the node, and why the node was full",
+        "The kubelet evicted the pod to make room for a critical pod, such as a static pod.",
+        "Find out which critical pod arrived, and why the node was full.",
         PRESSURE,
     ),
     "Preempted": Reason(
-        "the scheduler had it deleted for a pod of higher priority",
-        "its event, which names that pod",
+        "The scheduler evicted the pod to make room for a pod with a higher priority.",
+        "Check the pod's events to see which pod preempted it.",
         QUEUE,
     ),
     "Evicted": Reason(
-        "the node ran short of something, and the kubelet ended the pod to get it back; its message says of what",
-        "the node's conditions, and what the pod's containers use beyond their requests",
+        "The kubelet evicted the pod because a resource ran low. The message above says which one.",
+        "Check the node's conditions, and whether the pod's containers use more than they request.",
         PRESSURE,
     ),
-    "NodeShutdown": Reason("the node was shut down and ended its pods", "when and why the node went down"),
-    "Terminated": Reason("the node was shut down and ended its pods", "when and why the node went down"),
+    "NodeShutdown": SHUTDOWN,
+    "Terminated": SHUTDOWN,
 }
 DETAILS: Mapping[str, str] = {
-    "cannot allocate unregistered device": "no plugin has registered the resource since the kubelet started",
-    "no healthy devices present": "the plugin reports no device as healthy",
-    "previously allocated devices are no longer healthy": "devices that the container had before are unhealthy now",
-    "requested number of devices unavailable": "fewer healthy devices are free than the container asks for",
-    "rpc error": "the plugin itself answered with an error, or was not there to answer",
+    "cannot allocate unregistered device": "No device plugin had registered the resource since the kubelet started.",
+    "no healthy devices present": "The device plugin reported no healthy devices.",
+    "previously allocated devices are no longer healthy": "Devices already assigned to the container became unhealthy.",
+    "requested number of devices unavailable": "The container requested more devices than were healthy and free.",
+    "rpc error": "The device plugin returned an error or couldn't be reached.",
 }
 """What the kubelet says about devices, in plain words."""
 
@@ -137,7 +144,7 @@ def refusal_of(dump: Dump, world: SchedulerView, pod: Pod) -> Refusal:
     """Explain the status of a pod that failed."""
     known = REASONS.get(pod.reason) or (REASONS["OutOf"] if pod.reason.startswith("OutOf") else None)
     if known is None:
-        known = Reason("the pod failed for a reason of its own", "its containers' statuses and logs")
+        known = Reason("kubedev doesn't recognize this reason.", "Check the containers' statuses and logs.")
     detail = next((plain for words, plain in DETAILS.items() if words in pod.message), "")
     refusal = Refusal(pod.reason, pod.message, pod.node_name, known.means, detail, known.next, known.lab)
     info = world.node(pod.node_name)

@@ -13,6 +13,7 @@ from kubedev.tools.dump.select_pods import all_waiting, asked_by_name, pods_in_m
 from kubedev.tools.why.placement import Placement, place
 from kubedev.tools.why.report import answer
 from kubedev.tools.why.text_report import lines_of
+from kubedev.tools.why.wording import counted
 
 __all__ = ["DumpedCluster", "Explanation", "cluster_from"]
 
@@ -32,7 +33,10 @@ class DumpedCluster:
 
     def __repr__(self) -> str:
         version = f", {self._dump.version}" if self._dump.version else ""
-        return f"<a cluster of {len(self._dump.nodes)} nodes and {len(self._dump.pods)} pods{version}>"
+        return (
+            f"<a cluster of {counted(len(self._dump.nodes), 'node')} and "
+            f"{counted(len(self._dump.pods), 'pod')}{version}>"
+        )
 
     def world(self, pods: Iterable[Pod] = ()) -> SchedulerView:
         """Its scheduler, for whoever asks about these pods."""

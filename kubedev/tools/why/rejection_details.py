@@ -1,4 +1,4 @@
-"""What is behind a node's refusal beyond its words: which labels, pods, domains, volumes and ports."""
+"""Name the labels, pods, topology domains, volumes and ports that rule out a node."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from difflib import get_close_matches
@@ -21,7 +21,7 @@ from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.scheduler.status import Status
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why.missing_labels import missing_labels
-from kubedev.tools.why.wording import abbreviate, port_of, taint_of
+from kubedev.tools.why.wording import abbreviate, counted, port_of, taint_of
 
 __all__ = ["about_claims", "claims_in", "details_of", "names_like", "with_claim"]
 
@@ -33,31 +33,37 @@ def details_of(world: SchedulerView, pod: Pod, info: NodeInfo, status: Status) -
     if status.plugin == "NodeAffinity":
         lacking = missing_labels(pod, info.node)
         if lacking:
-            yield f"{info.name} lacks {', '.join(f'{key}={value}' for key, value in lacking.items())}"
+            yield f"Node {info.name} isn't labeled {', '.join(f'{key}={value}' for key, value in lacking.items())}."
     if status.plugin == "NodePorts":
         for port in host_ports(pod):
             taking = [key_of(one.pod) for one in info.pods if ports_conflict(host_ports(one.pod), (port,))]
             if taking:
-                yield f"host port {port_of(port)} of {info.name} is taken by {abbreviate(taking, MOST)}"
+                yield f"Host port {port_of(port)} on node {info.name} is used by {abbreviate(taking, MOST)}."
     if status.plugin in ("VolumeBinding", "VolumeZone"):
         yield from about_claims(world, pod, info.node)
     for why in status.why:
         if isinstance(why, Skew):
-            noun = "pod" if why.match_num == 1 else "pods"
             yield (
-                f"{why.topology_key}={why.value} has {why.match_num} such {noun}, with this one "
-                f"{why.match_num + why.self_match_num}; the domain with the fewest has {why.min_match_num}: a skew of "
-                f"{why.skew} > maxSkew {why.max_skew}"
+                f"With this pod, {why.topology_key}={why.value} would have "
+                f"{counted(why.match_num + why.self_match_num, 'matching pod')}, "
+                f"and the minimum is {why.min_match_num}. "
+                f"That is a skew of {why.skew}, but maxSkew is {why.max_skew}."
             )
             yield from about_emptiest(world, pod, why)
         elif isinstance(why, VolumeLimit):
-            yield f"{why.driver}: attached {why.attached} + new {why.new} > limit {why.limit}"
+            yield (
+                f"The volume limit for {why.driver} is {why.limit}. The node has {why.attached} attached, "
+                f"and the pod needs {why.new} more."
+            )
         elif isinstance(why, AffinityTerm):
             yield from about_term(world, pod, info.node, why)
         elif status.plugin == "InterPodAffinity" and isinstance(why, tuple):
             key, value = why
             others = [key_of(one) for one in in_domain(world, key, value) if keeps_away(one, pod)]
-            yield f"kept away by the anti-affinity of {abbreviate(others, MOST) or 'pods'} in {key}={value}"
+            yield (
+                f"The anti-affinity of {abbreviate(others, MOST) or 'other pods'} keeps this pod out of "
+                f"{key}={value}."
+            )
 
 
 def about_emptiest(world: SchedulerView, pod: Pod, skew: Skew) -> Iterator[str]:
@@ -68,7 +74,7 @@ def about_emptiest(world: SchedulerView, pod: Pod, skew: Skew) -> Iterator[str]:
         return
     value = smallest[0][0]
     constraints = [one for one in state.constraints if one.topology_key == skew.topology_key]
-    counted = [
+    eligible = [
         info.node
         for info in world.nodes
         if info.node.labels.get(skew.topology_key) == value
@@ -76,14 +82,14 @@ def about_emptiest(world: SchedulerView, pod: Pod, skew: Skew) -> Iterator[str]:
     ]
     kept = {
         node.name: taint
-        for node in counted
+        for node in eligible
         if (taint := find_matching_untolerated_taint(node.taints, pod.tolerations, DO_NOT_SCHEDULE_EFFECTS))
     }
-    names = abbreviate([node.name for node in counted], MOST)
-    told = f"{skew.topology_key}={value} has {skew.min_match_num}; of it count {names}"
+    names = abbreviate([node.name for node in eligible], MOST)
+    told = f"The domain with the fewest matching pods is {skew.topology_key}={value} (nodes: {names})."
     if kept:
         taints = ", ".join(dict.fromkeys(map(taint_of, kept.values())))
-        told += f"; the pod does not tolerate the taint {taints} of {abbreviate(list(kept), MOST)}"
+        told += f" The pod doesn't tolerate {taints} on {abbreviate(list(kept), MOST)}."
     yield told
 
 
@@ -91,14 +97,14 @@ def about_term(world: SchedulerView, pod: Pod, node: Node, term: AffinityTerm) -
     """Who a term of the pod's means, in the node's domain."""
     value = node.labels.get(term.topology_key)
     if value is None:
-        yield f"{node.name} has no label {term.topology_key}, which its affinity counts by"
+        yield f"Node {node.name} has no {term.topology_key} label, which the pod's affinity uses as its topologyKey."
         return
     there = [key_of(one) for one in in_domain(world, term.topology_key, value) if term.matches(one)]
     domain = f"{term.topology_key}={value}"
     yield (
-        f"in {domain} there is {abbreviate(there, MOST)}"
+        f"In {domain}, the rule matches {abbreviate(there, MOST)}."
         if there
-        else f"in {domain} there is no pod with {shown(term.selector)}"
+        else f"No pod in {domain} matches the rule's selector ({shown(term.selector)})."
     )
 
 
@@ -133,18 +139,21 @@ def about_claims(world: SchedulerView, pod: Pod, node: Node | None = None) -> It
         claim = storage.claim(f"{pod.namespace}/{name}")
         if claim is None:
             there = claims_in(world, pod.namespace)
-            others = f", or name one that is there: {abbreviate(there, MOST)}" if there else ""
-            yield f"there is no claim {name} in {pod.namespace}: create it{others}"
+            others = f" Existing claims: {abbreviate(there, MOST)}." if there else ""
+            yield f"The dump has no PersistentVolumeClaim {name} in namespace {pod.namespace}.{others}"
             for other in names_like(name, there):
                 message = world.decide(with_claim(pod, name, other), preempting=False).message
                 if message:
-                    yield f"with claimName: {other} the scheduler says: {message}"
+                    yield f"If the pod used the claim {other} instead, the scheduler would report: {message}"
             continue
         volume = storage.volume(claim.volume_name) if claim.volume_name else None
         if volume is None:
-            yield f"claim {name} is not bound; its class is {claim.storage_class or 'none'}"
+            yield (
+                f"The claim {name} isn't bound to a volume in the dump (storage class: "
+                f"{claim.storage_class or 'none'})."
+            )
         elif wanted := needs(volume):
-            yield f"claim {name} is bound to volume {volume.name}, which can be used where {wanted}"
+            yield f"The claim {name} is bound to the volume {volume.name}, which needs a node that matches: {wanted}"
 
 
 def claims_in(world: SchedulerView, namespace: str) -> list[str]:

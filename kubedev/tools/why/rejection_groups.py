@@ -13,6 +13,7 @@ from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.scheduler.status import Status
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why.rejection_details import about_claims, details_of
+from kubedev.tools.why.wording import counted
 
 __all__ = ["Cause", "Group", "Holder", "cause_of", "groups_of", "statuses_of", "unhealthy"]
 
@@ -117,7 +118,7 @@ def told(world: SchedulerView, pod: Pod, members: Sequence[tuple[NodeInfo, Statu
     first = members[:TOLD]
     yield from dict.fromkeys(line for info, status in first for line in details_of(world, pod, info, status))
     if len(members) > TOLD:
-        yield f"and so on, on {len(members) - TOLD} nodes more"
+        yield f"Details for {counted(len(members) - TOLD, 'more node')} are not shown."
 
 
 def lacks_of(status: Status) -> tuple[InsufficientResource, ...]:

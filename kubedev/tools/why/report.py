@@ -1,4 +1,4 @@
-"""The answer as plain values: what `--json` prints, and what the lines for people are made of. FORM.md describes it."""
+"""Build the report as plain values. `--json` prints them, and labs/docs/why-json.md describes them."""
 
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
@@ -40,7 +40,7 @@ def answer(
     """All that is to be said; `brief` leaves out what has to be tried, for many pods."""
     pods = []
     for number, one in enumerate(asked, 1):
-        says(f"asking the scheduler about pod {number} of {len(asked)}")
+        says(f"running the scheduler for pod {number} of {len(asked)}")
         pods.append(explained(dump, world, one, every_node, brief))
     return {
         "version": VERSION,
@@ -57,18 +57,24 @@ def notes(dump: Dump, world: SchedulerView, asked: Iterable[Asked]) -> Iterable[
     """What makes this answer less sure than it looks."""
     for name in dict.fromkeys(one.pod.scheduler_name for one in asked):
         if not world.state.queue.handles(name):
-            yield f"pods of the scheduler {name} are explained as default-scheduler would decide"
+            yield (
+                f"kubedev doesn't simulate the scheduler {name}, "
+                "so this report shows what default-scheduler would do."
+            )
     for file in dump.node_files:
         if file.problem:
-            yield f"{file.source}: {file.problem}: a kubelet that starts with it remembers nothing"
+            yield f"{file.source}: {file.problem}. A kubelet that starts with this file loses its device assignments."
     if dump.version.startswith("v") and dump.version.split(".")[:2] != KUBERNETES_VERSION.split(".")[:2]:
-        yield f"the cluster is {dump.version}, this is what {KUBERNETES_VERSION} decides"
+        yield (
+            f"Your cluster runs {dump.version}, but kubedev simulates {KUBERNETES_VERSION}, "
+            "so the results may differ."
+        )
 
 
 def together(pods: Iterable[Values]) -> Iterable[str]:
     """That several pods which fit one by one may not fit together."""
     if sum(1 + len(pod["same"]) for pod in pods if pod["scheduled"] and pod["state"] == "pending") > 1:
-        yield "each pod is asked about as if it were the next one; `kubedev place` puts all of them"
+        yield "Each pod was checked on its own. To see whether they all fit together, use `kubedev place`."
 
 
 def explained(dump: Dump, world: SchedulerView, asked: Asked, every_node: bool, brief: bool) -> Values:

@@ -1,34 +1,35 @@
-"""The answer as lines for people; colours only where they are asked for."""
+"""Format the report of `kubedev why` as text."""
 
-from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from kubedev.tools.why.amounts import amount
-from kubedev.tools.why.wording import CAUSES, PLUGINS, abbreviate, evicted, waits_for
+from kubedev.console import escape_control_chars
+from kubedev.tools.why.amounts import amount, shortage
+from kubedev.tools.why.wording import CAUSES, PLUGINS, abbreviate, counted, evicted, waits_for
 
 __all__ = ["lines_of"]
 
 Values = Mapping[str, Any]
 COLOURS = {"bold": "1", "good": "32", "bad": "31", "weak": "2"}
 MOST_HOLDERS, MOST_NAMES = 4, 4
+NO_PODS = "No pods are waiting for a node, and none were rejected by a kubelet."
 
 
 class Lines:
-    """Writes lines."""
+    """Formats each section of the report."""
 
     def __init__(self, coloured: bool, explain: bool) -> None:
         self._coloured, self._explain = coloured, explain
 
     def ink(self, text: str, colour: str) -> str:
-        """A text in a colour."""
+        """Color the text, if color is enabled."""
         return f"\x1b[{COLOURS[colour]}m{text}\x1b[0m" if self._coloured and text else text
 
     def whole(self, found: Values) -> Iterator[str]:
-        """All that is to be said."""
+        """Format the full report for each pod."""
         pods = found["pods"]
         if not pods:
-            yield "No pod waits for a node, and none was refused."
+            yield NO_PODS
         for place, pod in enumerate(pods):
             if place:
                 yield ""
@@ -36,237 +37,244 @@ class Lines:
         yield from self.end(found)
 
     def end(self, found: Values) -> Iterator[str]:
-        """Who holds which devices, and what else is to be known."""
-        if found["devices"]:
-            yield from ("", self.ink("Devices, as the node's own file says", "bold"))
-        for one in found["devices"]:
-            numa = f" on NUMA node {', '.join(map(str, one['numa_nodes']))}" if one["numa_nodes"] else ""
-            gone = f", on {one['node']}" if one["known"] else " (a pod that is not in the dump)"
-            yield f"  {one['resource']} {', '.join(one['devices'])}{numa}: {one['pod']}/{one['container']}{gone}"
-        said = [*found["notes"], *found["missing"]]
-        if said:
+        """Format the device assignments and the notes."""
+        yield from self.part("Devices in use, according to the node", map(device, found["devices"]))
+        notes = [*found["notes"], *found["missing"]]
+        if notes:
             yield ""
-        yield from (self.ink(f"note: {note}", "weak") for note in said)
+        yield from (self.ink(f"Note: {note}", "weak") for note in notes)
 
     def listed(self, found: Values) -> Iterator[str]:
-        """Many pods, those that read the same message together."""
+        """List many pods, grouped by their message."""
         groups: dict[tuple[str, str], list[Values]] = {}
         for pod in found["pods"]:
-            said = (
-                pod["refusal"]["message"] or pod["refusal"]["reason"]
-                if pod["state"] == "refused"
-                else pod["message"]
-            )
-            what = pod["refusal"]["reason"] if pod["state"] == "refused" else pod.get("reason", "")
-            groups.setdefault((what, said), []).append(pod)
-        for (what, said), pods in sorted(groups.items(), key=lambda one: -sum(map(size, one[1]))):
-            count = sum(map(size, pods))
-            head = "would be scheduled now" if pods[0]["scheduled"] else what
+            source = pod["refusal"] if pod["state"] == "refused" else pod
+            groups.setdefault((source.get("reason", ""), source["message"]), []).append(pod)
+        for (reason, message), pods in sorted(groups.items(), key=lambda one: -sum(map(size, one[1]))):
+            head = "can be scheduled now" if pods[0]["scheduled"] else reason or "not being scheduled"
             names = [name for pod in pods for name in (pod["pod"], *pod["same"])]
-            yield self.ink(f"{count} {'pod' if count == 1 else 'pods'}: {head}", "bold")
-            if said:
-                yield f"  {said}"
+            yield self.ink(f"{counted(len(names), 'pod')}: {head}", "bold")
+            if message:
+                yield f"  {message}"
             yield f"  {abbreviate(names, MOST_NAMES)}"
             yield ""
         if groups:
-            yield self.ink(
-                "With a pod's name after the dump it tells more: kubedev why DUMP NAMESPACE/POD", "weak"
-            )
+            yield self.ink("For details about one pod, run: kubedev why DUMP NAMESPACE/POD", "weak")
         else:
-            yield "No pod waits for a node, and none was refused."
+            yield NO_PODS
         yield from self.end(found)
 
     def pod(self, pod: Values, whole: Values) -> Iterator[str]:
-        """One pod."""
-        more = f" and {len(pod['same'])} more like it" if pod["same"] else ""
+        """Format the report for one pod, starting with the verdict."""
+        more = f" (and {counted(len(pod['same']), 'identical pod')})" if pod["same"] else ""
         name, state = self.ink(pod["pod"], "bold") + more, pod["state"]
-        if state in ("bound", "succeeded", "failed"):
+        if state == "bound":
+            yield f"{name} is already scheduled on {pod['node']}."
+        elif state in ("succeeded", "failed"):
             where = f" on {pod['node']}" if pod["node"] else ""
-            told = "has its node" if state == "bound" else "has ended"
-            yield f"{name} {told}{where}: the scheduler has nothing to do with it any more."
+            yield f"{name} has {state}{where}, so it isn't waiting to be scheduled."
         elif state == "refused":
-            refused = self.ink("was refused or ended by the kubelet of", "bad")
-            yield f"{name} {refused} {pod['node'] or 'its node'}"
+            verdict = self.ink("was rejected or terminated", "bad")
+            yield f"{name} {verdict} on {pod['node'] or 'its node'}."
             yield from self.refused(pod["refusal"])
         elif pod["scheduled"]:
-            yield f"{name} {self.ink('would be scheduled', 'good')} on {pod['node']}"
-            best = f"; the best score is {pod['score']}" if "score" in pod and self._explain else ""
-            yield f"  {nodes(pod['feasible'])} of those that were looked at would do{best}"
+            yield f"{name} {self.ink('can be scheduled', 'good')} on {pod['node']}."
+            yield f"  The scheduler found {nodes(pod['feasible'])} where the pod fits."
+            if "score" in pod and self._explain:
+                yield f"  The highest score is {pod['score']}."
             yield from self.condition(pod, whole)
         else:
-            head = "would not be scheduled"
+            verdict = "can't be scheduled"
             if state == "gated":
-                head = "is not tried: it has scheduling gates" if pod["gates"] else "is not tried yet"
-            yield f"{name} {self.ink(head, 'bad')}"
+                verdict = "is blocked by scheduling gates" if pod["gates"] else "can't be scheduled yet"
+            yield f"{name} {self.ink(verdict, 'bad')}."
             yield from self.waiting(pod, whole)
 
     def waiting(self, pod: Values, whole: Values) -> Iterator[str]:
-        """Why one pod has no node."""
+        """Explain why a pod has no node."""
         yield f"  {pod['message']}"
         yield from self.condition(pod, whole)
-        asks = [f"{key} {amount(key, number)}" for key, number in pod["requests"].items()]
-        asks += [f"host port {port}" for port in pod["host_ports"]]
-        yield f"  it asks for {', '.join(asks) or 'no resources'}"
+        requests = [f"{key}: {amount(key, number)}" for key, number in pod["requests"].items()]
+        requests += [f"host port {port}" for port in pod["host_ports"]]
+        yield f"  The pod requests {', '.join(requests) or 'no resources'}."
         if "remedies" in pod:
-            yield from self.part("Why", [line for group in pod["groups"] for line in self.group(group)])
-            yield from self.remedies(pod)
+            reasons = [line for group in pod["groups"] for line in self.group(group)]
+            yield from self.part("Why it doesn't fit", reasons)
+            yield from self.part("What would make it fit", self.remedies(pod))
         if pod.get("preemption"):
-            yield from self.part("Preemption", self.preemption(pod["preemption"], pod))
+            lines = self.preemption(pod["preemption"], pod)
+            yield from self.part("Would preemption (evicting lower-priority pods) help?", lines)
         if "queue" in pod:
-            yield from self.part("The queue", self.queue(pod["queue"]))
-        yield from self.part("Every node", map(one_node, pod.get("nodes", ())))
+            yield from self.part("When will the scheduler try again?", self.queue(pod["queue"]))
+        yield from self.part("Result for each node", map(one_node, pod.get("nodes", ())))
 
     def part(self, head: str, lines: Iterable[str]) -> Iterator[str]:
-        """A part with its head, if there is anything in it."""
-        there = list(lines)
-        if there:
-            yield from ("", self.ink(head, "bold"), *there)
+        """Format a section with its heading, unless it is empty."""
+        body = list(lines)
+        if body:
+            yield from ("", self.ink(head, "bold"), *body)
 
     def condition(self, pod: Values, whole: Values) -> Iterator[str]:
-        """What the cluster says itself, where that is something else."""
+        """Show the pod's recorded condition if it differs from our result."""
         own = pod.get("condition")
         if own:
-            version = whole["cluster"] or "of a version that its nodes do not say"
-            yield f"  the cluster ({version}) said when it last tried, {own['reason']}: {own['message'] or '(nothing)'}"
+            version = f" ({whole['cluster']})" if whole["cluster"] else ""
+            yield f"  Your cluster{version} reported something different on its last attempt:"
+            yield f"    {own['reason']}: {own['message'] or '(no message)'}"
 
     def group(self, group: Values) -> Iterator[str]:
-        """Nodes with one reason."""
+        """Describe nodes that were filtered out for the same reason."""
         count = group["count"]
-        yield f"  {nodes(count)}: {', '.join(group['reasons'])}"
-        yield f"    {abbreviate(group['nodes'], MOST_NAMES)}"
+        yield f"  {nodes(count)} ({abbreviate(group['nodes'], MOST_NAMES)}): {', '.join(group['reasons'])}"
         for cause in group["causes"]:
             yield f"    {CAUSES[cause['kind']].format(resource=cause['resource'])}"
         if not group["causes"] and group["closest"] and group["plugin"] in PLUGINS:
             yield f"    {PLUGINS[group['plugin']]}"
         yield from (f"    {detail}" for detail in group["details"])
-        near = f"{group['closest']}: " if group["sums"] and count > 1 else ""
+        if group["sums"] and count > 1:
+            yield f"    The node that comes closest is {group['closest']}:"
         for one in group["sums"]:
-            yield f"    {'closest ' if near else ''}{near}{one['text']}"
-        for name in dict.fromkeys(one["resource"] for one in group["sums"]):
-            there = [one for one in group["holders"] if one["resource"] == name]
-            if there:
-                yield f"    {name} is held there by {abbreviate(list(map(holder, there)), MOST_HOLDERS)}"
+            yield f"      {one['text']}"
+            if pods := held_by(group["holders"], one["resource"]):
+                yield f"        Requested by {pods}"
 
     def remedies(self, pod: Values) -> Iterator[str]:
-        """What would make it fit."""
-        remedies = pod["remedies"]
-        yield ""
-        if not remedies:
-            yield self.ink(
-                "Nothing that was tried makes it fit: no single change, and no two or three together.",
-                "bold",
-            )
+        """List the changes that would make the pod fit."""
+        if not pod["remedies"]:
+            yield "  kubedev didn't find a safe change, or a combination of up to three, that makes the pod fit."
             return
-        yield self.ink("What would make it fit (each tried by the scheduler), cheapest first", "bold")
-        for number, one in enumerate(remedies, 1):
-            what = " and ".join(move["what"] for move in one["moves"])
-            then = f"; it would then evict {evicted(one, pod['priority'])}" if one["evicts"] else ""
-            new = any(move["kind"] == "node more" for move in one["moves"]) and not self._explain
-            where = "" if one["evicts"] or new else self.ink(f" -> {one['node']}", "good")
-            yield f"  {number}. {what}{then}{where}"
-            for move in one["moves"]:
-                if move["kind"] not in ("pods gone", "node more"):
-                    yield f"       {move['how']}"
+        yield "  kubedev tested each option with its scheduler. The arrow shows the node that the pod would get."
+        for number, one in enumerate(pod["remedies"], 1):
+            moves = one["moves"]
+            new = any(move["kind"] == "node more" for move in moves) and not self._explain
+            where = self.ink(f" -> {'the new node' if new else one['node']}", "good")
+            if len(moves) == 1:
+                yield f"  {number}. {moves[0]['what']}{where}"
+                yield f"       {moves[0]['how']}"
+            else:
+                yield f"  {number}. Make these {len(moves)} changes together{where}"
+                for move in moves:
+                    yield from (f"       - {move['what']}", f"           {move['how']}")
+            if one["evicts"]:
+                yield f"       The scheduler would then evict {evicted(one, pod['priority'])}."
             if not one["wakes"] and one["why"]:
-                yield "       it is not woken by that, and tried again within five minutes"
+                yield "       This change doesn't requeue the pod, so the next attempt can take up to five minutes."
 
     def preemption(self, found: Values, pod: Values) -> Iterator[str]:
-        """What preemption would do."""
+        """Explain whether preemption would help."""
         if found["not_eligible"]:
-            yield f"  The pod may not preempt others: {found['not_eligible']}"
+            yield f"  The pod isn't allowed to preempt other pods. The scheduler says: {found['not_eligible']}"
             for one in pod["remedies"]:
                 if one["evicts"] and [move["kind"] for move in one["moves"]] == ["preemption policy"]:
-                    yield f"  With {one['moves'][0]['what']} it would evict {evicted(one, pod['priority'])}."
+                    yield f"  If it were allowed to, the scheduler would evict {evicted(one, pod['priority'])}."
         elif found["helps"]:
-            victims = [f"{one['pod']} (priority {one['priority']})" for one in found["victims"]]
-            yield f"  It helps: on {found['node']} would go {abbreviate(victims, 8)}."
-            yield f"  The pod, of priority {found['priority']}, is nominated to {found['node']} and waits for that."
+            eviction = {"node": found["node"], "evicts": found["victims"]}
+            yield f"  Yes. The scheduler would evict {evicted(eviction, found['priority'])}."
+            yield f"  It would nominate {found['node']} for the pod, which waits until the eviction is complete."
             if found["candidates"] > 1 and found["chosen_by"]:
-                yield f"  It helps on {found['candidates']} nodes; this one was chosen by: {found['chosen_by']}."
-            if found["budgets_broken"]:
-                broken = found["budgets_broken"]
-                yield f"  {broken} of them break a PodDisruptionBudget: preemption avoids that only where it can."
-        else:
-            for reason, count in sorted(found["in_vain"].items(), key=lambda one: -one[1]):
-                words = (
-                    "" if reason.startswith("No preemption") else " even without all pods of lower priority"
+                yield (
+                    f"  Preemption would work on {found['candidates']} nodes. "
+                    f"The deciding rule was: {found['chosen_by']}."
                 )
-                yield f"  It does not help on {nodes(count)}: {reason}{words}."
+            if found["budgets_broken"]:
+                yield (
+                    f"  {counted(found['budgets_broken'], 'eviction')} would violate a PodDisruptionBudget. "
+                    "The scheduler allows that when it finds no better option."
+                )
+        else:
+            yield f"  No. The pod has priority {found['priority']}, and it can only preempt pods with a lower priority."
+            for reason, count in sorted(found["in_vain"].items(), key=lambda one: -one[1]):
+                if reason.startswith("No preemption"):
+                    yield f"  On {nodes(count)}, there are no such pods ({reason})."
+                else:
+                    yield f"  On {nodes(count)}, the pod wouldn't fit even after evicting all of them ({reason})."
             if found["not_tried"]:
-                yield f"  {nodes(found['not_tried'])} not tried: no pod that goes changes the answer there."
-            yield f"  The pod's priority is {found['priority']}; only pods of a lower one may go for it."
+                yield f"  On {nodes(found['not_tried'])}, the problem isn't one that evicting pods can solve."
 
     def queue(self, found: Values) -> Iterator[str]:
-        """What would wake the pod."""
-        for plugin, events in found["events"].items() if self._explain else ():
-            yield f"  {plugin} waits for: {waits_for(events)}"
+        """Explain what requeues the pod."""
         if "SchedulingGates" in found["events"]:
-            yield "  Nothing but the end of its gates has it tried, not even the passing of time."
-        elif self._explain:
-            yield "  Then it is tried after its back-off (1 s, doubled up to 10 s); otherwise after five minutes."
+            yield "  The scheduler won't try to schedule the pod until all of its gates are removed."
         else:
-            yield "  It is tried again when something changes that may help, and otherwise after five minutes."
+            yield "  It retries when the cluster changes in a way that might help, or after about five minutes."
+            if self._explain:
+                yield "  Each retry waits for a backoff, which starts at 1 second and doubles up to 10 seconds."
+        for plugin, events in found["events"].items() if self._explain else ():
+            yield f"  {plugin} can requeue the pod on these events: {waits_for(events)}"
 
     def refused(self, refusal: Values) -> Iterator[str]:
-        """A kubelet's refusal."""
+        """Explain why a kubelet rejected or terminated a pod."""
         yield f"  {refusal['reason']}: {refusal['message']}"
-        yield f"  It means: {refusal['means']}."
-        if refusal["detail"]:
-            yield f"  Here: {refusal['detail']}."
-        if refusal["figures"]:
-            yield from ("", self.ink("The node now", "bold"))
-        for one in refusal["figures"]:
-            name = one["resource"]
-            numbers = [
-                f"the pod asks {amount(name, one['asked'])}",
-                f"requested by the pods there {amount(name, one['requested'])}",
-            ]
-            for what in ("allocatable", "capacity"):
-                numbers.append(f"{what} {'absent' if one[what] is None else amount(name, one[what])}")
-            yield f"  {name}: {', '.join(numbers)}" + (
-                f" ({one['unhealthy']} unhealthy)" if one["unhealthy"] else ""
-            )
-        held = Counter(one["resource"] for one in refusal["holders"])
-        for name in held:
-            there = [holder(one) for one in refusal["holders"] if one["resource"] == name]
-            yield f"  {name} is held by {abbreviate(there, MOST_HOLDERS)}"
-        if refusal["settings"]:
-            yield f"  The kubelet is set up with {', '.join(refusal['settings'])}"
-        yield from self.anew(refusal)
-        yield f"  Look next at {refusal['next']}."
-        if refusal["lab"]:
-            yield f"  The lab that shows it: kubedev lab {refusal['lab'].partition('-')[0]}"
-        yield "  A refused pod stays as it is: it has to be deleted, and made anew by whoever owns it."
-
-    def anew(self, refusal: Values) -> Iterator[str]:
-        """What would become of the same pod, made anew."""
-        short = [
-            one for one in refusal["figures"] if one["asked"] > (one["allocatable"] or 0) - one["requested"]
+        yield from self.part(
+            "What this means", (f"  {refusal[key]}" for key in ("means", "detail") if refusal[key])
+        )
+        yield from self.part("The node now", self.node_now(refusal))
+        steps = [
+            f"  {refusal['next']}",
+            "  Kubernetes never restarts this pod. Delete it and, unless a controller replaces it, create it again.",
         ]
-        for one in short if refusal["now"] else ():
-            yield f"  {one['resource']}: {room(one)}"
-        if refusal["now"] and not short:
-            yield f"  Asked again now, this kubelet would say: {refusal['now']}"
+        if refusal["replacement"]:
+            steps.append(f"  A replacement would be scheduled on {refusal['replacement']}.")
+        elif refusal["replacement"] is not None:
+            steps.append("  A replacement would stay Pending.")
+        if refusal["lab"]:
+            steps.append(f"  To learn more, run: kubedev lab {refusal['lab'].partition('-')[0]}")
+        yield from self.part("What to do", steps)
+
+    def node_now(self, refusal: Values) -> Iterator[str]:
+        """Show the node's resources, and whether its kubelet would admit the pod now."""
+        short = False
+        for one in refusal["figures"]:
+            short = short or one["asked"] > (one["allocatable"] or 0) - one["requested"]
+            yield f"  {room(one)}"
+            if one["allocatable"] is None:
+                yield "    The node doesn't advertise this resource."
+            elif one["unhealthy"]:
+                yield f"    Unhealthy devices: {one['unhealthy']} of {one['capacity']}"
+            if pods := held_by(refusal["holders"], one["resource"]):
+                yield f"    Requested by {pods}"
+        if refusal["settings"]:
+            yield f"  The kubelet is configured with {', '.join(refusal['settings'])}."
+        if refusal["now"] and short:
+            yield "  The node doesn't have room for the pod now."
+        elif refusal["now"]:
+            yield f"  The kubelet would reject the pod now with {refusal['now']}"
         elif refusal["now"] == "":
-            yield "  Asked again now, this kubelet would take the pod, as far as the dump tells"
-        if refusal["replacement"] is not None:
-            goes = f"go to {refusal['replacement']}" if refusal["replacement"] else "stay Pending"
-            yield f"  A replacement would {goes}, as the scheduler counts now."
+            yield (
+                "  The pod fits on the node now, but the dump can't show whether its devices and CPUs "
+                "can be allocated."
+            )
 
 
 def room(figure: Values) -> str:
-    """`3 healthy - 2 held = 1 free < 2 asked`."""
-    name, given = figure["resource"], figure["allocatable"] or 0
-    what = "healthy" if "/" in name else "allocatable"
-    free = max(given - figure["requested"], 0)
-    told = [amount(name, number) for number in (given, figure["requested"], free, figure["asked"])]
-    return f"{told[0]} {what} - {told[1]} held = {told[2]} free < {told[3]} asked"
+    """Compare a pod's request with what is free on its node."""
+    name, allocatable, used = figure["resource"], figure["allocatable"] or 0, figure["requested"]
+    numbers = (figure["asked"], max(allocatable - used, 0), allocatable, used)
+    return shortage(name, *(amount(name, number) for number in numbers))
 
 
 def lines_of(found: Values, coloured: bool, listed: bool, explain: bool = False) -> list[str]:
-    """The answer's lines; with `explain` what the queue waits for, and scores, too."""
-    lines = Lines(coloured, explain)
-    return list(lines.listed(found) if listed else lines.whole(found))
+    """Format a report. `explain` adds scores and the events that requeue the pod."""
+    lines, safe = Lines(coloured, explain), escaped(found)
+    return list(lines.listed(safe) if listed else lines.whole(safe))
+
+
+def escaped(value: Any) -> Any:
+    """Escape control characters in every string, so that a dump can't send commands to the terminal."""
+    if isinstance(value, Mapping):
+        return {escaped(key): escaped(inner) for key, inner in value.items()}
+    if isinstance(value, list):
+        return [escaped(inner) for inner in value]
+    return escape_control_chars(value) if isinstance(value, str) else value
+
+
+def device(one: Values) -> str:
+    numa = f" (NUMA node {', '.join(map(str, one['numa_nodes']))})" if one["numa_nodes"] else ""
+    where = f" on {one['node']}" if one["known"] else ", which isn't in the dump"
+    return (
+        f"  {one['resource']} {', '.join(one['devices'])}{numa}: container {one['container']} of pod "
+        f"{one['pod']}{where}"
+    )
 
 
 def one_node(node: Values) -> str:
@@ -274,12 +282,16 @@ def one_node(node: Values) -> str:
     return f"  {node['node']}: {sums or ', '.join(node['reasons'])}"
 
 
+def held_by(holders: Iterable[Values], resource: str) -> str:
+    return abbreviate([holder(one) for one in holders if one["resource"] == resource], MOST_HOLDERS)
+
+
 def holder(one: Values) -> str:
     return f"{one['pod']} ({amount(one['resource'], one['amount'])})"
 
 
 def nodes(count: int) -> str:
-    return "1 node" if count == 1 else f"{count} nodes"
+    return counted(count, "node")
 
 
 def size(pod: Values) -> int:

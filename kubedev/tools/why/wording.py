@@ -1,4 +1,4 @@
-"""What plugins, causes and events are called when people read them."""
+"""Plain-language descriptions of plugins, causes and events."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -6,45 +6,60 @@ from typing import Any
 from kubedev.api.selectors import Taint
 from kubedev.core.node_info import HostPort
 
-__all__ = ["CAUSES", "EVENTS", "PLUGINS", "abbreviate", "evicted", "port_of", "taint_of", "waits_for"]
+__all__ = [
+    "CAUSES",
+    "EVENTS",
+    "PLUGINS",
+    "abbreviate",
+    "counted",
+    "evicted",
+    "port_of",
+    "taint_of",
+    "waits_for",
+]
 
 CAUSES: Mapping[str, str] = {
-    "absent": "{resource} is not on the node's list: no device plugin has registered it there",
-    "none": "{resource} is on the node's list with 0: its plugin is gone, or reports no healthy device",
-    "unhealthy": "there would be enough {resource}, were all its devices healthy",
-    "too small": "the request is larger than all of the node's {resource}",
-    "in use": "there is enough {resource}, and it is in use",
+    "absent": "The node doesn't advertise {resource} at all.",
+    "none": "The node advertises 0 allocatable {resource}.",
+    "unhealthy": "The node would have enough {resource} if all of its devices were healthy.",
+    "too small": "The pod requests more {resource} than the node could provide even if it were empty.",
+    "in use": "Other pods have already requested too much of the node's allocatable {resource}.",
 }
 PLUGINS: Mapping[str, str] = {
-    "NodeUnschedulable": "they are cordoned (kubectl uncordon)",
-    "NodeName": "the pod names another node (spec.nodeName)",
-    "TaintToleration": "a taint keeps away every pod that does not tolerate it",
-    "NodeAffinity": "their labels do not match the pod's nodeSelector or required node affinity",
-    "NodePorts": "another pod there has the host port",
-    "PodTopologySpread": "with the pod there, its spread over the domains would be too uneven, or a label is missing",
-    "InterPodAffinity": "pods there, or the lack of them, do not go with a pod affinity or anti-affinity",
-    "NodeVolumeLimits": "no more volumes can be attached there",
-    "VolumeBinding": "the pod's claims cannot be bound there",
-    "VolumeZone": "the pod's volume is in another zone",
-    "VolumeRestrictions": "the pod's disk is in use there already",
-    "DynamicResources": "the pod's resource claims cannot be allocated there",
+    "NodeUnschedulable": "The node is cordoned, so it doesn't accept new pods.",
+    "NodeName": "The pod's spec.nodeName names a different node.",
+    "TaintToleration": "The node has a taint that the pod doesn't tolerate.",
+    "NodeAffinity": "The node's labels don't match the pod's nodeSelector or required node affinity.",
+    "NodePorts": "Another pod on the node already uses a host port that this pod needs.",
+    "PodTopologySpread": "The pods would be spread too unevenly, or the node lacks the topology label.",
+    "InterPodAffinity": "Running the pod on the node would break a pod affinity or anti-affinity rule.",
+    "NodeVolumeLimits": "The node can't attach any more volumes.",
+    "VolumeBinding": "The pod's PersistentVolumeClaims can't be bound or used on the node.",
+    "VolumeZone": "The pod's volume is in a different zone than the node.",
+    "VolumeRestrictions": "Another pod is using a volume that can't be shared.",
+    "DynamicResources": "The pod's ResourceClaims can't be allocated on the node.",
 }
 EVENTS: Mapping[str, str] = {
-    "PodDelete": "a pod goes",
-    "PodAdd": "a pod gets a node",
-    "NodeAdd": "a node comes",
-    "NodeDelete": "a node goes",
-    "NodeUpdateNodeAllocatable": "a node has more to give",
+    "PodDelete": "a pod is deleted",
+    "PodAdd": "a pod is assigned to a node",
+    "NodeAdd": "a node is added",
+    "NodeDelete": "a node is deleted",
+    "NodeUpdateNodeAllocatable": "a node's allocatable resources change",
     "NodeUpdateNodeLabel": "a node's labels change",
-    "NodeUpdateNodeTaint": "a node's taints change, or it is uncordoned",
-    "PodUpdatePodTolerations": "the pod gets a toleration",
+    "NodeUpdateNodeTaint": "a node's taints change or it is uncordoned",
+    "PodUpdatePodTolerations": "the pod gets a new toleration",
     "PodUpdatePodLabel": "a pod's labels change",
-    "PodUpdatePodSchedulingGatesEliminated": "its gates are taken away",
-    "PersistentVolumeClaimAdd": "a claim comes",
-    "PersistentVolumeAdd": "a volume comes",
-    "StorageClassAdd": "a storage class comes",
+    "PodUpdatePodSchedulingGatesEliminated": "the pod's scheduling gates are removed",
+    "PersistentVolumeClaimAdd": "a PersistentVolumeClaim is created",
+    "PersistentVolumeAdd": "a PersistentVolume is created",
+    "StorageClassAdd": "a StorageClass is created",
 }
-"""The events of Kubernetes' scheduler, by the names that its metrics have."""
+"""Cluster events, by the names used in the scheduler's metrics."""
+
+
+def counted(count: int, noun: str) -> str:
+    """Format a count with its noun, such as `1 node` or `3 nodes`."""
+    return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
 
 
 def abbreviate(names: Sequence[str], most: int) -> str:
@@ -59,9 +74,9 @@ def taint_of(taint: Taint) -> str:
 
 
 def evicted(eviction: Mapping[str, Any], priority: int) -> str:
-    """Who goes where for a pod of this priority: `default/h (priority 5 < 10) on a`."""
+    """Describe an eviction, such as `default/web (priority 5 < 10) from node-1`."""
     victims = [f"{one['pod']} (priority {one['priority']} < {priority})" for one in eviction["evicts"]]
-    return f"{abbreviate(victims, 8)} on {eviction['node']}"
+    return f"{abbreviate(victims, 8)} from {eviction['node']}"
 
 
 def port_of(port: HostPort) -> str:
@@ -73,4 +88,4 @@ def port_of(port: HostPort) -> str:
 def waits_for(events: Sequence[str]) -> str:
     """Events in words where there are some, each with its name."""
     told = [f"{EVENTS[event]} ({event})" if event in EVENTS else event for event in events]
-    return ", ".join(told) or "nothing"
+    return ", ".join(told) or "none"

@@ -35,7 +35,7 @@ def label_moves(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> It
         yield Move(
             15 + 5 * len(added),
             "label",
-            f"the label {written} on node {name}",
+            f"Label node {name} with {written}",
             f"kubectl label node {name} {written}{' --overwrite' if set(added) & set(info.node.labels) else ''}",
             node_changed(name, partial(labelled, added=added)),
         )
@@ -43,8 +43,8 @@ def label_moves(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> It
         yield Move(
             25,
             "selector",
-            f"no `{key}: {value}` in its nodeSelector",
-            "a new pod: the nodeSelector cannot be changed in one that is there",
+            f"Remove `{key}: {value}` from the pod's nodeSelector",
+            "Edit the manifest and recreate the pod, because an existing pod's nodeSelector can't be changed.",
             pod_changed(partial(unselected, key=key)),
             anew=True,
         )
@@ -52,8 +52,9 @@ def label_moves(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> It
         yield Move(
             28,
             "node affinity preferred",
-            "its node affinity preferred, not required",
-            "a new pod with preferredDuringSchedulingIgnoredDuringExecution in place of required...",
+            "Make the pod's node affinity a preference instead of a requirement",
+            "Recreate the pod with each term under preferredDuringSchedulingIgnoredDuringExecution, "
+            "as `{weight: 100, preference: TERM}`.",
             pod_changed(lambda pod: replace(pod, affinity=without_required(pod))),
             anew=True,
         )

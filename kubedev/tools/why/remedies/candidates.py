@@ -1,5 +1,6 @@
-"""What the nodes' refusals suggest to change. Nothing is tried here."""
+"""Propose changes based on why the nodes were filtered out. `search` tests them."""
 
+import json
 from collections.abc import Iterator, Mapping
 from difflib import get_close_matches
 from functools import partial
@@ -23,14 +24,14 @@ SPREADS: tuple[tuple[int, str, str, str, dict[str, Any]], ...] = (
     (
         32,
         "spread over nodes that it tolerates",
-        "its topology spread counted over the nodes that it tolerates",
+        "Leave nodes with untolerated taints out of the pod's topology spread",
         "nodeTaintsPolicy: Honor",
         {"node_taints_policy": "Honor"},
     ),
     (
         35,
         "spread preferred",
-        "its topology spread preferred, not required",
+        "Make the pod's topology spread a preference instead of a requirement",
         "whenUnsatisfiable: ScheduleAnyway",
         {"when_unsatisfiable": "ScheduleAnyway"},
     ),
@@ -58,14 +59,14 @@ def tolerations(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> It
     for taint in dict.fromkeys(group.taint for group in groups if group.taint):
         operator = "Equal" if taint.value else "Exists"
         added = Toleration(taint.key, operator, taint.value, taint.effect)
-        value = f"value: {taint.value!r}, " if taint.value else ""
-        how = f"tolerations: [{{key: {taint.key!r}, operator: {operator}, {value}effect: {taint.effect}}}]"
+        fields = {"key": taint.key, "operator": operator, "value": taint.value, "effect": taint.effect}
+        entry = json.dumps({name: value for name, value in fields.items() if value})
         trouble = taint.key.startswith("node.kubernetes.io/")  # the node is in trouble: rather mend that
         yield Move(
             60 if trouble else 10,
             "toleration",
-            f"a toleration of the taint {taint_of(taint)}",
-            how.replace("'", '"'),
+            f"Tolerate the taint {taint_of(taint)}",
+            f"Add this to the pod's spec.tolerations: {entry}",
             pod_changed(partial(tolerating, added=added)),
         )
 
@@ -87,7 +88,7 @@ def taints_gone(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> It
         yield Move(
             27,
             "taint gone",
-            f"the taint {taint_of(taint)} taken off node {name}",
+            f"Remove the taint {taint_of(taint)} from node {name}",
             f"kubectl taint node {name} {taint_of(taint)}-",
             node_changed(name, partial(without_taint, taint=taint)),
         )
@@ -104,8 +105,9 @@ def may_preempt(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> It
         yield Move(
             12,
             "preemption policy",
-            "preemptionPolicy PreemptLowerPriority",
-            "a new pod, with a PriorityClass whose preemptionPolicy is PreemptLowerPriority",
+            "Allow the pod to preempt lower-priority pods",
+            "Recreate the pod with a PriorityClass that has the same value and `preemptionPolicy: "
+            "PreemptLowerPriority`.",
             pod_changed(lambda pod: replace(pod, preemption_policy="PreemptLowerPriority")),
             anew=True,
         )
@@ -119,8 +121,8 @@ def other_claims(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> I
             yield Move(
                 15,
                 "claim name",
-                f"claimName: {other} in place of {name}, which is not there",
-                f"a new pod with claimName: {other}",
+                f"Use the claim {other} instead of {name}, which isn't in the dump",
+                f"Recreate the pod with `claimName: {json.dumps(other)}`.",
                 pod_changed(partial(with_claim, name=name, other=other)),
                 anew=True,
             )
@@ -134,7 +136,7 @@ def uncordoned(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Ite
                 yield Move(
                     11,
                     "uncordon",
-                    f"node {name} uncordoned",
+                    f"Uncordon node {name}",
                     f"kubectl uncordon {name}",
                     node_changed(name, opened),
                 )
@@ -156,9 +158,8 @@ def smaller_requests(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) 
             continue
         if smaller(pod, most) is None:
             continue
-        what = ", ".join(
-            f"{lack.resource_name} {amount(lack.resource_name, most[lack.resource_name])} instead of "
-            f"{amount(lack.resource_name, lack.requested)}"
+        what = " and ".join(
+            f"{lack.resource_name} to {amount(lack.resource_name, most[lack.resource_name])}"
             for lack in group.sums
         )
         if what not in seen:
@@ -166,8 +167,8 @@ def smaller_requests(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) 
             yield Move(
                 30,
                 "smaller request",
-                f"a smaller request: {what}",
-                "a new pod: requests cannot be lowered in one that is there",
+                f"Lower the pod's total request for {what}",
+                "Edit the manifest and recreate the pod. For devices and huge pages, set the limit to the same amount.",
                 pod_changed(partial(lowered_to, most=most)),
                 anew=True,
             )
@@ -193,8 +194,8 @@ def other_names(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> It
             yield Move(
                 15,
                 "resource name",
-                f"{other} in place of {name}, which no node has",
-                f"a new pod that asks for {other}",
+                f"Request {other} instead of {name}, which no node has",
+                f"Recreate the pod with {other} in both its requests and its limits.",
                 pod_changed(partial(renamed, name=name, other=other)),
                 anew=True,
             )
@@ -212,9 +213,8 @@ def healthy_again(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> 
             yield Move(
                 40,
                 "devices healthy again",
-                f"the {count} unhealthy {name} of node {node.name} healthy again (capacity {all_of}, allocatable "
-                f"{node.allocatable[name]})",
-                f"look at what the device plugin on {node.name} reports, and at the device itself",
+                f"Repair the unhealthy {name} devices on node {node.name} ({count} of {all_of})",
+                f"Check the device plugin's logs on {node.name}, and then the hardware.",
                 node_changed(node.name, partial(all_healthy, resource=name)),
             )
 
@@ -233,7 +233,7 @@ def softer(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterato
                 cost,
                 kind,
                 what,
-                f"a new pod with {how}",
+                f"Recreate the pod with `{how}` in its topologySpreadConstraints.",
                 pod_changed(partial(spread_otherwise, changes=changes)),
                 anew=True,
             )
@@ -244,8 +244,9 @@ def softer(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterato
             yield Move(
                 35,
                 f"pod {what} preferred",
-                f"its pod {what} preferred, not required",
-                "a new pod with preferredDuringSchedulingIgnoredDuringExecution in place of required...",
+                f"Make the pod {what} a preference instead of a requirement",
+                "Recreate the pod with each term under "
+                "preferredDuringSchedulingIgnoredDuringExecution, as `{weight: 100, podAffinityTerm: TERM}`.",
                 pod_changed(partial(without_rule, part=part)),
                 anew=True,
             )

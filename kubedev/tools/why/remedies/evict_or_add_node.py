@@ -1,4 +1,4 @@
-"""The moves that cost most: pods that go, and nodes that come."""
+"""The most disruptive changes: removing other pods, and adding a node."""
 
 from collections.abc import Iterator
 
@@ -52,12 +52,11 @@ def pods_gone(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iter
         gone = tuple((ASSIGNED_POD_DELETE, victim, None) for victim in found.victims)
         return world.with_cache(cache), pod, gone
 
-    count = f"{len(found.victims)} pods" if len(found.victims) > 1 else "1 pod"
     yield Move(
         50,
         "pods gone",
-        f"{count} gone from node {found.node_name}: {names}",
-        "they end, or are moved elsewhere",
+        f"Free up node {found.node_name} by removing {names}",
+        "Wait for the workload to finish, scale it down, or move it to another node.",
         change,
     )
 
@@ -88,7 +87,13 @@ def one_node_more(world: SchedulerView) -> Iterator[Move]:
                 cache = cache.add_pod(daemon)
             return world.with_cache(cache), pod, ((NODE_ADD, None, new),)
 
-        yield Move(70, "node more", f"one node more like {node.name}", "add a node", change)
+        yield Move(
+            70,
+            "node more",
+            f"Add another node like {node.name}",
+            "Give it the same resources, labels and taints.",
+            change,
+        )
 
 
 def kind_of(info: NodeInfo) -> object:

@@ -116,13 +116,19 @@ def remedies_of(
 
 def gates_open(world: SchedulerView, pod: Pod) -> tuple[Remedy, ...]:
     """What it takes beside the gates' end."""
-    what = f"the scheduling gates ({', '.join(pod.scheduling_gates)}) taken away"
+    what = f"Remove the pod's scheduling gates ({', '.join(pod.scheduling_gates)})"
     change = pod_changed(lambda pod: replace(pod, scheduling_gates=()))
-    gate = Move(0, "gates", what, "whoever set them takes them away", change)
+    gate = Move(
+        0,
+        "gates",
+        what,
+        "The controller that added a gate normally removes it, so check what that controller is waiting for.",
+        change,
+    )
     after = Attempt((), world, pod, preempting=True).and_then(gate)
     if after.node:
         victims = after.preemption.victims if after.preemption else ()
-        return (Remedy((gate,), after.node, True, "its gates are gone", victims),)
+        return (Remedy((gate,), after.node, True, "Removing the last gate queues the pod.", victims),)
     more = remedies_of(world, after.pod, after.decision, after.groups)
     return tuple(replace(one, moves=(gate, *one.moves)) for one in more)
 
@@ -181,7 +187,7 @@ def remedy(start: Attempt, decision: Decision, attempt: Attempt) -> Remedy:
     """A remedy with what the queue would say to it."""
     victims = attempt.preemption.victims if attempt.preemption else ()
     if any(move.anew for move in attempt.moves):
-        return Remedy(attempt.moves, attempt.node, True, "a new pod is tried at once", victims)
+        return Remedy(attempt.moves, attempt.node, True, "A new pod is queued immediately.", victims)
     woken, why = wakes(start.world.framework(start.pod), decision, start.pod, attempt.happened)
     return Remedy(attempt.moves, attempt.node, woken, why, victims)
 

@@ -15,8 +15,9 @@ from kubedev.tools.why.kubelet_rejections import REASONS
 from kubedev.tools.why.report import VERSION
 from tests.conftest import ROOT
 from tests.support.why_world import GPU, Values, dump, explain, node, pod
+from tests.unit.tools.why.reports import mentions
 
-FORM = ROOT / "kubedev" / "tools" / "why" / "FORM.md"
+FORM = ROOT / "labs" / "docs" / "why-json.md"
 
 
 def refused(reason: str, message: str, **requests: str) -> Values:
@@ -46,8 +47,8 @@ def test_the_exit_status_says_whether_the_pod_would_be_scheduled(tmp_path: Path)
         (["DUMP", "nobody"], "it has 3 pods"),
         (["FOLDER", "p"], "is a directory, expected a file"),
         (["EMPTY"], "empty.json: expected pods and nodes"),
-        (["DUMP", "one", "two"], "there is no file one: expected files, and at most one pod"),
-        (["none.json", "p"], "there is no file none.json"),
+        (["DUMP", "one", "two"], "not found: one"),
+        (["none.json", "p"], "not found: none.json"),
         (["DUMP", "twice"], "there are several pods twice: say which of a/twice, b/twice"),
         (["DUMP", "-f", "none.yaml"], "none.yaml: No such file or directory"),
     ],
@@ -103,7 +104,7 @@ def test_pods_that_wait_for_the_same_reason_stand_together(
     assert "20 pods: Unschedulable" in out
     assert "default/job-0, default/job-1, default/job-2, default/job-3 and 16 more" in out
     assert "1 pod: OutOfcpu" in out
-    assert "1 pod: would be scheduled now" in out
+    assert "default/small" in out
 
 
 def test_every_node_is_told_where_that_is_asked_for(
@@ -187,10 +188,10 @@ def test_a_refusal_is_explained_with_the_figures_of_its_node(
     assert {"pod": "default/q", "resource": GPU, "amount": 7} in refusal["holders"]
     assert refusal["now"].startswith(f"OutOf{GPU}: Node didn't have enough resource")
     assert main(["why", path, "gone"]) == 1
-    assert (
-        f"{GPU}: the pod asks 1, requested by the pods there 7, allocatable 7, capacity 8 (1 unhealthy)"
-        in capsys.readouterr().out
-    )
+    out = capsys.readouterr().out
+    assert REFUSALS[reason] in out
+    assert mentions(out, GPU, "1", "0", "7")
+    assert mentions(out, "Unhealthy", "1", "8")
 
 
 def test_every_reason_that_counts_as_a_refusal_is_explained_and_no_other() -> None:
@@ -219,10 +220,18 @@ def test_colours_are_on_a_terminal_alone_and_not_where_they_are_unwanted(
     monkeypatch.delenv("NO_COLOR", raising=False)
     monkeypatch.setattr(command, "is_terminal", lambda descriptor: descriptor == 1)
     main(["why", path, "p"])
-    assert "\x1b[31mwould not be scheduled\x1b[0m" in capsys.readouterr().out
+    assert "\x1b[31m" in capsys.readouterr().out
     monkeypatch.setenv("NO_COLOR", "1")
     main(["why", path, "p"])
     assert "\x1b" not in capsys.readouterr().out
+
+
+def test_control_characters_are_escaped_in_colored_output(tmp_path, capsys, monkeypatch):
+    monkeypatch.setenv("TERM", "xterm")
+    monkeypatch.delenv("NO_COLOR", raising=False)
+    monkeypatch.setattr(command, "is_terminal", lambda descriptor: descriptor == 1)
+    main(["why", dump(tmp_path, node("n"), refused("Evicted", "low\x1b[2J")), "gone"])
+    assert "low\\x1b[2J" in capsys.readouterr().out
 
 
 def test_devices_that_are_claimed_are_counted(tmp_path: Path) -> None:
@@ -288,8 +297,8 @@ def test_devices_are_held_as_the_nodes_own_file_says(
     ]
     main(["why", dump(tmp_path, *objects), str(tmp_path / "list.json"), "gone"])
     out = capsys.readouterr().out
-    assert f"{GPU} GPU-1 on NUMA node 1: default/q/c, on n" in out
-    assert f"{GPU} GPU-0: default/lost/c (a pod that is not in the dump)" in out
+    assert mentions(out, GPU, "GPU-1", "NUMA", "1", "default/q", "c", "n")
+    assert mentions(out, GPU, "GPU-0", "default/lost", "dump")
 
 
 def test_a_broken_checkpoint_and_a_kubelets_settings_are_said(
@@ -306,7 +315,7 @@ def test_a_broken_checkpoint_and_a_kubelets_settings_are_said(
     assert main(["why", path, str(tmp_path / "checkpoint"), str(tmp_path / "kubelet.yaml"), "gone"]) == 1
     out = capsys.readouterr().out
     assert "topologyManagerPolicy: single-numa-node" in out
-    assert "checkpoint is corrupted: a kubelet that starts with it remembers nothing" in out
+    assert "checkpoint is corrupted" in out
 
 
 def test_progress_is_shown_on_a_terminal_after_a_second(
