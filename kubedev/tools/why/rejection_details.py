@@ -34,6 +34,8 @@ def details_of(world: SchedulerView, pod: Pod, info: NodeInfo, status: Status) -
         lacking = missing_labels(pod, info.node)
         if lacking:
             yield f"Node {info.name} isn't labeled {', '.join(f'{key}={value}' for key, value in lacking.items())}."
+        if actual := [f"{key}={info.node.labels[key]}" for key in lacking if key in info.node.labels]:
+            yield f"Node {info.name} has {', '.join(actual)} instead."
     if status.plugin == "NodePorts":
         for port in host_ports(pod):
             taking = [key_of(one.pod) for one in info.pods if ports_conflict(host_ports(one.pod), (port,))]

@@ -17,11 +17,12 @@ from kubedev.tools.dump.missing_kinds import missing_kinds
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.dump.select_pods import Asked
 from kubedev.tools.why.amounts import amounts, sum_that_does_not_work_out
+from kubedev.tools.why.findings import Finding, stuck_on_node, why_unschedulable
 from kubedev.tools.why.kubelet_rejections import Refusal, refusal_of
 from kubedev.tools.why.rejection_groups import Group, Holder, groups_of, lacks_of, statuses_of
 from kubedev.tools.why.remedies.search import Remedy, preemption_of, remedies_of
 from kubedev.tools.why.requeue_events import events_waited_for
-from kubedev.tools.why.wording import port_of
+from kubedev.tools.why.wording import abbreviate, port_of
 
 __all__ = ["VERSION", "answer", "explained", "victims_of"]
 
@@ -46,7 +47,12 @@ def answer(
         "version": VERSION,
         "kubernetes": KUBERNETES_VERSION,
         "cluster": dump.version,
-        "notes": [*dump.notes, *notes(dump, world, asked), *together(pods)],
+        "notes": [
+            *dump.notes,
+            *notes(dump, world, asked),
+            *together(pods),
+            *(not_started(dump) if brief else ()),
+        ],
         "missing": list(missing_kinds(dump, [one.pod for one in asked], pods)),
         "devices": devices(dump),
         "pods": pods,
@@ -71,6 +77,13 @@ def notes(dump: Dump, world: SchedulerView, asked: Iterable[Asked]) -> Iterable[
         )
 
 
+def not_started(dump: Dump) -> Iterable[str]:
+    """Point out Pending pods that the list omits because they already have a node."""
+    names = [key for key, pod in dump.pods.items() if pod.node_name and pod.phase == "Pending"]
+    if names:
+        yield f"These pods have a node but haven't started: {abbreviate(names, 4)}. Name one to see why."
+
+
 def together(pods: Iterable[Values]) -> Iterable[str]:
     """That several pods which fit one by one may not fit together."""
     if sum(1 + len(pod["same"]) for pod in pods if pod["scheduled"] and pod["state"] == "pending") > 1:
@@ -90,12 +103,16 @@ def explained(dump: Dump, world: SchedulerView, asked: Asked, every_node: bool, 
         "state": "pending",
         "node": "",
         "message": "",
+        "controller": next((f"{one.kind}/{one.name}" for one in pod.owner_references if one.controller), ""),
+        "findings": [],
     }
     if is_refused(pod.phase, pod.reason):
         refusal = refusal_of(dump, world, pod)
         return found | {"state": "refused", "node": pod.node_name, "refusal": of_refusal(refusal)}
     if pod.node_name or pod.phase in ("Succeeded", "Failed"):
         state = pod.phase.lower() if pod.phase in ("Succeeded", "Failed") else "bound"
+        if state == "bound":
+            found["findings"] = list(map(of_finding, stuck_on_node(dump, world, pod)))
         return found | {"state": state, "scheduled": True, "node": pod.node_name}
     entry = world.framework(pod).pre_enqueue(pod)
     if not entry.is_success:
@@ -147,6 +164,7 @@ def of_decision(world: SchedulerView, pod: Pod, decision: Decision, every_node: 
     waits = events_waited_for(world.framework(pod), decision)
     groups = groups_of(decision, world)
     return found | {
+        "findings": list(map(of_finding, why_unschedulable(world, decision, groups))),
         "groups": list(map(of_group, groups)),
         "remedies": list(map(of_remedy, remedies_of(world, pod, decision, groups))),
         "preemption": of_preemption(decision),
@@ -161,6 +179,10 @@ def condition(pod: Pod, message: str) -> Values | None:
     if found is None or found.status == "True" or found.message == message:
         return None
     return {"reason": found.reason, "message": found.message}
+
+
+def of_finding(finding: Finding) -> Values:
+    return {"kind": finding.kind, "lines": list(finding.lines)}
 
 
 def of_sum(lack: InsufficientResource) -> Values:

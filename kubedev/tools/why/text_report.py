@@ -68,7 +68,10 @@ class Lines:
         """Format the report for one pod, starting with the verdict."""
         more = f" (and {counted(len(pod['same']), 'identical pod')})" if pod["same"] else ""
         name, state = self.ink(pod["pod"], "bold") + more, pod["state"]
-        if state == "bound":
+        if state == "bound" and pod["findings"]:
+            yield f"{name} is scheduled on {pod['node']}, but {self.ink('it is waiting to run', 'bad')}."
+            yield from findings(pod)
+        elif state == "bound":
             yield f"{name} is already scheduled on {pod['node']}."
         elif state in ("succeeded", "failed"):
             where = f" on {pod['node']}" if pod["node"] else ""
@@ -97,6 +100,7 @@ class Lines:
         requests = [f"{key}: {amount(key, number)}" for key, number in pod["requests"].items()]
         requests += [f"host port {port}" for port in pod["host_ports"]]
         yield f"  The pod requests {', '.join(requests) or 'no resources'}."
+        yield from self.part("What's going on", findings(pod))
         if "remedies" in pod:
             reasons = [line for group in pod["groups"] for line in self.group(group)]
             yield from self.part("Why it doesn't fit", reasons)
@@ -144,6 +148,8 @@ class Lines:
             yield "  kubedev didn't find a safe change, or a combination of up to three, that makes the pod fit."
             return
         yield "  kubedev tested each option with its scheduler. The arrow shows the node that the pod would get."
+        if pod["controller"]:
+            yield f"  {pod['controller']} manages this pod, so make any pod changes in the workload's pod template."
         for number, one in enumerate(pod["remedies"], 1):
             moves = one["moves"]
             new = any(move["kind"] == "node more" for move in moves) and not self._explain
@@ -158,11 +164,13 @@ class Lines:
             if one["evicts"]:
                 yield f"       The scheduler would then evict {evicted(one, pod['priority'])}."
             if not one["wakes"] and one["why"]:
-                yield "       This change doesn't requeue the pod, so the next attempt can take up to five minutes."
+                yield "       The scheduler won't notice this right away, so the pod may wait about five more minutes."
 
     def preemption(self, found: Values, pod: Values) -> Iterator[str]:
         """Explain whether preemption would help."""
-        if found["not_eligible"]:
+        if found["not_eligible"] and any(one["kind"] == "preemption in progress" for one in pod["findings"]):
+            yield f"  It has already started, so the scheduler won't preempt again yet: {found['not_eligible']}"
+        elif found["not_eligible"]:
             yield f"  The pod isn't allowed to preempt other pods. The scheduler says: {found['not_eligible']}"
             for one in pod["remedies"]:
                 if one["evicts"] and [move["kind"] for move in one["moves"]] == ["preemption policy"]:
@@ -266,6 +274,10 @@ def escaped(value: Any) -> Any:
     if isinstance(value, list):
         return [escaped(inner) for inner in value]
     return escape_control_chars(value) if isinstance(value, str) else value
+
+
+def findings(pod: Values) -> list[str]:
+    return [f"  {line}" for finding in pod["findings"] for line in finding["lines"]]
 
 
 def device(one: Values) -> str:

@@ -10,6 +10,7 @@ from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why.missing_labels import missing_labels
 from kubedev.tools.why.rejection_groups import Group
 from kubedev.tools.why.remedies.change import Move, node_changed, pod_changed
+from kubedev.tools.why.remedies.safety import can_add_label, is_tied_to_node, kubectl
 
 __all__ = ["label_moves"]
 
@@ -19,31 +20,29 @@ NAMED = 3
 def label_moves(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
     """A label on a node, or a line less in the pod's nodeSelector."""
     names = [name for group in groups if group.plugin == "NodeAffinity" for name in group.nodes]
-    if not names:
+    if not names or is_tied_to_node(pod):  # a DaemonSet's pod belongs on one particular node
         return
-    lacking = {name: missing_labels(pod, info.node) for name in names if (info := world.node(name))}
+    lacking = {name: safe_labels(pod, info.node) for name in names if (info := world.node(name))}
     fewest = sorted((name for name in lacking if lacking[name]), key=lambda name: (len(lacking[name]), name))
     free = replace(pod, node_selector=None, affinity=without_required(pod))
     decision = world.decide(free, preempting=False)
     if lacking.get(decision.node_name):  # where it would go
         fewest = [decision.node_name, *(name for name in fewest if name != decision.node_name)]
     for name in fewest[:NAMED]:
-        info, added = world.node(name), lacking[name]
-        if info is None:
-            continue
-        written = " ".join(f"{key}={value}" for key, value in added.items())
+        added = lacking[name]
+        labels = [f"{key}={value}" for key, value in added.items()]
         yield Move(
             15 + 5 * len(added),
             "label",
-            f"Label node {name} with {written}",
-            f"kubectl label node {name} {written}{' --overwrite' if set(added) & set(info.node.labels) else ''}",
+            f"Label node {name} with {' '.join(labels)}, if it belongs in that group",
+            kubectl("label node", [name, *labels]),
             node_changed(name, partial(labelled, added=added)),
         )
     for key, value in (pod.node_selector or {}).items():
         yield Move(
             25,
             "selector",
-            f"Remove `{key}: {value}` from the pod's nodeSelector",
+            f"Remove `{key}: {value}` from the pod's nodeSelector, if it can run on other nodes",
             "Edit the manifest and recreate the pod, because an existing pod's nodeSelector can't be changed.",
             pod_changed(partial(unselected, key=key)),
             anew=True,
@@ -58,6 +57,12 @@ def label_moves(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> It
             pod_changed(lambda pod: replace(pod, affinity=without_required(pod))),
             anew=True,
         )
+
+
+def safe_labels(pod: Pod, node: Node) -> Mapping[str, str]:
+    """Return the labels that the node lacks, or none if any of them is unsafe to add."""
+    labels = missing_labels(pod, node)
+    return labels if all(can_add_label(pod, node, key, value) for key, value in labels.items()) else {}
 
 
 def labelled(node: Node, added: Mapping[str, str]) -> dict[str, object]:

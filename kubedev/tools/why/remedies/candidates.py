@@ -1,12 +1,12 @@
 """Propose changes based on why the nodes were filtered out. `search` tests them."""
 
 import json
-from collections.abc import Iterator, Mapping
-from difflib import get_close_matches
+from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
 from typing import Any
 
 from kubedev.api.immutable import replace
+from kubedev.api.names import label_value_problems
 from kubedev.api.objects import Node, Pod
 from kubedev.api.selectors import Taint, Toleration
 from kubedev.tools.dump.scheduler_view import SchedulerView
@@ -15,7 +15,9 @@ from kubedev.tools.why.rejection_details import claims_in, names_like, with_clai
 from kubedev.tools.why.rejection_groups import Group, unhealthy
 from kubedev.tools.why.remedies.add_labels import label_moves
 from kubedev.tools.why.remedies.change import Move, node_changed, pod_changed
-from kubedev.tools.why.remedies.reduce_requests import renamed, smaller
+from kubedev.tools.why.remedies.other_resources import other_names
+from kubedev.tools.why.remedies.reduce_requests import own, smaller
+from kubedev.tools.why.remedies.safety import kubectl
 from kubedev.tools.why.wording import taint_of
 
 __all__ = ["moves_of"]
@@ -33,7 +35,7 @@ SPREADS: tuple[tuple[int, str, str, str, dict[str, Any]], ...] = (
         "spread preferred",
         "Make the pod's topology spread a preference instead of a requirement",
         "whenUnsatisfiable: ScheduleAnyway",
-        {"when_unsatisfiable": "ScheduleAnyway"},
+        {"when_unsatisfiable": "ScheduleAnyway", "min_domains": None},
     ),
 )
 """What can be said otherwise in a topology spread: cost, kind, words, how, and the fields."""
@@ -57,9 +59,10 @@ def moves_of(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Itera
 def tolerations(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
     """One toleration more, for each taint that keeps the pod away."""
     for taint in dict.fromkeys(group.taint for group in groups if group.taint):
-        operator = "Equal" if taint.value else "Exists"
-        added = Toleration(taint.key, operator, taint.value, taint.effect)
-        fields = {"key": taint.key, "operator": operator, "value": taint.value, "effect": taint.effect}
+        exact = "" if label_value_problems(taint.value) else taint.value
+        operator = "Equal" if exact else "Exists"
+        added = Toleration(taint.key, operator, exact, taint.effect)
+        fields = {"key": taint.key, "operator": operator, "value": exact, "effect": taint.effect}
         entry = json.dumps({name: value for name, value in fields.items() if value})
         trouble = taint.key.startswith("node.kubernetes.io/")  # the node is in trouble: rather mend that
         yield Move(
@@ -89,7 +92,7 @@ def taints_gone(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> It
             27,
             "taint gone",
             f"Remove the taint {taint_of(taint)} from node {name}",
-            f"kubectl taint node {name} {taint_of(taint)}-",
+            kubectl("taint node", [name, f"{taint_of(taint)}-"]),
             node_changed(name, partial(without_taint, taint=taint)),
         )
 
@@ -137,7 +140,7 @@ def uncordoned(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Ite
                     11,
                     "uncordon",
                     f"Uncordon node {name}",
-                    f"kubectl uncordon {name}",
+                    kubectl("uncordon", [name]),
                     node_changed(name, opened),
                 )
 
@@ -156,7 +159,7 @@ def smaller_requests(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) 
         most = {lack.resource_name: lack.free or lack.capacity for lack in group.sums}
         if any(lack.free <= 0 and lack.resource_name not in too_small for lack in group.sums):
             continue
-        if smaller(pod, most) is None:
+        if (lowered := smaller(pod, most)) is None:
             continue
         what = " and ".join(
             f"{lack.resource_name} to {amount(lack.resource_name, most[lack.resource_name])}"
@@ -168,37 +171,24 @@ def smaller_requests(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) 
                 30,
                 "smaller request",
                 f"Lower the pod's total request for {what}",
-                "Edit the manifest and recreate the pod. For devices and huge pages, set the limit to the same amount.",
+                f"Recreate the pod with {'; '.join(container_settings(lowered, most))}.",
                 pod_changed(partial(lowered_to, most=most)),
                 anew=True,
             )
 
 
+def container_settings(pod: Pod, names: Iterable[str]) -> Iterator[str]:
+    """Spell out each container's amounts. For devices and huge pages, the limit must equal the request."""
+    for name in names:
+        fields = "requests and limits" if "/" in name or name.startswith("hugepages-") else "requests"
+        for container in (*pod.init_containers, *pod.containers):
+            if number := own(container, name):
+                yield f"`{name}: {amount(name, number)}` in the {fields} of container {container.name}"
+
+
 def lowered_to(pod: Pod, most: Mapping[str, int]) -> Pod:
     """The pod with smaller requests, where it asks for more."""
     return smaller(pod, most) or pod
-
-
-def other_names(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
-    """A resource that no node has, by a name that looks like it and that some node has."""
-    asked = {cause.resource for group in groups for cause in group.causes if cause.kind == "absent"}
-    known = {name for info in world.nodes for name in info.allocatable.scalar_resources}
-    for name in sorted(asked - known):
-        last = name.partition("/")[2]
-        lasts = {other.partition("/")[2]: other for other in sorted(known) if "/" in other}
-        close = [
-            *get_close_matches(name, known, 2, 0.8),
-            *(lasts[one] for one in get_close_matches(last, lasts, 2, 0.7)),
-        ]
-        for other in dict.fromkeys(close):
-            yield Move(
-                15,
-                "resource name",
-                f"Request {other} instead of {name}, which no node has",
-                f"Recreate the pod with {other} in both its requests and its limits.",
-                pod_changed(partial(renamed, name=name, other=other)),
-                anew=True,
-            )
 
 
 def healthy_again(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
@@ -233,7 +223,7 @@ def softer(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterato
                 cost,
                 kind,
                 what,
-                f"Recreate the pod with `{how}` in its topologySpreadConstraints.",
+                f"Recreate the pod with `{how}` in its topologySpreadConstraints.{spread_caveats(pod, changes)}",
                 pod_changed(partial(spread_otherwise, changes=changes)),
                 anew=True,
             )
@@ -250,6 +240,18 @@ def softer(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterato
                 pod_changed(partial(without_rule, part=part)),
                 anew=True,
             )
+
+
+def spread_caveats(pod: Pod, changes: Mapping[str, Any]) -> str:
+    """Name the other edits that the API server requires along with ScheduleAnyway."""
+    if "when_unsatisfiable" not in changes:
+        return ""
+    constraints, text = pod.topology_spread_constraints, ""
+    if any(one.min_domains is not None for one in constraints):
+        text += " Also remove minDomains, which is only valid with DoNotSchedule."
+    if len({one.topology_key for one in constraints}) < len(constraints):
+        text += " Keep only one constraint for each topologyKey."
+    return text
 
 
 def spread_otherwise(pod: Pod, changes: Mapping[str, Any]) -> Pod:

@@ -1,18 +1,19 @@
 """What somebody could change so that a pod fits: a move makes another world, and another pod."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Node, Pod
 from kubedev.scheduler.queue.cluster_events import (
+    ASSIGNED_POD_DELETE,
     node_scheduling_properties_change,
     pod_scheduling_properties_change,
 )
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why.requeue_events import Happening
 
-__all__ = ["Change", "Changed", "Move", "node_changed", "pod_changed"]
+__all__ = ["Change", "Changed", "Move", "fits_without", "node_changed", "pod_changed", "pods_removed"]
 
 Changed = tuple[SchedulerView, Pod, tuple[Happening, ...]]
 Change = Callable[[SchedulerView, Pod], Changed]
@@ -55,3 +56,21 @@ def node_changed(name: str, edit: Callable[[Node], Mapping[str, object]]) -> Cha
         return world.with_cache(world.state.cache.update_node(info.node, new)), pod, events
 
     return change
+
+
+def pods_removed(pods: Sequence[Pod]) -> Change:
+    """Return a change that removes these pods from their nodes."""
+
+    def change(world: SchedulerView, pod: Pod) -> Changed:
+        cache = world.state.cache
+        for other in pods:
+            cache = cache.remove_pod(other)
+        return world.with_cache(cache), pod, tuple((ASSIGNED_POD_DELETE, other, None) for other in pods)
+
+    return change
+
+
+def fits_without(world: SchedulerView, pod: Pod, others: Sequence[Pod]) -> bool:
+    """Return whether the pod could be scheduled if these other pods were gone."""
+    after, _, _ = pods_removed(others)(world, pod)
+    return bool(after.decide(pod, preempting=False).node_name)

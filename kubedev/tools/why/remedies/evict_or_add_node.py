@@ -1,22 +1,24 @@
 """The most disruptive changes: removing other pods, and adding a node."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
 from kubedev.api.requests import Resource
 from kubedev.api.selectors import Taint
 from kubedev.core.node_info import NodeInfo
+from kubedev.scheduler.cache.cache import Cache
 from kubedev.scheduler.cycle import Outcome
 from kubedev.scheduler.diagnosis import NodeToStatus
 from kubedev.scheduler.plugins.topology.spread_constraints import HOSTNAME
 from kubedev.scheduler.preemption.post_filter import FailedCycle
 from kubedev.scheduler.preemption.preemption import DefaultPreemption, Preemption
-from kubedev.scheduler.queue.cluster_events import ASSIGNED_POD_DELETE, NODE_ADD
+from kubedev.scheduler.queue.cluster_events import NODE_ADD
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why.rejection_groups import Group
-from kubedev.tools.why.remedies.change import Changed, Move
+from kubedev.tools.why.remedies.change import Changed, Move, pods_removed
+from kubedev.tools.why.remedies.safety import is_tied_to_node
 
 __all__ = ["one_node_more", "pods_gone"]
 
@@ -27,38 +29,36 @@ NEW_NODE = "one-more-node"
 
 
 def pods_gone(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
-    """The fewest, least important pods without which the pod fits: those that it would preempt, were it above all.
+    """Propose removing the fewest, least important pods, but never a DaemonSet's pod or a static pod."""
+    victims = victims_for(world, pod, groups)
+    if any(map(is_tied_to_node, victims)):
+        pods = (one.pod for info in world.nodes for one in info.pods)
+        protected = [replace(one, priority=HIGHEST) if is_tied_to_node(one) else one for one in pods]
+        cache = Cache.of([info.node for info in world.nodes], protected)
+        victims = victims_for(world.with_cache(cache), pod, groups)
+    if victims:
+        yield Move(
+            50,
+            "pods gone",
+            f"Free up node {victims[0].node_name} by removing {', '.join(map(key_of, victims))}",
+            "Wait for the workload to finish, scale it down, or move it to another node.",
+            pods_removed(victims),
+        )
 
-    Tried are nodes where pods are what is in the way, until it helps on a hundred.
-    """
+
+def victims_for(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Sequence[Pod]:
+    """Return the pods that this pod would preempt if it had the highest possible priority."""
     above_all = replace(pod, priority=HIGHEST, preemption_policy=None, nominated_node_name="")
     decision = world.decide(above_all, preempting=False)
     if decision.found is None or decision.outcome is not Outcome.UNSCHEDULABLE:
-        return
+        return ()
     crowded = {name for group in groups if not group.causes or only_in_use(group) for name in group.nodes}
     explicit = decision.found.statuses.explicit
     statuses = NodeToStatus({name: status for name, status in explicit.items() if name in crowded})
     state = decision.found.pre_filtered.state
     cycle = FailedCycle(world.framework(pod), above_all, world.snapshot, state, statuses)
     found = DefaultPreemption(0, CANDIDATES).post_filter(cycle).why
-    if not isinstance(found, Preemption) or not found.victims:
-        return
-    names = ", ".join(map(key_of, found.victims))
-
-    def change(world: SchedulerView, pod: Pod) -> Changed:
-        cache = world.state.cache
-        for victim in found.victims:
-            cache = cache.remove_pod(victim)
-        gone = tuple((ASSIGNED_POD_DELETE, victim, None) for victim in found.victims)
-        return world.with_cache(cache), pod, gone
-
-    yield Move(
-        50,
-        "pods gone",
-        f"Free up node {found.node_name} by removing {names}",
-        "Wait for the workload to finish, scale it down, or move it to another node.",
-        change,
-    )
+    return found.victims if isinstance(found, Preemption) else ()
 
 
 def only_in_use(group: Group) -> bool:

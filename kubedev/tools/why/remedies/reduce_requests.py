@@ -8,7 +8,7 @@ from kubedev.api.objects import Container, Pod
 from kubedev.api.requests import Resource, compute_pod_resource_request
 from kubedev.tools.why.amounts import quantity
 
-__all__ = ["renamed", "smaller"]
+__all__ = ["own", "renamed", "smaller", "without"]
 
 
 def smaller(pod: Pod, most: Mapping[str, int]) -> Pod | None:
@@ -32,6 +32,18 @@ def renamed(pod: Pod, name: str, other: str) -> Pod:
             replace(
                 one, requests={other if key == name else key: value for key, value in one.requests.items()}
             )
+            for one in those
+        )
+
+    return replace(pod, containers=changed(pod.containers), init_containers=changed(pod.init_containers))
+
+
+def without(pod: Pod, name: str) -> Pod:
+    """Return the pod without any request for this resource."""
+
+    def changed(those: tuple[Container, ...]) -> tuple[Container, ...]:
+        return tuple(
+            replace(one, requests={key: value for key, value in one.requests.items() if key != name})
             for one in those
         )
 

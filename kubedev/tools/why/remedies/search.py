@@ -12,8 +12,10 @@ from kubedev.scheduler.preemption.preemption import Preemption
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why.rejection_groups import Group, groups_of
 from kubedev.tools.why.remedies.candidates import moves_of
-from kubedev.tools.why.remedies.change import Move, pod_changed
+from kubedev.tools.why.remedies.change import Move, pod_changed, pods_removed
 from kubedev.tools.why.remedies.evict_or_add_node import one_node_more, pods_gone
+from kubedev.tools.why.remedies.rolling_update import replace_old_pod_first
+from kubedev.tools.why.remedies.safety import is_tied_to_node
 from kubedev.tools.why.requeue_events import Happening, wakes
 
 __all__ = ["Remedy", "preemption_of", "remedies_of"]
@@ -58,9 +60,9 @@ class Attempt:
 
     @property
     def preemption(self) -> Preemption | None:
-        """The preemption that gives the pod a node; None where none does."""
+        """The preemption that gets the pod a node, unless it would evict a DaemonSet's pod or a static pod."""
         found = None if self.scheduled else preemption_of(self.decision)
-        return found if found is not None and found.node_name else None
+        return found if found and found.node_name and not any(map(is_tied_to_node, found.victims)) else None
 
     @property
     def node(self) -> str:
@@ -153,6 +155,7 @@ def tried(
         cheap = sorted(moves_of(attempt.world, attempt.pod, groups), key=lambda move: move.cost)[:TRIES]
         dear = [*pods_gone(attempt.world, attempt.pod, groups)]
         if not attempt.moves:
+            cheap += replace_old_pod_first(attempt.world, attempt.pod)
             dear += one_node_more(attempt.world)
         for move in (*cheap, *dear):
             made = frozenset((*attempt.moves, move))
@@ -186,6 +189,13 @@ def fewest(start: Attempt, attempt: Attempt) -> Attempt:
 def remedy(start: Attempt, decision: Decision, attempt: Attempt) -> Remedy:
     """A remedy with what the queue would say to it."""
     victims = attempt.preemption.victims if attempt.preemption else ()
+    if victims:  # after preempting, the pod goes back to the queue and has to be requeued again
+        _, _, deletions = pods_removed(victims)(attempt.world, attempt.pod)
+        woken, why = wakes(attempt.world.framework(attempt.pod), attempt.decision, attempt.pod, deletions)
+        if not woken:
+            return Remedy(
+                attempt.moves, attempt.node, False, why or "The evictions don't requeue the pod.", victims
+            )
     if any(move.anew for move in attempt.moves):
         return Remedy(attempt.moves, attempt.node, True, "A new pod is queued immediately.", victims)
     woken, why = wakes(start.world.framework(start.pod), decision, start.pod, attempt.happened)

@@ -278,17 +278,17 @@ def test_a_skew_is_told_with_its_numbers(tmp_path: Path) -> None:
 def test_who_keeps_a_pod_away_is_named_and_labels_that_are_missing_too(tmp_path: Path) -> None:
     term = {"labelSelector": {"matchLabels": {"app": "kafka"}}, "topologyKey": "kubernetes.io/hostname"}
     apart = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
-    asks = {"affinity": apart, "nodeSelector": {"disk": "nvme"}}
+    asks = {"affinity": apart, "nodeSelector": {"pool": "kafka"}}
     nodes = [node("k1"), node("k2")]
-    nodes[0]["metadata"]["labels"]["disk"] = "nvme"
+    nodes[0]["metadata"]["labels"]["pool"] = "kafka"
     brokers = [pod("kafka-0", on="k1", spec=asks), pod("kafka-1", spec=asks)]
     for one in brokers:
         one["metadata"]["labels"] = {"app": "kafka"}
     told = explain(dump(tmp_path, *nodes, *brokers))
     assert mentions(details(told), "kubernetes.io/hostname=k1", "default/kafka-0")
-    assert mentions(details(told), "k2", "disk=nvme")
+    assert mentions(details(told), "k2", "pool=kafka")
     first = told["remedies"][0]
-    assert first["moves"][0]["how"] == "kubectl label node k2 disk=nvme"
+    assert first["moves"][0]["how"] == "kubectl label node k2 pool=kafka"
     assert first["wakes"]
     assert fix(told, "pods gone", "default/kafka-0")["node"] == "k1"
 
@@ -324,6 +324,6 @@ def test_a_request_that_two_changes_together_make_fit(tmp_path: Path) -> None:
 
 def test_three_changes_are_tried_together_where_two_do_not_do(tmp_path: Path) -> None:
     team = {"key": "team", "value": "ml", "effect": "NoSchedule"}
-    asks = pod("p", gpu="3", spec={"nodeSelector": {"pool": "gpu"}})
+    asks = pod("p", gpu="3", spec={"nodeSelector": {"pool": "batch"}})
     told = explain(dump(tmp_path, node("a", {"taints": [team]}, gpu="4"), pod("x", on="a", gpu="4"), asks))
     assert set(kinds(told)[0]) == {"toleration", "label", "pods gone"}

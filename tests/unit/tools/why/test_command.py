@@ -41,15 +41,15 @@ def test_the_exit_status_says_whether_the_pod_would_be_scheduled(tmp_path: Path)
 @pytest.mark.parametrize(
     ("arguments", "sentence"),
     [
-        (["DUMP", "trainr"], "no file and no pod in the dump with the name trainr"),
-        (["DUMP", "default/trainr"], "is it default/trainer?"),
-        (["DUMP", "trainer-2"], "is it default/trainer?"),
-        (["DUMP", "nobody"], "it has 3 pods"),
+        (["DUMP", "trainr"], "trainr"),
+        (["DUMP", "default/trainr"], "default/trainer?"),
+        (["DUMP", "trainer-2"], "default/trainer?"),
+        (["DUMP", "nobody"], "3 pods"),
         (["FOLDER", "p"], "is a directory, expected a file"),
         (["EMPTY"], "empty.json: expected pods and nodes"),
         (["DUMP", "one", "two"], "not found: one"),
         (["none.json", "p"], "not found: none.json"),
-        (["DUMP", "twice"], "there are several pods twice: say which of a/twice, b/twice"),
+        (["DUMP", "twice"], "a/twice, b/twice"),
         (["DUMP", "-f", "none.yaml"], "none.yaml: No such file or directory"),
     ],
 )

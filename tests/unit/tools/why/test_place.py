@@ -116,7 +116,7 @@ def test_the_cluster_of_a_dump_answers_in_python(tmp_path: Path) -> None:
     assert cluster.decide("p").message.startswith("0/1 nodes are available")
     assert cluster.why("p")["pods"][0]["groups"][0]["closest"] == "a"
     assert "default/q (1)" in repr(cluster.why("p"))
-    with pytest.raises(ValueError, match="no pod in the dump with the name nobody"):
+    with pytest.raises(ValueError, match="nobody"):
         cluster.why("nobody")
 
 

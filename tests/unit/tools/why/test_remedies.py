@@ -43,7 +43,7 @@ def test_a_change_after_which_preemption_helps_is_cheaper_than_three_changes(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     team = {"key": "team", "value": "ml", "effect": "NoSchedule"}
-    asks = pod("p", spec={"priority": 10, "nodeSelector": {"pool": "gpu"}}, gpu="3")
+    asks = pod("p", spec={"priority": 10, "nodeSelector": {"pool": "batch"}}, gpu="3")
     nodes = [node("a", {"taints": [team]}, gpu="4"), node("b", capacity={GPU: "4"}, gpu="2")]
     users = [pod("low", "b", {"priority": -5}, gpu="2"), pod("x", "a", {"priority": 100}, gpu="4")]
     path = dump(tmp_path, *nodes, *users, asks)
@@ -77,9 +77,9 @@ def test_a_change_that_is_not_needed_is_dropped(tmp_path: Path) -> None:
 
 
 def test_a_node_is_uncordoned_before_another_is_given_a_label(tmp_path: Path) -> None:
-    asks = pod("p", spec={"nodeSelector": {"disk": "nvme"}})
+    asks = pod("p", spec={"nodeSelector": {"pool": "batch"}})
     cordoned = node("b", {"unschedulable": True})
-    cordoned["metadata"]["labels"]["disk"] = "nvme"
+    cordoned["metadata"]["labels"]["pool"] = "batch"
     told = explain(dump(tmp_path, node("a"), cordoned, asks))
     assert [what for what, _ in offered(told)][:2] == ["uncordon", "label"]
 

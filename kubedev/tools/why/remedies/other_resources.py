@@ -1,0 +1,75 @@
+"""Suggest a different resource name: a spelling fix, or another way to get the same kind of GPU."""
+
+import re
+from collections.abc import Iterator
+from difflib import SequenceMatcher
+from functools import partial
+
+from kubedev.api.objects import Pod
+from kubedev.api.requests import compute_pod_resource_request
+from kubedev.tools.dump.scheduler_view import SchedulerView
+from kubedev.tools.why.rejection_groups import Group
+from kubedev.tools.why.remedies.change import Move, pod_changed
+from kubedev.tools.why.remedies.reduce_requests import renamed, without
+
+__all__ = ["describe_sibling", "free_siblings", "other_names"]
+
+SHARED, MIG = ".shared", "mig-"
+HOW = "Recreate the pod with {} in both its requests and its limits."
+
+
+def other_names(world: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
+    """Propose requesting another resource, but never one that the pod already requests."""
+    requests = compute_pod_resource_request(pod).scalar_resources
+    short = {cause.resource for group in groups for cause in group.causes} & set(requests)
+    known = {name for info in world.nodes for name in info.allocatable.scalar_resources} if short else set()
+    for name in sorted(short):
+        for other in sorted(known - set(requests)) if name not in known else ():
+            if is_misspelling(name, other):
+                what = f"Request {other} instead of {name}, which no node has"
+                change = pod_changed(partial(renamed, name=name, other=other))
+                yield Move(15, "resource name", what, HOW.format(other), change, anew=True)
+        if name not in known:
+            what = f"Remove the request for {name}, which no node has, if the workload can run without it"
+            how = "Otherwise, install the device plugin or scheduler that provides this resource."
+            yield Move(75, "request removed", what, how, pod_changed(partial(without, name=name)), anew=True)
+        # Several slices can be parts of one GPU, so they don't replace several devices.
+        for other in free_siblings(world, name) if requests[name] == 1 else ():
+            if other not in requests:
+                what = f"Request {other} instead of {name}, if {describe_sibling(other)} suits the workload"
+                change = pod_changed(partial(renamed, name=name, other=other))
+                yield Move(29, "sibling resource", what, HOW.format(other), change, anew=True)
+
+
+def is_misspelling(name: str, other: str) -> bool:
+    """Return whether two names differ only by a typo or by the ending of the vendor's domain."""
+    if re.findall(r"\d+", name) != re.findall(r"\d+", other):
+        return False
+    matching = sum(block.size for block in SequenceMatcher(None, name, other).get_matching_blocks())
+    without_suffix = {re.sub(r"\.\w+/", "/", one.lower()) for one in (name, other)}
+    return len(name) + len(other) - 2 * matching <= 2 or len(without_suffix) == 1
+
+
+def family_of(name: str) -> str:
+    """Return the whole-device resource that a MIG or time-sliced resource comes from."""
+    domain, slash, kind = name.removesuffix(SHARED).partition("/")
+    return f"{domain}{slash}{'gpu' if kind.startswith(MIG) else kind}"
+
+
+def free_siblings(world: SchedulerView, name: str) -> dict[str, dict[str, int]]:
+    """Return how much of each related resource is free, by resource and then by node."""
+    known = {other for info in world.nodes for other in info.allocatable.scalar_resources}
+    found: dict[str, dict[str, int]] = {}
+    for other in sorted(one for one in known - {name} if family_of(one) == family_of(name)):
+        for info in world.nodes:
+            if (free := info.allocatable.get(other) - info.requested.get(other)) > 0:
+                found.setdefault(other, {})[info.name] = free
+    return found
+
+
+def describe_sibling(name: str) -> str:
+    """Say what one unit of the resource is."""
+    unit = "MIG partition of a GPU" if f"/{MIG}" in name else "device"
+    if name.endswith(SHARED):
+        return f"a time-sliced share of a {unit}"
+    return "a whole device" if unit == "device" else f"a {unit}"

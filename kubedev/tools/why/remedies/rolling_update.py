@@ -1,0 +1,85 @@
+"""Recognize a rolling update whose new pod needs the room that an old pod occupies."""
+
+import json
+from collections.abc import Iterator
+from itertools import islice
+
+from kubedev.api.field_reader import Fields
+from kubedev.api.objects import Pod
+from kubedev.scheduler.queue.queued_pod import key_of
+from kubedev.tools.dump.scheduler_view import SchedulerView
+from kubedev.tools.why.remedies.change import Move, fits_without, pods_removed
+from kubedev.tools.why.remedies.safety import kubectl
+
+__all__ = ["blocking_old_pod", "deployment_of", "replace_old_pod_first"]
+
+HASH = "pod-template-hash"
+MAX_TRIALS = 5
+STRATEGY = {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}
+
+
+def replica_set_of(pod: Pod) -> str:
+    """Return the name of the pod's ReplicaSet, or an empty string."""
+    return next((owner.name for owner in pod.owner_references if owner.kind == "ReplicaSet"), "")
+
+
+def metadata_of(world: SchedulerView, pod: Pod) -> Fields | None:
+    """Return the metadata of the pod's ReplicaSet, if it is in the dump."""
+    key = ("ReplicaSet", pod.namespace, replica_set_of(pod))
+    found = (one for one in world.state.listers.workloads if (one.kind, one.namespace, one.name) == key)
+    return next((Fields.of(one.manifest).child("metadata") for one in found), None)
+
+
+def deployment_of(world: SchedulerView, pod: Pod) -> str:
+    """Return the name of the pod's Deployment, or an empty string."""
+    if HASH not in pod.labels:
+        return ""
+    if (metadata := metadata_of(world, pod)) is not None:
+        owners = metadata.children("ownerReferences")
+        return next((one.text("name") for one in owners if one.text("kind") == "Deployment"), "")
+    name, suffix = replica_set_of(pod), f"-{pod.labels[HASH]}"  # a Deployment names its ReplicaSets this way
+    return name.removesuffix(suffix) if name.endswith(suffix) else ""
+
+
+def revision_of(world: SchedulerView, pod: Pod) -> int:
+    """Return the Deployment revision that the pod belongs to, or 0 if the dump doesn't say."""
+    metadata = metadata_of(world, pod)
+    text = (
+        ""
+        if metadata is None
+        else metadata.text_map("annotations").get("deployment.kubernetes.io/revision", "")
+    )
+    return int(text) if text.isdecimal() else 0
+
+
+def blocking_old_pod(world: SchedulerView, pod: Pod) -> Pod | None:
+    """Return a pod from an earlier revision of the same Deployment whose removal would make this pod fit."""
+    deployment = deployment_of(world, pod)
+    if not deployment:
+        return None
+    revision = revision_of(world, pod)
+    running = (one.pod for info in world.nodes for one in info.pods if one.pod.namespace == pod.namespace)
+    old = (
+        other
+        for other in running
+        if replica_set_of(other).startswith(f"{deployment}-")
+        and replica_set_of(other) != replica_set_of(pod)
+        and other.deletion_timestamp is None
+        and deployment_of(world, other) == deployment
+        and not 0 < revision < revision_of(world, other)
+    )
+    return next((other for other in islice(old, MAX_TRIALS) if fits_without(world, pod, [other])), None)
+
+
+def replace_old_pod_first(world: SchedulerView, pod: Pod) -> Iterator[Move]:
+    """Propose an update strategy that stops an old pod before it starts a new one."""
+    old = blocking_old_pod(world, pod)
+    if old is not None:
+        deployment, patch = deployment_of(world, pod), json.dumps({"spec": {"strategy": STRATEGY}})
+        yield Move(
+            9,
+            "rolling update",
+            f"Let the Deployment stop an old pod such as {key_of(old)} first, leaving it one replica short for a while",
+            kubectl("patch deployment", [deployment], f"--namespace={pod.namespace}", "--patch", patch),
+            pods_removed([old]),
+        )
