@@ -98,12 +98,12 @@ def _captions(run: Run) -> dict[str, tuple[str, str]]:
         "Schedule": (
             "The scheduler assigns the pod to a node",
             "The scheduler adds up what each node's pods have requested, and finds a node with room for one more "
-            "GPU. It **binds** the pod to that node. It chooses the node, not the GPU.",
+            "GPU. It records this choice in the API server, which is called **binding**. It doesn't choose a GPU.",
         ),
         "Allocate": (
             "The kubelet allocates a GPU and starts the container",
-            f"The kubelet picks {run.device} and calls the plugin's `Allocate` method. The plugin replies with "
-            "the device files and environment variables that the container needs to use that GPU.",
+            f"The kubelet **allocates** (reserves) the GPU with the ID {run.device} and calls the plugin's `Allocate` "
+            "method. The plugin replies with the files and environment variables that the container needs.",
         ),
     }
 

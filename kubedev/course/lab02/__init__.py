@@ -294,6 +294,7 @@ def missing_gpus() -> Scenario:
             ),
         ],
         hints=[
+            'Which API version does the kubelet support? You can set `gpu_plugin.version = "..."`.',
             "Is the plugin's socket in `broken.sockets()`? What does a kubelet do to that directory when it starts?",
             "If `Register` succeeds and the pod still waits, compare the resource names letter by letter.",
         ],

@@ -62,3 +62,17 @@ def test_the_two_outages_look_alike_until_the_grace_period_ends():
         assert numbers() == [(2, 0), (2, 0)]
         broken.advance(300)
         assert numbers() == [(2, 0), (0, 0)]
+
+
+def test_the_timelines_headlines_do_not_tell_the_two_outages_apart():
+    with lab.explore("two-outages") as broken:
+        first, second = (broken.timeline(node=node) for node in ("gpu-node-1", "gpu-node-2"))
+    assert (first.moments[-1].kind, second.moments[-1].kind) == ("list", "end")
+    assert first.diagram().title == second.diagram().title
+
+
+def test_a_kubelet_restart_drops_both_numbers_at_once():
+    with Cluster(transport="memory") as cluster:
+        cluster.start_plugin(GPU, devices=4, registers_again=False)
+        cluster.restart_kubelet()
+        assert statuses(cluster.timeline().graph) == [(4, 4), (0, 0)]

@@ -71,14 +71,12 @@ def draw_timeline(timeline: Record, title: str = "", caption: str = "") -> Diagr
 def _finding(timeline: Record) -> tuple[str, str]:
     last = timeline.moments[-1]
     status = f"{timeline.node} now reports capacity {last.capacity} and allocatable {last.allocatable}."
-    if last.kind == "end":
-        return "The stream has ended, so the kubelet treats every device as unhealthy", status
     if last.kind == "removed":
         return "Allocatable dropped when the stream ended, and capacity followed five minutes later", status
     if last.kind == "restart":
         return "The kubelet has restarted and is waiting for the plugin to register", status
-    if last.capacity and not last.allocatable:
-        return "The plugin is connected, and it reports every device as unhealthy", status
+    if last.capacity and not last.allocatable:  # Lab 03 asks the reader to find the cause in the messages.
+        return "The node still reports its devices, but none of them is allocatable", status
     return "The node's status follows the plugin's latest list", status
 
 
