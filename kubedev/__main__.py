@@ -31,11 +31,11 @@ COMMANDS = {
     "devices": ("kubedev.tools.devices", "ask a kubelet who holds which devices, by NUMA node"),
     "why": (
         "kubedev.tools.why.command",
-        "explain why a pod is Pending or was refused, from a dump of a cluster",
+        "explain why a pod is Pending or was rejected, using a dump of the cluster",
     ),
     "place": (
         "kubedev.tools.place",
-        "put many pods on the nodes of a dump: which go where, and what is left over",
+        "simulate scheduling many pods on the nodes of a dump",
     ),
     "anonymize": ("kubedev.tools.anonymize", "make a dump that can be shown to others"),
     "reset": ("kubedev.tools.reset", "restore labs as they came, and forget what was answered"),

@@ -31,25 +31,25 @@ def missing_kinds(dump: Dump, pods: Sequence[Pod], answers: Sequence[dict[str, A
         return ",".join(RESOURCES[kind] for kind in kinds if kind not in dump.objects)
 
     if pods and not dump.nodes:
-        yield "there is no Node in the dump: its figures are not known"
+        yield "The dump has no nodes, so kubedev can't show their resources."
     if any(has_claims(pod) for pod in pods):
         if kinds := absent("PersistentVolumeClaim", "PersistentVolume", "StorageClass"):
-            yield f"add {kinds} to the dump; until then what the pod's claims need is not known"
+            yield f"Add {kinds} to the dump so that kubedev can check the pod's volumes."
         if kinds := absent("CSINode"):
-            yield f"add {kinds} to the dump; until then attach limits are not checked"
+            yield f"Add {kinds} to the dump so that kubedev can check volume attach limits."
     if any(pod.resource_claims for pod in pods) and (
         kinds := absent("ResourceClaim", "ResourceSlice", "DeviceClass")
     ):
-        yield f"add {kinds} to the dump; until then what the pod's resource claims need is not known"
+        yield f"Add {kinds} to the dump so that kubedev can check the pod's ResourceClaims."
     if any(selects_namespaces(pod) for pod in pods) and (kinds := absent("Namespace")):
-        yield f"add {kinds} to the dump; until then a namespaceSelector matches none"
+        yield f"Add {kinds} to the dump so that kubedev can evaluate the pod's namespaceSelector."
     preempts = any(answer.get("preemption") and answer["preemption"]["helps"] for answer in answers)
     if preempts and (kinds := absent("PodDisruptionBudget")):
-        yield f"add {kinds} to the dump; until then it is not known whether preemption would break one"
+        yield f"Add {kinds} to the dump so that kubedev can check PodDisruptionBudgets."
     spread = any(not pod.topology_spread_constraints and pod.owner_references for pod in pods)
     scheduled = any(answer["state"] == "pending" and answer["scheduled"] for answer in answers)
     if spread and scheduled and (kinds := absent("Service", "ReplicaSet")):
-        yield f"add {kinds} to the dump; until then another one may be chosen of several nodes that fit"
+        yield f"Add {kinds} to the dump so that kubedev can predict which of the feasible nodes wins."
 
 
 def has_claims(pod: Pod) -> bool:

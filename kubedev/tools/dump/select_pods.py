@@ -28,12 +28,12 @@ def asked_by_name(dump: Dump, name: str) -> Asked:
     """The pod of this name, with or without a namespace. Raises DumpError."""
     names = [name] if "/" in name else [key for key in dump.pods if key.partition("/")[2] == name]
     if len(names) > 1:
-        raise DumpError(f"there are several pods {name}: say which of {', '.join(sorted(names)[:6])}")
+        raise DumpError(f"several pods are named {name}. Choose from {', '.join(sorted(names)[:6])}")
     if not names or names[0] not in dump.pods:
         close = names_near(dump, name) if len(dump.pods) < 10_000 else []
         count = "1 pod" if len(dump.pods) == 1 else f"{len(dump.pods)} pods"
-        hint = f"; is it {' or '.join(close)}?" if close else f": it has {count}"
-        raise DumpError(f"there is no file and no pod in the dump with the name {name}{hint}")
+        hint = f". Did you mean {' or '.join(close)}?" if close else f". The dump has {count}."
+        raise DumpError(f"{name} is neither a file nor a pod in the dump{hint}")
     return Asked(dump.pod(names[0]))
 
 
@@ -62,7 +62,7 @@ def pods_in_manifest(dump: Dump, path: str) -> list[Pod]:
             describe_error(error) if isinstance(error, OSError) else f"{path} {describe_error(error)}"
         ) from None
     if not pods:
-        raise DumpError(f"{path}: expected a pod, or something that makes pods, and it has none")
+        raise DumpError(f"{path} has no pods or workloads that create pods")
     return [admitted(dump, pod) for pod in pods]
 
 
@@ -83,7 +83,7 @@ def admitted(dump: Dump, pod: Pod) -> Pod:
     try:
         return admit_pod(pod, dump.of("PriorityClass"))
     except PriorityError as error:
-        note = f"pod {key_of(pod)}: {error}: its priority counts as {pod.priority or 0}"
+        note = f"pod {key_of(pod)}: {error}. kubedev assumes priority {pod.priority or 0}"
         if note not in dump.notes:
             dump.notes.append(note)
         return admit_pod(replace(pod, priority_class_name="", priority=None), ())
