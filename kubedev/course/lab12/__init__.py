@@ -67,9 +67,9 @@ def new_pod_after_a_spike() -> Question:
         cluster.advance(240)
         after = cluster.memory_timeline()
     return Question(
-        "Two minutes after the dip, you create a small pod. What do you find?",
+        "What happens after a short dip in available memory?",
         context="On another night, available memory dips below the soft threshold for 60 seconds and then "
-        "recovers. The new pod requests 1 GiB, and the node has plenty of room for that.",
+        "recovers. Two minutes later, you create a pod that requests 1 GiB, which easily fits on the node.",
         data=draw_memory_timeline(before, "Memory is below the soft threshold for one minute", actions=False),
         choices=[
             Choice(
@@ -85,8 +85,8 @@ def new_pod_after_a_spike() -> Question:
             ),
         ],
         answer=outcome,
-        explanation="**Even a short dip closes the node for more than five minutes.** The dip ended within the "
-        "grace period, so nothing was evicted. But the taint appeared right away, and it stays for five more minutes "
+        explanation="**Even a short dip keeps new pods off the node for five minutes.** The dip ended within the "
+        "grace period, so nothing was evicted. But the taint appeared right away, and it stays until five minutes "
         "after the last check that found too little memory.",
         after=after,
     )
@@ -119,7 +119,7 @@ def priority_or_request() -> Question:
     """Ask whether a high priority protects a pod that is over its request."""
     return _who_is_first(
         "Which pod does the kubelet evict first?",
-        "This node runs three pods, and it has been below its soft threshold for 90 seconds.",
+        "This node runs three pods, and its available memory has been below the soft threshold for 90 seconds.",
         {
             "api": {"request": 8, "usage": 10, "priority": 1000},
             "etl": {"request": 16, "usage": 15, "priority": 0},

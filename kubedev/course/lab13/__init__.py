@@ -133,9 +133,9 @@ def where_web_runs() -> Question:
         count = len(cluster.state.kubelets[NODE].cpuset(cluster.pod("web").uid, "main"))
         after = draw_node(cluster, narrow=True)
     return Question(
-        "On how many CPUs may web run now?",
-        context="The node has 16 CPUs, and two of them are reserved for the system. `web` requests half a CPU, "
-        "and it was already running when `trainer` got four exclusive CPUs.",
+        "How many CPUs are in the cpuset of `web` now?",
+        context="The node has 16 CPUs, and two of them are reserved for the system. Suppose that a pod called "
+        "`web`, which requests half a CPU, was already running when `trainer` got its four exclusive CPUs.",
         data='cpuManagerPolicy: static\nreservedSystemCPUs: "0,8"\n',
         choices=[
             Choice(1, "1 CPU", "A request sets the container's weight. It doesn't narrow its cpuset."),

@@ -182,7 +182,7 @@ def unpinned_server() -> Scenario:
             Goal(
                 "`main` has whole cores.",
                 _has_whole_cores,
-                "Each core has two CPUs. Which requests leave no core half used?",
+                "Each core has two CPUs. Which numbers of CPUs fill whole cores?",
             ),
             Goal(
                 "`metrics` stays in the shared pool.",
@@ -191,7 +191,7 @@ def unpinned_server() -> Scenario:
             ),
         ],
         hints=[
-            "`%kubectl --context broken describe pod model-server` shows the QoS class. Which container spoils it?",
+            "`%kubectl --context broken describe pod model-server` shows the QoS class. Why isn't it Guaranteed?",
             "Give `metrics` limits that equal its requests, and give `main` an even number of CPUs.",
         ],
         solution=solution,

@@ -140,7 +140,7 @@ def one_list() -> Question:
         "What does the node report a few seconds later?",
         context=(
             "This plugin's four cards never fail, so its `ListAndWatch` sends one list and returns. "
-            "The plugin keeps running and serving its socket."
+            "The plugin keeps running, and its socket stays open."
         ),
         choices=[
             Choice(

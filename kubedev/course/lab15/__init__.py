@@ -93,7 +93,7 @@ def second_pod() -> Question:
 
 def _start_broken_cluster() -> Cluster:
     cluster = start(name="broken")
-    cluster.apply(claim("llm-gpus", count=2, memory=80, same_switch=True))
+    cluster.apply(claim("llm-gpus", count=2, model="H100"))
     cluster.apply(pod_with_claim("llm", "llm-gpus"))
     return cluster
 
@@ -109,10 +109,10 @@ def _replace_claim(cluster: Cluster, *, count: int = 2, memory: int = 80, same_s
 
 @lesson.add_scenario("pending-claim")
 def pending_claim() -> Scenario:
-    """Have the reader relax the right part of a claim that no node can satisfy."""
+    """Have the reader rewrite a claim that no node can satisfy."""
 
     def solution(broken: Cluster) -> None:
-        # The two 80Gi GPUs are on different switches, and the job only needs 40Gi.
+        # Select by memory instead of by model, and add a constraint for the switch.
         manifest = """
 apiVersion: resource.k8s.io/v1beta1
 kind: ResourceClaim
@@ -149,13 +149,15 @@ spec:
             ),
         ],
         hints=[
-            "Which GPUs pass the selector, and which switches are they on?",
-            "Compare the claim with what the job needs. Where does it ask for more than that?",
+            "Does any GPU pass the selector? The claim `big-gpu` shows how to select by memory instead.",
+            "A selector can't compare two GPUs. What do you add next to `requests` to get them on one switch?",
         ],
         solution=solution,
         mistakes=[
             partial(_replace_claim, same_switch=False),
             partial(_replace_claim, count=1),
+            _replace_claim,
+            partial(_replace_claim, memory=0),
             partial(_replace_claim, memory=40, same_switch=False),
         ],
     )

@@ -60,11 +60,14 @@ def selector(memory: int) -> str:
     return f'device.capacity["{DRIVER}"].memory.compareTo(quantity("{memory}Gi")) >= 0'
 
 
-def claim(name: str, *, count: int = 1, memory: int = 0, same_switch: bool = False) -> str:
+def claim(name: str, *, count: int = 1, memory: int = 0, model: str = "", same_switch: bool = False) -> str:
     """Return a ResourceClaim for GPUs."""
     request: dict[str, Any] = {"name": "gpu", "deviceClassName": "gpu", "count": count}
-    if memory:
-        request["selectors"] = [{"cel": {"expression": selector(memory)}}]
+    expressions = [selector(memory)] if memory else []
+    if model:
+        expressions.append(f'device.attributes["{DRIVER}"].model == "{model}"')
+    if expressions:
+        request["selectors"] = [{"cel": {"expression": expression}} for expression in expressions]
     constraints = {"constraints": [{"matchAttribute": f"{DRIVER}/switch"}]} if same_switch else {}
     return _manifest("ResourceClaim", name, {"devices": {"requests": [request], **constraints}})
 

@@ -99,7 +99,9 @@ def draw_claim(count: int, memory: int, same_switch: bool) -> Diagram:
             rows.append((node, name, gpu.model, f"{gpu.memory}Gi", str(gpu.switch), note))
     graph.add_edges_from(("claim", f"{node}/{name}") for node, name in taken)
     if taken:
-        title = f"The claim gets {', '.join(sorted(name for _, name in taken))} on {taken[0][0]}"
+        *others, last = sorted(name for _, name in taken)
+        names = f"{', '.join(others)} and {last}" if others else last
+        title = f"The claim gets {names} on {taken[0][0]}"
         caption = (
             "On each node, the scheduler tries the devices in order and stops when the claim is satisfied."
         )

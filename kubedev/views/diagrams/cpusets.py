@@ -158,7 +158,7 @@ def _draw_grid(
         y, own = _ROWS_TOP + step * (index + 0.5) - 3, row.pod_uid == pod_uid
         pod, _, container = row.name.partition("/")
         canvas.text(x + 14, y - 8, pod, bold=True, color="accent" if own else "ink", max_width=label - 4)
-        summary = f"{len(row.cpus)} exclusive" if row.exclusive else f"shares {len(row.cpus)}"
+        summary = f"{len(row.cpus)} exclusive" if row.exclusive else f"{len(row.cpus)} shared"
         summary = f"{container}: {summary}" if container else summary
         canvas.text(x + 14, y + 10, summary, size=13, color="muted", max_width=label - 2)
         fill = ("accent" if own else "muted") if row.exclusive else "accent-flow"
