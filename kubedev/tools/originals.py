@@ -1,0 +1,31 @@
+"""Keep the original labs of a download that has no git history, such as GitHub's "Download ZIP".
+
+`hatch_build.py` runs this file during `pip install -e .`, so it may only import the standard library.
+"""
+
+import shutil
+from contextlib import suppress
+from pathlib import Path
+
+__all__ = ["keep_originals"]
+
+_FOLDER = ".kubedev-originals"
+_UNPACKING_SECONDS = 30
+
+
+def keep_originals(root: Path) -> Path:
+    """Save a copy of each unedited lab in a source tree without git, and return the folder with the copies.
+
+    A copy is never replaced. A lab counts as unedited if it is about as old as `pyproject.toml`, since unpacking an
+    archive gives all files the same time.
+    """
+    folder = root / _FOLDER
+    if (root / ".git").exists():
+        return folder
+    for lab in (root / "labs").glob("[0-9][0-9]-*.ipynb"):
+        with suppress(OSError):  # a read-only download still works, except for `kubedev reset`
+            unpacked = (root / "pyproject.toml").stat().st_mtime
+            if lab.stat().st_mtime <= unpacked + _UNPACKING_SECONDS and not (folder / lab.name).exists():
+                folder.mkdir(exist_ok=True)
+                shutil.copyfile(lab, folder / f"{lab.name}.part").replace(folder / lab.name)
+    return folder
