@@ -57,13 +57,13 @@ def lifetime_tour() -> list[Step]:
             "Another one",
             cpu_pod(INITS, APP),
             "Init containers run one at a time, so only the largest one counts",
-            "`migrate` starts after `load-model` exits, so it fits within the same 8 CPUs.",
+            "Add a second init container, `migrate`. It starts after `load-model` exits, so the peak is still 8.",
         ),
         (
             "Sidecar",
             cpu_pod([*INITS, PROXY], APP),
-            "A sidecar counts from the moment that it starts",
-            "`proxy` keeps running, so the last phase now needs 4 CPUs. That is still below the peak.",
+            "A sidecar counts from the moment it starts",
+            "Add a sidecar, `proxy`. It keeps running, so the last phase now needs 4 CPUs, which is below the peak.",
         ),
         (
             "Overhead",
@@ -95,7 +95,7 @@ def sidecar_first() -> Question:
     pod = _create(pods.SIDECAR_FIRST)
     return Question(
         "How many CPUs does this pod reserve?",
-        context="This is part of a pod's spec. The pod has no overhead.",
+        context="The pod has a sidecar, an init container and an app container, and no overhead.",
         data=pods.SIDECAR_FIRST,
         choices=[
             Choice(4, "4 CPUs", "That is what the pod needs once `server` runs, but startup needs more."),
@@ -116,7 +116,7 @@ def sidecar_first() -> Question:
     "lifetime",
     load_model=Stepper("CPUs for load-model", 0, 10, value=6),
     server=Stepper("CPUs for server", 0, 8, value=3),
-    order=Options("The sidecar starts", ["first", "second", "last"], value="first"),
+    order=Options("The sidecar starts", ["first", "second", "last"], value="last"),
     migrate=Stepper("CPUs for migrate", 0, 10, value=2, more=True),
     proxy=Stepper("CPUs for proxy", 0, 4, value=1, more=True),
     overhead=Stepper("Overhead", 0, 2, value=0, more=True),
@@ -156,8 +156,8 @@ def qos_of_a_gpu_pod() -> Question:
 def qos_with_an_init_container() -> Question:
     """Ask whether an init container without resources changes the QoS class."""
     return Question(
-        "Which QoS class does this pod have while `database` runs?",
-        context="The init container has no requests or limits, and it exits after one second.",
+        "Which QoS class does this pod have after its init container has exited?",
+        context="The init container has no requests or limits, and it only runs for a second.",
         data=pods.WITH_BARE_INIT_CONTAINER,
         choices=[
             Choice(
@@ -167,7 +167,7 @@ def qos_with_an_init_container() -> Question:
             Choice(
                 "BestEffort",
                 "BestEffort",
-                "A pod is only BestEffort if none of its containers sets anything.",
+                "A pod is only BestEffort if no container has a CPU or memory request or limit.",
             ),
         ],
         answer=get_pod_qos(_create(pods.WITH_BARE_INIT_CONTAINER)).qos_class,

@@ -58,7 +58,7 @@ def allocatable_after_a_restart() -> Question:
             before, "Before the restart, trainer uses two of four healthy GPUs", counts=False
         ),
         choices=[
-            Choice(0, "None"),
+            Choice(0, "0 GPUs"),
             Choice(
                 2, "2 GPUs", "The kubelet knows that `trainer` holds two GPUs, but not whether any GPU works."
             ),
@@ -92,12 +92,12 @@ def restart_tour() -> list[Step]:
         (
             "Restore",
             "The new kubelet restores the allocations, but not the healthy devices",
-            "It knows that `trainer` holds d0 and d1. It also remembers the resource's name, with no healthy devices.",
+            "It knows that `trainer` holds d0 and d1. It also knows the resource's name, but its healthy set is empty.",
         ),
         (
             "Admit",
             "The kubelet decides again whether each pod may run here",
-            "It sees that the container in `trainer` is already running, so it doesn't check that container's GPUs.",
+            "This is called **admission**. `trainer` is already running, so the kubelet doesn't check its GPUs.",
         ),
         (
             "Register",
@@ -159,7 +159,7 @@ def finished_init_container() -> Question:
         "Which pods are running after the restart?",
         context=(
             "`trainer` and `inference` have both been running for hours. You restart only the kubelet. "
-            "The plugin registers again just after the kubelet has gone through its pods."
+            "The plugin registers again just after the kubelet has repeated admission."
         ),
         data=INFERENCE_SPEC,
         choices=[
@@ -176,7 +176,8 @@ def finished_init_container() -> Question:
         answer=running,
         explanation=(
             "**`download` exited long ago, so it doesn't count as running.** The kubelet goes on to check its GPU, "
-            "finds no healthy devices, and rejects the whole pod. It then stops `server`, which was working fine."
+            "finds no healthy devices, and rejects the whole pod. It then stops `server`, which was working fine. "
+            "This is a known bug in Kubernetes 1.32."
         ),
     )
 
@@ -222,7 +223,7 @@ def corrupted_checkpoint() -> Question:
             Choice(
                 ("Failed", "Running", False),
                 "The kubelet stops `trainer`",
-                "Its container is running, so the kubelet admits it without looking at its GPUs.",
+                "The kubelet has forgotten which GPUs `trainer` holds, but that doesn't stop its container.",
             ),
             Choice(
                 ("Running", "Running", False),

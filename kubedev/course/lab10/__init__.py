@@ -88,7 +88,7 @@ def one_cycle() -> list[Step]:
     texts = {
         Stage.START: (
             "The scheduler takes one pod from its queue",
-            "This example has four nodes. `reranker` requests 2 GPUs, 2 CPUs and 8 GiB of memory.",
+            "This example uses four other nodes. The pod `reranker` requests 2 GPUs, 2 CPUs and 8 GiB of memory.",
         ),
         Stage.FILTER: (
             "Filters rule out the nodes that can't run the pod",
@@ -100,7 +100,7 @@ def one_cycle() -> list[Step]:
         ),
         Stage.BIND: (
             _result(decision),
-            "The scheduler **binds** the pod, which records the node in the pod's spec.",
+            "The scheduler **binds** the pod to the node, which means that the node's name goes into the pod's spec.",
         ),
     }
     return [
@@ -162,11 +162,11 @@ def free_gpus_or_free_cpus() -> Question:
 def plugin_with_weight_one() -> Question:
     """Ask whether a new score plugin overrides the built-in ones."""
     nodes = make_nodes([[PodSketch("inference", 2, cpus=8)], []])
-    decision = decide(PodSketch("sweep-0", 2, cpus=2), nodes, with_plugin(1))
+    decision = decide(PodSketch("encoder", 2, cpus=2), nodes, with_plugin(1))
     before = "gpu-node-1 has 2 GPUs and 8 CPUs requested, and gpu-node-2 is empty"
     return Question(
         "You add PackGPUs to the default scheduler with weight 1. Where does the pod go?",
-        context="`sweep-0` requests 2 GPUs and 2 CPUs. PackGPUs gives gpu-node-1 a score of 50 and gpu-node-2 a score "
+        context="`encoder` requests 2 GPUs and 2 CPUs. PackGPUs gives gpu-node-1 a score of 50 and gpu-node-2 a score "
         "of 25. Every pod here also requests 4 GiB of memory per CPU.",
         data=draw_nodes(nodes, GPU, before),
         choices=[

@@ -43,6 +43,13 @@ def _draw_case(case: Mapping[str, int], _expected: object, _actual: object) -> D
     )
 
 
+def _judge(case: Mapping[str, int], actual: object) -> str | None:
+    """Reject a float even if its value is right, because the scheduler would reject it too."""
+    if isinstance(actual, float):
+        return "The scheduler only accepts a score that is an `int`."
+    return None if actual == gpu_score(**case) else ""
+
+
 def gpu_score_exercise() -> Exercise:
     """Have the reader write the MostAllocated score for GPUs."""
     return Exercise(
@@ -51,6 +58,8 @@ def gpu_score_exercise() -> Exercise:
         random_case=_random_case,
         examples=[_case(2, 4, 8), _case(1, 0, 8), _case(0, 2, 4), _case(0, 0, 0), _case(1, 1, 2)],
         count=40,
+        judge=_judge,
+        judge_note="",
         size=lambda case: (not case["request"], case["allocatable"], case["requested"], case["request"]),
         hints=[
             "How many of the node's GPUs would be requested once the pod is there?",
@@ -61,6 +70,10 @@ def gpu_score_exercise() -> Exercise:
             Mistake(
                 lambda request, requested, allocatable: request and (requested + request) * 100 / allocatable,
                 "A score must be an `int`. Which division operator rounds down?",
+            ),
+            Mistake(
+                lambda request, requested, allocatable: float(gpu_score(request, requested, allocatable)),
+                "The value is right. Convert it with `int()`.",
             ),
             Mistake(
                 lambda request, requested, allocatable: request and requested * 100 // allocatable,

@@ -67,12 +67,12 @@ def victim_search() -> list[Step]:
         (
             "Start",
             "hotfix needs 4 GPUs, and gpu-node-1 is full",
-            "The scheduler works on a copy of the node, so nothing is deleted yet. Each pod shows its priority.",
+            "The scheduler works on a copy of the node, so nothing is deleted yet. The numbers are priorities.",
         ),
         (
             "Remove",
             "First, remove every pod with a lower priority",
-            "Only `chat-api` stays, and `hotfix` fits. If it didn't fit now, the scheduler would give up on this node.",
+            "Only `chat-api` stays, and `hotfix` fits. Otherwise, the scheduler would give up on this node.",
         ),
         (
             "fine-tune",
@@ -134,7 +134,7 @@ def one_victim_or_three() -> Question:
     found = preempt(pod, nodes)
     return Question(
         "On which node does the scheduler make room?",
-        context=f"This time `hotfix` needs {pod.gpus} GPUs. No pod has a disruption budget.",
+        context=f"`hotfix` has priority {URGENT} and now needs {pod.gpus} GPUs. No pod has a disruption budget.",
         data=draw_placement(nodes, GPU, "Both nodes are full", waiting=pod.pod(), priorities=True),
         choices=[
             Choice(
@@ -172,9 +172,7 @@ def which_node(gpus: int, priority: int) -> Diagram:
         )
     else:
         title = f"The scheduler preempts {count(len(found.victims), 'pod')} on {found.node_name}"
-        caption = (
-            "The rules apply from left to right, and a node drops out as soon as another one does better."
-        )
+        caption = "A node drops out at the first rule on which another node does better."
         if len(found.candidates) == 1:
             caption = "This is the only node on which preemption helps."
     return draw_node_choice(pod.pod(), nodes, found, GPU, title, caption)
@@ -229,7 +227,7 @@ def quiet_cluster() -> Question:
         context="The first attempt to schedule `trainer` has just failed, because all GPUs are taken by pods with the "
         "same priority. Nothing changes in the cluster.",
         choices=[
-            Choice(0, "None"),
+            Choice(0, "None at all"),
             Choice(
                 26,
                 "About 26",
@@ -238,8 +236,8 @@ def quiet_cluster() -> Question:
             Choice(240, "About 240", "The scheduler doesn't try waiting pods every second."),
         ],
         answer=sum(0 < attempt.time <= 240 for attempt in found.attempts),
-        explanation="**Backoff is a minimum wait, not a retry interval.** Without an event, the pod stays in the "
-        "unschedulable set. As a safety net, the scheduler does retry pods that have been there for more than five "
-        "minutes, and it looks for them every 30 seconds.",
+        explanation="**Backoff is a minimum wait, not a retry interval.** Without an event, the pod stays in "
+        "Unschedulable. As a safety net, the scheduler does retry pods that have been there for more than five "
+        "minutes, and it looks for them every 30 seconds. That's the attempt after 330 seconds in the diagram.",
         after=draw_retries(found, "Without an event, the second attempt comes after more than five minutes"),
     )

@@ -114,7 +114,7 @@ def choose_victims_exercise() -> Exercise:
         mistakes=[
             Mistake(
                 _lowest_first,
-                "Could one of your victims have stayed? Remove all lower pods first, then add them back.",
+                "Could one of your victims have stayed? Remove all lower-priority pods first, then add them back.",
             ),
             Mistake(
                 _preempts_in_vain,

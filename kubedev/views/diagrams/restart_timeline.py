@@ -67,7 +67,7 @@ def _finding(restart: Restart) -> tuple[str, str]:
             )
         return (
             f"{subject} after {event}, because no device is known to be healthy yet",
-            f"In `{first.name}`, the container `{first.stopped[0]}` isn't running, so the kubelet checks its devices.",
+            f"The `{first.stopped[0]}` container of `{first.name}` isn't running, so the kubelet checks its devices.",
         )
     holders = [pod for pod in restart.pods if pod.devices]
     if holders and not restart.restored.allocated:

@@ -88,3 +88,11 @@ def test_diagrams_hold_for_other_clusters(count, gpus):
         assert len(diagram.tables[0].rows) == count
         assert any(f"of the {count} nodes" in text for text, _ in diagram.canvas.texts) == (count > 8)
     assert f"gpu-node-{count}" in [text for text, _ in cycle.canvas.texts]  # The empty node wins.
+
+
+def test_the_check_rejects_a_float_score_as_the_scheduler_does():
+    def as_float(request, requested, allocatable):
+        return float(gpu_score(request, requested, allocatable))
+
+    assert lab.check(gpu_score).passed
+    assert not lab.check(as_float, "gpu_score").passed

@@ -28,7 +28,6 @@ class Stage(IntEnum):
 
 _TOP, _ROW, _RIBBON = 56, 68, 34
 _CARD, _FILTER, _BARS, _TOTAL, _POD = 252, 316, 390, 806, 912
-_DEVICE_LEGEND = (("other", "requested device"), ("free", "free"))
 _COLORS: dict[str, Color] = {
     "NodeResourcesFit": "accent",
     "NodeResourcesBalancedAllocation": "reusable",
@@ -45,7 +44,7 @@ def draw_cycle(
     *,
     stage: Stage = Stage.BIND,
 ) -> Diagram:
-    """Draw a decision up to `stage`. The cards show how much CPU and how many devices each node has left."""
+    """Draw a decision up to `stage`. The cards show how much CPU and how many devices are already requested."""
     chosen = decision.node_name
     kept = {node.name for node in sorted(nodes, key=lambda node: node.name != chosen)[:MAX_ROWS]}
     shown = [node for node in nodes if node.name in kept]
@@ -88,7 +87,7 @@ def draw_cycle(
                 canvas.text(_BARS, y, "This is the only feasible node, so it needs no score.", size=13)
         _draw_node(canvas, Box(0, y - 30, _CARD, 60), node, resource, wins)
     _draw_pod(canvas, pod, decision, resource, stage)
-    _draw_legend(canvas, bottom + 10, scores, colors)
+    _draw_legend(canvas, bottom + 10, resource, scores, colors)
     note_left_out(canvas, bottom + 58, len(shown), len(nodes), "nodes")
     if stage < Stage.BIND:
         return Diagram(canvas, title, caption)
@@ -101,7 +100,7 @@ def draw_nodes(nodes: Sequence[NodeInfo], resource: str, title: str) -> Diagram:
     canvas.text(0, 10, "Already requested", size=13, color="muted")
     for row, node in enumerate(nodes):
         _draw_node(canvas, Box(0, 24 + _ROW * row, _CARD, 60), node, resource, wins=False)
-    canvas.legend(0, 32 + _ROW * len(nodes), _DEVICE_LEGEND)
+    canvas.legend(0, 32 + _ROW * len(nodes), _device_legend(resource))
     return Diagram(canvas, title)
 
 
@@ -186,8 +185,14 @@ def _draw_pod(canvas: Canvas, box: Box, decision: Decision, resource: str, stage
     )
 
 
-def _draw_legend(canvas: Canvas, y: float, scores: Scores | None, colors: dict[str, Color]) -> None:
-    canvas.legend(0, y, _DEVICE_LEGEND)
+def _device_legend(resource: str) -> list[tuple[DeviceMark, str]]:
+    return [("other", "requested GPU" if resource.endswith("/gpu") else "requested device"), ("free", "free")]
+
+
+def _draw_legend(
+    canvas: Canvas, y: float, resource: str, scores: Scores | None, colors: dict[str, Color]
+) -> None:
+    canvas.legend(0, y, _device_legend(resource))
     weights = {one.plugin: one.weight for one in scores.plugins} if scores else {}
     x, row = float(_FILTER - 46), 0
     for plugin, color in colors.items():

@@ -72,11 +72,11 @@ _LANES: dict[Place, tuple[float, Color]] = {
     Place.BACKOFF: (146, "reusable"),
 }
 _LABELS = (
-    (_EVENTS, "Cluster events", "a pod is deleted"),
+    (_EVENTS, "Cluster events", "pod deletions"),
     (88, "Unschedulable", "waits for an event"),
     (146, "Backoff", "waits for the timer"),
     (_ATTEMPTS, "Active", "scheduling attempts"),
-    (_TIMER, "Backoff timer", "starts at each failure"),
+    (_TIMER, "Timer", "starts at each failure"),
 )
 
 
@@ -129,12 +129,14 @@ def draw_retries(retries: Retries, title: str, caption: str = "") -> Diagram:
         canvas.verdict(x(attempt.time), _ATTEMPTS, attempt.backoff is None)
     canvas.verdict(_LEFT, _AXIS + 46, False)
     note = canvas.text(_LEFT + 16, _AXIS + 46, "no node fits", size=13, color="muted")
-    canvas.verdict(note.right + 30, _AXIS + 46, True)
-    note = canvas.text(note.right + 46, _AXIS + 46, "scheduled", size=13, color="muted")
-    canvas.icon(note.right + 30, _AXIS + 46, "pod", color="accent", scale=0.7)
-    note = canvas.text(note.right + 46, _AXIS + 46, "requeues the pod", size=13, color="muted")
-    canvas.icon(note.right + 30, _AXIS + 46, "pod", color="muted", scale=0.7)
-    canvas.text(note.right + 46, _AXIS + 46, "has no effect on the queue", size=13, color="muted")
+    if any(attempt.backoff is None for attempt in retries.attempts):
+        canvas.verdict(note.right + 30, _AXIS + 46, True)
+        note = canvas.text(note.right + 46, _AXIS + 46, "scheduled", size=13, color="muted")
+    if retries.deletions:
+        canvas.icon(note.right + 30, _AXIS + 46, "pod", color="accent", scale=0.7)
+        note = canvas.text(note.right + 46, _AXIS + 46, "requeues the pod", size=13, color="muted")
+        canvas.icon(note.right + 30, _AXIS + 46, "pod", color="muted", scale=0.7)
+        canvas.text(note.right + 46, _AXIS + 46, "has no effect on the queue", size=13, color="muted")
     rows = tuple(
         (
             str(n),
