@@ -1,18 +1,22 @@
-# The labs in a browser alone, on GitHub Pages: built of each version that is tagged, or by hand.
-# Settings > Pages > Source must be "GitHub Actions" once.
+# Publishes the website on GitHub Pages. First set Settings > Pages > Source to "GitHub Actions".
 name: pages
 on:
   push:
-    tags: ["v*"]
+    branches: ["**"]
   workflow_dispatch:
 permissions:
   contents: read
-  pages: write
-  id-token: write
-concurrency: pages
 jobs:
   site:
+    # By default, the github-pages environment accepts only the default branch, whose name a trigger can't look up.
+    if: github.ref == format('refs/heads/{0}', github.event.repository.default_branch)
     runs-on: ubuntu-latest
+    timeout-minutes: 45
+    concurrency: pages
+    permissions:
+      contents: read
+      pages: write
+      id-token: write
     environment:
       name: github-pages
       url: ${{ steps.deploy.outputs.page_url }}
@@ -20,7 +24,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.13"
+          python-version: "3.11"
       - run: pip install -e '.[site]'
       - run: python -m tests.pyodide_folder pyodide
       - run: kubedev site --out site --pyodide pyodide

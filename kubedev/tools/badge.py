@@ -1,40 +1,66 @@
-"""`python -m kubedev.tools.badge ADDRESS`: writes the address, README's badge and link, and a badge for each lab."""
+"""`python -m kubedev.tools.badge ADDRESS`: set the repository's address, and update every link that uses it."""
 
 import re
 import sys
 from collections.abc import Sequence
+from pathlib import Path
 
-from kubedev.console import Parser
+from kubedev.console import Parser, describe_error
 from kubedev.tools.course_outline import course
 from kubedev.tools.course_page import written
-from kubedev.tools.repository import ROOT, badge, page
+from kubedev.tools.notebooks import is_installed, whole
+from kubedev.tools.repository import NOBODY, ROOT, badge, page
 
 __all__ = ["main", "with_address"]
 
+_ADDRESS = re.compile(r"(?:https://github\.com/|git@github\.com:)([\w-]+)/([\w.-]+?)(?:\.git)?/*", re.ASCII)
+
 
 def with_address(readme: str, address: str) -> str:
-    """Return the README with the Binder badge and the link to the browser-only version below its title."""
+    """Return the README with the Binder badge and the link to the website below its title."""
     title, _, rest = readme.partition("\n\n")
     rest = re.sub(r"^\[!\[Open lab 00 on Binder\].*\n\n", "", rest, flags=re.M)
     return f"{title}\n\n{badge(address)} {page(address)}\n\n{rest}"
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Write the address; 2 where it is none."""
+    """Set the address. Exit with 2 if it isn't a GitHub repository's, or if a file can't be updated."""
     parser = Parser(
-        "python -m kubedev.tools.badge", description="Write the repository's address, and its badge."
+        "python -m kubedev.tools.badge",
+        description="Set the repository's address, and update the Binder badges and the link to the website.",
     )
     parser.add_argument("address", help="https://github.com/OWNER/NAME")
-    address = parser.parse_args(argv).address.rstrip("/")
-    if not re.fullmatch(r"https://github\.com/[\w-]+/[\w.-]+", address):
-        parser.error(f"expected an address like https://github.com/OWNER/NAME; got {address!r}")
-    readme, project = ROOT / "README.md", ROOT / "pyproject.toml"
-    text = re.sub(r'(?m)^Repository = ".*"', f'Repository = "{address}"', project.read_text("utf-8"))
-    project.write_text(text, "utf-8")
-    readme.write_text(with_address(readme.read_text("utf-8"), address), "utf-8")
-    labs = ROOT / "labs" / "README.md"
-    labs.write_text(written(labs.read_text("utf-8"), course(labs.parent), address), "utf-8")
+    given = parser.parse_args(argv).address
+    match = _ADDRESS.fullmatch(given)
+    if not match or match[1] == NOBODY or not match[2].strip("."):
+        parser.error(
+            f"expected https://github.com/OWNER/NAME with your own owner and name, but got {given!r}"
+        )
+    if is_installed():
+        parser.error("this command edits the repository's files, so run it in a copy of the repository")
+    try:
+        for file, text in _updated_files(f"https://github.com/{match[1]}/{match[2]}").items():
+            with whole(file) as part:
+                part.write_text(text, "utf-8", newline="\n")
+            print(f"Updated {file.relative_to(ROOT)}")
+    except (OSError, ValueError) as error:
+        parser.error(describe_error(error))
     return 0
+
+
+def _updated_files(address: str) -> dict[Path, str]:
+    """Return the new text of every file, so that a problem with one is found before any is written."""
+    project, readme, labs = ROOT / "pyproject.toml", ROOT / "README.md", ROOT / "labs" / "README.md"
+    settings, found = re.subn(
+        r'(?m)^Repository = ".*"', f'Repository = "{address}"', project.read_text("utf-8")
+    )
+    if not found:
+        raise ValueError('pyproject.toml needs the line Repository = "" under [project.urls]')
+    return {
+        project: settings,
+        readme: with_address(readme.read_text("utf-8"), address),
+        labs: written(labs.read_text("utf-8"), course(labs.parent), address),
+    }
 
 
 if __name__ == "__main__":

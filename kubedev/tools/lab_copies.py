@@ -6,6 +6,7 @@ A file is replaced only if its fingerprint shows that it is still the one that k
 import hashlib
 import json
 import shutil
+import sys
 import tempfile
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -28,6 +29,7 @@ from kubedev.tools.notebooks import (
     visible_files,
     whole,
 )
+from kubedev.tools.originals import keep_originals
 from kubedev.views.texts import ui_text
 
 __all__ = [
@@ -71,6 +73,8 @@ def own_labs(*, upgrade: bool = True) -> Path:
     folder = work_folder()
     if is_installed():
         _report(update_copy(packaged_labs_dir(), folder, upgrade=upgrade), folder)
+    else:
+        keep_originals(folder.parent)
     return folder
 
 
@@ -84,6 +88,8 @@ def student_labs(folder: Path) -> Path:
         shutil.copytree(packaged_labs_dir(), plain, ignore=shutil.ignore_patterns(*FOR_INSTRUCTORS))
         for notebook in all_labs(plain):
             text = original(packaged_labs_dir() / notebook.name)
+            if text is None:
+                print(ui_text("lab.no-original", name=escape_control_chars(notebook.name)), file=sys.stderr)
             document = read_notebook(notebook) if text is None else parsed(text)
             document.cells = [cell for cell in document.cells if not is_note(cell)]
             notebook.write_text(nbformat.writes(document) + "\n", "utf-8")

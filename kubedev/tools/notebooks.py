@@ -12,6 +12,7 @@ from pathlib import Path
 import nbformat
 
 from kubedev.console import describe_error, read_file
+from kubedev.tools.originals import keep_originals
 
 __all__ = [
     "PARTS",
@@ -57,9 +58,9 @@ def packaged_labs_dir() -> Path:
 
 
 def original(notebook: Path) -> str | None:
-    """Return a lab's text as it came, whatever was done in it since; None for a notebook of the user's own.
+    """Return a lab's text without the reader's edits, or None if that isn't known or it isn't one of our labs.
 
-    An installed package holds it; in the source tree it is what the last commit has, and where that is not known, None.
+    It comes from the installed package, from the last commit, or from the copy that was saved in a downloaded ZIP.
     """
     if not any(notebook.name == lab.name for lab in all_labs(packaged_labs_dir())):
         return None
@@ -71,7 +72,8 @@ def original(notebook: Path) -> str | None:
         command = ["git", "-C", str(packaged_labs_dir()), "show", f"HEAD:./{notebook.name}"]
         return subprocess.run(command, capture_output=True, check=True, text=True, encoding="utf-8").stdout
     except (OSError, subprocess.CalledProcessError, UnicodeDecodeError):
-        return None
+        saved = keep_originals(packaged_labs_dir().parent) / notebook.name
+        return read_file(saved) if saved.is_file() else None
 
 
 def all_labs(folder: Path) -> list[Path]:

@@ -1,37 +1,46 @@
-"""The repository's address, which stands in pyproject.toml alone, and what leads there."""
+"""The repository's address, which is stored only in pyproject.toml, and the links that are derived from it."""
 
 import tomllib
+from importlib.metadata import distributions
 from pathlib import Path
-
-from kubedev import __version__
 
 __all__ = ["NOBODY", "ROOT", "badge", "binder_url", "page", "repository"]
 
 ROOT = Path(__file__).resolve().parents[2]
 NOBODY = "OWNER"
-"""The owner in the address that stands for none."""
+"""The placeholder for the owner while the address hasn't been set."""
 
 
 def repository() -> str:
-    """Return the repository's address; empty while it has none."""
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
-    address: str = project["urls"]["Repository"]
-    return "" if address.split("/")[3] == NOBODY else address
+    """Return the repository's address, or "" if it hasn't been set."""
+    if (ROOT / "kubedev" / "labs").is_dir():  # an installed wheel has metadata instead of pyproject.toml
+        wheels = distributions(name="kubedev-lab", path=[str(ROOT)])
+        urls = dict(
+            url.split(", ", 1) for wheel in wheels for url in wheel.metadata.get_all("Project-URL", [])
+        )
+    else:
+        urls = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["urls"]
+    address: str = urls.get("Repository", "")
+    return "" if f"github.com/{NOBODY}/" in address else address
 
 
 def binder_url(address: str, lab: str) -> str:
-    """Return the URL that opens a lab on Binder."""
+    """Return the URL that opens a lab on Binder. HEAD means the default branch, whatever its name is."""
     where = address.removeprefix("https://github.com/")
-    return f"https://mybinder.org/v2/gh/{where}/v{__version__}?urlpath=lab%2Ftree%2Flabs%2F{lab}.ipynb"
+    return f"https://mybinder.org/v2/gh/{where}/HEAD?urlpath=lab%2Ftree%2Flabs%2F{lab}.ipynb"
 
 
 def badge(address: str, lab: str = "00-one-pod-one-gpu") -> str:
-    """Return the badge that opens a lab on Binder, of the repository at `https://github.com/OWNER/NAME`."""
+    """Return the Markdown badge that opens a lab of `https://github.com/OWNER/NAME` on Binder."""
     opens = binder_url(address, lab)
     return f"[![Open lab {lab[:2]} on Binder](https://mybinder.org/badge_logo.svg)]({opens})"
 
 
 def page(address: str) -> str:
-    """Return the link to the labs in a browser alone: where GitHub Pages has a repository's site."""
+    """Return the Markdown link to the repository's site on GitHub Pages."""
     owner, _, name = address.removeprefix("https://github.com/").partition("/")
-    return f"[Run the labs in your browser](https://{owner.lower()}.github.io/{name}/)"
+    host = f"{owner.lower()}.github.io"
+    path = (
+        "" if name.lower() == host else f"{name}/"
+    )  # a repository named after the host is served at its root
+    return f"[Read and run the labs in your browser](https://{host}/{path})"

@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tomllib
@@ -12,11 +13,12 @@ import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
-import kubedev
+from kubedev.tools import badge as badge_command
+from kubedev.tools import repository as repository_module
 from kubedev.tools.badge import with_address
 from kubedev.tools.course_outline import course
 from kubedev.tools.course_page import written
-from kubedev.tools.repository import NOBODY, repository
+from kubedev.tools.repository import NOBODY, page, repository
 from tests.conftest import ROOT
 from tests.lab_server import private_environment
 
@@ -34,6 +36,12 @@ def test_u14_pins_are_what_kubedev_asks_for() -> None:
     for dependency in map(Requirement, PROJECT["dependencies"]):
         version = pinned[canonicalize_name(dependency.name)]
         assert dependency.specifier.contains(version), f"{dependency} is pinned to {version}"
+
+
+def test_the_notebook_package_of_binders_image_is_pinned_to_match_jupyterlab() -> None:
+    """Notebook 7.x only works with JupyterLab 4.x. The slow test below checks the exact ranges."""
+    pinned = dict(line.split("==") for line in PINS)
+    assert pinned["notebook"].split(".")[1] == pinned["jupyterlab"].split(".")[1]
 
 
 def test_u14_python_is_pinned_too_and_supported() -> None:
@@ -66,13 +74,66 @@ def test_one_command_writes_the_badge() -> None:
 
 
 def test_each_lab_has_its_badge_once_there_is_an_address() -> None:
-    page, labs = (ROOT / "labs" / "README.md").read_text("utf-8"), course(ROOT / "labs")
-    assert len(binder_links(page)) == (len(labs) if repository() else 0)
-    with_badges = written(page, labs, "https://github.com/ada/labs")
+    text, labs = (ROOT / "labs" / "README.md").read_text("utf-8"), course(ROOT / "labs")
+    assert len(binder_links(text)) == (len(labs) if repository() else 0)
+    with_badges = written(text, labs, "https://github.com/ada/labs")
     links = binder_links(with_badges)
     assert links[0] == link_to("https://github.com/ada/labs")
     assert [link.rpartition("%2F")[2] for link in links] == [f"{lab.name}.ipynb" for lab in labs]
-    assert written(with_badges, labs, "") == written(page, labs, ""), "and goes with it"
+    assert written(with_badges, labs, "") == written(text, labs, ""), "and goes with it"
+
+
+@pytest.fixture
+def checkout(tmp_path, monkeypatch):
+    shutil.copytree(ROOT / "labs", tmp_path / "labs")
+    for name in ("README.md", "pyproject.toml"):
+        shutil.copy(ROOT / name, tmp_path)
+    for module in (badge_command, repository_module):
+        monkeypatch.setattr(module, "ROOT", tmp_path)
+    return tmp_path
+
+
+def published_texts(folder):
+    return [(folder / name).read_text("utf-8") for name in ("README.md", "labs/README.md", "pyproject.toml")]
+
+
+@pytest.mark.parametrize("given", ["https://github.com/ada/labs/", "git@github.com:ada/labs.git"])
+def test_one_command_replaces_the_address_everywhere(checkout, given) -> None:
+    for address in ("https://github.com/earlier-owner/other", given):
+        assert badge_command.main([address]) == 0
+    readme, course_page, _ = texts = published_texts(checkout)
+    assert repository() == "https://github.com/ada/labs"
+    assert binder_links(readme) == binder_links(course_page)[:1] == [link_to("https://github.com/ada/labs")]
+    assert "(https://ada.github.io/labs/)" in readme
+    assert "earlier-owner" not in "".join(texts)
+
+
+@pytest.mark.parametrize(
+    "given",
+    ["ada/labs", "https://github.com/OWNER/NAME", "https://github.com/ada/labs/tree/main", "no markers"],
+)
+def test_a_bad_address_or_a_damaged_page_changes_nothing(checkout, given) -> None:
+    if given == "no markers":
+        (checkout / "labs/README.md").write_text("# The labs")
+        given = "https://github.com/ada/labs"
+    before = published_texts(checkout)
+    with pytest.raises(SystemExit, match="2"):
+        badge_command.main([given])
+    assert published_texts(checkout) == before
+
+
+def test_an_owners_own_site_is_at_the_root_of_its_host() -> None:
+    assert page("https://github.com/Ada/ada.github.io").endswith("(https://ada.github.io/)")
+
+
+def test_an_installed_wheel_reads_the_address_from_its_metadata(tmp_path, monkeypatch) -> None:
+    (tmp_path / "kubedev/labs").mkdir(parents=True)
+    monkeypatch.setattr(repository_module, "ROOT", tmp_path)
+    metadata = tmp_path / "kubedev_lab-1.0.dist-info/METADATA"
+    metadata.parent.mkdir()
+    for owner, expected in (("ada", "https://github.com/ada/labs"), (NOBODY, "")):
+        metadata.write_text(f"Name: kubedev-lab\nProject-URL: Repository, https://github.com/{owner}/labs\n")
+        assert repository() == expected
 
 
 def binder_links(readme: str) -> list[str]:
@@ -80,9 +141,9 @@ def binder_links(readme: str) -> list[str]:
 
 
 def link_to(address: str) -> str:
-    page = quote(f"lab/tree/labs/{FIRST.name}", safe="")
+    path = quote(f"lab/tree/labs/{FIRST.name}", safe="")
     where = address.removeprefix("https://github.com/")
-    return f"https://mybinder.org/v2/gh/{where}/v{kubedev.__version__}?urlpath={page}"
+    return f"https://mybinder.org/v2/gh/{where}/HEAD?urlpath={path}"
 
 
 needs_git = pytest.mark.skipif(
@@ -95,7 +156,7 @@ needs_git = pytest.mark.skipif(
 def test_the_repositorys_address_stands_nowhere_else() -> None:
     address = re.compile(r"github\.com/[^/\s]+/kubedev\b")
     listed = subprocess.run(
-        ["git", "ls-files"], cwd=ROOT, capture_output=True, text=True, check=True
+        ["git", "ls-files", ":!tests"], cwd=ROOT, capture_output=True, text=True, check=True
     ).stdout.split("\n")
     texts = {name: (ROOT / name).read_text("utf-8", "replace") for name in listed if (ROOT / name).is_file()}
     assert [name for name, text in texts.items() if address.search(text)] == ["pyproject.toml"]

@@ -1,7 +1,10 @@
 """After an upgrade, copied labs are replaced unless the reader has edited them."""
 
 import json
+import os
 import shutil
+import subprocess
+import sys
 
 import nbformat
 import pytest
@@ -12,6 +15,8 @@ from kubedev.tools.lab_copies import RECORD, Update, own_labs, student_labs, upd
 from kubedev.tools.notebooks import all_labs, is_note, read_notebook
 from tests.compatibility.lab_fingerprints import released_fingerprints
 from tests.compatibility.releases import RELEASED, each_release
+from tests.conftest import ROOT
+from tests.unit.test_pages import relative_links
 
 FIRST, SECOND = "00-one-pod-one-gpu.ipynb", "01-what-a-pod-asks-for.ipynb"
 
@@ -152,6 +157,79 @@ def test_a_student_copy_of_the_course_has_no_instructor_material(tmp_path):
     assert not any(is_note(cell) for lab in all_labs(folder) for cell in read_notebook(lab).cells)
     assert not [*folder.rglob("teaching.md"), *folder.rglob("answers")]
     assert (folder / STUDENT_MARKER).exists()
+    targets = {target for page in folder.glob("*.md") for target, _ in relative_links(page)}
+    assert {target.suffix for target in targets} >= {".ipynb", ".md", ".svg"}
+    assert [target for target in targets if not target.exists()] == []
+
+
+@pytest.fixture
+def download(tmp_path, monkeypatch):
+    """The labs of an unpacked ZIP, which has no git history."""
+    root = tmp_path / "download"
+    release(root / "labs", "v1")
+    (root / "pyproject.toml").touch()
+    for file in root.rglob("*"):
+        os.utime(file, (1e9, 1e9))
+    for module in (lab_copies, notebooks):
+        monkeypatch.setattr(module, "packaged_labs_dir", lambda: root / "labs")
+    return root / "labs"
+
+
+def test_reset_and_student_copies_use_the_originals_of_a_download(download, tmp_path, capsys):
+    unedited = (download / FIRST).read_bytes()
+    own_labs()
+    edit(download / FIRST)
+    (download.parent / "pyproject.toml").touch()
+    own_labs()
+    assert sources(student_labs(tmp_path / "class") / FIRST) == ["v1"]
+    assert capsys.readouterr().err == ""
+    assert reset.main(["00", "--yes"]) == 0
+    assert (download / FIRST).read_bytes() == unedited
+
+
+@pytest.mark.slow
+def test_installing_a_download_saves_its_originals(download, tmp_path):
+    root = download.parent
+    (root / "kubedev/tools/slides/reveal").mkdir(parents=True)
+    for name in (
+        "pyproject.toml",
+        "hatch_build.py",
+        "README.md",
+        "kubedev/__init__.py",
+        "kubedev/tools/originals.py",
+    ):
+        shutil.copy(ROOT / name, root / name)
+    for name in ("LICENSE", "LICENSE-labs", "kubedev/tools/slides/reveal/LICENSE-reveal.js"):
+        (root / name).touch()
+    install = [
+        sys.executable,
+        "-m",
+        "pip",
+        "install",
+        "-q",
+        "--no-deps",
+        "--target",
+        tmp_path / "site",
+        "-e",
+        root,
+    ]
+    done = subprocess.run(install, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    edit(download / FIRST)
+    assert reset.main(["00", "--yes"]) == 0
+    assert sources(download / FIRST) == ["v1", "note"]
+
+
+def test_a_lab_that_was_edited_before_kubedev_saw_it_is_not_taken_for_the_original(
+    download, tmp_path, capsys
+):
+    mine = edit(download / FIRST)
+    student_labs(tmp_path / "class")
+    warning = capsys.readouterr().err
+    assert (FIRST in warning, SECOND in warning) == (True, False)
+    with pytest.raises(SystemExit, match="2"):
+        reset.main(["00", "--yes"])
+    assert (download / FIRST).read_bytes() == mine
 
 
 def test_a_student_copy_cannot_replace_the_original_labs(packaged):

@@ -1,0 +1,54 @@
+# Quick tests on Linux, macOS and Windows, and the full suite on Debian 12.
+name: tests
+on:
+  push:
+    branches: ["**"]
+  pull_request:
+  workflow_dispatch:
+permissions:
+  contents: read
+concurrency:
+  group: tests-${{ github.ref }}
+  cancel-in-progress: true
+jobs:
+  quick:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-latest, macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    steps:
+      - run: git config --global core.autocrlf false
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.11"
+      - run: pip install -e ".[test]"
+      - name: Run three labs
+        run: kubedev run 00 02 08
+      - name: Test the simulator's core
+        run: pytest tests/unit/core tests/unit/deviceplugin -m "not slow"
+        env:
+          PYTHONUTF8: "1" # the tests read their data files without naming an encoding
+
+  full:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    container:
+      image: python:3.11-bookworm
+      options: --init --shm-size=1g # orphans must be reaped, and Chromium needs shared memory
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: "20"
+      - run: git config --system --add safe.directory '*'
+      - run: .ci/run
+
+  actionlint:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v4
+      - uses: docker://rhysd/actionlint:1.7.12
