@@ -37,7 +37,7 @@ def test_the_trainer_is_evicted_before_the_best_effort_pod():
 
 @pytest.mark.parametrize(
     ("peak", "seconds", "expected"),
-    [(27, 180, []), (28, 80, []), (28, 100, [("trainer", 30)]), (30, 20, []), (31, 20, [("trainer", 1)])],
+    [(27, 180, []), (28, 80, []), (28, 100, [("trainer", 30)]), (30, 20, []), (31, 20, [("trainer", 2)])],
 )
 def test_a_peak_must_be_long_or_cross_the_hard_threshold(peak, seconds, expected):
     with start_node() as cluster:
@@ -141,4 +141,4 @@ def test_the_manuals_examples_work():
             names = {}
             exec(source, names)
             with names["cluster"] as cluster:
-                assert evictions(cluster) == [("batch-job", 1)]
+                assert evictions(cluster) == [("batch-job", 2)]

@@ -4,13 +4,14 @@ from dataclasses import dataclass
 
 from kubedev.api.names import MEMORY
 from kubedev.cluster.history import History
-from kubedev.kubelet.pressure.eviction import IMMEDIATE, EvictionRound
+from kubedev.kubelet.pressure.eviction import EvictionRound
 from kubedev.kubelet.pressure.thresholds import MEMORY_PRESSURE, Threshold
 
 __all__ = ["GIB", "SIGNAL", "Check", "Eviction", "duration_text", "memory_text", "read_checks"]
 
 GIB = 2**30
 SIGNAL = "memory.available"
+_MINIMUM_SHUTDOWN = 2  # Seconds. The kubelet raises any shorter grace period (minimumGracePeriodInSeconds).
 
 
 def memory_text(amount: float) -> str:
@@ -93,7 +94,7 @@ class Check:
         name = next(one.pod.name for one in ranking.ranked if one.pod.uid == kill.uid)
         # A hard threshold applies to both the node and the pods' cgroup. If both are crossed, name the node's.
         same = (one for one in self.round.acting if (one.signal, one.hard) == (SIGNAL, threshold.hard))
-        return Eviction(name, next(same, threshold), max(kill.grace_seconds or 0, IMMEDIATE))
+        return Eviction(name, next(same, threshold), max(kill.grace_seconds or 0, _MINIMUM_SHUTDOWN))
 
 
 def read_checks(history: History, position: int, node: str) -> list[Check]:
