@@ -1,6 +1,7 @@
 """Runs in the kernel that executes a lab for its slides, and collects what the ordinary outputs lack.
 
-A question also needs its answer. A live diagram keeps changing after its cell has run, so it is collected at the end.
+Each diagram, tour and question gets one more output format, `VISUAL_MIME`, with its parts as they are at that moment.
+Widgets of released labs keep changing after their cell has run, so `hand_over` collects those at the end.
 """
 
 import os
@@ -9,22 +10,44 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
+from IPython.core.formatters import JSONFormatter
 from IPython.core.getipython import get_ipython
 from IPython.display import display
 from ipywidgets.widgets.widget import _instances
 
-from kubedev.lab.teaching.question import AskedQuestion
+from kubedev.cluster.state import ClusterState
+from kubedev.lab.panel import Panel
+from kubedev.lab.teaching.explorer import Explorer
+from kubedev.lab.teaching.question import AskedQuestion, Data
+from kubedev.lab.teaching.tour import Tour
+from kubedev.views.diagrams.list_and_watch.timeline import Timeline
+from kubedev.views.drawing import Diagram
+from kubedev.views.svg import inline, standalone
+from kubedev.views.texts import ui_text
+from kubedev.views.widgets.live import frames_html
 
-__all__ = ["ANSWER_MIME", "MIME", "begin", "hand_over"]
+__all__ = ["ANSWER_MIME", "MIME", "VISUAL_MIME", "begin", "hand_over"]
 
 MIME = "application/vnd.kubedev.pictures+json"
 ANSWER_MIME = "application/vnd.kubedev.answer+html"
+VISUAL_MIME = "application/vnd.kubedev.visual+json"
+
+_MAX_MOMENTS = 4
 
 
 def begin() -> None:
     """Ignore saved answers and don't save any, reveal the answers to questions, and leave out live controls."""
     shell: Any = get_ipython()
     shell.display_formatter.mimebundle_formatter.for_type(AskedQuestion, _with_answer)
+    visuals: Any = JSONFormatter(parent=shell.display_formatter)  # type: ignore[no-untyped-call]
+    visuals.format_type, visuals.print_method = VISUAL_MIME, "_repr_slide_"
+    visuals.for_type(Diagram, lambda diagram: {"steps": [_figure(diagram)]})
+    visuals.for_type(Explorer, lambda explorer: {"steps": [_figure(explorer.diagram)]})
+    visuals.for_type(Timeline, lambda timeline: {"steps": [_figure(timeline.diagram())]})
+    visuals.for_type(Tour, lambda tour: {"steps": [_figure(step.diagram) for step in tour.steps]})
+    visuals.for_type(AskedQuestion, _question)
+    visuals.for_type(Panel, _live)
+    shell.display_formatter.formatters[VISUAL_MIME] = visuals
     import_module("kubedev.lab.panel").CONTROLS = False  # type: ignore[attr-defined]
     import_module("kubedev.lab.progress_file").FILE = Path(os.devnull)  # type: ignore[attr-defined]
     # Released notebooks can still be turned into slides.
@@ -34,6 +57,57 @@ def begin() -> None:
 
 def _with_answer(question: AskedQuestion) -> dict[str, str]:
     return {"text/html": question.html(), ANSWER_MIME: question.html(reveal=True)}
+
+
+def _figure(diagram: Diagram) -> dict[str, str]:
+    drawing = diagram.drawing_html()
+    svg = drawing[drawing.index("<svg") : drawing.rindex("</div>")]
+    return {"title": diagram.title, "caption": diagram.caption, "svg": svg, "file": diagram.svg()}
+
+
+def _data(data: Data) -> list[dict[str, str] | str]:
+    items = [data] if isinstance(data, Diagram | str) else data
+    return [_figure(item) if isinstance(item, Diagram) else item for item in items if item]
+
+
+def _question(asked: AskedQuestion) -> dict[str, Any]:
+    question = asked.question
+    return {
+        "prompt": question.prompt,
+        "context": question.context,
+        "data": _data(question.data),
+        "after": _data(question.after),
+        "choices": [{"label": choice.label, "feedback": choice.feedback} for choice in question.choices],
+        "correct": question.choices.index(question.correct),
+        "explanation": question.explanation,
+    }
+
+
+def _live(panel: Panel) -> dict[str, Any]:
+    """Return the steps of a live diagram up to now, and which of them are key moments."""
+    steps = [step for step in panel._steps() if step >= panel._first] or [panel.lab.position]
+    pictures = [panel._frame(step).picture for step in steps]
+    outcomes = [_outcome(panel.lab.history[step].state) for step in steps]
+    changes = [index for index in range(1, len(steps)) if outcomes[index] != outcomes[index - 1]]
+    figures = [
+        {
+            "title": "" if picture.title == ui_text("live.title") else picture.title,
+            "caption": picture.sentence,
+            "svg": inline(picture, controls=False),
+            "file": standalone(picture, "light"),
+        }
+        for picture in pictures
+    ]
+    history = [panel._frame(step).picture for step in panel._steps()] or pictures
+    replay = frames_html(history, len(history) - 1)  # for the website's articles
+    # The last step already shows the last change.
+    return {"steps": figures, "key": [*changes[:-1], len(steps) - 1][-_MAX_MOMENTS:], "replay": replay}
+
+
+def _outcome(state: ClusterState) -> object:
+    """Return what an audience would notice: the pods' phases, and the plugins with their devices."""
+    pods = {name: pod.phase for name, pod in state.store.pods.items()}
+    return pods, {name: (plugin.alive, plugin.devices) for name, plugin in state.plugins.items()}
 
 
 def hand_over(models: Sequence[str]) -> None:

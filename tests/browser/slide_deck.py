@@ -77,10 +77,10 @@ def notebook(*cells: str) -> Any:
     return nbformat.v4.new_notebook(cells=made, metadata={"kernelspec": kernel})
 
 
-def small_deck(folder: Path, *cells: str) -> Path:
+def small_deck(folder: Path, *cells: str, full: bool = False) -> Path:
     path = folder / "small.ipynb"
     nbformat.write(notebook(*cells), path)
-    return make(path, folder)
+    return make(path, folder, full=full)
 
 
 # What is wrong on paper: slides that do not stand one below the other, what reaches over one, pictures at another step.

@@ -130,7 +130,7 @@ def alone_in(path: Path) -> set[str]:
 
 def test_every_package_that_is_imported_is_declared() -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
-    extra = project["optional-dependencies"]["site"]
+    extra = project["optional-dependencies"]["site"] + project["optional-dependencies"]["pptx"]
     declared = {canonicalize_name(Requirement(line).name) for line in [*project["dependencies"], *extra]}
     imported = {
         name.partition(".")[0] for path in MODULES if path.name != "regenerate.py" for name in imports(path)

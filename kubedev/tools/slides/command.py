@@ -1,7 +1,10 @@
-"""`kubedev slides`: executes labs and makes slides of them, each one file that needs neither kernel nor network."""
+"""`kubedev slides`: run labs and turn each one into a deck that needs no kernel and no network."""
 
 import argparse
-from collections.abc import Sequence
+import os
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from importlib.util import find_spec
 from pathlib import Path
 
 import nbformat
@@ -22,6 +25,7 @@ from kubedev.tools.notebooks import (
     UnknownLabError,
     all_labs,
     find,
+    is_note,
     original,
     packaged_labs_dir,
     parsed,
@@ -31,9 +35,13 @@ from kubedev.tools.notebooks import (
 from kubedev.tools.run import CELL_SECONDS, own_kernel
 from kubedev.tools.slides.deck import Code, deck_html
 from kubedev.tools.slides.handout import BROWSERS, browser, print_pdf
+from kubedev.tools.slides.images import save_figures
+from kubedev.tools.slides.sections import UnknownSectionError, pick, split_sections
+from kubedev.tools.slides.talk import Talk, is_talk, plan_talk
+from kubedev.tools.slides.talk_html import talk_html
 from kubedev.views.texts import ui_text
 
-__all__ = ["BrokenLabError", "main", "make", "record"]
+__all__ = ["BrokenLabError", "Options", "main", "make", "record", "slides_html"]
 
 WIDGET = "application/vnd.jupyter.widget-view+json"
 BEGIN = """from kubedev.views import style as _style
@@ -46,76 +54,176 @@ class BrokenLabError(Exception):
     """A cell fails; the message names it."""
 
 
-def main(argv: Sequence[str] | None = None) -> int:
-    """Make slides of the labs named, or of all; 1 where one cannot be executed, 2 where one is unknown."""
-    end_at_signals(ui_text("slides.stopped"))
-    parser = Parser("kubedev slides", description="Execute labs and make slides of them.")
-    parser.add_argument(
-        "labs", nargs="*", metavar="LAB", help="a number, a name or a path (default: all labs)"
-    )
-    parser.add_argument(
-        "--pdf", action="store_true", help="also print a PDF with one page per slide (needs Chromium)"
-    )
-    code = parser.add_mutually_exclusive_group()
-    code.add_argument(
-        "--code",
-        action="store_const",
-        const="all",
-        default="read",
-        help="show every code cell, including those that only display a diagram",
-    )
-    code.add_argument("--no-code", action="store_const", const="none", dest="code", help="no code at all")
-    parser.add_argument(
+@dataclass(frozen=True)
+class Options:
+    """What goes into a deck. `sections` is a list such as "1,3-4", and `full` shows the whole notebook."""
+
+    code: Code = "read"
+    sections: str | None = None
+    deeper: bool = False
+    full: bool = False
+    notes: bool = True
+
+
+def _parser() -> Parser:
+    parser = Parser("kubedev slides", description="Run labs and turn each one into a talk.")
+    add = parser.add_argument
+    add("labs", nargs="*", metavar="LAB", help="a number, a name or a path (default: all labs)")
+    add("--sections", metavar="LIST", help="use only these sections, as in 1,3-4 or a word from a heading")
+    add("--list", action="store_true", help="list the sections and exit")
+    add("--deeper", action="store_true", help='include the section "Going deeper"')
+    add("--full", action="store_true", help="put the whole notebook on slides instead of making a talk")
+    add("--no-notes", action="store_false", dest="notes", help="leave out the speaker notes")
+    add("--pdf", action="store_true", help="also write a PDF with one page per slide (needs Chromium)")
+    add("--pptx", action="store_true", help="also write a PowerPoint file (needs Chromium and python-pptx)")
+    add("--figures", choices=("svg", "png"), help="also save every diagram at every step")
+    code = parser.add_mutually_exclusive_group().add_argument
+    code("--code", action="store_const", const="all", default="read", help="show every code cell")
+    code("--no-code", action="store_const", const="none", dest="code", help="show no code at all")
+    add(
         "--mine",
         action="store_true",
-        help="use your edited labs instead of the originals",
+        help="use your edited labs, not the originals (a path is always used as it is)",
     )
-    parser.add_argument("--out", type=Path, default=Path("slides"), metavar="DIR", help="default: slides")
-    options = parser.parse_args(argv)
-    folder = own_labs(upgrade=False) if options.mine else packaged_labs_dir()
+    add("--out", type=Path, default=Path("slides"), metavar="DIR", help="default: slides")
+    return parser
+
+
+def main(argv: Sequence[str] | None = None) -> int:
+    """Build the slides of some labs. Return 1 if a lab fails, and exit with 2 if the arguments are wrong."""
+    end_at_signals(ui_text("slides.stopped"))
+    parser = _parser()
+    args = parser.parse_args(argv)
+    if args.full and (args.pptx or args.figures):
+        parser.error("--pptx and --figures work only for talks, so leave out --full")
+    if args.pptx and not find_spec("pptx"):
+        parser.error("--pptx needs python-pptx. Install it with `pip install python-pptx`")
+    if (args.pdf or args.pptx or args.figures == "png") and not browser():
+        parser.error(ui_text("slides.no_browser", names=", ".join(BROWSERS)))
+    folder = own_labs(upgrade=False) if args.mine else packaged_labs_dir()
     try:
-        notebooks = [find(lab, folder) for lab in options.labs] or all_labs(folder)
-        options.out.mkdir(parents=True, exist_ok=True)
+        labs = [(find(lab, folder), args.mine or _is_path(lab)) for lab in args.labs]
+        labs = labs or [(notebook, args.mine) for notebook in all_labs(folder)]
+        if not args.list:
+            args.out.mkdir(parents=True, exist_ok=True)
     except (UnknownLabError, OSError) as error:
         parser.error(describe_error(error))
-    if not notebooks:
+    if not labs:
         parser.error(ui_text("slides.none", folder=folder))
-    if options.pdf and not browser():
-        parser.error(ui_text("slides.no_browser", names=", ".join(BROWSERS)))
     console = Console(highlight=False, soft_wrap=True)
-    return max([_make_one(notebook, options, console) for notebook in notebooks])
+    return max([_make_one(notebook, args, console, mine=mine) for notebook, mine in labs])
 
 
-def _make_one(notebook: Path, options: argparse.Namespace, console: Console) -> int:
-    mine = (
-        options.mine or notebook.parent != packaged_labs_dir()
-    )  # a path outside the course is used as it is
+def _is_path(lab: str) -> bool:
+    return lab.endswith(".ipynb") and os.path.lexists(lab)
+
+
+def _shown(text: object) -> str:
+    return escape(escape_control_chars(str(text)))
+
+
+def _make_one(notebook: Path, args: argparse.Namespace, console: Console, *, mine: bool) -> int:
+    lab = _shown(notebook.stem)
     try:
-        with console.status(escape(escape_control_chars(notebook.stem))):
-            made = [make(notebook, options.out, options.code, mine=mine)]
-            made += [print_pdf(made[0])] if options.pdf else []
-    except (BrokenLabError, BadNotebookError, NoSuchKernel, RuntimeError, OSError) as error:
-        lab, why = (
-            escape(escape_control_chars(notebook.stem)),
-            escape(escape_control_chars(describe_error(error).splitlines()[0])),
-        )
-        console.print(ui_text("slides.failed", lab=lab, error=why))
+        document = _read(notebook, mine=mine)
+        if args.list:
+            headings = [f"{s.number:3}  {s.heading}" for s in split_sections(document) if s.level == 2]
+            console.print(lab, *map(_shown, headings), sep="\n")
+            return 0
+        with console.status(lab):
+            for line in _build(notebook, document, args):
+                console.print(line)
+    except (
+        BrokenLabError,
+        BadNotebookError,
+        UnknownSectionError,
+        NoSuchKernel,
+        RuntimeError,
+        OSError,
+    ) as error:
+        console.print(ui_text("slides.failed", lab=lab, error=_shown(describe_error(error).splitlines()[0])))
         return 1
-    for file in made:
-        console.print(
-            ui_text(
-                "slides.made", file=escape(escape_control_chars(str(file))), size=file.stat().st_size / 1e6
-            )
-        )
     return 0
 
 
-def make(notebook: Path, out: Path, code: Code = "read", *, mine: bool = False) -> Path:
-    """Execute a notebook, as it came unless `mine`, and write its slides to `out`; the file. Raises BrokenLabError."""
-    came = None if mine else original(notebook)
-    document, pictures = record(notebook, read_notebook(notebook) if came is None else parsed(came))
+def _build(notebook: Path, document: NotebookNode, args: argparse.Namespace) -> Iterator[str]:
+    """Write the files that the arguments ask for, and yield a line about each."""
+
+    def made(file: Path) -> str:
+        return ui_text("slides.made", file=_shown(file), size=file.stat().st_size / 1e6)
+
+    options = Options(args.code, args.sections, args.deeper, args.full, args.notes)
+    _picked(document, options)  # report a wrong section before running the lab
+    document, pictures = record(notebook, document)
+    if (args.pptx or args.figures) and not is_talk(document):
+        raise BrokenLabError(
+            "--pptx and --figures need a notebook that uses `%load_ext kubedev` or kubedev.course"
+        )
+    file = _write(notebook, args.out, slides_html(notebook, document, pictures, options))
+    yield made(file)
+    talk = _talk(notebook, document, options) or Talk()
+    for warning in talk.warnings:
+        yield f"{_shown(notebook.stem)}  [yellow]warning[/yellow]  {_shown(warning)}"
+    if args.pdf:
+        yield made(print_pdf(file))
+    if args.pptx:
+        from kubedev.tools.slides.powerpoint import write_pptx
+
+        yield made(write_pptx(talk.slides, file.with_suffix(".pptx"), notes=options.notes))
+    if args.figures:
+        folder = args.out / notebook.stem
+        files = save_figures(_picked(document, options).cells, folder, args.figures)
+        yield f"{_shown(folder)}  {len(files)} {args.figures.upper()} file{'s' * (len(files) != 1)}"
+
+
+def make(notebook: Path, out: Path, code: Code = "read", *, mine: bool = False, full: bool = False) -> Path:
+    """Run a notebook, write its slides to the folder `out`, and return the file. Raises BrokenLabError.
+
+    One of the course's own labs is built in its original state, unless `mine` is true.
+    """
+    mine = mine or notebook.resolve().parent != packaged_labs_dir()
+    document, pictures = record(notebook, _read(notebook, mine=mine))
+    return _write(notebook, out, slides_html(notebook, document, pictures, Options(code, full=full)))
+
+
+def slides_html(notebook: Path, document: NotebookNode, pictures: Mapping[str, str], options: Options) -> str:
+    """Return a notebook's deck from the result of `record`."""
+    minutes = outlined(notebook.stem, document).minutes
+    if talk := _talk(notebook, document, options):
+        return talk_html(talk.slides, minutes, notes=options.notes)
+    cells = [cell for cell in _picked(document, options).cells if options.notes or not is_note(cell)]
+    return deck_html(
+        NotebookNode({**document, "cells": cells}), pictures, notebook.parent, options.code, minutes
+    )
+
+
+def _talk(notebook: Path, document: NotebookNode, options: Options) -> Talk | None:
+    if options.full or not is_talk(document):
+        return None
+    numbers = None if options.sections is None else pick(split_sections(document), options.sections)
+    talk = plan_talk(document, notebook.parent, options.code, sections=numbers, deeper=options.deeper)
+    if not talk.slides:
+        raise BrokenLabError("nothing in this notebook gets a slide. Add a heading or a cell with output")
+    return talk
+
+
+def _picked(document: NotebookNode, options: Options) -> NotebookNode:
+    """Return the notebook with only the cells of its introduction and the requested sections."""
+    if options.sections is None:
+        return document
+    sections = split_sections(document)
+    numbers = {0, *pick(sections, options.sections)}
+    kept = {index for section in sections if section.number in numbers for index in section.indexes}
+    return NotebookNode({**document, "cells": [document.cells[index] for index in sorted(kept)]})
+
+
+def _read(notebook: Path, *, mine: bool) -> NotebookNode:
+    text = None if mine else original(notebook)
+    return read_notebook(notebook) if text is None else parsed(text)
+
+
+def _write(notebook: Path, out: Path, html: str) -> Path:
     file = out / f"{notebook.stem}.html"
-    html = deck_html(document, pictures, notebook.parent, code, outlined(notebook.stem, document).minutes)
     with whole(file) as part:
         part.write_text(html, "utf-8", errors="replace")
     return file

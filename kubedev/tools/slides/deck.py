@@ -1,6 +1,6 @@
-"""A notebook with its outputs as one HTML page of slides: reveal.js, pictures and styles are inside.
+"""The self-contained HTML page of a deck, and the layout that puts a whole notebook on slides.
 
-Here cells become sections with blocks; how many blocks fit on a slide is measured in the page, by `reveal/deck.js`.
+In that layout cells become blocks, and `reveal/deck.js` measures how many of them fit on a slide.
 """
 
 import base64
@@ -19,11 +19,22 @@ from nbformat import NotebookNode
 
 from kubedev.console import read_bytes
 from kubedev.lab.slide_capture import ANSWER_MIME
+from kubedev.views.drawing.colors import theme_variables
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import unpacked
 from kubedev.views.widgets.page import page_script, page_sheet
 
-__all__ = ["Code", "deck_html"]
+__all__ = [
+    "CHART_MIME",
+    "Code",
+    "chart_script",
+    "deck_html",
+    "highlighted",
+    "markdown_html",
+    "page_html",
+    "prose_html",
+    "script_tag",
+]
 
 Code = Literal["read", "all", "none"]
 """Which code is on slides: what is to be read (a cell whose text or table follows from it), all of it, or none."""
@@ -36,7 +47,7 @@ _FOR_READERS = re.compile(r"^\*\d+ minutes\.[^*]*\* ?|^## Go sources.*", re.M | 
 _CARD = re.compile(r'<div class="kdl[^"]*" data-kubedev="([\w-]+)"')
 _KUBECTL = re.compile(r"^\s*%%?kubectl\b", re.M)
 _WIDGET = "application/vnd.jupyter.widget-view+json"
-_CHART = "application/vnd.plotly.v1+json"
+CHART_MIME = "application/vnd.plotly.v1+json"
 _PAGE = """<!DOCTYPE html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>{title}</title>
 <style>{styles}</style></head>
@@ -70,15 +81,19 @@ def deck_html(
     """
     stacks = _stacks(notebook, _Source(pictures, folder, code))
     sections = "".join(f"<section>{''.join(stack)}</section>" for stack in stacks)
+    return page_html(_title(notebook), sections, minutes, talk=False)
+
+
+def page_html(title: str, sections: str, minutes: int, *, talk: bool) -> str:
+    """Wrap slides in a page with reveal.js, and with the style and script of one of the two layouts."""
+    style = theme_variables().replace(".kdl", ".talk") + _asset("talk.css") if talk else _asset("cards.css")
+    layout = _asset("talk.js") if talk else _asset("cards.js") + _asset("deck.js")
     return _PAGE.format(
-        title=escape(_title(notebook)),
+        title=escape(title),
         minutes=minutes,
-        styles=_REVEAL_ON_PAPER.sub("", _asset("reveal.css"))
-        + _page_style()
-        + _asset("deck.css")
-        + _asset("cards.css"),
+        styles=_REVEAL_ON_PAPER.sub("", _asset("reveal.css")) + _page_style() + _asset("deck.css") + style,
         sections=sections,
-        scripts="".join(_scripts(charts='class="block chart' in sections)),
+        scripts="".join(_scripts(layout, charts='class="block chart' in sections)),
         back=ui_text("deck.back"),
         forward=f"{ui_text('deck.forward')}. {ui_text('deck.keys')}",
     )
@@ -93,15 +108,19 @@ def _page_style() -> str:
     return page_sheet().replace(".kd text{", ".kd text:where(:not(.kdl *)){")
 
 
-def _scripts(*, charts: bool) -> Iterator[str]:
+def script_tag(source: str) -> str:
+    """Return an inline script."""
+    return "<script>" + source.replace("</script", "<\\/script") + "</script>"
+
+
+def _scripts(layout: str, *, charts: bool) -> Iterator[str]:
     sources = [_asset("reveal.js"), _asset("notes.js")]
     if charts:
         from plotly.offline import get_plotlyjs
 
         sources.append(get_plotlyjs())
-    for source in sources:
-        yield "<script>" + source.replace("</script", "<\\/script") + "</script>"
-    for source in (page_script(), _asset("cards.js") + _asset("deck.js") + _asset("show.js")):
+    yield from map(script_tag, sources)
+    for source in (page_script(), _asset("common.js") + layout + _asset("show.js")):
         yield f'<script type="module">{source}</script>'
 
 
@@ -129,17 +148,29 @@ def _stacks(notebook: NotebookNode, source: _Source) -> list[list[str]]:
         if kind == "slide" or not stacks:
             stacks.append([])
         if kind == "notes":
-            page.append(f'<aside class="notes">{_markdown(cell.source)}</aside>')
+            page.append(f'<aside class="notes">{markdown_html(cell.source)}</aside>')
         else:
             page += _blocks(cell, kind == "fragment", source)
     turn()
     return [stack for stack in stacks if stack]
 
 
-def _markdown(source: str) -> str:
+def markdown_html(source: str) -> str:
     """Markdown as HTML, without the folds that hide notes and answers in the notebook."""
     unfolded = re.sub(r"<summary>.*?</summary>|</?details[^>]*>", "", source, flags=re.S)
     return re.sub(r'<a class="anchor-link".*?</a>', "", markdown2html(unfolded))
+
+
+def prose_html(markdown: str, folder: Path) -> str:
+    """Convert Markdown for a slide. Its images in `folder` are embedded, and links to labs lead to their decks."""
+    html = re.sub(r'(?<=src=")[^":]+(?=")', lambda match: _image(folder / match[0]), markdown_html(markdown))
+    return re.sub(r'(href="[\w./-]+)\.ipynb(?=[#"])', r"\1.html", html)
+
+
+def chart_script(figure: Mapping[str, Any]) -> str:
+    """Return a plotly figure as data for the page's script."""
+    data = json.dumps(figure).replace("</", "<\\/")
+    return f'<script type="application/json">{data}</script>'
 
 
 def _blocks(cell: NotebookNode, fragment: bool, source: _Source) -> Iterator[str]:
@@ -150,11 +181,7 @@ def _blocks(cell: NotebookNode, fragment: bool, source: _Source) -> Iterator[str
         text = _FOR_READERS.sub("", text)
         if not text.strip():
             return
-        html = re.sub(
-            r'(?<=src=")[^":]+(?=")', lambda match: _image(source.folder / match[0]), _markdown(text)
-        )
-        html = re.sub(r'(href="[\w./-]+)\.ipynb(?=[#"])', r"\1.html", html)
-        yield block("prose", html)
+        yield block("prose", prose_html(text, source.folder))
         return
     if cell.cell_type != "code":
         return
@@ -173,6 +200,11 @@ def _highlighted(source: str) -> str:
     lexer = (
         "yaml" if source.startswith("%%kubectl") else "text" if source.startswith("%kubectl") else "python3"
     )
+    return highlighted(source, lexer)
+
+
+def highlighted(source: str, lexer: str) -> str:
+    """Return source code as HTML, colored by the Pygments lexer of this name."""
     return str(Highlight2HTML(pygments_lexer=lexer)(source, language=lexer))  # type: ignore[no-untyped-call]
 
 
@@ -237,9 +269,8 @@ def _output(output: NotebookNode, pictures: Mapping[str, str]) -> tuple[str, str
         return ("question answered" if "kubedev-gap" in html else "question"), now
     if "kubedev-check" in html:
         return "check", html
-    if _CHART in data:
-        figure = json.dumps(data[_CHART]).replace("</", "<\\/")
-        return "chart", f'<script type="application/json">{figure}</script>'
+    if CHART_MIME in data:
+        return "chart", chart_script(data[CHART_MIME])
     if html:
         return "output", html
     if "image/svg+xml" in data:

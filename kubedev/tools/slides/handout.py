@@ -1,4 +1,4 @@
-"""Slides on paper: a browser that is here prints them to a PDF, one page a slide."""
+"""Find and run the browser that prints PDFs and draws images."""
 
 import os
 import shutil
@@ -6,43 +6,62 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+from kubedev.tools.notebooks import whole
 from kubedev.views.texts import ui_text
 
-__all__ = ["BROWSERS", "browser", "print_pdf"]
+__all__ = ["BROWSERS", "browser", "print_pdf", "run_browser"]
 
 BROWSERS = ("chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome")
 _SECONDS = 180
 
 
 def browser() -> str | None:
-    """Return the path of a browser that can print, if there is one."""
-    return next((found for name in BROWSERS if (found := shutil.which(name))), None)
+    """Return the path of Chrome, Chromium or Edge. On macOS and Windows, they are usually not on the PATH."""
+    mac_apps = [
+        os.path.join(os.path.expanduser(folder), f"{app}.app", "Contents", "MacOS", app)
+        for app in ("Google Chrome", "Chromium", "Microsoft Edge")
+        for folder in ("/Applications", "~/Applications")
+    ]
+    windows_programs = [
+        os.path.join(folder, program, "Application", file)
+        for program, file in (("Google/Chrome", "chrome.exe"), ("Microsoft/Edge", "msedge.exe"))
+        for variable in ("PROGRAMFILES", "PROGRAMFILES(X86)", "LOCALAPPDATA")
+        if (folder := os.environ.get(variable))
+    ]
+    return next(filter(None, map(shutil.which, (*BROWSERS, *mac_apps, *windows_programs))), None)
 
 
 def print_pdf(deck: Path) -> Path:
-    """Print a deck; the file beside it. Raises RuntimeError where the browser fails."""
+    """Print a deck to a PDF next to it, and return that file. Raises RuntimeError if the browser fails."""
     file = deck.with_suffix(".pdf")
-    with tempfile.TemporaryDirectory(prefix="kubedev-") as profile:
+    with whole(file) as part:
+        address = f"{deck.resolve().as_uri()}?print-pdf"
+        run_browser("--no-pdf-header-footer", f"--print-to-pdf={part.resolve()}", address)
+        if not part.exists():
+            raise RuntimeError(ui_text("slides.browser_failed", why="it wrote no PDF"))
+    return file
+
+
+def run_browser(*arguments: str) -> str:
+    """Run the browser without a window, and return what it prints. Raises RuntimeError if it fails."""
+    with tempfile.TemporaryDirectory(prefix="kubedev-", ignore_cleanup_errors=True) as profile:
         command = [
             browser() or BROWSERS[0],
             "--headless",
             "--disable-gpu",
-            "--no-pdf-header-footer",
             f"--user-data-dir={profile}",
-            "--virtual-time-budget=60000",  # until pictures and charts are drawn
-            f"--print-to-pdf={file.resolve()}",
-            f"{deck.resolve().as_uri()}?print-pdf",
+            "--virtual-time-budget=60000",  # until diagrams and charts are drawn
+            *arguments,
         ]
         if hasattr(os, "geteuid") and os.geteuid() == 0:
-            command.insert(
-                1, "--no-sandbox"
-            )  # which chromium does not start without for root; the page is ours
+            command.insert(1, "--no-sandbox")  # Chromium refuses to start as root without this
         try:
-            done = subprocess.run(command, capture_output=True, timeout=_SECONDS, text=True)
+            done = subprocess.run(
+                command, capture_output=True, timeout=_SECONDS, encoding="utf-8", errors="replace"
+            )
         except subprocess.TimeoutExpired as error:
-            raise RuntimeError(
-                ui_text("slides.no_pdf", why=ui_text("run.timeout", seconds=_SECONDS))
-            ) from error
-    if done.returncode or not file.exists():
-        raise RuntimeError(ui_text("slides.no_pdf", why=done.stderr.strip().rpartition("\n")[2]))
-    return file
+            why = ui_text("run.timeout", seconds=_SECONDS)
+            raise RuntimeError(ui_text("slides.browser_failed", why=why)) from error
+    if done.returncode:
+        raise RuntimeError(ui_text("slides.browser_failed", why=done.stderr.strip().rpartition("\n")[2]))
+    return done.stdout

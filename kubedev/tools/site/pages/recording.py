@@ -8,10 +8,8 @@ from jupyter_client.kernelspec import NoSuchKernel
 from nbformat import NotebookNode
 
 from kubedev.console import describe_error
-from kubedev.tools.course_outline import outlined
 from kubedev.tools.site.errors import SiteError
-from kubedev.tools.slides.command import BrokenLabError, record
-from kubedev.tools.slides.deck import deck_html
+from kubedev.tools.slides.command import BrokenLabError, Options, record, slides_html
 
 __all__ = ["run_labs"]
 
@@ -30,6 +28,4 @@ def _run_lab(notebook: Path, *, student: bool) -> tuple[NotebookNode, str]:
     except (BrokenLabError, NoSuchKernel, RuntimeError) as error:
         reason = describe_error(error).partition("\n")[0]
         raise SiteError(f"{notebook.stem} failed to run: {reason}") from error
-    return document, deck_html(
-        document, pictures, notebook.parent, "read", outlined(notebook.stem, document).minutes
-    )
+    return document, slides_html(notebook, document, pictures, Options(notes=not student))

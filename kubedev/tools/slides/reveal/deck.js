@@ -1,10 +1,8 @@
 // Lays the blocks of each section out on slides of 1280 by 720 pixels, then starts reveal.js.
 
-const HEIGHT = 720;
 const PICTURE_WIDTH = 1240;
 const PICTURE_DRAWN = 720; // pictures are drawn this wide for slides, so that their text of 14 px is 24 px
 const TOP = 76; // where a slide begins, below the name of its section
-const EDGE = 10; // above and below a picture
 const BAND = 92; // below a picture: its steps and its sentence
 const STRIP = 60; // less of a picture is not worth a slide
 const LONG_WORD = /\S{14}/;
@@ -14,23 +12,11 @@ const TEXT_SIZES = [28, 24]; // of code and of what it prints; no text is smalle
 const LISTING_SIZES = [26, 24, 22, 20, 18, 16]; // of manifests and kubectl's output
 const SPLIT_LISTING_SIZE = 20; // the largest size for a listing that needs several slides anyway
 const INDENT = 26; // of outputs
-const POWERS = { size: 34 }; // an exponent is set at 0.7 of it
 const TABLE_SIZES = [28, 26, 24];
 const CHOICE_SIZES = [36, 32, 28, 24];
 const LEAST_SHRINK = 0.55; // next to cards, a tall live diagram shrinks to their text size instead of scrolling
-const INK = "#1b1f24"; // a chart is drawn for a light ground; where the page is dark, a filter turns it round
 
 const hasCards = document.querySelector(".block.card") !== null;
-const workshop = document.createElement("div");
-workshop.className = "workshop";
-document.body.append(workshop);
-
-function element(name, className, ...children) {
-  const made = document.createElement(name);
-  made.className = className;
-  made.append(...children);
-  return made;
-}
 
 /** A new, empty slide that can be measured. */
 function newPage() {
@@ -252,28 +238,6 @@ function cutPicture(block, scene, svg, room) {
   const rest = block.cloneNode(true);
   rest.querySelector(".kd-scroll").dataset.from = end;
   return rest;
-}
-
-function drawChart(block) {
-  const { data, layout } = JSON.parse(block.querySelector("script").textContent);
-  const font = { ...layout.font, size: Math.max(layout.font?.size ?? 0, 24), color: INK };
-  const large = (part) => ({ ...part, font: { ...part?.font, size: 24 } });
-  const axes = Object.keys(layout).filter((name) => /^[xy]axis/.test(name));
-  const set = { font, width: 1136, height: 560, autosize: false, margin: { t: layout.title ? 90 : 20, r: 30 } };
-  Object.assign(set, { paper_bgcolor: "rgba(0,0,0,0)", plot_bgcolor: "rgba(0,0,0,0)" });
-  if (layout.title) set.title = { ...large(layout.title), y: 0.99, yanchor: "top" }; // a legend stands below it
-  set.legend = { ...large(layout.legend), bgcolor: "rgba(0,0,0,0)" };
-  set.annotations = layout.annotations?.map(large);
-  for (const name of ["xaxis", "yaxis", ...axes]) {
-    const axis = layout[name];
-    const tickfont = axis?.type === "log" && !axis.ticktext ? POWERS : { size: 24 };
-    set[name] = { ...axis, automargin: true, tickangle: "auto", tickfont, ...(axis?.title && { title: { ...large(axis.title), standoff: 14 } }) };
-  }
-  const place = element("div", "");
-  workshop.append(place); // where it can be measured
-  return Plotly.newPlot(place, data, { ...layout, ...set }, { displayModeBar: false }).then(() =>
-    block.append(place),
-  );
 }
 
 /** Where a slide without a heading of its own belongs. */

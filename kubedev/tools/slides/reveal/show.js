@@ -1,4 +1,4 @@
-// Appended to deck.js: the slides are laid out. Shows them with reveal.js, steps their pictures, and prints them.
+// Runs after talk.js or deck.js has laid out the slides. Shows them with reveal.js, steps their pictures, and prints them.
 
 const printed = /print-pdf/.test(location.search);
 if (printed) history.replaceState(null, "", location.pathname + location.hash); // reveal.js would lay them out again

@@ -1,0 +1,91 @@
+"""Save a lab's diagrams as SVG or PNG files. A browser draws the PNGs and the plotly charts."""
+
+import base64
+import json
+import re
+import tempfile
+from collections.abc import Iterator, Sequence
+from html import unescape
+from pathlib import Path
+from typing import Literal
+from urllib.parse import unquote
+
+from nbformat import NotebookNode
+
+from kubedev.lab.slide_capture import VISUAL_MIME
+from kubedev.tools.notebooks import whole
+from kubedev.tools.slides.deck import CHART_MIME, script_tag
+from kubedev.tools.slides.handout import run_browser
+from kubedev.tools.slides.visuals import Chart, Figure
+from kubedev.views.drawing.colors import resolve_colors
+from kubedev.views.svg import style_sheet
+
+__all__ = ["Format", "bare_svg", "render", "save_figures"]
+
+Format = Literal["svg", "png"]
+
+_SCRIPT = Path(__file__).with_name("reveal") / "images.js"
+
+
+def save_figures(cells: Sequence[NotebookNode], folder: Path, image_format: Format = "svg") -> list[Path]:
+    """Write every step of every diagram in some executed cells to `folder`, and return the files."""
+    found: dict[str, str | Chart] = {}
+    for index, cell in enumerate(cells):
+        stem = re.sub(r"[^\w-]", "-", cell.get("id", f"cell-{index + 1}"))
+        pictures = list(_pictures(cell))
+        found |= {f"{stem}-{n}" if len(pictures) > 1 else stem: each for n, each in enumerate(pictures, 1)}
+    files = [folder / f"{name}.{image_format}" for name in found]
+    for file, content in zip(files, render(list(found.values()), image_format), strict=True):
+        folder.mkdir(parents=True, exist_ok=True)
+        with whole(file) as part:
+            part.write_bytes(content)
+    return files
+
+
+def _pictures(cell: NotebookNode) -> Iterator[str | Chart]:
+    for output in cell.get("outputs", []):
+        data = output.get("data", {})
+        if CHART_MIME in data:
+            yield Chart(data[CHART_MIME])
+        for part in ("steps", "data", "after"):
+            yield from (
+                item["file"] for item in data.get(VISUAL_MIME, {}).get(part, []) if not isinstance(item, str)
+            )
+
+
+def bare_svg(figure: Figure) -> str:
+    """Return a figure as an SVG file in the light theme, without its title and caption."""
+    start, _, content = figure.svg.partition(">")
+    box = re.search(r'viewBox="(\S+ \S+ (\S+) (\S+))"', start)
+    assert box is not None
+    root = f'xmlns="http://www.w3.org/2000/svg" viewBox="{box[1]}" width="{box[2]}" height="{box[3]}"'
+    if 'class="kd"' in start:  # a live diagram is styled by classes
+        sheet = style_sheet("light").replace(".kd text{", ".kd text:where(:not([fill])){")
+        return resolve_colors(f'<svg class="kd" {root}><style>{sheet}</style>{content}', "light")
+    return resolve_colors(f"<svg {root}>{content}", "light")
+
+
+def render(pictures: Sequence[str | Chart], image_format: Format) -> list[bytes]:
+    """Convert SVG files and charts to image files, in one run of the browser. Raises RuntimeError if it fails."""
+    jobs = [each.figure if isinstance(each, Chart) else each for each in pictures]
+    has_charts = any(isinstance(each, Chart) for each in pictures)
+    if not jobs or (image_format == "svg" and not has_charts):
+        return [str(job).encode() for job in jobs]
+    scripts = [f"const [JOBS, FORMAT] = {json.dumps([jobs, image_format])};".replace("<", "\\u003c")]
+    if has_charts:
+        from plotly.offline import get_plotlyjs
+
+        scripts.append(get_plotlyjs())
+    scripts.append(_SCRIPT.read_text("utf-8"))
+    with tempfile.TemporaryDirectory(prefix="kubedev-") as folder:
+        page = Path(folder) / "images.html"
+        page.write_text(
+            f'<!DOCTYPE html><meta charset="utf-8"><body>{"".join(map(script_tag, scripts))}', "utf-8"
+        )
+        document = run_browser("--dump-dom", page.as_uri())
+    urls = re.findall(r"<output>data:image/([^,<]+),([^<]*)</output>", document)
+    if len(urls) != len(jobs):
+        raise RuntimeError(f"the browser drew only {len(urls)} of {len(jobs)} images")
+    return [
+        base64.b64decode(url) if "base64" in kind else unquote(unescape(url)).encode() for kind, url in urls
+    ]

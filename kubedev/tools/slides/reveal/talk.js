@@ -1,0 +1,93 @@
+// Fits each slide of a talk into 1280 by 720 pixels. Nothing is cropped: drawings are scaled, and text is set smaller.
+
+const LARGEST_SCALE = 1.9; // of a drawing
+const DRAWING_TEXT = 14; // the usual text size in a drawing, to which a listing next to it is matched
+const LARGEST_TEXT = 30;
+const WRAP_BELOW = 18; // long lines wrap instead of getting smaller than this
+
+/** Lower an element's font size until a condition holds. */
+function shrink(node, smallest, isFine) {
+  let size = parseFloat(getComputedStyle(node).fontSize);
+  while (!isFine() && size > smallest) node.style.fontSize = `${(size -= 1)}px`;
+}
+
+const lineCount = (node) => Math.round(node.offsetHeight / parseFloat(getComputedStyle(node).lineHeight));
+
+/** Draw all visuals of a slide at one scale, and return whether they fit. */
+function scaleVisuals(area, scale) {
+  const parts = [...area.children];
+  const size = Math.min(scale * DRAWING_TEXT, LARGEST_TEXT);
+  for (const part of parts) {
+    const box = part.matches(".figure") && part.firstElementChild.viewBox.baseVal;
+    if (box) part.style.cssText = `width: ${box.width * scale}px; height: ${box.height * scale}px`;
+    else part.style.fontSize = `${size}px`;
+    part.classList.toggle("wrapped", parts.length === 1 && size <= WRAP_BELOW + 2);
+  }
+  const room = area.getBoundingClientRect();
+  return parts.every((part) => {
+    const box = part.getBoundingClientRect();
+    const inside = box.top >= room.top - 0.5 && box.left >= room.left - 0.5;
+    return inside && [part, ...part.querySelectorAll("pre")].every((each) => each.scrollWidth <= each.clientWidth + 1);
+  });
+}
+
+/** Find the largest scale at which the visuals fit, and leave them at it. */
+function fitVisuals(area) {
+  let [low, high] = [0.05, area.querySelector(".figure") ? LARGEST_SCALE : LARGEST_TEXT / DRAWING_TEXT];
+  if (scaleVisuals(area, high)) return high;
+  while (high - low > 0.01) {
+    const middle = (low + high) / 2;
+    if (scaleVisuals(area, middle)) low = middle;
+    else high = middle;
+  }
+  scaleVisuals(area, low);
+  return low;
+}
+
+/** Put the choices below or beside the visuals, and those in a row or a column, whichever leaves them largest. */
+function arrange(body) {
+  const [area, choices] = [".visuals", ".choices"].map((part) => body.querySelector(part));
+  const isLong = choices && [...choices.children].some((choice) => choice.textContent.length > 44);
+  if (!area) return choices.classList.toggle("column", choices.textContent.length > 50);
+  const apply = ({ beside, stacked }) => {
+    body.classList.toggle("beside", beside);
+    area.classList.toggle("stacked", stacked);
+    if (choices) {
+      choices.classList.toggle("column", beside || (isLong && choices.textContent.length > 190));
+      choices.style.fontSize = isLong ? "22px" : "";
+    }
+    const overflows = beside && choices.firstElementChild.offsetTop < choices.offsetTop;
+    return overflows ? 0 : fitVisuals(area);
+  };
+  const layouts = (choices ? [false, true] : [false]).flatMap((beside) =>
+    (area.children.length > 1 ? [false, true] : [false]).map((stacked) => ({ beside, stacked })),
+  );
+  const scales = layouts.map(apply);
+  if (layouts.length > 1) apply(layouts[scales.indexOf(Math.max(...scales))]);
+}
+
+async function fitSlide(page) {
+  const frame = document.createElement("div"); // reveal.js sets the slide's own display property
+  frame.className = "frame";
+  frame.append(...page.querySelectorAll(":scope > :not(.notes)"));
+  page.prepend(frame);
+  const [headline, lead, body] = ["h2", ".lead", ".body"].map((part) => frame.querySelector(part));
+  if (headline && lineCount(headline) > 1) {
+    shrink(headline, 36, () => lineCount(headline) === 1);
+    shrink(headline, 26, () => lineCount(headline) <= 2);
+  }
+  if (lead) shrink(lead, 20, () => lineCount(lead) <= (body ? 3 : 9));
+  const chart = page.querySelector(".chart");
+  if (chart) await drawChart(chart, body.clientHeight);
+  else if (body) arrange(body);
+}
+
+await document.fonts.ready;
+const stack = document.querySelector(".slides > section");
+for (const page of [...stack.children]) {
+  workshop.append(page);
+  await fitSlide(page);
+  stack.append(page);
+}
+workshop.remove();
+

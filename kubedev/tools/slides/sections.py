@@ -1,0 +1,142 @@
+"""Split a notebook into sections, and its Markdown into blocks and sentences."""
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+
+from nbformat import NotebookNode
+
+from kubedev.views.drawing.markup import plain
+
+__all__ = [
+    "Section",
+    "UnknownSectionError",
+    "as_headline",
+    "blocks",
+    "is_paragraph",
+    "pick",
+    "sentences",
+    "slide_type",
+    "split_sections",
+    "text_sentences",
+    "without_links",
+]
+
+_BLOCK = re.compile(r"^```.*?^```$|^#{1,6} [^\n]*|(?:^(?!```|#{1,6} )[^\n]*\S[^\n]*\n?)+", re.M | re.S)
+_HEADING = re.compile(r"(#{1,3}) +(.+)")
+_SENTENCE = re.compile(r"""(?:`[^`]*`|.)+?(?:[.?!]["”)*]*(?=\s)|$)""")
+_OPENER = re.compile(
+    r"^(?:(?:So(?! far| that)|But|And|Then),?|Instead,|In fact,|(?:That's|This is) [^:`]+:) (.)"
+)
+_AFTERTHOUGHT = re.compile(r", (?:so|because|which|and|although|since|meaning|even) ")
+_HEADLINE_LENGTH = 95
+
+
+class UnknownSectionError(ValueError):
+    """A requested section doesn't exist, or the request fits several."""
+
+
+@dataclass
+class Section:
+    """A heading and the cells under it. A subsection has the `number` of its section, and the introduction has 0."""
+
+    number: int
+    level: int
+    heading: str
+    optional: bool
+    cells: list[NotebookNode] = field(default_factory=list)
+    indexes: list[int] = field(default_factory=list)  # of the cells in the notebook
+
+
+def slide_type(cell: NotebookNode) -> str:
+    """Return a cell's standard Jupyter slide type."""
+    return str(cell.metadata.get("slideshow", {}).get("slide_type", "-"))
+
+
+def blocks(markdown: str) -> list[str]:
+    """Split Markdown into headings, paragraphs, lists, tables and code blocks."""
+    return [block.strip() for block in _BLOCK.findall(markdown)]
+
+
+def is_paragraph(block: str) -> bool:
+    """Whether a block is running text."""
+    return not re.match(r"[-*+] |\d+\. |[|<>]|#+ |```|!\[", block)
+
+
+def without_links(markdown: str) -> str:
+    """Replace each link with its text."""
+    return re.sub(r"\[([^\]]*)\]\([^)]*\)", r"\1", markdown)
+
+
+def sentences(cells: Sequence[NotebookNode]) -> list[str]:
+    """Return the sentences in the paragraphs of some cells, other than notes for instructors."""
+    texts = [c.source for c in cells if c.cell_type == "markdown" and slide_type(c) not in ("notes", "skip")]
+    return [sentence for text in texts for sentence in text_sentences(text)]
+
+
+def text_sentences(markdown: str) -> list[str]:
+    """Return the sentences in the paragraphs of a text."""
+    paragraphs = [" ".join(block.split()) for block in blocks(markdown) if is_paragraph(block)]
+    return [found.strip() for text in paragraphs for found in _SENTENCE.findall(without_links(text))]
+
+
+def as_headline(sentence: str) -> str:
+    """Drop a sentence's opening conjunction and final period. A long sentence also loses its trailing clauses."""
+    text = sentence.replace("**", "")
+    if text.startswith("(") and text.endswith(")"):
+        text = text[1:-1]
+    text = _OPENER.sub(lambda found: found[1].upper(), text).rstrip(".:")
+    if len(text) > _HEADLINE_LENGTH and not text.startswith(("If ", "When ")) and not text.endswith("?"):
+        clauses = [text[: found.start()] for found in _AFTERTHOUGHT.finditer(text)]
+        fitting = [c for c in clauses if 30 <= len(c) <= _HEADLINE_LENGTH and c.count("`") % 2 == 0]
+        return fitting[-1] if fitting else text
+    return text
+
+
+def split_sections(notebook: NotebookNode) -> list[Section]:
+    """Return a notebook's sections. A Markdown cell that has a heading in the middle is split there."""
+    found = [Section(0, 0, "", optional=False)]
+    for index, cell in enumerate(notebook.cells):
+        for heading, part in _parts(cell):
+            if heading:
+                last, level, title = found[-1], len(heading[1]), heading[2].strip()
+                optional = title.lower() == "going deeper" or (level == 3 and last.optional)
+                found.append(Section(last.number + (level == 2), level, title, optional))
+            found[-1].cells.append(part)
+            found[-1].indexes.append(index)
+    return [section for section in found if section.cells]
+
+
+def _parts(cell: NotebookNode) -> Iterator[tuple[re.Match[str] | None, NotebookNode]]:
+    if cell.cell_type != "markdown" or slide_type(cell) == "notes":
+        yield None, cell
+        return
+    parts: list[tuple[re.Match[str] | None, list[str]]] = []
+    for block in blocks(cell.source):
+        heading = _HEADING.fullmatch(block)
+        if heading or not parts:
+            parts.append((heading, []))
+        if not heading:
+            parts[-1][1].append(block)
+    for heading, texts in parts:
+        yield heading, NotebookNode({**cell, "source": "\n\n".join(texts)})
+
+
+def pick(sections: Sequence[Section], wanted: str) -> frozenset[int]:
+    """Return the section numbers for a list such as "1,3-4,summary". Raises UnknownSectionError."""
+    headings = {section.number: plain(section.heading) for section in sections if section.level == 2}
+    picked: set[int] = set()
+    for item in (item.strip() for item in wanted.split(",")):
+        if span := re.fullmatch(r"(\d+)(?:-(\d+))?", item):
+            first, last = int(span[1]), int(span[2] or span[1])
+            found = list(range(first, last + 1)) if {first, last} <= headings.keys() else []
+        else:
+            found = [
+                number for number, heading in headings.items() if item and item.lower() in heading.lower()
+            ]
+        if not found or (len(found) > 1 and not span):
+            choices = "; ".join(f"{number} {headings[number]}" for number in found or headings) or "none"
+            problem = "more than one section" if found else "no section"
+            raise UnknownSectionError(f"{problem} matches {item!r}. Choose from: {choices}")
+        picked.update(found)
+    return frozenset(picked)

@@ -1,0 +1,283 @@
+"""Plan a talk from an executed notebook: which cells get a slide, under which headline, and with which notes."""
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from nbconvert.filters import strip_ansi
+from nbformat import NotebookNode
+
+from kubedev.lab.slide_capture import VISUAL_MIME
+from kubedev.tools.slides import listings
+from kubedev.tools.slides.deck import CHART_MIME, Code, prose_html
+from kubedev.tools.slides.sections import (
+    Section,
+    as_headline,
+    blocks,
+    is_paragraph,
+    sentences,
+    slide_type,
+    split_sections,
+    text_sentences,
+    without_links,
+)
+from kubedev.tools.slides.visuals import Chart, Figure, Prose, Slide, Visual
+from kubedev.views.drawing.markup import plain
+
+__all__ = ["Talk", "chart_of", "is_talk", "plan_talk"]
+
+_SHORT_CODE = 3  # lines of Python that are shown above their output
+
+
+@dataclass
+class Talk:
+    """A lab's slides, and warnings about tags that couldn't be followed."""
+
+    slides: list[Slide] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+
+
+def is_talk(notebook: NotebookNode) -> bool:
+    """Whether a notebook is written with the course's lessons and diagrams, from which a talk can be made."""
+    return any(
+        re.search(r"kubedev\.course|%load_ext kubedev", cell.source)
+        or any('class="kdl ' in d.get("text/html", "") for d in _displayed(cell))
+        for cell in notebook.cells
+        if cell.cell_type == "code"
+    )
+
+
+def plan_talk(
+    notebook: NotebookNode,
+    folder: Path,
+    code: Code = "read",
+    *,
+    sections: frozenset[int] | None = None,
+    deeper: bool = False,
+) -> Talk:
+    """Return the talk for some sections, by default all the required ones. Images are looked up in `folder`."""
+    talk = Talk()
+    for section in split_sections(notebook):
+        wanted = not section.optional if sections is None else section.number in (0, *sections)
+        if wanted or (deeper and section.optional):
+            talk.slides += _Planner(section, folder, code, talk.warnings).slides()
+    return talk
+
+
+def chart_of(data: Mapping[str, Any]) -> tuple[str, Chart]:
+    """Return a plotly output's title, and the chart without it."""
+    figure = data[CHART_MIME]
+    layout = dict(figure.get("layout", {}))
+    title = layout.pop("title", {}).get("text", "")
+    return re.sub(r"<[^>]+>", "", title.partition("<br>")[0]), Chart({**figure, "layout": layout})
+
+
+def _displayed(cell: NotebookNode) -> list[Mapping[str, Any]]:
+    return [output.data for output in cell.get("outputs", []) if "data" in output]
+
+
+def _tags(cell: NotebookNode) -> list[str]:
+    return list(cell.metadata.get("tags", []))
+
+
+def _headline_words(cell: NotebookNode) -> str:
+    return next((tag.partition(":")[2].strip() for tag in _tags(cell) if tag.startswith("headline:")), "")
+
+
+def _printed(cell: NotebookNode) -> str:
+    """Return a cell's output that is only text."""
+    texts = []
+    for output in cell.outputs:
+        if output.output_type == "stream":
+            texts.append(output.text)
+        elif output.output_type == "error":
+            texts.append(f"{output.ename}: {output.evalue}\n")
+        elif set(output.data) == {"text/plain"}:
+            texts.append(output.data["text/plain"] + "\n")
+    return str(strip_ansi("".join(texts)))  # type: ignore[no-untyped-call]
+
+
+def _question_slides(question: Mapping[str, Any]) -> Iterator[Slide]:
+    def visuals(items: list[Any]) -> list[Visual]:
+        return [listings.source_listing(i, "text") if isinstance(i, str) else Figure(**i) for i in items]
+
+    prompt, explanation = question["prompt"], question["explanation"]
+    labels = tuple(choice["label"] for choice in question["choices"])
+    yield Slide("question", prompt, visuals(question["data"]), question["context"], labels)
+    feedback = [f"**{c['label']}:** {c['feedback']}" for c in question["choices"] if c["feedback"]]
+    after = visuals(question["after"] or question["data"])
+    finding = as_headline(next(iter(text_sentences(explanation)), prompt))
+    yield Slide("answer", finding, after, prompt, labels, question["correct"], [explanation, *feedback])
+
+
+@dataclass
+class _Planner:
+    """Turns one section into slides."""
+
+    section: Section
+    folder: Path
+    code: Code
+    warnings: list[str]
+
+    def slides(self) -> list[Slide]:
+        section = self.section
+        made = [self._title_slide()] if section.level == 1 else []
+        waiting: list[str] = []  # text that introduces the next slide
+        current = made[0] if made else None  # the slide that the next text is about
+        is_exercise = section.heading.startswith("Exercise")
+        for index, cell in enumerate(section.cells):
+            if slide_type(cell) == "skip":
+                continue
+            tags = _tags(cell)
+            self._check_tag(index)
+            left_out = "talk:skip" in tags or (is_exercise and made and self.code != "all")
+            new = [] if left_out and "talk:show" not in tags else list(self._cell_slides(index))
+            if new and is_exercise and not made and self._paragraphs():
+                new[0].headline, new[0].lead = section.heading, without_links(self._paragraphs()[0])
+            for slide in new:
+                slide.cell = cell.get("id", "")
+            made += new
+            if new:
+                new[0].notes[:0], waiting = waiting, []
+                current = new[0] if new[-1].kind == "answer" else new[-1]
+            if cell.cell_type == "markdown" and cell.source:
+                (current.notes if current else waiting).append(cell.source)
+            elif not new and not is_exercise and slide_type(cell) != "notes" and "talk:skip" not in tags:
+                current = None
+        is_left_out = any("talk:skip" in _tags(cell) for cell in section.cells)
+        if not made and not is_left_out and not (section.optional and section.level == 2):
+            made = self._text_slides()
+        if made:
+            made[-1].notes += waiting
+        return made
+
+    def _blocks(self) -> list[str]:
+        cells = [c for c in self.section.cells if c.cell_type == "markdown"]
+        return [b for cell in cells if slide_type(cell) not in ("skip", "notes") for b in blocks(cell.source)]
+
+    def _paragraphs(self) -> list[str]:
+        return [" ".join(block.split()) for block in self._blocks() if is_paragraph(block)]
+
+    def _title_slide(self) -> Slide:
+        return Slide("title", self.section.heading, lead=without_links("".join(self._paragraphs()[:1])))
+
+    def _text_slides(self) -> list[Slide]:
+        found = self._blocks()
+        return [Slide("text", self.section.heading, [self._prose(found)])] if found else []
+
+    def _prose(self, found: list[str]) -> Prose:
+        block = next((block for block in found if not is_paragraph(block)), found[0])
+        return Prose(prose_html(block, self.folder))
+
+    def _cell_slides(self, index: int) -> Iterator[Slide]:
+        cell = self.section.cells[index]
+        if cell.cell_type == "markdown" and "talk:show" in _tags(cell) and cell.source:
+            yield Slide(
+                "text", self._tagged(index) or self.section.heading, [self._prose(blocks(cell.source))]
+            )
+        if cell.cell_type != "code":
+            return
+        drawn = [slide for data in _displayed(cell) for slide in self._drawn_slides(data, index)]
+        if self.code == "all" and drawn:
+            yield self._code_slide(index, cell.source)
+        if not drawn or "talk:show" in _tags(cell):
+            yield from self._listing_slides(index)
+        yield from drawn
+
+    def _drawn_slides(self, data: Mapping[str, Any], index: int) -> Iterator[Slide]:
+        visual = data.get(VISUAL_MIME, {})
+        if "prompt" in visual:
+            yield from _question_slides(visual)
+        elif visual:
+            figures = [Figure(**visual["steps"][i]) for i in visual.get("key", range(len(visual["steps"])))]
+            for figure in figures:
+                if len(figures) > 1:
+                    headline = figure.title or as_headline(figure.caption)
+                else:
+                    headline = self._tagged(index) or figure.title or self._headline(index)
+                yield Slide("diagram", headline, [figure], notes=[figure.caption])
+        elif CHART_MIME in data:
+            title, chart = chart_of(data)
+            yield Slide("diagram", self._tagged(index) or title or self._headline(index), [chart])
+        elif "image/png" in data:
+            image = f'<img alt="" src="data:image/png;base64,{data["image/png"].strip()}">'
+            yield Slide("text", self._headline(index), [Prose(image)])
+        elif (
+            html := data.get("text/html") or data.get("image/svg+xml")
+        ) and 'data-kubedev="check"' not in html:
+            yield Slide("text", self._headline(index), [Prose(html)])
+
+    def _listing_slides(self, index: int) -> Iterator[Slide]:
+        cell = self.section.cells[index]
+        source, output = cell.source.strip(), _printed(cell)
+        is_checked = any('data-kubedev="check"' in data.get("text/html", "") for data in _displayed(cell))
+        definition = re.search(r"^(?:def|class) (\w+)", source, re.M)
+        shows_code = self.code != "none"
+        if (
+            source.startswith("%%kubectl")
+            and shows_code
+            and not any(o.get("name") == "stderr" for o in cell.outputs)
+        ):
+            headline = self._headline(index, after=False)
+            yaml = source.partition("\n")[2]
+            yield Slide("listing", headline, [*listings.manifests(yaml, headline, self._nearby(index))])
+        elif definition and is_checked and shows_code:
+            headline = self._tagged(index) or f"{self.section.heading}: `{definition[1]}`"
+            function = re.sub(r"^\w+\.check\(.*\)\s*\Z", "", source, flags=re.M)
+            yield Slide("listing", headline, [listings.source_listing(function, "python")])
+        elif output.strip():
+            lines = [line for line in source.splitlines() if line.strip()]
+            commands = [f"$ {line.strip().lstrip('%')}" for line in lines if re.match(r"\s*%%?kubectl", line)]
+            if self.code == "all" and len(commands) < len(lines):
+                yield self._code_slide(index, source)
+            elif not commands and len(lines) <= _SHORT_CODE:
+                commands = [f">>> {line}" for line in lines]
+            headline = self._headline(index)
+            listing = listings.terminal(commands * shows_code, output, headline, self._nearby(index))
+            yield Slide("listing", headline, [listing])
+        elif source and shows_code and (self.code == "all" or "talk:show" in _tags(cell)):
+            yield self._code_slide(index, source)
+
+    def _code_slide(self, index: int, source: str) -> Slide:
+        return Slide(
+            "listing", self._headline(index, after=False), [listings.source_listing(source, "python")]
+        )
+
+    def _neighbors(self, index: int) -> tuple[list[str], list[str]]:
+        """Return the sentences of the Markdown cells right before and right after a cell."""
+        cells = self.section.cells
+        return sentences(cells[max(index - 1, 0) : index]), sentences(cells[index + 1 : index + 2])
+
+    def _nearby(self, index: int) -> str:
+        before, after = self._neighbors(index)
+        return " ".join([*before[-1:], *after, *reversed(before[:-1])])
+
+    def _headline(self, index: int, *, after: bool = True) -> str:
+        """Return the tagged sentence, or else the closest one, or else the section's heading."""
+        earlier, later = self._neighbors(index)
+        closest = [*later[:1], *earlier[-1:]] if after else [*earlier[-1:], *later[:1]]
+        return self._tagged(index) or (
+            as_headline(closest[0]) if closest else self.section.heading or "Output"
+        )
+
+    def _tagged(self, index: int) -> str:
+        """Return the closest sentence that contains the words in a cell's `headline:` tag, if there is one."""
+        cells = self.section.cells
+        words = _headline_words(cells[index])
+        if not words:
+            return ""
+        closest = sorted(range(len(cells)), key=lambda other: abs(other - index - 0.25))
+        found = (
+            s for other in closest for s in sentences([cells[other]]) if words.lower() in plain(s).lower()
+        )
+        return as_headline(next(found, ""))
+
+    def _check_tag(self, index: int) -> None:
+        cell = self.section.cells[index]
+        if (words := _headline_words(cell)) and not self._tagged(index):
+            self.warnings.append(
+                f"cell {cell.get('id', index)}: no sentence in its section contains {words!r}, "
+                "so its headline tag was ignored. Change the tag to words from the sentence that you want"
+            )

@@ -1,0 +1,64 @@
+"""Write a talk as one HTML page. `reveal/talk.js` shrinks whatever doesn't fit on its slide."""
+
+from collections.abc import Sequence
+from html import escape
+from string import ascii_uppercase
+
+from kubedev.tools.slides.deck import chart_script, highlighted, markdown_html, page_html
+from kubedev.tools.slides.visuals import Chart, Figure, Listing, Slide, Visual
+from kubedev.views.drawing.markup import inline_html, plain
+
+__all__ = ["talk_html"]
+
+
+def talk_html(slides: Sequence[Slide], minutes: int = 0, *, notes: bool = True) -> str:
+    """Return the page. `minutes` sets the pace in the speaker's view."""
+    sections = "".join(_slide(slide, notes=notes) for slide in slides)
+    title = next((plain(slide.headline) for slide in slides if slide.kind == "title"), "kubedev")
+    return page_html(title, f"<section>{sections}</section>", minutes, talk=True)
+
+
+def _slide(slide: Slide, *, notes: bool) -> str:
+    tag = "h1" if slide.kind == "title" else "h2"
+    html = f"<{tag}>{inline_html(slide.headline)}</{tag}>"
+    if slide.lead:
+        html += f'<p class="lead">{inline_html(slide.lead)}</p>'
+    visuals = "".join(map(_visual, slide.visuals))
+    body = f'<div class="visuals">{visuals}</div>' if visuals else ""
+    if slide.choices:
+        choices = "".join(
+            f'<div class="choice{" correct" * (index == slide.correct)}">'
+            f"<i>{'✓' if index == slide.correct else ascii_uppercase[index % 26]}</i>"
+            f"<span>{inline_html(label)}</span></div>"
+            for index, label in enumerate(slide.choices)
+        )
+        body += f'<div class="choices">{choices}</div>'
+    if body:
+        html += f'<div class="body">{body}</div>'
+    if notes and any(slide.notes):
+        html += f'<aside class="notes">{"".join(map(markdown_html, slide.notes))}</aside>'
+    return f'<section class="page talk {slide.kind}-slide" data-cell="{escape(slide.cell)}">{html}</section>'
+
+
+def _visual(visual: Visual) -> str:
+    if isinstance(visual, Figure):
+        return f'<div class="figure">{visual.svg}</div>'
+    if isinstance(visual, Chart):
+        return f'<div class="block chart">{chart_script(visual.figure)}</div>'
+    if isinstance(visual, Listing):
+        return _listing(visual)
+    return f'<div class="prose">{visual.html}</div>'
+
+
+def _listing(listing: Listing) -> str:
+    texts = [escape(line.text) for line in listing.lines]
+    if listing.language in ("python", "yaml"):
+        source = "\n".join(line.text for line in listing.lines)
+        html = highlighted(source, listing.language)
+        texts = html.partition("<pre>")[2].rpartition("</pre>")[0].split("\n")
+    lines = "".join(
+        f'<span class="line {line.role}">{text or " "}</span>'
+        for line, text in zip(listing.lines, texts, strict=False)
+    )
+    note = "<small>excerpt</small>" * listing.excerpt
+    return f'<div class="listing {listing.language}"><pre>{lines}</pre>{note}</div>'

@@ -1,0 +1,196 @@
+"""Which cells of a notebook become slides of a talk, and where their headlines and notes come from."""
+
+import shutil
+from pathlib import Path
+
+import nbformat
+import pytest
+
+from kubedev.lab.slide_capture import VISUAL_MIME
+from kubedev.tools import notebooks
+from kubedev.tools.slides import command, listings
+from kubedev.tools.slides.sections import UnknownSectionError, as_headline, pick, split_sections
+from kubedev.tools.slides.talk import is_talk, plan_talk
+from kubedev.tools.slides.talk_html import talk_html
+from tests.compatibility.old_labs.exercises import FROZEN
+from tests.notebooks.labs import LABS
+
+HERE = Path(__file__).parent
+
+
+def text(source, *tags, slide="-"):
+    return nbformat.v4.new_markdown_cell(
+        source, metadata={"tags": list(tags), "slideshow": {"slide_type": slide}}
+    )
+
+
+def code(source, printed="", *tags, slide="-"):
+    outputs = [nbformat.v4.new_output("stream", name="stdout", text=printed)] if printed else []
+    metadata = {"tags": list(tags), "slideshow": {"slide_type": slide}}
+    return nbformat.v4.new_code_cell(source, outputs=outputs, metadata=metadata)
+
+
+def tour(*titles):
+    steps = [{"title": title, "caption": f"About {title}", "svg": "<svg/>", "file": ""} for title in titles]
+    output = nbformat.v4.new_output("display_data", {VISUAL_MIME: {"steps": steps}})
+    return nbformat.v4.new_code_cell("lab.tour()", outputs=[output])
+
+
+def notebook(*cells):
+    return nbformat.v4.new_notebook(cells=list(cells))
+
+
+def headlines(*cells, **options):
+    return [slide.headline for slide in plan_talk(notebook(*cells), HERE, **options).slides]
+
+
+def test_each_step_gets_a_slide_and_the_text_goes_in_the_notes():
+    cells = text("## Story\n\nBefore."), tour("One", "Two"), text("After."), text("Ask this.", slide="notes")
+    first, second = plan_talk(notebook(*cells), HERE).slides
+    assert (first.headline, first.notes) == ("One", ["Before.", "About One"])
+    assert (second.headline, second.notes) == ("Two", ["About Two", "After.", "Ask this."])
+    assert "Ask this." in talk_html([second])
+    assert "Ask this." not in talk_html([second], notes=False)
+
+
+def test_a_manifest_takes_the_sentence_before_it_and_output_the_one_after_it():
+    assert headlines(
+        text("## Pods\n\nFirst. A pod needs `v1.2` here."),
+        code("%%kubectl apply -f -\nkind: Pod", "pod/a created"),
+        code("cluster = Cluster()"),
+        code("%kubectl get pods", "a Pending"),
+        text("So the pod is **stuck**. Later."),
+    ) == ["A pod needs `v1.2` here", "The pod is stuck"]
+
+
+def test_a_tag_picks_a_sentence_and_a_stale_tag_is_reported():
+    before, after = text("## Pods\n\nThe node is full. Look."), text("It waits.")
+    assert headlines(before, code("x", "1", "headline:is full"), after) == ["The node is full"]
+    stale = code("x", "1", "headline:is empty")
+    talk = plan_talk(notebook(before, stale, after), HERE)
+    assert [slide.headline for slide in talk.slides] == ["It waits"]
+    (warning,) = talk.warnings
+    assert stale.id in warning
+    assert "is empty" in warning
+
+
+def test_cells_can_be_left_out_or_put_on_a_slide():
+    table = text(
+        "## Classes\n\nThere are two.\n\n| A | B |\n| - | - |\n| 1 | 2 |", "talk:show", "headline:two"
+    )
+    (slide,) = plan_talk(
+        notebook(table, code("x", "1", "talk:skip"), code("y", "2", slide="skip")), HERE
+    ).slides
+    assert slide.headline == "There are two"
+    assert "<table>" in slide.visuals[0].html
+
+
+def test_code_options_show_all_cells_or_no_source():
+    cells = text("## A\n\nText."), code("setup()"), code("%kubectl get pods", "none")
+
+    def shown(option):
+        slides = plan_talk(notebook(*cells), HERE, option).slides
+        return [line.text for slide in slides for line in slide.visuals[0].lines]
+
+    assert shown("all") == ["setup()", "$ kubectl get pods", "none"]
+    assert shown("read") == ["$ kubectl get pods", "none"]
+    assert shown("none") == ["none"]
+
+
+SECTIONS = [text(source) for source in ("# Lab\n\nWhy?", "## One pod\n\nA.", "## Two pods\n\nB.")]
+SECTIONS += [text("## Going deeper\n\nOptional.\n\n### Extra\n\nC.\n\n```yaml\n## not a heading\n```")]
+
+
+def test_going_deeper_is_left_out_unless_asked_for():
+    assert headlines(*SECTIONS) == ["Lab", "One pod", "Two pods"]
+    assert headlines(*SECTIONS, deeper=True) == ["Lab", "One pod", "Two pods", "Extra"]
+    assert headlines(*SECTIONS, sections=frozenset({2, 3})) == ["Lab", "Two pods", "Extra"]
+
+
+@pytest.mark.parametrize(("wanted", "numbers"), [("2", {2}), ("1-3", {1, 2, 3}), ("one, deeper", {1, 3})])
+def test_sections_are_picked_by_number_range_or_word(wanted, numbers):
+    assert pick(split_sections(notebook(*SECTIONS)), wanted) == numbers
+
+
+@pytest.mark.parametrize("wanted", ["9", "0", "3-1", "1-99", "", "1,", "pod", "missing"])
+def test_an_unknown_or_ambiguous_section_lists_the_choices(wanted):
+    with pytest.raises(UnknownSectionError, match="1 One pod; 2 Two pods"):
+        pick(split_sections(notebook(*SECTIONS)), wanted)
+
+
+def test_only_a_long_sentence_loses_its_last_clause():
+    start = "The kubelet never takes a device away from a container"
+    assert as_headline(f"{start}, so it runs.") == f"{start}, so it runs"
+    assert as_headline(f"{start}, so it is up to your own monitoring to notice the failure.") == start
+
+
+def test_long_output_is_cut_to_the_lines_that_the_text_mentions():
+    filler = "".join(f"  other-{n}: {n}\n" for n in range(20))
+    output = f"Name: node\nCapacity:\n{filler}  gpu: 4\nEvents:\n{filler}"
+    listing = listings.terminal([], output, "A headline", "Look for `gpu`.")
+    assert [(line.text, line.role) for line in listing.lines] == [
+        ("Capacity:", "plain"),
+        ("  gpu: 4", "marked"),
+    ]
+    assert listing.excerpt
+    assert not listings.terminal([], "Name: node", "", "").excerpt
+
+
+def test_a_wide_table_loses_only_its_empty_columns():
+    rows = [
+        ("NAME", "IP", "NODE", "NOMINATED NODE"),
+        ("a", "<none>", "<none>", "<none>"),
+        ("b", "<none>", "n1", "<none>"),
+    ]
+    listing = listings.terminal(
+        [], "\n".join("".join(cell.ljust(25) for cell in row) for row in rows), "", ""
+    )
+    assert [line.text.split() for line in listing.lines] == [["NAME", "NODE"], ["a", "<none>"], ["b", "n1"]]
+    assert listing.excerpt
+
+
+def test_headlines_and_output_stay_text():
+    slides = plan_talk(
+        notebook(text("## A"), code("x", "<img src=x>"), text("Use `<none>` & more.")), HERE
+    ).slides
+    html = talk_html(slides, notes=False)
+    assert "&lt;img src=x&gt;" in html
+    assert "<code>&lt;none&gt;</code> &amp; more" in html
+
+
+def test_every_headline_tag_in_the_course_finds_its_sentence():
+    warnings = {
+        lab.name: plan_talk(notebooks.read_notebook(lab), lab.parent, deeper=True).warnings for lab in LABS
+    }
+    assert {name: found for name, found in warnings.items() if found} == {}
+
+
+def test_released_labs_keep_their_layout():
+    assert {is_talk(notebooks.read_notebook(lab)) for lab in FROZEN.glob("*.ipynb")} == {False}
+
+
+@pytest.mark.parametrize("in_place", [False, True])
+def test_an_edited_lab_is_built_as_it_is_on_disk_in_a_wheel_install(tmp_path, monkeypatch, in_place):
+    packaged = tmp_path / "packaged"
+    packaged.mkdir()
+    shutil.copy(LABS[0], packaged)
+    for module in (notebooks, command):
+        monkeypatch.setattr(module, "packaged_labs_dir", lambda: packaged)
+    monkeypatch.setattr(notebooks, "is_installed", lambda: True)
+    monkeypatch.setattr(command, "record", lambda _path, document: (document, {}))
+    edited = notebooks.read_notebook(LABS[0])
+    edited.cells[0].source = "# My own title\n\nMy own question."
+    path = (packaged if in_place else tmp_path) / LABS[0].name
+    nbformat.write(edited, path)
+    assert command.main([str(path), "--out", str(tmp_path)]) == 0
+    assert "<h1>My own title</h1>" in (tmp_path / f"{path.stem}.html").read_text("utf-8")
+
+
+def test_sections_are_listed_and_checked_without_running_the_lab(tmp_path, capsys):
+    path, out = tmp_path / "mine.ipynb", tmp_path / "out"
+    nbformat.write(notebook(*SECTIONS, code("1 / 0")), path)
+    assert command.main([str(path), "--list", "--out", str(out)]) == 0
+    assert "2  Two pods" in capsys.readouterr().out
+    assert command.main([str(path), "--sections", "7", "--out", str(out)]) == 1
+    assert "no section matches '7'" in capsys.readouterr().out
+    assert list(out.iterdir()) == []
