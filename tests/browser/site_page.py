@@ -1,6 +1,5 @@
 """The site that `kubedev site` builds, served by this machine to a browser that finds no other address."""
 
-import json
 import re
 import shutil
 import subprocess
@@ -39,10 +38,6 @@ def built(folder: Path) -> Path:
         pytest.skip(f"no Pyodide from the registries: {(error.stderr or error.stdout).strip()[-300:]}")
     build(site, pyodide, str(NODE))
     shutil.rmtree(pyodide)
-    settings = site / "jupyter-lite.json"
-    config = json.loads(settings.read_text("utf-8"))
-    config["jupyter-config-data"]["exposeAppInBrowser"] = True  # a test asks JupyterLab itself
-    settings.write_text(json.dumps(config))
     return site
 
 

@@ -156,7 +156,9 @@ def test_the_search_finds_a_lab(page: Page) -> None:
 
 def test_articles_are_complete_light_and_fit_a_phone(page: Page, server: Served) -> None:
     page.set_viewport_size({"width": 375, "height": 667})
-    page.route("**/*", lambda route: route.continue_())  # turns off the cache, so every visit is a first one
+    cache = page.context.new_cdp_session(page)
+    cache.send("Network.enable")
+    cache.send("Network.setCacheDisabled", {"cacheDisabled": True})  # every visit counts as a first one
     for lab, url in [(None, "index.html"), (None, "solutions.html"), *((lab, article(lab)) for lab in LABS)]:
         server.sent.clear()
         page.goto(url)
@@ -290,3 +292,15 @@ WRITE_AND_SAVE = """async (source) => {
   [...content.model.cells].find((cell) => cell.type === "code").sharedModel.setSource(source);
   await context.save();
 }"""
+
+
+def test_an_article_opens_its_own_lab_in_the_browser(offline: Browser, server: Served) -> None:
+    with offline.new_context() as context:
+        context.route("**/pyodide.asm.wasm", lambda route: route.abort())  # opening a lab needs no Python
+        page = context.new_page()
+        page.set_default_timeout(SECONDS)
+        page.goto(server.base + article(LABS[2]))
+        page.locator("header").get_by_role("link", name="Run in your browser").click()
+        is_shown = "(name) => window.jupyterapp?.shell.currentWidget?.title.label === name"
+        page.wait_for_function(is_shown, arg=LABS[2].name)
+        assert page.evaluate("window.jupyterapp.shell.leftCollapsed")

@@ -62,6 +62,7 @@ class BrowserLab:
         _run_jupyterlite(labs, self._scratch, out, kernel)
         shutil.copytree(self._scratch / "files", out, dirs_exist_ok=True)
         _explain_stale_widgets(out / "lab" / "index.html")
+        _open_paths_last(out / "lab" / "index.html")
         words = {name: ui_text(f"site.reset.{name}") for name in ("title", "what", "press", "done", "labs")}
         page = (_HERE / "reset.html").read_text("utf-8")
         (out / "reset.html").write_text(page.format_map({n: escape(w) for n, w in words.items()}), "utf-8")
@@ -72,6 +73,11 @@ def _explain_stale_widgets(page: Path) -> None:
     waits = ".lm-Panel.jp-OutputArea-output:not(.jupyter-widgets,:empty,:has(>*))::after"
     style = f"<style>{waits}{{content:{json.dumps(ui_text('site.waits'), ensure_ascii=False)}}}</style>"
     page.write_text(page.read_text("utf-8").replace("</head>", f"{style}</head>"), "utf-8")
+
+
+def _open_paths_last(page: Path) -> None:
+    script = f"<script>{(_HERE / 'open_path.js').read_text('utf-8')}</script>"
+    page.write_text(page.read_text("utf-8").replace("<head>", f"<head>{script}", 1), "utf-8")
 
 
 def _known_lock() -> str:
@@ -124,6 +130,7 @@ def _run_jupyterlite(labs: Path, lite: Path, out: Path, kernel: dict[str, object
         "jupyter-lite-schema-version": 0,
         "jupyter-config-data": {
             "appName": "kubedev",
+            "exposeAppInBrowser": True,  # for open_path.js
             "litePluginSettings": {KERNEL: kernel},
             "disabledExtensions": [],
             "settingsOverrides": overrides,

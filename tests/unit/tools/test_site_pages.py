@@ -54,6 +54,13 @@ def test_links_lead_to_the_sites_own_pages(labs: Path, text: str, expected: str)
     assert Links(labs, ["90-first"], ADDRESS).rewrite(text, "labs/docs/topic.md") == expected
 
 
+def test_links_in_a_deck_lead_out_of_the_slides_folder(labs: Path) -> None:
+    deck = '<a href="90-first.html"><a href="docs/topic.md#end"><a href="gone.md"><a href="#/2">'
+    assert Links(labs, ["90-first"]).rewrite_deck(deck) == (
+        '<a href="../labs/90-first.html"><a href="../labs/docs/topic.html#end"><a><a href="#/2">'
+    )
+
+
 def test_a_student_site_has_no_links_to_solutions(labs: Path) -> None:
     links = Links(labs, [], ADDRESS, student=True)
     assert links.rewrite("[a](teaching.md) [b](../kubedev/course/images.py)", "labs/README.md") == "a b"

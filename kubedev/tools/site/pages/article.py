@@ -9,6 +9,7 @@ from typing import Any
 from nbformat import NotebookNode
 
 from kubedev.course import lab_numbers, load_lesson
+from kubedev.lab.slide_capture import VISUAL_MIME
 from kubedev.tools.course_outline import Outline
 from kubedev.tools.site.pages.explorers import find_explorer, precompute
 from kubedev.tools.site.pages.links import Links, browser_url
@@ -58,6 +59,10 @@ class Article:
             self.has_charts = True
             figure = escape(json.dumps(data[CHART]))
             self.page.add_html(f'<div class="site-chart" data-figure="{figure}"></div>')
+        elif replay := data.get(VISUAL_MIME, {}).get("replay"):
+            self.page.add_html(
+                replay + self._run_note("This is a recording. Changing the cluster needs Python.")
+            )
         elif "text/html" in data:
             self.page.add_html(self._card(data["text/html"], source))
         elif "image/svg+xml" in data:

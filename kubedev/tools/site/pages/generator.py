@@ -47,7 +47,7 @@ def build_pages(
         article = Article(lab, notebook, links)
         article.page.meta |= _lab_meta(lab, links.address)
         pages.append(article.page)
-        files |= {**article.files, f"slides/{lab.name}.html": deck}
+        files |= {**article.files, f"slides/{lab.name}.html": links.rewrite_deck(deck)}
         if article.has_charts:
             from plotly.offline import get_plotlyjs
 
@@ -59,7 +59,7 @@ def build_pages(
         _prepare(scratch / "docs" / name).write_text(text, "utf-8", errors="replace")
     for name, image in links.images.items():
         shutil.copyfile(image, _prepare(scratch / "docs" / name))
-    extra = {"header": _header(pages, links.address), **_lab_links(labs[0], links.address)}
+    extra = {"header": _header(pages, links.address), "binder": _binder(labs[0], links.address)}
     out = _run_mkdocs(scratch, {"nav": _navigation(labs, manual, student=student), "extra": extra})
     for page in pages:
         if page.slots:
@@ -95,11 +95,8 @@ def _source_page(name: str, file: Path) -> Page:
     return Page(name, {"search": {"exclude": True}}, [f"# `{title}`", listing])
 
 
-def _lab_links(lab: Outline, address: str) -> dict[str, str]:
-    return {
-        "run": browser_url(f"{lab.name}.ipynb"),
-        "binder": binder_url(address, lab.name) if address else "",
-    }
+def _binder(lab: Outline, address: str) -> str:
+    return binder_url(address, lab.name) if address else ""
 
 
 def _lab_meta(lab: Outline, address: str) -> dict[str, object]:
@@ -109,7 +106,8 @@ def _lab_meta(lab: Outline, address: str) -> dict[str, object]:
         "description": lab.summary.replace('"', "'"),  # the theme doesn't escape it
         "facts": facts,
         "slides": f"slides/{lab.name}.html",
-        **_lab_links(lab, address),
+        "run": browser_url(f"{lab.name}.ipynb"),
+        "binder": _binder(lab, address),
     }
 
 

@@ -1,6 +1,7 @@
 """The landing page's drawings: a small animation of how a pod gets a GPU, and a picture for each part of the course."""
 
 from kubedev.views.drawing import Canvas
+from kubedev.views.drawing.icons import Icon
 
 __all__ = ["STEPS", "draw_part", "draw_step"]
 
@@ -11,6 +12,13 @@ STEPS = (
     "The scheduler picks a node with a free GPU.",
     "The node's kubelet sees the pod and chooses GPU d0.",
     "The kubelet asks the device plugin to prepare d0.",
+)
+# The icon, the label, the center, and the label's height.
+_COMPONENTS: tuple[tuple[Icon, str, int, int, int], ...] = (
+    ("api-server", "API server", 58, 102, 54),
+    ("scheduler", "Scheduler", 58, 218, 268),
+    ("kubelet", "kubelet", 256, 102, 54),
+    ("plugin", "Device plugin", 505, 102, 54),
 )
 _ACTIVE = (
     ("plugin", "kubelet"),
@@ -32,12 +40,7 @@ def draw_step(step: int) -> Canvas:
         canvas.line((505, 134), (505, 182), (x, 182), (x, 204), radius=6)
         taken = index == 0 and step >= 4
         canvas.gpu(x, 227, f"d{index}", "taken" if taken else "free", "trainer" if taken else "")
-    for icon, label, x, y, label_y in (
-        ("api-server", "API server", 58, 102, 54),
-        ("scheduler", "Scheduler", 58, 218, 268),
-        ("kubelet", "kubelet", 256, 102, 54),
-        ("plugin", "Device plugin", 505, 102, 54),
-    ):
+    for icon, label, x, y, label_y in _COMPONENTS:
         active = icon in _ACTIVE[step]
         canvas.circle(
             x, y, 32, fill="accent-soft" if active else "card", stroke="accent" if active else "edge"

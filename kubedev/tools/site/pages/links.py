@@ -68,6 +68,18 @@ class Links:
 
         return _LINK.sub(replace, markdown)
 
+    def rewrite_deck(self, html: str) -> str:
+        """Rewrite the links in a deck. They are relative to the labs, but the deck is published in `slides/`."""
+
+        def replace(match: re.Match[str]) -> str:
+            target = re.sub(r"^(\d\d-[^/#]+)\.html", r"\1.ipynb", match[1])
+            url = self._resolve(target, "labs/", embedded=False)
+            if url and not _EXTERNAL.match(url):
+                url = posixpath.normpath(f"../labs/{_html_url(url)}")
+            return f'<a href="{url}"' if url else "<a"
+
+        return re.sub(r'<a href="([\w.][\w./#%-]*)"', replace, html)
+
     def _resolve(self, target: str, path: str, *, embedded: bool) -> str:
         if _EXTERNAL.match(target):
             return "" if embedded and not target.startswith("data:") else target  # pages must work offline

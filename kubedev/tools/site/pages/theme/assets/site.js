@@ -101,6 +101,14 @@ async function enableExplorer(explorer) {
   explorer.querySelector("fieldset").disabled = false;
 }
 
+/** On a phone, a diagram shrinks to fit the screen. This button switches to a readable size that scrolls sideways. */
+function addZoom(output) {
+  const button = Object.assign(document.createElement("button"), { className: "site-zoom", ariaPressed: "false" });
+  button.textContent = "Enlarge the diagram";
+  button.onclick = () => (button.ariaPressed = String(button.ariaPressed !== "true"));
+  output.firstElementChild.after(button);
+}
+
 let plotly;
 
 async function drawChart(chart) {
@@ -114,5 +122,6 @@ async function drawChart(chart) {
 }
 
 document.querySelectorAll(".home-tour").forEach(animate);
+document.querySelectorAll(".site-output:has(.kdl-drawing, .kd-scroll)").forEach(addZoom);
 document.querySelectorAll(".site-explorer").forEach((explorer) => whenNear(explorer, enableExplorer));
 document.querySelectorAll(".site-chart").forEach((chart) => whenNear(chart, drawChart));
