@@ -39,7 +39,7 @@ def begin() -> None:
     """Ignore saved answers and don't save any, reveal the answers to questions, and leave out live controls."""
     shell: Any = get_ipython()
     shell.display_formatter.mimebundle_formatter.for_type(AskedQuestion, _with_answer)
-    visuals: Any = JSONFormatter(parent=shell.display_formatter)  # type: ignore[no-untyped-call]
+    visuals: Any = JSONFormatter(parent=shell.display_formatter)
     visuals.format_type, visuals.print_method = VISUAL_MIME, "_repr_slide_"
     visuals.for_type(Diagram, lambda diagram: {"steps": [_figure(diagram)]})
     visuals.for_type(Explorer, lambda explorer: {"steps": [_figure(explorer.diagram)]})

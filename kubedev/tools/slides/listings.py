@@ -163,7 +163,7 @@ def _lines(texts: Sequence[str], kept: set[int], marked: set[int]) -> list[Line]
     lines: list[Line] = []
     previous = -1
     for index in sorted(kept):
-        if lines and index > previous + 1 and not _indent(texts[index]):
+        if lines and index > previous + 1 and previous not in _parents(texts, index):
             lines.append(Line("…", "gap"))
         lines.append(Line(texts[index], "marked" if index in marked else "plain"))
         previous = index

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
+from itertools import takewhile
 from pathlib import Path
 from typing import Any
 
@@ -135,7 +136,7 @@ class _Planner:
             left_out = "talk:skip" in tags or (is_exercise and made and self.code != "all")
             new = [] if left_out and "talk:show" not in tags else list(self._cell_slides(index))
             if new and is_exercise and not made and self._paragraphs():
-                new[0].headline, new[0].lead = section.heading, without_links(self._paragraphs()[0])
+                new[0].headline, new[0].lead = section.heading, self._task()
             for slide in new:
                 slide.cell = cell.get("id", "")
             made += new
@@ -160,6 +161,13 @@ class _Planner:
     def _paragraphs(self) -> list[str]:
         return [" ".join(block.split()) for block in self._blocks() if is_paragraph(block)]
 
+    def _task(self) -> str:
+        """Return an exercise's first paragraph, up to where it explains how to use the notebook."""
+        task = takewhile(
+            lambda sentence: not re.search(r"\bcell\b", sentence), text_sentences(self._paragraphs()[0])
+        )
+        return " ".join(task)
+
     def _title_slide(self) -> Slide:
         return Slide("title", self.section.heading, lead=without_links("".join(self._paragraphs()[:1])))
 
@@ -168,7 +176,8 @@ class _Planner:
         return [Slide("text", self.section.heading, [self._prose(found)])] if found else []
 
     def _prose(self, found: list[str]) -> Prose:
-        block = next((block for block in found if not is_paragraph(block)), found[0])
+        """Return the first table, image or code block, or else the first list, or else the first paragraph."""
+        block = min(found, key=lambda block: (not block.startswith(("|", "![", "```")), is_paragraph(block)))
         return Prose(prose_html(block, self.folder))
 
     def _cell_slides(self, index: int) -> Iterator[Slide]:
@@ -213,7 +222,7 @@ class _Planner:
         cell = self.section.cells[index]
         source, output = cell.source.strip(), _printed(cell)
         is_checked = any('data-kubedev="check"' in data.get("text/html", "") for data in _displayed(cell))
-        definition = re.search(r"^(?:def|class) (\w+)", source, re.M)
+        definition = re.search(r"^(?:def|class) (\w+).*\.check\(\1\b", source, re.M | re.S)
         shows_code = self.code != "none"
         if (
             source.startswith("%%kubectl")

@@ -3,7 +3,8 @@
 const LARGEST_SCALE = 1.9; // of a drawing
 const DRAWING_TEXT = 14; // the usual text size in a drawing, to which a listing next to it is matched
 const LARGEST_TEXT = 30;
-const WRAP_BELOW = 18; // long lines wrap instead of getting smaller than this
+const WRAP_BELOW = 20; // long lines wrap instead of getting smaller than this
+const KEPT_WHOLE = [90, 118]; // except at these lengths, where slightly smaller text keeps columns and indentation
 
 /** Lower an element's font size until a condition holds. */
 function shrink(node, smallest, isFine) {
@@ -21,7 +22,9 @@ function scaleVisuals(area, scale) {
     const box = part.matches(".figure") && part.firstElementChild.viewBox.baseVal;
     if (box) part.style.cssText = `width: ${box.width * scale}px; height: ${box.height * scale}px`;
     else part.style.fontSize = `${size}px`;
-    part.classList.toggle("wrapped", parts.length === 1 && size <= WRAP_BELOW + 2);
+    const longest = Math.max(...[...part.querySelectorAll(".line:not(.command)")].map((line) => line.textContent.length));
+    const isKeptWhole = longest >= KEPT_WHOLE[0] && longest <= KEPT_WHOLE[1];
+    part.classList.toggle("wrapped", parts.length === 1 && size <= (isKeptWhole ? 15 : WRAP_BELOW));
   }
   const room = area.getBoundingClientRect();
   return parts.every((part) => {
