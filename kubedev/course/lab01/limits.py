@@ -14,7 +14,7 @@ def draw_limits(cpu: str, memory: str) -> Diagram:
     canvas = Canvas(height=290)
     _draw_cpu(canvas, _frame(canvas, 0, "CPUs in use", _WANTS.threads), run)
     _draw_memory(canvas, _frame(canvas, 534, "Memory in use (MiB)", _WANTS.peak), run)
-    slower = f"takes {run.done / run.free:g} times as long" if run.done > run.free else "runs at full speed"
+    slower = f"takes {run.done / run.free:.2g} times as long" if run.done > run.free else "runs at full speed"
     fate = "keeps running" if run.killed is None else "is killed"
     rows = tuple(
         (f"{(n + 1) * PERIOD} ms", f"{ran / PERIOD:g}", f"{used} MiB")
@@ -31,7 +31,7 @@ def draw_limits(cpu: str, memory: str) -> Diagram:
 
 def _frame(canvas: Canvas, x: float, label: str, top: int) -> Box:
     canvas.panel(x, 0, 518, 290, label)
-    chart = Box(x + 56, 70, 432, 180)
+    chart = Box(x + 56, 70, 390, 180)
     for share in (0, 0.5, 1):
         y = chart.bottom - chart.height * share
         canvas.line((chart.x, y), (chart.right, y), color="line", width=1)
@@ -51,7 +51,8 @@ def _draw_bar(canvas: Canvas, chart: Box, period: int, share: float, color: str)
 def _draw_limit(canvas: Canvas, chart: Box, share: float, label: str) -> None:
     y = chart.bottom - chart.height * share
     canvas.line((chart.x, y), (chart.right, y), color="ink", width=2.4)
-    canvas.text(chart.right, y - 13, label, bold=True, anchor="end")
+    canvas.text(chart.right + 8, y - 9, "limit", size=13)
+    canvas.text(chart.right + 8, y + 9, label, bold=True)
 
 
 def _draw_cpu(canvas: Canvas, chart: Box, run: LimitsRun) -> None:
@@ -60,7 +61,7 @@ def _draw_cpu(canvas: Canvas, chart: Box, run: LimitsRun) -> None:
         _draw_bar(canvas, chart, period, ran / run.most, "accent")
     canvas.legend(chart.x + 170, 24, [("accent", "running"), ("unhealthy-flow", "throttled")])
     if run.quota:
-        _draw_limit(canvas, chart, run.quota / run.most, f"limit: {run.cpu_words}")
+        _draw_limit(canvas, chart, run.quota / run.most, run.cpu_words)
 
 
 def _draw_memory(canvas: Canvas, chart: Box, run: LimitsRun) -> None:
@@ -69,7 +70,7 @@ def _draw_memory(canvas: Canvas, chart: Box, run: LimitsRun) -> None:
             _draw_bar(canvas, chart, period, used / _WANTS.peak, "accent")
     if run.memory_limit:
         share = run.memory_limit / _WANTS.peak
-        _draw_limit(canvas, chart, share, f"limit: {run.memory_words}")
+        _draw_limit(canvas, chart, share, run.memory_words)
         if run.killed is not None:
             x = chart.x + chart.width / _WANTS.periods * (run.killed + 0.5)
             y = chart.bottom - chart.height * share

@@ -51,7 +51,7 @@ def allocatable_after_a_restart() -> Question:
     return Question(
         "How many GPUs does the new kubelet report as allocatable?",
         context=(
-            "The kubelet restarts and reads its checkpoint, which lists all four of these GPUs. "
+            "The kubelet restarts and reads its checkpoint, which lists the node's four GPUs. "
             "The plugin hasn't registered with the new kubelet yet."
         ),
         data=draw_node_devices(

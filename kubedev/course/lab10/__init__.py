@@ -88,7 +88,7 @@ def one_cycle() -> list[Step]:
     texts = {
         Stage.START: (
             "The scheduler takes one pod from its queue",
-            "This example uses four other nodes. The pod `reranker` requests 2 GPUs, 2 CPUs and 8 GiB of memory.",
+            "This is a different cluster, with four nodes. `reranker` requests 2 GPUs, 2 CPUs and 8 GiB of memory.",
         ),
         Stage.FILTER: (
             "Filters rule out the nodes that can't run the pod",

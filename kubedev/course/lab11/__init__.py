@@ -67,12 +67,12 @@ def victim_search() -> list[Step]:
         (
             "Start",
             "hotfix needs 4 GPUs, and gpu-node-1 is full",
-            "The scheduler works on a copy of the node, so nothing is deleted yet. The numbers are priorities.",
+            "The scheduler works on a copy of the node, so nothing is deleted yet.",
         ),
         (
             "Remove",
             "First, remove every pod with a lower priority",
-            "Only `chat-api` stays, and `hotfix` fits. Otherwise, the scheduler would give up on this node.",
+            "Only `chat-api` stays, and `hotfix` fits. If it didn't, the scheduler would give up on this node.",
         ),
         (
             "fine-tune",
@@ -172,7 +172,7 @@ def which_node(gpus: int, priority: int) -> Diagram:
         )
     else:
         title = f"The scheduler preempts {count(len(found.victims), 'pod')} on {found.node_name}"
-        caption = "A node drops out at the first rule on which another node does better."
+        caption = "The rules apply from left to right, and a node drops out as soon as another one beats it."
         if len(found.candidates) == 1:
             caption = "This is the only node on which preemption helps."
     return draw_node_choice(pod.pod(), nodes, found, GPU, title, caption)

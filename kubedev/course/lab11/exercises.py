@@ -10,7 +10,7 @@ from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
 from kubedev.scheduler.cache.snapshot import priority_of
 from kubedev.scheduler.preemption.preemption import Preemption
-from kubedev.views.diagrams.scheduling.placement import draw_node_row, draw_pod
+from kubedev.views.diagrams.scheduling.placement import PRIORITY_KEY, draw_node_row, draw_pod
 from kubedev.views.drawing import Canvas, Diagram
 
 __all__ = ["choose_victims", "choose_victims_exercise", "preempt", "priority_without_preemption"]
@@ -70,7 +70,7 @@ def _random_case(random: Random) -> dict[str, Any]:
 def _draw_case(case: Mapping[str, Any], expected: Sequence[str], _actual: object) -> Diagram:
     canvas, node = Canvas(560), _node(case["pods"], case["allocatable"])
     slot = min(130, 556 / case["allocatable"])
-    canvas.text(2, 10, "The node, with Kubernetes' victims in dashed outlines", size=13, color="muted")
+    canvas.text(2, 10, f"The node's victims have dashed outlines. {PRIORITY_KEY}", size=13, color="muted")
     draw_node_row(canvas, 2, 28, slot, node, GPU, victims=expected, priorities=True)
     canvas.text(2, 96, "The new pod", size=13, color="muted")
     pod = PodSketch("hotfix", case["request"], priority=case["priority"]).pod()

@@ -105,15 +105,14 @@ def draw_nodes(nodes: Sequence[NodeInfo], resource: str, title: str) -> Diagram:
 
 
 def _draw_headings(canvas: Canvas, stage: Stage) -> None:
-    canvas.text(0, 12, "Nodes", size=15, bold=True)
-    canvas.text(0, 34, "and what is already requested", size=13, color="muted")
     for step, x, name, question in (
+        (Stage.START, 1, "Start", "What is already requested?"),
         (Stage.FILTER, _FILTER - 46, "Filter", "Can it run here?"),
         (Stage.SCORE, _BARS + 110, "Score", "How good is this node?"),
         (Stage.BIND, _POD, "Bind", "The best one wins."),
     ):
         color = "accent" if step <= stage else "muted"
-        canvas.badge(x + 12, 12, int(step), color=color, filled=step == stage)
+        canvas.badge(x + 12, 12, step + 1, color=color, filled=step == stage)
         canvas.text(x + 30, 12, name, size=15, bold=True, color="ink" if step <= stage else "muted")
         canvas.text(x, 36, question, size=13, color="muted")
 

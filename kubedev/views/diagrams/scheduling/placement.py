@@ -14,6 +14,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "POD_HEIGHT",
+    "PRIORITY_KEY",
     "devices_of",
     "draw_node_row",
     "draw_placement",
@@ -26,6 +27,7 @@ Role = Literal["running", "new", "victim"]
 
 POD_HEIGHT = 44
 MAX_ROWS = 8
+PRIORITY_KEY = "Each pod shows its priority."
 _STYLES: dict[Role, tuple[Color, Color, DeviceMark]] = {
     "running": ("card", "edge", "other"),
     "new": ("accent-soft", "accent", "taken"),
@@ -66,15 +68,15 @@ def draw_pod(
         name = canvas.text(
             box.x + 7, y + 12, pod.name, size=13, bold=True, color=color, max_width=box.width - 10
         )
-        notes = (f"priority {priority_of(pod)}", str(priority_of(pod))) if priorities else ("",)
+        note = str(priority_of(pod)) if priorities else ""
         first, pitch, note_y, room = x, slot, y + 12, box.right - name.right - 14
-        if priorities and text_width(notes[-1], 13) > room:  # Move the priority down, next to the devices.
+        if priorities and text_width(note, 13) > room:  # Move the priority down, next to the devices.
             first, pitch, note_y = box.x + 4, min(20, (box.width - 8) / count), y + 31
             room = box.width - 14 - pitch * count
         for index in range(count):
             canvas.device(first + pitch * (index + 0.5), y + 31, mark=mark, size=min(17, pitch * 0.7))
-        note = next((note for note in notes if text_width(note, 13) <= room), "")
-        canvas.text(box.right - 7, note_y, note, size=13, color="muted", anchor="end")
+        if text_width(note, 13) <= room:
+            canvas.text(box.right - 7, note_y, note, size=13, color="muted", anchor="end")
     return x + count * slot
 
 
@@ -154,6 +156,9 @@ def draw_placement(
         draw_pod(canvas, left, y, slot, waiting, resource, "new", priorities=priorities)
         canvas.text(WIDTH - 104, y + 22, f"needs {devices_of(waiting, resource)}", color="accent", bold=True)
         y += 56
+    if priorities:
+        canvas.text(left, y + 4, PRIORITY_KEY, size=13, color="muted")
+        y += 20
     note_left_out(canvas, y + 6, len(shown), len(nodes), "nodes")
     alt = " ".join(
         [f"{title}.", *(f"{name} has {free} free, and runs {pods}." for name, pods, free in rows[:MAX_ROWS])]

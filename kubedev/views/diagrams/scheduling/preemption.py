@@ -12,6 +12,7 @@ from kubedev.scheduler.preemption.victims import NodeTrial, start_time_of
 from kubedev.views.diagrams.scheduling.placement import (
     MAX_ROWS,
     POD_HEIGHT,
+    PRIORITY_KEY,
     devices_of,
     draw_node_row,
     draw_pod,
@@ -75,6 +76,7 @@ def draw_victim_search(
     slot = min(80, (right - left - 16) / max(1, total, *sums))
     bottom = top + pitch * len(rows)
     canvas = Canvas(height=bottom + (24 if len(rows) < len(steps) else 0))
+    canvas.text(WIDTH - 2, 10, PRIORITY_KEY, size=13, color="muted", anchor="end")
     visible = rows[:steps_shown]
     for index, step in enumerate(rows):
         y = top + pitch * index
@@ -171,7 +173,8 @@ def draw_node_choice(
     canvas, top, end = Canvas(), 58, 680
     slot = (end - 4) / max(1, *(max(n.allocatable.get(resource), n.requested.get(resource)) for n in shown))
     columns = [end + 56 + (196 / max(len(deciding) - 1, 2)) * index for index in range(len(deciding))]
-    canvas.text(0, 12, "Victims on each node", size=15, bold=True)
+    label = canvas.text(0, 12, "Victims on each node", size=15, bold=True)
+    canvas.text(label.right + 16, 12, PRIORITY_KEY, size=13, color="muted")
     for (index, _), x in zip(deciding, columns, strict=True):
         heading = _criteria(preemption.candidates[0])[index][0]
         canvas.paragraph(x, 12, 116, heading, size=13, bold=True, anchor="middle")
