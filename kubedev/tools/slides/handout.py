@@ -44,9 +44,12 @@ def print_pdf(deck: Path) -> Path:
 
 def run_browser(*arguments: str) -> str:
     """Run the browser without a window, and return what it prints. Raises RuntimeError if it fails."""
+    program = browser()
+    if program is None:
+        raise RuntimeError(ui_text("slides.no_browser", names=", ".join(BROWSERS)))
     with tempfile.TemporaryDirectory(prefix="kubedev-", ignore_cleanup_errors=True) as profile:
         command = [
-            browser() or BROWSERS[0],
+            program,
             "--headless",
             "--disable-gpu",
             f"--user-data-dir={profile}",
