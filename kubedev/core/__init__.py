@@ -15,4 +15,12 @@ the plugin to a container:
 10. `fits`: the scheduler compares a pod's requests with those totals.
 
 `checkpoint`, `run_options`, `holdings`, `preferred_allocation` and `custom_plugin` can be read in any order.
+
+Three conventions apply throughout:
+
+- State is immutable. A function takes the current state and returns a new one.
+- A function that calls a plugin is a generator, typed as `Conversation`. It yields the state and the call to
+  make, and its caller sends back the latest state and the plugin's response. That keeps I/O out of this package.
+- `state.switches` holds optional behaviors that differ from Kubernetes v1.32. A number such as "121994" turns on
+  the fix for that Kubernetes issue, and a name turns on that feature gate. `kubedev.api.switches` lists them.
 """

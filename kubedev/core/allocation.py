@@ -1,10 +1,15 @@
-"""Which devices a container gets: the pod's own used ones, then those of the right NUMA nodes, then others.
+"""Choose the devices that a container gets.
 
-The plugin may be asked what it prefers (GetPreferredAllocation); its answer is a wish among what is allowed,
-and wrong ids in it do no harm. While it thinks, other things go on: after its answer the state is read anew.
+The kubelet first reuses devices from the pod's init containers. Next it takes aligned devices, which are on the
+NUMA nodes that the topology manager picked, and then any others.
 
-Source: `pkg/kubelet/cm/devicemanager/manager.go: devicesToAllocate, filterByAffinity,
-callGetPreferredAllocationIfAvailable`. Where Go takes from a set at random, the smallest id is taken first.
+If the plugin supports GetPreferredAllocation, the kubelet may ask which devices it prefers. The response is
+only a suggestion, and IDs outside the allowed set are ignored. Other events can happen during the call, so
+allocation continues from the state as it is when the response arrives.
+
+Where Go takes devices from a set in random order, we take the smallest ID first.
+
+Go source: `pkg/kubelet/cm/devicemanager/manager.go`.
 """
 
 from collections.abc import Generator, Mapping
@@ -48,7 +53,7 @@ NONE: Ids = frozenset()
 
 @dataclass(frozen=True, slots=True)
 class Affinity:
-    """Available devices in three disjoint sets, by where they are with respect to the affinity mask."""
+    """The available devices, split into three disjoint sets by the NUMA affinity mask."""
 
     aligned: Ids
     unaligned: Ids
@@ -56,10 +61,12 @@ class Affinity:
 
 
 def filter_by_affinity(devices: Mapping[str, Device], available: Ids, affinity: int | None) -> Affinity:
-    """Split the available devices of a resource by the NUMA nodes in `affinity` (bit n is node n).
+    """Split a resource's available devices by the NUMA nodes in `affinity`, where bit n stands for node n.
 
-    A device with any of its nodes in the mask is aligned, with other nodes only unaligned, with none
-    `no_affinity`. Without a mask, or where no device of the resource has a node, all are `no_affinity`.
+    A device is `aligned` if any of its NUMA nodes is in the mask, `unaligned` if all of them are outside it,
+    and `no_affinity` if it has no topology. Without a mask, every device is `no_affinity`.
+
+    Go: `manager.go: filterByAffinity`.
     """
     if affinity is None:
         return Affinity(NONE, NONE, available)
@@ -80,7 +87,7 @@ def filter_by_affinity(devices: Mapping[str, Device], available: Ids, affinity: 
 
 @dataclass(frozen=True, slots=True)
 class DeviceRequest:
-    """A container's request for one resource: `required` devices, in all."""
+    """A container's request for one resource. `required` is the total number of devices."""
 
     pod_uid: str
     container: str
@@ -88,7 +95,7 @@ class DeviceRequest:
     required: int
 
 
-# What can settle a request before any device is taken, then where devices are taken from, in this order.
+# The rules in the order they apply: first the checks that can end a request early, then the sources of devices.
 Rule = Literal[
     "same request",
     "running",
@@ -108,7 +115,7 @@ Rule = Literal[
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One thing that was decided: by which rule, among which devices, which were taken, and why."""
+    """One step of an allocation: the rule, the reason, the candidate devices, and the devices taken."""
 
     rule: Rule
     why: str
@@ -118,10 +125,11 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class DeviceSets:
-    """Every set that the decision looked at, so that one device can be followed through them.
+    """The sets of devices that an allocation considered, so that a lab can trace a device through them.
 
-    `in_use` are allocated devices, the reused ones among them, `available` the healthy ones that are not;
-    `preferred` is what the plugin answered, sense or nonsense. Sets that were not reached are empty.
+    `in_use` holds the allocated devices, including reused ones, and `available` holds the healthy devices that
+    aren't in use. `preferred` is the plugin's unfiltered response, so it may contain invalid IDs. If the
+    allocation finished before computing a set, that set is empty.
     """
 
     all: Ids = NONE
@@ -138,9 +146,10 @@ class DeviceSets:
 
 @dataclass(frozen=True, slots=True)
 class DevicesToAllocate:
-    """The decision. `devices` is None where there is nothing to do, or an error (its text is Kubernetes').
+    """The outcome of choosing devices for one request.
 
-    `asked` is the GetPreferredAllocation request, if the plugin was asked.
+    `devices` is None if there was nothing to allocate or if allocation failed. On failure, `error` holds
+    Kubernetes' message. `asked` is the GetPreferredAllocation request, if one was sent.
     """
 
     request: DeviceRequest
@@ -156,7 +165,7 @@ Decided = tuple[DeviceManagerState, DevicesToAllocate]
 
 @dataclass(frozen=True, slots=True)
 class _Taking:
-    """A decision on its way: what is taken so far is marked in the state's `allocated_devices` at once."""
+    """An allocation in progress. Each device is reserved in `state.allocated_devices` as soon as it is taken."""
 
     state: DeviceManagerState
     request: DeviceRequest
@@ -166,9 +175,11 @@ class _Taking:
     asked: ContainerPreferredAllocationRequest | None = None
 
     def take(self, rule: Rule, offered: Ids, why: str, among: Ids | None = None) -> "_Taking":
-        """Take what is still needed, as far as these devices go. (Go: the closure allocateRemainingFrom)
+        """Take devices from `offered` until the request is satisfied or none are left.
 
-        `among` is what somebody chose these devices from, if somebody did.
+        If the plugin picked `offered` from a larger set, pass that set as `among` so that the step records it.
+
+        Go: the `allocateRemainingFrom` closure.
         """
         if self.needed == 0:
             return self
@@ -184,7 +195,7 @@ class _Taking:
         )
 
     def done(self) -> Decided:
-        """All is taken, or as much as could be."""
+        """Finish with the devices taken so far, or fail if there aren't enough."""
         required = self.request.required
         if self.needed != 0:
             return self.fail(
@@ -195,15 +206,16 @@ class _Taking:
         return self.state, self._decision(self.sets.taken, None)
 
     def fail(self, rule: Rule, error: str) -> Decided:
-        """No devices. v1.32 leaves the marks of those taken so far; the switch 130145 removes them."""
+        """Finish with an error and no devices."""
         state = self.state
+        # v1.32 leaks the devices reserved so far (kubernetes/kubernetes#130145). The fix releases them.
         if "130145" in state.switches:
             state = replace(state, allocated_devices=allocated_by(state.pod_devices))
         failed = replace(self, steps=(*self.steps, Step(rule, error)))
         return state, failed._decision(None, error)
 
     def nothing_to_do(self, rule: Rule, why: str) -> Decided:
-        """No devices, and no error either."""
+        """Finish successfully without allocating any devices."""
         return self.state, replace(self, steps=(*self.steps, Step(rule, why)))._decision(None, None)
 
     def _decision(self, devices: Ids | None, error: str | None) -> DevicesToAllocate:
@@ -213,9 +225,13 @@ class _Taking:
 def devices_to_allocate(
     state: DeviceManagerState, request: DeviceRequest, reusable: Ids = NONE, affinity: int | None = None
 ) -> Conversation[DeviceManagerState, DevicesToAllocate]:
-    """Decide which devices a container gets of one resource. What is taken is marked, but not yet recorded.
+    """Choose a container's devices of one resource.
 
-    `reusable` are devices of the pod's finished init containers, `affinity` the topology manager's mask.
+    The chosen devices are reserved in `allocated_devices`, but the container has no allocation record for them
+    yet. `reusable` holds the devices of the pod's earlier init containers, and `affinity` is the topology
+    manager's NUMA mask.
+
+    Go: `manager.go: devicesToAllocate`.
     """
     resource, required = request.resource, request.required
     held = container_devices(state.pod_devices, request.pod_uid, request.container, resource)
@@ -271,7 +287,10 @@ def devices_to_allocate(
 
 
 def _settled_before(taking: _Taking, held: Ids | None) -> Decided | None:
-    """The questions before any device is taken, in Kubernetes' order; None if devices are to be taken."""
+    """Run the checks that come before any device is taken, in the same order as Kubernetes.
+
+    Return the outcome if a check ends the request, or None if allocation should continue.
+    """
     state, request, healthy = taking.state, taking.request, taking.sets.healthy
     resource = request.resource
     if held is not None and taking.needed != 0:
@@ -304,7 +323,11 @@ def _take_preferred(
 ) -> Generator[
     tuple[DeviceManagerState, Call], tuple[DeviceManagerState, Answer], tuple[_Taking, str | None]
 ]:
-    """Ask the plugin what it prefers, where it offers that, and take what is allowed of its answer."""
+    """Ask the plugin which devices it prefers, and take those that are in `allowed`.
+
+    Does nothing if the plugin doesn't support the call. Go: `manager.go:
+    callGetPreferredAllocationIfAvailable`.
+    """
     resource = taking.request.resource
     endpoint = taking.state.endpoint(resource)
     if endpoint is None:

@@ -1,11 +1,10 @@
 """Compute a node's capacity and allocatable from its devices.
 
-Capacity is all devices of a resource, allocatable the healthy ones, whether or not a pod holds them. When a
-plugin stops, its devices are unhealthy at once; capacity stays for five minutes, and falls to 0 at the first
-question after that.
+Capacity counts all devices of a resource. Allocatable counts the healthy ones, whether or not a pod holds them.
+When a plugin stops, its devices become unhealthy, so allocatable drops to 0 immediately. Capacity stays the
+same for a five-minute grace period, and drops to 0 at the first `get_capacity` call after that.
 
-Source: `pkg/kubelet/cm/devicemanager/manager.go: GetCapacity,
-sanitizeNodeAllocatable, ShouldResetExtendedResourceCapacity`.
+Go source: `pkg/kubelet/cm/devicemanager/manager.go`.
 """
 
 from collections.abc import Collection, Mapping
@@ -33,10 +32,14 @@ CHECKPOINT_FILE = "kubelet_internal_checkpoint"
 
 @dataclass(frozen=True, slots=True)
 class CapacityLine:
-    """How one resource's numbers came about: counts of devices, and what becomes of its plugin.
+    """The device counts and plugin status behind one resource's capacity.
 
-    `plugin` is `active`, `stopped` (within the grace period, devices still count), `expired` (the resource is
-    deleted), or `missing` (deleted too: there are devices but no plugin, which should not happen).
+    `plugin` is one of:
+
+    - `active`: the plugin hasn't stopped.
+    - `stopped`: the plugin is in its grace period, so its devices still count.
+    - `expired`: the grace period is over, so the resource is deleted.
+    - `missing`: there are devices but no plugin. This shouldn't happen, and the resource is deleted.
     """
 
     resource: str
@@ -47,9 +50,10 @@ class CapacityLine:
 
 @dataclass(frozen=True, slots=True)
 class Capacity:
-    """The answer to GetCapacity, in numbers of devices. `deleted` resources get a 0 in the node's status.
+    """The result of GetCapacity, in numbers of devices.
 
-    A plugin that stopped before its first list has a capacity of 0 and no allocatable at all.
+    Resources in `deleted` are set to 0 in the node's status. If a plugin stopped before sending its first list,
+    its resource has a capacity of 0 and no entry in `allocatable`.
     """
 
     capacity: Mapping[str, int]
@@ -59,7 +63,10 @@ class Capacity:
 
 
 def get_capacity(state: DeviceManagerState, now: float) -> tuple[DeviceManagerState, Capacity]:
-    """Count the devices of every resource, and forget those whose plugin has been stopped for too long."""
+    """Count the devices of every resource, and remove resources whose grace period has expired.
+
+    Go: `manager.go: GetCapacity`.
+    """
     resources = sorted(state.healthy_devices.keys() | state.unhealthy_devices.keys())
     lines = tuple(_line(state, resource, now) for resource in resources)
     kept = [line for line in lines if line.plugin in ("active", "stopped")]
@@ -85,7 +92,7 @@ def _line(state: DeviceManagerState, resource: str, now: float) -> CapacityLine:
 
 
 def _forget(state: DeviceManagerState, resources: Collection[str]) -> DeviceManagerState:
-    """Forget resources but for what pods hold of them."""
+    """Remove resources from the state, but keep the records of the pods that hold their devices."""
     for resource in resources:
         state = grace_period_over(state, resource)
     state = replace(
@@ -99,15 +106,19 @@ def _forget(state: DeviceManagerState, resources: Collection[str]) -> DeviceMana
 def update_plugin_resources(
     state: DeviceManagerState, pod_uid: str, allocatable: Mapping[str, int]
 ) -> Mapping[str, int]:
-    """What the kubelet's own fit check is to take for allocatable when it looks at this pod.
+    """Return the allocatable that the kubelet's own Fits check should use for this pod.
 
-    A pod that holds devices is looked at with `sanitize_node_allocatable`, any other with what the node says.
+    If the pod already holds devices, the numbers are adjusted by `sanitize_node_allocatable`. Other pods are
+    checked against the node's allocatable as it is.
     """
     return sanitize_node_allocatable(state, allocatable) if pod_uid in state.pod_devices else allocatable
 
 
 def sanitize_node_allocatable(state: DeviceManagerState, allocatable: Mapping[str, int]) -> Mapping[str, int]:
-    """Allocatable, raised to what is allocated: running pods are to fit still when a plugin fails."""
+    """Raise each resource's allocatable to at least the number of allocated devices.
+
+    This way, running pods still fit when their plugin fails. Go: `manager.go: sanitizeNodeAllocatable`.
+    """
     raised = {
         resource: len(devices)
         for resource, devices in state.allocated_devices.items()
@@ -117,17 +128,21 @@ def sanitize_node_allocatable(state: DeviceManagerState, allocatable: Mapping[st
 
 
 def should_reset_extended_resource_capacity(file_names: Collection[str], switches: Ids = frozenset()) -> bool:
-    """Whether the node looks like a new machine, so that extended resources are set to 0 at start.
+    """Return whether the kubelet should set extended resources to 0 at startup.
 
-    `file_names` are those in the plugin directory. In v1.32 any file but a hidden one counts as a checkpoint,
-    kubelet.sock too; with the switch 126943 only the checkpoint does.
+    It does so when there is no checkpoint, because the node then looks like a new machine. `file_names` are the
+    files in the plugin directory.
+
+    Go: `manager.go: ShouldResetExtendedResourceCapacity`.
     """
+    # v1.32 mistakes any file that isn't hidden for a checkpoint, even kubelet.sock
+    # (kubernetes/kubernetes#126943). With the fix, only the real checkpoint file counts.
     if "126943" in switches:
         return CHECKPOINT_FILE not in file_names
     return all(name.startswith(".") for name in file_names)
 
 
-# Health in the pod's status: the feature gate, here switch, ResourceHealthStatus
+# Device health in the pod's status (the ResourceHealthStatus feature gate)
 
 
 def allocated_resources_status(
@@ -136,10 +151,13 @@ def allocated_resources_status(
     container: str,
     before: Mapping[str, Mapping[str, str]] | None = None,
 ) -> Mapping[str, Mapping[str, str]]:
-    """The health of each device of a container, by resource and id, for its status: empty without the switch.
+    """Return the health of a container's devices for the pod's status, keyed by resource and then by ID.
 
-    What stood there `before` of other resources remains. A device that its plugin no longer lists counts as healthy.
-    Init containers are not looked at. (`manager.go: UpdateAllocatedResourcesStatus`)
+    `before` is the previous status. Its entries for other resources are kept, and if the feature gate is off,
+    nothing is added to it. A device that its plugin no longer lists counts as healthy. The kubelet doesn't
+    report this status for init containers.
+
+    Go: `manager.go: UpdateAllocatedResourcesStatus`.
     """
     if "ResourceHealthStatus" not in state.switches:
         return before or {}

@@ -1,12 +1,16 @@
-"""The file kubelet_internal_checkpoint: what the device manager remembers over a restart of the kubelet.
+"""Read and write kubelet_internal_checkpoint, the file that preserves allocations across kubelet restarts.
 
-It says which container holds which devices and what the plugin answered, and which resources were registered.
-Plugins' sockets, health and capacity are not in it: plugins register anew. The checksum is FNV-1a of the data
-as Go's debugging printer (spew) shows them, so null and an empty list differ. A file that cannot be read
-does not stop the kubelet: it goes on and remembers nothing.
+The file records each container's devices, the plugins' Allocate responses, and the registered resources.
+Sockets, health and capacity aren't restored from it, because plugins report them when they register again. If
+the file can't be read, the kubelet starts anyway, with no allocation records.
 
-Source: `pkg/kubelet/cm/devicemanager/checkpoint/checkpoint.go`, `manager.go: readCheckpoint,
-writeCheckpoint`; `pkg/util/hash/hash.go`. Go writes entries and ids in random order, we in sorted order.
+The checksum is an FNV-1a hash of the data as printed by spew, a Go debugging library. spew prints a nil list
+differently from an empty one, so `null` and `[]` give different checksums.
+
+Go writes entries and device IDs in random order, whereas we sort them.
+
+Go source: `pkg/kubelet/cm/devicemanager/checkpoint/checkpoint.go`, `manager.go: readCheckpoint,
+writeCheckpoint` and `pkg/util/hash/hash.go`.
 """
 
 import base64
@@ -47,7 +51,7 @@ __all__ = [
     "unmarshal_checkpoint",
 ]
 
-# Kubernetes' text where the checksum is not that of the data.
+# Kubernetes' error message for a checksum mismatch.
 CORRUPTED = "checkpoint is corrupted"
 
 Lists = Mapping[Any, tuple[str, ...] | None]
@@ -55,7 +59,7 @@ Lists = Mapping[Any, tuple[str, ...] | None]
 
 @dataclass(frozen=True, slots=True)
 class PodDevicesEntry:
-    """A container's devices of one resource. None is null in the file, which is not the same as empty."""
+    """One container's devices of one resource. None is written as `null`, which differs from an empty value."""
 
     pod_uid: str
     container_name: str
@@ -66,21 +70,31 @@ class PodDevicesEntry:
 
 @dataclass(frozen=True, slots=True)
 class CheckpointData:
-    """The file's content; of `registered`, the healthy devices by resource, only the names are used again."""
+    """The content of the checkpoint file.
+
+    `registered` lists the healthy devices of each resource, but only the resource names are used after a
+    restart.
+    """
 
     entries: tuple[PodDevicesEntry, ...] | None
     registered: Lists | None
 
 
 def checkpoint_text(state: DeviceManagerState) -> str | None:
-    """The checkpoint file as it is now; None if there is none. The kubelet's driver writes it."""
+    """Return the current content of the checkpoint file, or None if there is no file.
+
+    The caller is responsible for writing it to disk.
+    """
     if isinstance(state.checkpoint, Written):
         return marshal_checkpoint(data_of(state.checkpoint))
     return state.checkpoint
 
 
 def data_of(written: Written) -> CheckpointData:
-    """What is to be written, in sorted order. No record at all is null, no resource an empty map."""
+    """Convert a snapshot of the state to checkpoint data, in sorted order.
+
+    With no allocation records, `entries` is None. With no resources, `registered` is an empty map.
+    """
     entries = tuple(
         PodDevicesEntry(
             uid, container, resource, info.device_ids, encode_container_allocate_response(info.alloc_resp)
@@ -97,7 +111,7 @@ def data_of(written: Written) -> CheckpointData:
 
 
 def marshal_checkpoint(data: CheckpointData) -> str:
-    """The file's text. Go: MarshalCheckpoint."""
+    """Serialize the data and its checksum as JSON. Go: `MarshalCheckpoint`."""
     entries = "null" if data.entries is None else f"[{','.join(map(_entry_json, data.entries))}]"
     content = f'{{"PodDeviceEntries":{entries},"RegisteredDevices":{_lists_json(data.registered)}}}'
     return f'{{"Data":{content},"Checksum":{checksum(data)}}}'
@@ -127,12 +141,12 @@ def _list_json(ids: tuple[str, ...] | None) -> str:
 
 
 def checksum(data: CheckpointData) -> int:
-    """FNV-1a of the hash text, 32 bits."""
+    """Compute the 32-bit FNV-1a hash of `hash_text(data)`."""
     return fnv_32a(hash_text(data))
 
 
 def hash_text(data: CheckpointData) -> str:
-    """The data as spew prints them: types in parentheses, keys sorted, `<nil>` for null."""
+    """Format the data as spew does, with types in parentheses, sorted keys, and `<nil>` for null."""
     entries = "<nil>" if data.entries is None else f"[{' '.join(map(_entry_text, data.entries))}]"
     return (
         f"(checkpoint.checkpointData){{PodDeviceEntries:([]checkpoint.PodDevicesEntry){entries} "
@@ -164,9 +178,12 @@ def _list_text(ids: tuple[str, ...] | None) -> str:
 
 
 def read_checkpoint(source: str | None) -> tuple[PodDevices, tuple[str, ...], str | None]:
-    """What a restarted kubelet knows: records, names of registered resources, and why the file was refused.
+    """Parse a checkpoint file into allocation records, registered resource names, and an error message or None.
 
-    No file is no error. An entry whose Allocate answer cannot be read is left out.
+    A missing file (`source` is None) isn't an error. An entry is skipped if its Allocate response can't be
+    decoded.
+
+    Go: `manager.go: readCheckpoint`.
     """
     if source is None:
         return {}, (), None
@@ -205,9 +222,10 @@ _NO_FILE = {"Data": {"PodDeviceEntries": [], "RegisteredDevices": {}}, "Checksum
 
 
 def unmarshal_checkpoint(source: str) -> CheckpointData | None:
-    """The data of a file, read as leniently as Go does; None if its checksum is wrong.
+    """Parse a checkpoint file as leniently as Go does. Return None if the checksum doesn't match.
 
-    What is absent is empty, not null. JSONError if it is no JSON or does not fit.
+    A missing list of entries or map of resources is read as empty rather than null. Raises JSONError if the
+    file isn't valid JSON or has the wrong structure.
     """
     read = unmarshal(source, _FILE, _NO_FILE)
     entries, registered = read["Data"]["PodDeviceEntries"], read["Data"]["RegisteredDevices"]

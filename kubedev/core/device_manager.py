@@ -1,14 +1,21 @@
-"""The device manager: gives containers their devices, remembers them, and tells the runtime about them.
+"""The device manager allocates devices to containers, records them, and passes them to the container runtime.
 
-Allocation is per container, in the order init containers, containers. What an init container got is offered
-to the containers after it (`devices_to_reuse`), as it will be over by then; a restartable one (a sidecar)
-goes on running and keeps its own. Nothing is ever given back to a plugin: a pod's records go when it is no
-longer active, at the next allocation.
+Devices are allocated one container at a time, starting with the init containers. An init container exits before
+the next container starts, so later containers can reuse its devices (`devices_to_reuse`). A sidecar, which is a
+restartable init container, keeps running and so keeps its devices.
 
-Source: `pkg/kubelet/cm/devicemanager/manager.go`. Of the Manager interface (`types.go`), Start is `restart`;
-Stop, and what GetWatcherHandler returns, are functions of `registration` (`stop`; `validate_plugin`,
-`register`, `deregister`); GetHealthChecker watches a server, which is the driver's; the two hint methods are
-in `device_hints`.
+The kubelet never tells a plugin that a device is free again. It just drops the records of inactive pods during
+the next allocation.
+
+Go source: `pkg/kubelet/cm/devicemanager/manager.go`. Some methods of Go's Manager interface (`types.go`) have a
+different name or location here:
+
+- Start is `restart`.
+- Stop is `registration.stop`.
+- The handler that GetWatcherHandler returns is `validate_plugin`, `register` and `deregister` in
+  `registration`.
+- GetHealthChecker monitors a server, so it belongs to the code that does the I/O.
+- The two topology hint methods are in `kubedev.kubelet.topology.device_provider`.
 """
 
 from collections.abc import Collection, Mapping
@@ -55,16 +62,16 @@ __all__ = [
     "update_allocated_devices",
 ]
 
-# How long a plugin may take for PreStartContainer, in seconds. Allocate may take for ever.
+# The timeout for PreStartContainer, in seconds. Allocate has no timeout.
 PRE_START_CONTAINER_TIMEOUT = 30.0
 
 
 @dataclass(frozen=True, slots=True)
 class AllocationDecision:
-    """What came of one container's allocation: a decision for each resource that was looked at.
+    """The outcome of allocating devices to one container, with a decision for each resource that was tried.
 
-    `error` is Kubernetes' text, None if all went well. `skipped` are resources that no plugin ever offered:
-    they are counted by the scheduler alone, and the container gets nothing for them.
+    `error` is Kubernetes' message, or None on success. `skipped` lists the resources that no plugin offers. The
+    scheduler counts those resources, but the device manager gives the container nothing for them.
     """
 
     pod_uid: str
@@ -81,10 +88,10 @@ def allocate(
     active_pods: Collection[Pod],
     affinity: int | None = None,
 ) -> Conversation[DeviceManagerState, AllocationDecision]:
-    """Give a container its devices: choose them, tell the plugin, remember what it answered.
+    """Allocate a container's devices: choose them, call the plugin's Allocate, and record the response.
 
-    `active_pods` are those that may hold devices, this pod among them; `affinity` is the topology manager's
-    mask.
+    `active_pods` are the pods that may hold devices, and must include this pod. `affinity` is the topology
+    manager's NUMA mask.
     """
     state = replace(state, devices_to_reuse={pod.uid: state.devices_to_reuse.get(pod.uid, {})})
     state, decision = yield from _allocate_container_resources(state, pod, container, active_pods, affinity)
@@ -94,7 +101,11 @@ def allocate(
 
 
 def _offer_for_reuse(state: DeviceManagerState, pod: Pod, container: Container) -> DeviceManagerState:
-    """Offer an init container's devices to the containers after it, or take away what this one now uses."""
+    """Update the pod's reusable devices after allocating to a container.
+
+    An init container adds its devices to the set. An app container or a sidecar removes its devices from the
+    set, because it keeps running.
+    """
     init = next((c for c in pod.init_containers if c.name == container.name), None)
     reusable = dict(state.devices_to_reuse.get(pod.uid, {}))
     for resource, info in state.pod_devices.get(pod.uid, {}).get(container.name, {}).items():
@@ -111,10 +122,13 @@ def _allocate_container_resources(
     active_pods: Collection[Pod],
     affinity: int | None,
 ) -> Conversation[DeviceManagerState, AllocationDecision]:
-    """One resource after another, in order of their names (Go: at random); the first error ends it.
+    """Allocate each of the container's resources, stopping at the first error.
 
-    Limits are looked at, as devices cannot be overcommitted. After an error the resources before it stay
-    recorded, in memory but not in the checkpoint file, until the refused pod is no longer active.
+    We process the resources in order of name, whereas Go's order is random. Only limits are read, because
+    devices can't be overcommitted.
+
+    After an error, the resources that were already allocated stay recorded until the rejected pod is no longer
+    active. Those records are kept in memory, and this call doesn't write them to the checkpoint file.
     """
     decisions: list[DevicesToAllocate] = []
     skipped: list[str] = []
@@ -147,7 +161,7 @@ def _allocated(
 def _allocate_from_plugin(
     state: DeviceManagerState, request: DeviceRequest, devices: Ids
 ) -> Conversation[DeviceManagerState, str | None]:
-    """Tell the plugin which devices a container gets, and record its answer. The plugin may take its time."""
+    """Call the plugin's Allocate with the chosen devices, and record the response. The call has no timeout."""
     resource = request.resource
     endpoint = state.endpoint(resource)
     if endpoint is None:
@@ -158,7 +172,7 @@ def _allocate_from_plugin(
     if isinstance(answer, str):
         return _roll_back(state), answer
     if not answer.container_responses:
-        # v1.32 forgets to take the marks of the devices back.
+        # v1.32 leaks the reserved devices here (kubernetes/kubernetes#130145). The fix releases them.
         state = _roll_back(state) if "130145" in state.switches else state
         text = "&AllocateResponse{ContainerResponses:[]*ContainerAllocateResponse{},}"
         return state, f"no containers return in allocation response {text}"
@@ -169,12 +183,15 @@ def _allocate_from_plugin(
 
 
 def _roll_back(state: DeviceManagerState) -> DeviceManagerState:
-    """Allocated is what the records say, and nothing else."""
+    """Rebuild `allocated_devices` from the allocation records, releasing devices that were only reserved."""
     return replace(state, allocated_devices=allocated_by(state.pod_devices))
 
 
 def update_allocated_devices(state: DeviceManagerState, active_pods: Collection[Pod]) -> DeviceManagerState:
-    """Free the devices of pods that are no longer active; not before all sources of pods have been seen."""
+    """Free the devices of pods that are no longer active.
+
+    Does nothing until all pod sources are ready, because the list of active pods may be incomplete before then.
+    """
     gone = state.pod_devices.keys() - {pod.uid for pod in active_pods}
     if not state.sources_ready or not gone:
         return state
@@ -189,10 +206,13 @@ def get_device_run_container_options(
     active_pods: Collection[Pod],
     affinity: int | None = None,
 ) -> Conversation[DeviceManagerState, DeviceRunContainerOptions | str | None]:
-    """What the runtime is told for a container that starts: options, None without devices, or an error's text.
+    """Prepare a container's devices, and return the options to pass to the container runtime.
 
-    Plugins that asked for it get PreStartContainer first, at every start. If there is no record for a
-    resource (the kubelet restarted at a bad moment), it is allocated now.
+    The result is the options, None if the container has no devices, or an error message.
+
+    Every time the container starts, PreStartContainer is called on the plugins that require it. If a resource
+    has no allocation record, which can happen after a badly timed kubelet restart, its devices are allocated
+    now.
     """
     allocate_again = False
     for resource, limit in sorted(container.limits.items()):
@@ -239,12 +259,17 @@ def restart(
     running: Mapping[str, Ids] | None = None,
     switches: Ids = frozenset(),
 ) -> DeviceManagerState:
-    """A kubelet that has just started: what it knows stands in the checkpoint file (None if there is none).
+    """Build the state of a kubelet that has just started, from its checkpoint file.
 
-    Bytes of the file that are no UTF-8 are to be read as surrogate escapes: Kubernetes reads such files too.
-    `running` are the containers that the runtime reports as running, by pod uid. Every resource in the file
-    has no device and a stopped plugin until one registers; its grace period begins now. A file that cannot
-    be read is left alone until the next write: `read_error` says why, and the manager starts empty.
+    `checkpoint` is the file's content, or None if there is no file. Kubernetes accepts files with invalid
+    UTF-8, so decode the bytes with `errors="surrogateescape"`. `running` holds the containers that the runtime
+    reports as running, by pod UID.
+
+    Until its plugin registers again, each resource in the file has no devices and a stopped endpoint whose
+    grace period starts at `now`. If the file can't be parsed, the device manager starts empty and `read_error`
+    says why. The file itself is left alone until the next write.
+
+    Go: `manager.go: Start`.
     """
     state = DeviceManagerState(
         running=running or {}, sources_ready=False, checkpoint=checkpoint, switches=switches
@@ -267,5 +292,5 @@ def restart(
 
 
 def sources_ready(state: DeviceManagerState) -> DeviceManagerState:
-    """All sources of pods have been seen: from now on, records of pods that are gone are removed."""
+    """Record that all pod sources are ready, so that the devices of inactive pods can be freed from now on."""
     return replace(state, sources_ready=True)

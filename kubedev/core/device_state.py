@@ -1,7 +1,8 @@
-"""What the device manager knows: the devices there are, the pods that hold them, the plugins that offer them.
+"""The device manager's state: the node's devices, the pods that hold them, and the plugins that offer them.
 
-The state is a value. Its mappings are never changed in place: every function of this room returns a new
-state. Source: `pkg/kubelet/cm/devicemanager/manager.go: ManagerImpl`, `pod_devices.go`.
+The state is immutable. Functions never change its mappings in place, and return a new state instead.
+
+Go source: `pkg/kubelet/cm/devicemanager/manager.go: ManagerImpl` and `pod_devices.go`.
 """
 
 from collections.abc import Collection, Mapping
@@ -33,20 +34,23 @@ __all__ = [
 Ids = frozenset[str]
 DevicesPerNUMA = Mapping[int, tuple[str, ...]]
 
-# Under this node stand devices whose plugin named none.
+# The placeholder NUMA node for devices whose plugin reported no topology.
 NODE_WITHOUT_TOPOLOGY = -1
 
 
 @dataclass(frozen=True, slots=True)
 class DeviceAllocateInfo:
-    """What one container holds of one resource: ids under each of their NUMA nodes, and Allocate's answer."""
+    """An allocation record: one container's devices of one resource, and the plugin's Allocate response.
+
+    The device IDs are grouped by NUMA node.
+    """
 
     device_ids: DevicesPerNUMA
     alloc_resp: ContainerAllocateResponse
 
     @property
     def devices(self) -> Ids:
-        """The ids, wherever they are."""
+        """The device IDs from all NUMA nodes."""
         return frozenset().union(*self.device_ids.values())
 
 
@@ -56,7 +60,7 @@ PodDevices = Mapping[str, Mapping[str, ContainerDevices]]  # by pod uid, then by
 
 @dataclass(frozen=True, slots=True)
 class Written:
-    """What was last written to the checkpoint file: the state's own values of that moment."""
+    """A snapshot of the state that was last written to the checkpoint file."""
 
     pod_devices: PodDevices
     healthy_devices: Mapping[str, Ids]
@@ -64,14 +68,18 @@ class Written:
 
 @dataclass(frozen=True, slots=True)
 class DeviceManagerState:
-    """The device manager as a value. All mappings are by resource name, if nothing else is said.
+    """Everything the device manager remembers. Mappings are keyed by resource name unless noted below.
 
-    `allocated_devices` is what allocation looks at: the records' devices, and those marked for a container
-    whose Allocate is under way. `devices_to_reuse`, by pod uid, are the devices of finished init containers.
-    `connections` are plugins by the number of their connection; `clients` says for each resource which one
-    registered last, `endpoints` which one is in force. (Numbers below 0 are plugins that are known from the
-    checkpoint only.) `running` are the containers, by pod uid, that ran when the kubelet started.
-    `checkpoint` is the file: None if there is none, a text if it was found there, else what was written.
+    - `allocated_devices` holds the devices that allocation treats as in use. These are the devices in the
+      allocation records (`pod_devices`), plus those reserved for an Allocate call in progress.
+    - `devices_to_reuse` holds, by pod UID, the init containers' devices that later containers can reuse.
+    - `connections` holds the plugin connections by ID. A negative ID is a plugin known only from the
+      checkpoint.
+    - `clients` holds the ID of the connection that registered last.
+    - `endpoints` holds the ID of the active connection.
+    - `running` holds, by pod UID, the containers that were already running when the kubelet started.
+    - `checkpoint` is the checkpoint file. It is None if there is no file, a string if the file was found at
+      startup, and a `Written` once the device manager has written it.
     """
 
     all_devices: Mapping[str, Mapping[str, Device]] = field(default_factory=dict)
@@ -90,12 +98,12 @@ class DeviceManagerState:
     switches: Ids = frozenset()
 
     def endpoint(self, resource: str) -> Endpoint | None:
-        """The plugin that is asked for devices of this resource."""
+        """Return the active plugin connection for a resource, or None if there isn't one."""
         client = self.endpoints.get(resource)
         return None if client is None else self.connections[client]
 
     def free(self, resource: str) -> Ids:
-        """The healthy devices of a resource that nobody has, and that are not marked for anybody."""
+        """Return the healthy devices of a resource that are neither allocated nor reserved."""
         taken = self.allocated_devices.get(resource, frozenset())
         return self.healthy_devices.get(resource, frozenset()) - taken
 
@@ -106,20 +114,23 @@ class DeviceManagerState:
 def insert(
     pods: PodDevices, pod_uid: str, container: str, resource: str, info: DeviceAllocateInfo
 ) -> PodDevices:
-    """The records with one more, in place of an older one of the same container and resource."""
+    """Add an allocation record, replacing any earlier one for the same container and resource."""
     containers = pods.get(pod_uid, {})
     resources = {**containers.get(container, {}), resource: info}
     return {**pods, pod_uid: {**containers, container: resources}}
 
 
 def container_devices(pods: PodDevices, pod_uid: str, container: str, resource: str) -> Ids | None:
-    """What a container holds of a resource; None if there is no record, which differs from no device."""
+    """Return the IDs of a container's devices of one resource.
+
+    None means that there is no allocation record. An empty set means that there is a record with no devices.
+    """
     info = pods.get(pod_uid, {}).get(container, {}).get(resource)
     return None if info is None else info.devices
 
 
 def allocated_by(pods: PodDevices) -> Mapping[str, Ids]:
-    """All devices in the records, by resource. (`pod_devices.go: devices`)"""
+    """Collect the device IDs in all allocation records, by resource. Go: `pod_devices.go: devices`."""
     allocated: dict[str, Ids] = {}
     for containers in pods.values():
         for resources in containers.values():
@@ -129,7 +140,7 @@ def allocated_by(pods: PodDevices) -> Mapping[str, Ids]:
 
 
 def by_numa_node(devices: Mapping[str, Device], ids: Collection[str]) -> DevicesPerNUMA:
-    """The ids under each of their NUMA nodes; one on two nodes stands under both."""
+    """Group device IDs by NUMA node. A device that is attached to two nodes appears under both."""
     nodes: dict[int, list[str]] = {}
     for device in sorted(ids):
         on = devices[device].numa_nodes if device in devices else None
@@ -141,9 +152,12 @@ def by_numa_node(devices: Mapping[str, Device], ids: Collection[str]) -> Devices
 def get_devices(
     state: DeviceManagerState, pod_uid: str, container: str
 ) -> Mapping[str, Mapping[str, Device]]:
-    """A container's devices by resource and id, with the NUMA nodes of its record; health says nothing here.
+    """Return a container's devices, keyed by resource and then by ID.
 
-    Source: `manager.go: GetDevices`.
+    The NUMA nodes come from the allocation record. The record doesn't store health, so ignore that field in the
+    result.
+
+    Go: `manager.go: GetDevices`.
     """
     resources = state.pod_devices.get(pod_uid, {}).get(container, {})
     return {resource: _with_nodes(info.device_ids) for resource, info in resources.items() if info.device_ids}
@@ -163,12 +177,15 @@ def _with_nodes(device_ids: DevicesPerNUMA) -> dict[str, Device]:
 
 
 def is_device_plugin_resource(state: DeviceManagerState, resource: str) -> bool:
-    """Whether a plugin offers this resource, or some pod holds devices of it: else nothing is allocated."""
+    """Return whether a plugin offers this resource or a pod holds devices of it.
+
+    The device manager skips all other resources.
+    """
     return resource in state.healthy_devices or resource in state.allocated_devices
 
 
 def get_allocatable_devices(state: DeviceManagerState) -> Mapping[str, Mapping[str, Device]]:
-    """The healthy devices, free or not. (`manager.go: GetAllocatableDevices`)"""
+    """Return all healthy devices, including those in use. Go: `manager.go: GetAllocatableDevices`."""
     return {
         resource: {id_: device for id_, device in state.all_devices[resource].items() if id_ in healthy}
         for resource, healthy in state.healthy_devices.items()
@@ -177,7 +194,7 @@ def get_allocatable_devices(state: DeviceManagerState) -> Mapping[str, Mapping[s
 
 
 def mark_resource_unhealthy(state: DeviceManagerState, resource: str) -> DeviceManagerState:
-    """All healthy devices of a resource become unhealthy; who holds them keeps them."""
+    """Mark all devices of a resource as unhealthy. Containers keep the devices that they already hold."""
     healthy, unhealthy = dict(state.healthy_devices), dict(state.unhealthy_devices)
     unhealthy[resource] = unhealthy.get(resource, frozenset()) | healthy.get(resource, frozenset())
     if resource in healthy:
@@ -186,5 +203,5 @@ def mark_resource_unhealthy(state: DeviceManagerState, resource: str) -> DeviceM
 
 
 def write_checkpoint(state: DeviceManagerState) -> DeviceManagerState:
-    """The state whose checkpoint file says what its records and healthy devices are now."""
+    """Save the current allocation records and healthy devices in `state.checkpoint`."""
     return replace(state, checkpoint=Written(state.pod_devices, state.healthy_devices))

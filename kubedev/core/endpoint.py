@@ -1,6 +1,6 @@
-"""One plugin as the kubelet knows it: from its Register call to the day it is forgotten.
+"""The kubelet's view of one plugin connection, from the Register call until the plugin is removed.
 
-Source: `pkg/kubelet/cm/devicemanager/endpoint.go`, `.../plugin/v1beta1/client.go`.
+Go source: `pkg/kubelet/cm/devicemanager/endpoint.go` and `plugin/v1beta1/client.go` in the same directory.
 """
 
 from collections.abc import Mapping
@@ -21,8 +21,9 @@ __all__ = [
 
 Phase = Literal["absent", "dialing", "asking options", "connected", "superseded", "dead unnoticed", "stopped"]
 
-# The life of one registration. The labs draw their diagram from this table, and `transition` allows nothing else.
-# With the switch 121994, "superseded" reads no lists and "dead unnoticed" is never reached.
+# The state machine of a connection, as (phase, event) -> next phase. `transition` allows only these steps, and
+# the labs draw their diagram from this table. With the switch "121994" (the fix for that Kubernetes issue),
+# lists from a "superseded" connection are ignored, and "dead unnoticed" is never reached.
 PLUGIN_PHASES: Mapping[tuple[Phase, str], Phase] = {
     ("absent", "Register"): "dialing",
     ("absent", "kubelet restarts"): "stopped",
@@ -45,15 +46,17 @@ PLUGIN_PHASES: Mapping[tuple[Phase, str], Phase] = {
 
 # How long a stopped plugin's devices still count as capacity, in seconds.
 STOP_GRACE_PERIOD = 300.0
-# Its end is seen when the kubelet next writes its node's status: every so many seconds (nodeStatusUpdateFrequency).
+# How often the kubelet updates the node's status, in seconds (nodeStatusUpdateFrequency). The kubelet only
+# notices an expired grace period during such an update.
 NODE_STATUS_PERIOD = 10.0
 
 
 @dataclass(frozen=True, slots=True)
 class Endpoint:
-    """A plugin's connection. `options` is None before the plugin told them and after a kubelet restart.
+    """One connection to a plugin.
 
-    `stop_time` is in seconds, and None as long as the plugin is not stopped.
+    `options` is None until the plugin has reported its options, and also after a kubelet restart. `stop_time`
+    is the time when the plugin stopped, in seconds, or None if it hasn't stopped.
     """
 
     resource: str
@@ -64,16 +67,19 @@ class Endpoint:
 
     @property
     def stopped(self) -> bool:
-        """Whether calls to the plugin fail without being sent."""
+        """Whether the plugin has stopped, in which case calls to it fail without being sent."""
         return self.phase == "stopped"
 
     def stop_grace_period_expired(self, now: float) -> bool:
-        """Whether the plugin has been stopped for more than five minutes."""
+        """Return whether the plugin has been stopped for more than five minutes."""
         return self.stop_time is not None and now - self.stop_time > STOP_GRACE_PERIOD
 
 
 def transition(endpoint: Endpoint, what: str) -> Endpoint:
-    """The endpoint after `what` happened; KeyError where PLUGIN_PHASES knows no such transition."""
+    """Move the endpoint to its next phase after the event `what`.
+
+    Raises KeyError if PLUGIN_PHASES has no such transition.
+    """
     return replace(endpoint, phase=PLUGIN_PHASES[endpoint.phase, what])
 
 
@@ -84,7 +90,10 @@ A = TypeVar("A", bound=Answer)
 def ask(
     state: S, endpoint: Endpoint, method: str, request: Request, answer: type[A], timeout: float | None = None
 ) -> Conversation[S, A | str]:
-    """Call the plugin; the result is its answer, or an error's text. A stopped plugin is not called."""
+    """Call the plugin, and return its response or an error message.
+
+    If the plugin has stopped, return an error message without calling it.
+    """
     if endpoint.stopped:
         return state, f"endpoint {endpoint.resource} has been stopped"
     state, got = yield state, Call(endpoint.resource, endpoint.socket, method, request, timeout)

@@ -1,7 +1,8 @@
-"""Fits: does a node have enough of everything that a pod asks for? Each resource that falls short is told.
+"""The Fits check: does a node have enough of every resource that a pod requests?
 
-Go source: `pkg/scheduler/framework/plugins/noderesources/fit.go: fitsRequest`. The kubelet asks the same
-again when it admits the pod.
+The scheduler runs this check to filter nodes, and the kubelet runs it again when it admits the pod.
+
+Go source: `pkg/scheduler/framework/plugins/noderesources/fit.go`.
 """
 
 from collections.abc import Collection
@@ -19,9 +20,10 @@ UNITS = {CPU: "m", MEMORY: " bytes", EPHEMERAL_STORAGE: " bytes"}
 
 @dataclass(frozen=True, slots=True)
 class InsufficientResource:
-    """A resource that a node has too little of: millicores, bytes or counts.
+    """A resource that the node doesn't have enough of. Amounts are in millicores, bytes or plain counts.
 
-    `requested` is what the pod asks for, `used` what the node's pods take, `capacity` what it can give.
+    `requested` is the pod's request, `used` is the total requested by the pods already on the node, and
+    `capacity` is the node's allocatable.
     """
 
     resource_name: str
@@ -32,12 +34,12 @@ class InsufficientResource:
 
     @property
     def free(self) -> int:
-        """What is left; below 0 on an overcommitted node."""
+        """The amount that is left, which is negative on an overcommitted node."""
         return wrap_int64(self.capacity - self.used)
 
     @property
     def arithmetic(self) -> str:
-        """The sum that does not work out, as a sentence."""
+        """The failed comparison, written out with its numbers."""
         unit = UNITS.get(self.resource_name, "")
         return (
             f"{self.resource_name}: requested {self.requested}{unit} > free {self.free}{unit} "
@@ -51,11 +53,15 @@ def fits(
     ignored_resources: Collection[str] = (),
     ignored_groups: Collection[str] = (),
 ) -> tuple[InsufficientResource, ...]:
-    """What a node lacks for a pod's request; empty where the pod fits.
+    """Return the resources that the node is short of. An empty result means that the pod fits.
 
-    The order: pods, cpu, memory, ephemeral storage, then scalars by name (a map's order in Go). What is not
-    requested always fits, on an overcommitted node too. Ignored are extended resources by name, or by the
-    part before the slash: somebody else looks after those.
+    The order is pods, CPU, memory, ephemeral storage, and then scalar resources by name. (Go checks scalar
+    resources in map order.) A resource that the pod doesn't request always fits, even on an overcommitted node.
+
+    Extended resources that another component manages can be skipped. List their full names in
+    `ignored_resources`, or the part before the slash in `ignored_groups`.
+
+    Go: `fit.go: fitsRequest`.
     """
     used, capacity = node_info.requested, node_info.allocatable
     short: list[InsufficientResource] = []
@@ -78,7 +84,7 @@ def fits(
 
 
 def wanted(request: Resource) -> list[tuple[str, int]]:
-    """What a request asks for, in the order of `fits`; what it asks nothing of always fits."""
+    """Return the name and amount of each resource with a request above 0, in the order that `fits` uses."""
     amounts = (
         (CPU, request.milli_cpu),
         (MEMORY, request.memory),
@@ -88,11 +94,11 @@ def wanted(request: Resource) -> list[tuple[str, int]]:
 
 
 def check(short: list[InsufficientResource], name: str, asked: int, taken: int, given: int) -> None:
-    """Note a resource of which less is left than a pod asks for."""
+    """Append the resource to `short` if the pod requests more than the node has left."""
     if asked > 0 and asked > wrap_int64(given - taken):
         short.append(InsufficientResource(name, f"Insufficient {name}", asked, taken, given))
 
 
 def is_ignored(name: str, resources: Collection[str], groups: Collection[str]) -> bool:
-    """Whether an extended resource is left to somebody else, by its name or its domain."""
+    """Return whether `fits` should skip an extended resource, based on its name or its domain."""
     return is_extended_resource_name(name) and (name in resources or name.split("/")[0] in groups)

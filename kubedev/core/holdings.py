@@ -1,4 +1,4 @@
-"""Who holds which device: the device manager's records as rows, which tables, checks and graphs are made of."""
+"""The device manager's allocation records as flat rows, for use in tables, checks and graphs."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -9,12 +9,16 @@ from kubedev.core.device_state import NODE_WITHOUT_TOPOLOGY, DeviceManagerState
 __all__ = ["DeviceCondition", "Holding", "condition_of", "who_holds", "without_record"]
 
 DeviceCondition = Literal["healthy", "unhealthy", "not listed"]
-"""A device that is held and in the plugin's last list no more is a third thing: `not listed`."""
+"""A device is `not listed` if a container holds it but it is missing from the plugin's latest list."""
 
 
 @dataclass(frozen=True, slots=True)
 class Holding:
-    """One device of one container. `numa_nodes` are those of the record, which outlives the plugin's list."""
+    """One device held by one container.
+
+    `numa_nodes` comes from the allocation record, so it is known even after the plugin stops listing the
+    device.
+    """
 
     pod_uid: str
     container: str
@@ -25,17 +29,19 @@ class Holding:
 
 
 def condition_of(state: DeviceManagerState, resource: str, device: str) -> DeviceCondition:
-    """What the plugin's last list says of a device."""
+    """Return whether a device is currently healthy, unhealthy, or missing from the plugin's list."""
     if device in state.healthy_devices.get(resource, ()):
         return "healthy"
     return "unhealthy" if device in state.unhealthy_devices.get(resource, ()) else "not listed"
 
 
 def who_holds(state: DeviceManagerState) -> Iterator[Holding]:
-    """The devices in the records, sorted by device within a container's resource. A device may be in two of them:
-    an ended init container's record keeps what the pod's later containers use.
+    """Yield a row for each device in the allocation records, sorted by ID within each record.
 
-    Source: `pkg/kubelet/cm/devicemanager/pod_devices.go: podDevices`.
+    A device can appear more than once, because an init container keeps its record after a later container
+    reuses the device.
+
+    Go: `pkg/kubelet/cm/devicemanager/pod_devices.go: podDevices`.
     """
     for pod_uid, containers in state.pod_devices.items():
         for container, resources in containers.items():
@@ -48,8 +54,10 @@ def who_holds(state: DeviceManagerState) -> Iterator[Holding]:
 
 
 def without_record(state: DeviceManagerState) -> Iterator[tuple[str, str]]:
-    """Devices that are taken though no record has them, as (resource, device): an Allocate under way, or one that
-    came to nothing after they were marked. (`manager.go: allocatedDevices` beside `podDevices`)
+    """Yield (resource, device) for each device that is reserved but has no allocation record.
+
+    Either an Allocate call is in progress, or a failed allocation leaked the device. In Go, these are the
+    devices in `manager.go: allocatedDevices` that aren't in `podDevices`.
     """
     recorded = {(holding.resource, holding.device) for holding in who_holds(state)}
     for resource, ids in sorted(state.allocated_devices.items()):

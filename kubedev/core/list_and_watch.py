@@ -17,9 +17,12 @@ __all__ = ["list_and_watch", "pods_to_update", "with_plugin"]
 
 
 def list_and_watch(state: DeviceManagerState, resource: str, devices: Sequence[Device]) -> DeviceManagerState:
-    """A complete list came and replaces the one before it. Of two devices with one id the last counts.
+    """Replace a resource's devices with the plugin's latest list, and write the checkpoint.
 
-    Any health but `Healthy` is unhealthy. An id listed both ways is counted twice, as in Kubernetes.
+    Any health value other than `Healthy` counts as unhealthy. If an ID appears twice, `all_devices` keeps the
+    last entry. An ID that is listed as both healthy and unhealthy is counted twice, as in Kubernetes.
+
+    Go: `manager.go: genericDeviceUpdateCallback`.
     """
     healthy = frozenset(device.id for device in devices if device.health == HEALTHY)
     unhealthy = frozenset(device.id for device in devices if device.health != HEALTHY)
@@ -35,7 +38,10 @@ def list_and_watch(state: DeviceManagerState, resource: str, devices: Sequence[D
 def with_plugin(
     state: DeviceManagerState, resource: str, devices: Sequence[Device], *, preferred: bool = False
 ) -> DeviceManagerState:
-    """The state when a plugin is connected and has sent its list; `preferred` if it has a preference to ask for."""
+    """Add a plugin that is already connected and has sent its devices, skipping registration.
+
+    Set `preferred` if the plugin supports GetPreferredAllocation.
+    """
     number = state.endpoints.get(resource, len(state.endpoints) + 1)
     socket = f"{resource.rpartition('/')[2]}.sock"
     options = DevicePluginOptions(get_preferred_allocation_available=preferred)
@@ -49,10 +55,13 @@ def with_plugin(
 
 
 def pods_to_update(state: DeviceManagerState, resource: str, devices: Sequence[Device]) -> tuple[str, ...]:
-    """The pods whose status a list changes, asked before it is applied: always none without the switch.
+    """Return the UIDs of the pods whose status is affected by a new device list.
 
-    A device that is new counts as changed, since it may have been away. Kubernetes looks for the holder of an
-    id under any resource and takes one; with us the first one in order.
+    Call this before applying the list. The result is always empty unless the ResourceHealthStatus feature gate
+    is on.
+
+    A new device counts as changed, because it may be returning after an absence. Kubernetes looks for the pod
+    that holds a device ID across all resources, and picks any one match. We pick the first in order of UID.
     """
     if "ResourceHealthStatus" not in state.switches:
         return ()

@@ -1,7 +1,9 @@
-"""What the scheduler knows of a node: the node, its pods, and the sums that filters and scores count with.
+"""The scheduler's view of a node: the node, its pods, and the totals that filtering and scoring use.
 
-A NodeInfo is a value: adding or removing a pod gives a new one, cheaply, since each pod's request is worked
-out once and kept beside the pod. Go source: `pkg/scheduler/framework/types.go: NodeInfo`.
+A NodeInfo is immutable, so adding or removing a pod returns a new one. That is cheap, because each pod's
+request is computed once and stored with the pod.
+
+Go source: `pkg/scheduler/framework/types.go: NodeInfo`.
 """
 
 from collections.abc import Iterable
@@ -24,9 +26,10 @@ NO_NODE = Node("")
 
 @dataclass(frozen=True, slots=True)
 class PodInfo:
-    """A pod on a node, with what it takes there; `non_zero` is what scoring sees of its CPU and memory.
+    """A pod together with the resources and host ports that it needs on a node.
 
-    `terms` are its pod affinity, parsed; a list of terms with a fault in it is empty.
+    `non_zero` is the CPU and memory that scoring uses, with defaults for missing requests. `terms` holds the
+    parsed pod affinity terms. If a list of terms contains an invalid one, that whole list is empty.
     """
 
     pod: Pod
@@ -37,19 +40,19 @@ class PodInfo:
 
     @classmethod
     def of(cls, pod: Pod) -> Self:
-        """Work out what a pod takes."""
+        """Compute a pod's requests, host ports and affinity terms."""
         ports = frozenset(host_ports(pod.containers))
         return cls(pod, *calculate_resource(pod), ports, parse_affinity_terms(pod))
 
     @property
     def has_affinity(self) -> bool:
-        """Whether it wants to be near some pods, or far from some."""
+        """Whether the pod has any pod affinity or anti-affinity."""
         affinity = self.pod.affinity
         return affinity is not None and (affinity.pod_affinity or affinity.pod_anti_affinity) is not None
 
     @property
     def has_required_anti_affinity(self) -> bool:
-        """Whether it must not be near some pods."""
+        """Whether the pod has required anti-affinity terms."""
         affinity = self.pod.affinity
         return (
             affinity is not None
@@ -59,7 +62,7 @@ class PodInfo:
 
 
 def pod_info(pod: Pod) -> PodInfo:
-    """A pod with what it takes: remembered, since a kubelet looks at all pods of its node at each admission."""
+    """Return a pod's PodInfo. It is cached, because every admission looks at all of the node's pods."""
     return _pod_info(IdentityKey(pod))
 
 
@@ -70,10 +73,11 @@ def _pod_info(of_pod: IdentityKey[Pod]) -> PodInfo:
 
 @dataclass(frozen=True, slots=True)
 class NodeInfo:
-    """A node with its pods and sums; `generation` counts its changes.
+    """A node, its pods, and their total requests. `generation` goes up with every change.
 
-    Where pods came before their node, `node` has no name and nothing to give.
-    `non_zero_requested` has CPU and memory only, with a stand-in for each container that requests none.
+    If the scheduler sees pods before it sees their node, `node` is a placeholder with no name and no resources.
+    `non_zero_requested` covers only CPU and memory, and uses a default for each container that doesn't request
+    them.
     """
 
     node: Node = NO_NODE
@@ -88,7 +92,7 @@ class NodeInfo:
 
     @classmethod
     def of(cls, node: Node, pods: Iterable[Pod | PodInfo] = ()) -> Self:
-        """A node with pods on it, added in their order."""
+        """Build a NodeInfo from a node and its pods, keeping the pods in order."""
         info = cls().with_node(node)
         there = tuple([one if isinstance(one, PodInfo) else pod_info(one) for one in pods])
         if not there:
@@ -109,16 +113,16 @@ class NodeInfo:
 
     @property
     def name(self) -> str:
-        """The node's name; empty where pods came before their node."""
+        """The node's name, or an empty string if the scheduler hasn't seen the node yet."""
         return self.node.name
 
     def with_node(self, node: Node) -> Self:
-        """The same pods on another version of the node (Go: `SetNode`)."""
+        """Return a copy with an updated node and the same pods. Go: `SetNode`."""
         allocatable = Resource.of(node.allocatable)
         return replace(self, node=node, allocatable=allocatable, generation=self.generation + 1)
 
     def add_pod(self, pod: Pod | PodInfo) -> Self:
-        """With one pod more. Give a PodInfo where one is at hand: it saves working out the request."""
+        """Return a copy with the pod added. Pass a PodInfo if you have one, to avoid recomputing the request."""
         info = pod if isinstance(pod, PodInfo) else pod_info(pod)
         more = (info,)
         anti_affinity = more if info.has_required_anti_affinity else ()
@@ -134,10 +138,14 @@ class NodeInfo:
         )
 
     def remove_pod(self, pod: Pod) -> Self:
-        """Without the pod of this uid, or KeyError. The last pod takes its place in the list, as in Go.
+        """Return a copy without the pod that has this UID. Raises KeyError if there is no such pod.
 
-        Ports are a set: where two pods share one, it is free as soon as either goes. Subtracted is what the
-        given version of the pod takes: an old version leaves the sums wrong, as in Go.
+        Three details match Go:
+
+        - The last pod in the list moves into the removed pod's position.
+        - Host ports are a set, so if two pods share a port, removing either pod frees it.
+        - The requests of the `pod` argument are subtracted, so an outdated version of the pod leaves the totals
+          wrong.
         """
         info = next((found for found in self.pods if found.pod.uid == pod.uid), None)
         if info is None:
@@ -156,7 +164,7 @@ class NodeInfo:
 
 
 def without(pods: tuple[PodInfo, ...], gone: PodInfo) -> tuple[PodInfo, ...]:
-    """The list without one pod, the last one in its place (Go: `removeFromSlice`)."""
+    """Remove a pod from the list, moving the last pod into its position. Go: `removeFromSlice`."""
     for i, info in enumerate(pods):
         if info is gone:
             rest = pods[:-1]
@@ -165,7 +173,7 @@ def without(pods: tuple[PodInfo, ...], gone: PodInfo) -> tuple[PodInfo, ...]:
 
 
 def host_ports(containers: Iterable[Container]) -> list[HostPort]:
-    """The ports of the node that containers take; no address means all of the node's."""
+    """Return the host ports that the containers use. A port without a host IP binds to all addresses."""
     return [
         (port.host_ip or ANY_ADDRESS, port.protocol or "TCP", port.host_port)
         for container in containers

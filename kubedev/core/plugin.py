@@ -1,8 +1,9 @@
-"""A device plugin without its socket: which devices it has, and what it answers.
+"""A device plugin's devices and responses, without the gRPC server around them.
 
-A plugin serves one resource of one node. It lists its devices, says which are healthy, and answers the
-kubelet's four questions. It never decides who gets a device: the kubelet does, and the plugin only says what
-a container needs in order to use it.
+A plugin serves one resource on one node. It lists its devices, reports their health, and responds to the
+kubelet's four other calls: GetDevicePluginOptions, GetPreferredAllocation, Allocate and PreStartContainer. The
+kubelet decides which container gets a device. The plugin only says what that container needs in order to use
+it.
 """
 
 from collections.abc import Iterable
@@ -53,17 +54,20 @@ MAX_DEVICES = 1_000_000
 
 
 class PluginError(ValueError):
-    """A command to the plugin that it cannot follow; the text says what was expected."""
+    """Raised when the plugin can't carry out a command. The message says what was expected."""
 
 
 @dataclass(frozen=True, slots=True)
 class Plugin:
-    """The state of a plugin: the resource it serves, its devices, and what it wants to be asked.
+    """The state of a plugin: its resource, its devices, and the optional calls that it supports.
 
-    `numa` is the number of NUMA nodes that its devices are spread over; by default as many as those it has lie on.
-    `endpoint` is the name of its socket, by default one made of its resource; `left_out` are devices that its list
-    leaves out for now. One that does not register again stays unknown to a kubelet that restarts. `own` answers instead
-    of what stands here, where the plugin is a reader's class.
+    - `numa` is the number of NUMA nodes that the devices are spread over. By default, it is counted from
+      `devices`.
+    - `endpoint` is the name of the plugin's socket. By default, it is derived from the resource name.
+    - `registers_again` says whether the plugin registers again after a kubelet restart. If it doesn't, the new
+      kubelet never connects to it.
+    - `left_out` holds devices that are temporarily missing from the plugin's list.
+    - `own` wraps a user-written plugin class. If it is set, that class responds to the kubelet's calls.
     """
 
     resource: str
@@ -82,12 +86,15 @@ class Plugin:
 
     @property
     def kind(self) -> str:
-        """The part of the resource's name behind the slash, for example `gpu`."""
+        """The part of the resource name after the slash, such as `gpu`."""
         return self.resource.rpartition("/")[2]
 
 
 def make_devices(count: int, numa: int = 0) -> tuple[Device, ...]:
-    """Devices d0 to d(count-1), spread in blocks over `numa` NUMA nodes; with 0 they have no topology."""
+    """Create `count` healthy devices, named d0, d1 and so on.
+
+    The devices are spread over `numa` NUMA nodes in consecutive blocks. If `numa` is 0, they have no topology.
+    """
     if count < 0 or numa < 0:
         raise PluginError(f"the numbers of devices and NUMA nodes are 0 or more, not {count} and {numa}")
     if count > MAX_DEVICES:
@@ -98,19 +105,19 @@ def make_devices(count: int, numa: int = 0) -> tuple[Device, ...]:
 
 
 def own_plugin(own: OwnPlugin) -> Plugin:
-    """The plugin that a reader's class is, with the list and the options that it has now."""
+    """Create a Plugin from a user-written class, using its current devices and options."""
     options, devices = own.options(), own.devices()
     asks = options if isinstance(options, DevicePluginOptions) else DevicePluginOptions()
     return Plugin(own.resource, devices, asks, own=own)
 
 
 def list_error(plugin: Plugin) -> RpcError | None:
-    """Why the plugin has no list to send, None where it has."""
+    """Return the error that keeps the plugin from listing its devices, or None if there isn't one."""
     return plugin.own.unlisted if plugin.own is not None else None
 
 
 def set_health(plugin: Plugin, device_id: str, healthy: bool) -> Plugin:
-    """The plugin after one of its devices turned healthy or unhealthy."""
+    """Mark one device as healthy or unhealthy, and return the updated plugin."""
     if device_id not in {device.id for device in plugin.devices}:
         raise PluginError(f"{device_id!r} is no device of this plugin; it has {_shown(plugin.devices)}")
     health = HEALTHY if healthy else UNHEALTHY
@@ -120,8 +127,10 @@ def set_health(plugin: Plugin, device_id: str, healthy: bool) -> Plugin:
 
 
 def set_listed(plugin: Plugin, device_id: str, listed: bool) -> Plugin:
-    """The plugin after its list leaves a device out, or has it again, at the end; all that share the id go together.
-    Where it is so already, nothing changes. Raises PluginError for a device that it does not have.
+    """Remove a device from the plugin's list, or add it back at the end, and return the updated plugin.
+
+    Devices that share the ID move together. Nothing changes if the device is already in the requested state.
+    Raises PluginError if the plugin has no such device.
     """
     known = tuple(sorted((*plugin.devices, *plugin.left_out), key=lambda device: device.id))
     moved = tuple(
@@ -137,16 +146,20 @@ def set_listed(plugin: Plugin, device_id: str, listed: bool) -> Plugin:
 
 
 def set_count(plugin: Plugin, count: int) -> Plugin:
-    """The plugin with `count` devices, spread anew over its NUMA nodes; those that stay keep their health."""
+    """Change the number of devices to `count`, and return the updated plugin.
+
+    The devices are redistributed over the plugin's NUMA nodes. Those that remain keep their health.
+    """
     health = {device.id: device.health for device in plugin.devices}
     devices = make_devices(count, plugin.numa)
     return replace(plugin, devices=tuple(replace(d, health=health.get(d.id, HEALTHY)) for d in devices))
 
 
 def apply_command(plugin: Plugin, command: str) -> Plugin:
-    """The plugin after a command: `unhealthy ID`, `healthy ID`, `set COUNT`, `leave-out ID` or `list ID`.
+    """Run a text command, and return the updated plugin.
 
-    Raises PluginError.
+    The commands are `unhealthy ID`, `healthy ID`, `set COUNT`, `leave-out ID` and `list ID`. Raises PluginError
+    if the command is invalid.
     """
     match command.strip().split(maxsplit=1):
         case ["healthy" | "unhealthy" as health, device_id]:
@@ -161,9 +174,10 @@ def apply_command(plugin: Plugin, command: str) -> Plugin:
 
 
 def answer(plugin: Plugin, request: Request) -> Answer:
-    """What the plugin answers to a request of the kubelet; ListAndWatch is its devices, sent at each change.
+    """Return the plugin's response to a request from the kubelet.
 
-    An unknown device id is refused with code Unknown: what a plugin in Go sends when it returns an error.
+    ListAndWatch isn't handled here, because it is a stream that sends `plugin.devices` after every change. An
+    unknown device ID gives the gRPC code Unknown, which is what a Go plugin sends when it returns an error.
     """
     if plugin.own is not None:
         return plugin.own.answer(request)
@@ -183,10 +197,11 @@ def answer(plugin: Plugin, request: Request) -> Answer:
 
 
 def container_answer(plugin: Plugin, device_ids: tuple[str, ...]) -> ContainerAllocateResponse:
-    """What a container needs in order to use these devices: environment, mounts, device nodes, annotations.
+    """Build the environment variables, mounts, device nodes and annotations for one container.
 
-    `example.com/gpu` with d0 and d3 gives `KUBEDEV_EXAMPLE_COM_GPU=d0,d3`, /dev/gpu0 and /dev/gpu3, and the
-    driver's files; every resource of `nvidia.com` gives NVIDIA_VISIBLE_DEVICES as well, which NVIDIA's runtime reads.
+    For example, devices d0 and d3 of `example.com/gpu` give `KUBEDEV_EXAMPLE_COM_GPU=d0,d3`, the device nodes
+    /dev/gpu0 and /dev/gpu3, and a mount for the driver's files. Resources under `nvidia.com` also set
+    NVIDIA_VISIBLE_DEVICES, because NVIDIA's container runtime reads it.
     """
     ids = ",".join(device_ids)
     envs = [(variable_name(plugin.resource), ids)]
@@ -202,10 +217,11 @@ def container_answer(plugin: Plugin, device_ids: tuple[str, ...]) -> ContainerAl
 
 
 def variable_name(resource: str) -> str:
-    """The variable that names a container's devices of a resource; two resources never have the same.
+    """Return the name of the environment variable that lists a container's devices of this resource.
 
-    Letters become capitals, the dots of the domain and the slash `_`. What else there is is spelled in small letters,
-    which stand for nothing else: `a.com/b-c` gives `KUBEDEV_A_COM_B_dash_C`.
+    Lowercase letters become uppercase. The slash and the dots in the domain become `_`. Other characters,
+    except digits, are spelled out in lowercase, so two resources never share a variable. For example,
+    `a.com/b-c` gives `KUBEDEV_A_COM_B_dash_C`.
     """
     domain, _, kind = resource.partition("/")
     place = "_".join("".join(map(_spelled, label)) for label in domain.split("."))

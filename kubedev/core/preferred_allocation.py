@@ -1,7 +1,8 @@
-"""Preferred allocation: which of the free devices serve a container best, packed on few NUMA nodes.
+"""How kubedev's built-in plugin responds to GetPreferredAllocation.
 
-The kubelet asks GetPreferredAllocation before it chooses, and is free not to follow. kubedev's plugin answers
-so that the container's devices share as few NUMA nodes as possible, and so that nodes stay whole for others.
+The kubelet asks the plugin for its preference before choosing devices, but doesn't have to follow it. This
+plugin packs a container's devices onto as few NUMA nodes as possible, and tries to leave whole NUMA nodes free
+for other containers.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -11,13 +12,14 @@ from kubedev.api.messages import HEALTHY, ContainerPreferredAllocationRequest, D
 
 __all__ = ["Preference", "PreferenceStep", "preferred_allocation"]
 
-# The NUMA nodes of a device: its place. Devices with equal places are interchangeable; None is no topology.
+# A "place" is the NUMA nodes that a device is attached to, or None if it has no topology. Devices in the same
+# place are interchangeable.
 Place = tuple[int, ...] | None
 
 
 @dataclass(frozen=True, slots=True)
 class PreferenceStep:
-    """Devices of one place that were taken, and why this place."""
+    """The devices taken from one place, and the reason for choosing that place."""
 
     numa_nodes: Place
     taken: tuple[str, ...]
@@ -26,7 +28,7 @@ class PreferenceStep:
 
 @dataclass(frozen=True, slots=True)
 class Preference:
-    """The device ids preferred, in the order they were taken, and the steps that led to them."""
+    """The preferred device IDs in the order they were chosen, and the steps that chose them."""
 
     device_ids: tuple[str, ...]
     steps: tuple[PreferenceStep, ...]
@@ -35,10 +37,10 @@ class Preference:
 def preferred_allocation(
     devices: Sequence[Device], request: ContainerPreferredAllocationRequest
 ) -> Preference:
-    """Choose `allocation_size` of the available devices, those that must be included first.
+    """Choose `allocation_size` of the available devices, starting with those that must be included.
 
-    Devices that the plugin does not know or knows to be unhealthy are left out, so that one dead device does
-    not spoil the answer; then fewer than asked for may come back, and the kubelet fills up by itself.
+    Other devices are skipped if they are unknown or unhealthy, so that one bad device doesn't fail the whole
+    call. The result may then be shorter than requested, in which case the kubelet chooses the rest.
     """
     size = max(request.allocation_size, 0)
     must_include = request.must_include_device_ids[:size]
@@ -64,7 +66,7 @@ def _free_by_place(devices: Iterable[Device], available: set[str]) -> dict[Place
 
 
 def _best_place(free: Mapping[Place, list[str]], used: set[Place], missing: int) -> tuple[Place, str]:
-    """The place to take from next; among equals the one that is listed first."""
+    """Return the place to take devices from next, and the reason. Ties go to the place that is listed first."""
     if shared := [place for place in free if place in used]:
         return shared[0], "holds devices that must be included"
     if enough := [place for place in free if len(free[place]) >= missing]:

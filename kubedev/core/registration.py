@@ -1,15 +1,23 @@
-"""Registration: a plugin says who it is, the kubelet calls back, and from then on they are connected.
+"""The kubelet's side of plugin registration, from the Register call to the disconnect.
 
-Register is answered only after the kubelet has dialed the plugin's socket and asked for its options; so a
-plugin must serve before it registers. What the request says about options is ignored.
+A plugin calls Register with its resource name and socket. Before the kubelet responds, it dials that socket and
+calls GetDevicePluginOptions, so a plugin must already be serving when it registers. The kubelet ignores the
+options in the Register request itself.
 
-Two maps make v1.32's faults. `clients` (the server's) says who registered last, from the moment of the
-Register call; `endpoints` (the manager's) says who is asked for devices. When any connection of a resource
-ends, the kubelet disconnects whoever registered last, be it another one; and when a second registration
-fails, nobody is left in `clients`, so that the first one's death goes unnoticed. Switch 121994 mends both.
+The kubelet tracks plugins in two maps, both keyed by resource name. The registration server's `clients` map
+holds the connection that registered last, and is updated as soon as Register is called. The device manager's
+`endpoints` map holds the active connection, which is the one used to allocate devices. This causes two bugs in
+v1.32:
 
-Source: `pkg/kubelet/cm/devicemanager/plugin/v1beta1/server.go, handler.go, client.go`;
-`manager.go: PluginConnected, PluginDisconnected`.
+- When any connection for a resource ends, the kubelet disconnects the one that registered last, even if that is
+  a different connection.
+- When a second registration fails, the resource is removed from `clients`. If the first plugin exits later, the
+  kubelet doesn't notice.
+
+The switch "121994" fixes both. It is named after the issue kubernetes/kubernetes#121994.
+
+Go source: `pkg/kubelet/cm/devicemanager/plugin/v1beta1/server.go, handler.go, client.go` and `manager.go:
+PluginConnected, PluginDisconnected`.
 """
 
 import posixpath
@@ -54,11 +62,12 @@ __all__ = [
 # How long the kubelet tries to connect to a plugin's socket, in seconds.
 DIAL_TIMEOUT = 10.0
 
+# The new state, and the IDs of the connections that the caller must close.
 Disconnected = tuple[DeviceManagerState, tuple[int, ...]]
 
 
 def validate(version: str, resource_name: str) -> str | None:
-    """Why a registration is refused before the plugin is dialed; None if it is not."""
+    """Check a Register request before dialing the plugin. Return an error message, or None if it is valid."""
     if version != VERSION:
         return (
             f"requested API version {quote(version)} is not supported by kubelet. "
@@ -70,7 +79,10 @@ def validate(version: str, resource_name: str) -> str | None:
 
 
 def validate_plugin(name: str, versions: Sequence[str]) -> str | None:
-    """The same question where a plugin is found by the plugin watcher. (`handler.go: ValidatePlugin`)"""
+    """Check a plugin that the plugin watcher found. Return an error message, or None if it is valid.
+
+    Go: `handler.go: ValidatePlugin`.
+    """
     if VERSION not in versions:
         return f"manager version, {VERSION}, is not among plugin supported versions [{' '.join(versions)}]"
     if not is_extended_resource_name(name):
@@ -79,12 +91,18 @@ def validate_plugin(name: str, versions: Sequence[str]) -> str | None:
 
 
 def server_socket_error(path: str) -> str | None:
-    """Why the registration service cannot be served at this path; None if it can. (`server.go: NewServer`)"""
+    """Check the path of the registration socket. Return an error message, or None if it is valid.
+
+    Go: `server.go: NewServer`.
+    """
     return None if path.startswith("/") else f"bad socketPath, must be an absolute path: {path}"
 
 
 def socket_path(socket_dir: str, endpoint: str) -> str:
-    """The plugin's socket. The endpoint is joined to the directory: `/x` stays in it, `../x` does not."""
+    """Join a plugin's endpoint to the socket directory.
+
+    An endpoint such as `/x` stays inside the directory, but `../x` points outside it.
+    """
     path = posixpath.normpath(posixpath.join(socket_dir, endpoint.lstrip("/")))
     return path.removeprefix("/") if path.startswith("//") else path
 
@@ -92,10 +110,13 @@ def socket_path(socket_dir: str, endpoint: str) -> str:
 def register(
     state: DeviceManagerState, request: RegisterRequest, socket_dir: str, client: int
 ) -> Conversation[DeviceManagerState, str | None]:
-    """Answer a Register call: None, or the error's text. `client` is the number of the new connection.
+    """Handle a Register call. The result is an error message, or None on success.
 
-    After None the kubelet is to open ListAndWatch on the connection. The path is dialed as gRPC in Go reads it: an
-    endpoint `a%20b.sock` is a socket `a b.sock`, and one with a control character is refused at once.
+    `client` is the ID of the new connection. On success, the caller should open ListAndWatch on that
+    connection.
+
+    The socket path is parsed as a URL, as gRPC does in Go. So the endpoint `a%20b.sock` refers to the socket `a
+    b.sock`, and an endpoint with a control character is rejected immediately.
     """
     error = validate(request.version, request.resource_name)
     if error is not None:
@@ -106,6 +127,7 @@ def register(
         socket, unreadable = dial_address(path), None
     except URLError as wrong:
         socket, unreadable = path, str(wrong)
+    # v1.32 replaces the resource's client before it knows whether the new plugin responds (issue 121994).
     endpoint = transition(Endpoint(resource, socket, "absent"), "Register")
     state = _with_connection(state, client, endpoint)
     if "121994" not in state.switches:
@@ -126,7 +148,8 @@ def register(
 
 
 def _refused(state: DeviceManagerState, client: int, what: str) -> DeviceManagerState:
-    """Forget a failed registration; v1.32 then forgets the client of an earlier one too."""
+    """Clean up after a failed registration."""
+    # v1.32 removes the resource's client even if an earlier plugin is still connected (issue 121994).
     resource = state.connections[client].resource
     if "121994" not in state.switches:
         state = _without_client(state, resource)
@@ -136,19 +159,26 @@ def _refused(state: DeviceManagerState, client: int, what: str) -> DeviceManager
 def plugin_connected(
     state: DeviceManagerState, client: int, options: DevicePluginOptions
 ) -> DeviceManagerState:
-    """The connection answered and is in force now, in place of the one before. Its list comes later."""
+    """Make a connection the active one for its resource, replacing any previous one.
+
+    The plugin's device list arrives later, through ListAndWatch. Go: `manager.go: PluginConnected`.
+    """
     endpoint = transition(replace(state.connections[client], options=options), "options come")
     resource = endpoint.resource
     if resource in state.endpoints:
         state = _move(state, state.endpoints[resource], "replaced")
     state = _with_connection(state, client, endpoint)
+    # With the fix for issue 121994, a connection becomes the client only after it has connected.
     if "121994" in state.switches:
         state = replace(state, clients={**state.clients, resource: client})
     return replace(state, endpoints={**state.endpoints, resource: client})
 
 
 def plugin_disconnected(state: DeviceManagerState, resource: str, now: float) -> DeviceManagerState:
-    """The plugin in force is gone: its devices are unhealthy, and the five minutes of grace begin."""
+    """Mark the active plugin's devices as unhealthy, and start the five-minute grace period.
+
+    Go: `manager.go: PluginDisconnected`.
+    """
     if resource not in state.endpoints:
         return state
     client = state.endpoints[resource]
@@ -157,9 +187,9 @@ def plugin_disconnected(state: DeviceManagerState, resource: str, now: float) ->
 
 
 def stream_ended(state: DeviceManagerState, client: int, now: float) -> Disconnected:
-    """The ListAndWatch stream of a connection ended; the result also says which connections to close.
+    """Handle the end of a ListAndWatch stream. Return the new state and the connections to close.
 
-    In v1.32 the one that registered last is closed, even if an older one ended.
+    v1.32 closes the connection that registered last, even if the stream belonged to an older one.
     """
     if client not in state.connections:
         return state, ()
@@ -168,6 +198,7 @@ def stream_ended(state: DeviceManagerState, client: int, now: float) -> Disconne
     if not in_force:
         state = _move(state, client, "stream ends")
     last = state.clients.get(endpoint.resource)
+    # With the fix for issue 121994, the end of an old stream doesn't disconnect the newer plugin.
     if last is None or ("121994" in state.switches and last != client):
         unnoticed = in_force and endpoint.phase == "connected"
         return (_move(state, client, "stream ends unnoticed") if unnoticed else state), ()
@@ -176,7 +207,7 @@ def stream_ended(state: DeviceManagerState, client: int, now: float) -> Disconne
 
 
 def grace_period_over(state: DeviceManagerState, resource: str) -> DeviceManagerState:
-    """Forget a plugin that has been stopped for too long."""
+    """Remove the endpoint of a stopped plugin whose grace period has expired."""
     if resource not in state.endpoints:
         return state
     state = _move(state, state.endpoints[resource], "grace period over")
@@ -184,9 +215,9 @@ def grace_period_over(state: DeviceManagerState, resource: str) -> DeviceManager
 
 
 def deregister(state: DeviceManagerState, resource: str, now: float) -> Disconnected:
-    """Disconnect the one that registered last, and say which connections to close.
+    """Disconnect the plugin that registered last. Return the new state and the connections to close.
 
-    Source: `handler.go: DeRegisterPlugin, disconnectClient`.
+    Go: `handler.go: DeRegisterPlugin, disconnectClient`.
     """
     if resource not in state.clients:
         return state, ()
@@ -197,7 +228,7 @@ def deregister(state: DeviceManagerState, resource: str, now: float) -> Disconne
 
 
 def stop(state: DeviceManagerState, now: float) -> Disconnected:
-    """The kubelet stops: all plugins are disconnected. (`server.go: Stop`)"""
+    """Disconnect all plugins when the kubelet shuts down. Go: `server.go: Stop`."""
     closed: tuple[int, ...] = ()
     for resource in sorted(state.clients):
         state, close = deregister(state, resource, now)
@@ -206,16 +237,17 @@ def stop(state: DeviceManagerState, now: float) -> Disconnected:
 
 
 def clients(state: DeviceManagerState) -> tuple[int, ...]:
-    """The connections that are open."""
+    """Return the IDs of the open connections."""
     closed = ("stopped", "dead unnoticed")
     return tuple(client for client, e in sorted(state.connections.items()) if e.phase not in closed)
 
 
 def resource_of(state: DeviceManagerState, client: int) -> str | None:
-    """The resource whose devices this connection's lists are; None where its lists no longer count."""
+    """Return the resource that this connection's device lists update, or None if its lists are ignored."""
     endpoint = state.connections.get(client)
     if endpoint is None or (endpoint.phase, "list comes") not in PLUGIN_PHASES:
         return None
+    # In v1.32, a replaced plugin can still overwrite the new plugin's list (issue 121994).
     if endpoint.phase == "superseded" and "121994" in state.switches:
         return None
     return endpoint.resource

@@ -1,12 +1,13 @@
-"""What a container's devices mean for the runtime: environment, mounts, device nodes, annotations, CDI names.
+"""Merge the plugins' Allocate responses into one set of options for the container runtime.
 
-Each plugin answered Allocate with its own; here they become one. Where two want different things under one
-key, the first one wins and the container starts all the same: Kubernetes only logs it. `conflicts` says
-where.
+The options are environment variables, mounts, device nodes, annotations and CDI (Container Device Interface)
+names. If two responses set the same key to different values, the first one wins. Kubernetes only logs the
+conflict and starts the container anyway. We report it in `conflicts`.
 
-Source: `pkg/kubelet/cm/devicemanager/pod_devices.go: deviceRunContainerOptions`;
-`pkg/kubelet/kubelet_pods.go: GenerateRunContainerOptions`. Go takes the resources in random order, we by
-name.
+Go processes the resources in random order, whereas we sort them by name.
+
+Go source: `pkg/kubelet/cm/devicemanager/pod_devices.go: deviceRunContainerOptions` and
+`pkg/kubelet/kubelet_pods.go: GenerateRunContainerOptions`.
 """
 
 from collections.abc import Iterable
@@ -21,7 +22,7 @@ __all__ = ["Conflict", "DeviceRunContainerOptions", "device_run_container_option
 
 @dataclass(frozen=True, slots=True)
 class Conflict:
-    """Two settings for one key: `kept` is in the options, `dropped`, which is `resource`'s, is not."""
+    """Two different values for the same key. `kept` was used, and `dropped`, from `resource`, was ignored."""
 
     kind: str
     key: str
@@ -32,7 +33,7 @@ class Conflict:
 
 @dataclass(frozen=True, slots=True)
 class DeviceRunContainerOptions:
-    """The options of all of a container's resources together."""
+    """The merged runtime options for all of a container's devices."""
 
     envs: Pairs = ()
     mounts: tuple[Mount, ...] = ()
@@ -44,16 +45,18 @@ class DeviceRunContainerOptions:
 
 T = TypeVar("T")
 
-# A setting as the resource it is of, its key, the value by which two are compared, and the setting itself.
+# (resource name, key, the value to compare when keys collide, the setting itself)
 Setting = tuple[str, str, str, T]
 
 
 def device_run_container_options(
     pods: PodDevices, pod_uid: str, container: str
 ) -> DeviceRunContainerOptions | None:
-    """The options for a container from the records; None if it has no devices.
+    """Build a container's runtime options from its allocation records. Return None if it has no records.
 
-    Devices and mounts are told apart by their path in the container and compared by that on the host.
+    Two mounts or device nodes conflict if they have the same container path but different host paths.
+
+    Go: `pod_devices.go: deviceRunContainerOptions`.
     """
     resources = pods.get(pod_uid, {}).get(container)
     if resources is None:
@@ -79,7 +82,7 @@ def device_run_container_options(
 
 
 def _first(kind: str, settings: Iterable[Setting[T]], conflicts: list[Conflict]) -> tuple[T, ...]:
-    """The first setting of each key; later ones that differ are added to the conflicts."""
+    """Keep the first setting for each key, and append later ones with a different value to `conflicts`."""
     kept: dict[str, tuple[str, T]] = {}
     for resource, key, value, setting in settings:
         first = kept.setdefault(key, (value, setting))[0]
