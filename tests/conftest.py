@@ -66,7 +66,8 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Any:
 @pytest.fixture(autouse=True)
 def _signals_as_before() -> Iterator[None]:
     """A command that a test calls in this process takes the signals, which then are the tests' own again."""
-    numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGTTIN)
+    names = ("SIGINT", "SIGTERM", "SIGHUP", "SIGTTIN")  # Windows lacks the last two
+    numbers = [getattr(signal, name) for name in names if hasattr(signal, name)]
     before = [signal.getsignal(number) for number in numbers]
     yield
     for number, handler in zip(numbers, before, strict=True):

@@ -10,9 +10,18 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from kubedev.api.field_errors import told
-from kubedev.console import Parser, ShutdownHandler, escape_control_chars, is_terminal, json_line, write
+from kubedev.console import (
+    Parser,
+    ShutdownHandler,
+    escape_control_chars,
+    is_terminal,
+    json_line,
+    report_error,
+    write,
+)
 from kubedev.core.custom_plugin import OwnPlugin
 from kubedev.core.plugin import Plugin, make_devices, own_plugin
+from kubedev.wire.socket_dir import SocketDirectoryError, require_unix_sockets
 from kubedev.wire.stdin import read_lines
 from kubedev.wire.transport import PluginEvent
 
@@ -45,6 +54,10 @@ def main(argv: Sequence[str] | None = None) -> int:
             plugin = Plugin(options.resource, devices, numa=options.numa)
     except ValueError as error:
         parser.error(str(error))
+    try:
+        require_unix_sockets()
+    except SocketDirectoryError as error:
+        return report_error("kubedev plugin", str(error))
     from kubedev.wire.processes.plugin_runner import PluginRunner
 
     ending = ShutdownHandler()

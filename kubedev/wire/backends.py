@@ -1,7 +1,6 @@
 """The two worlds a lab can run in: everything real, or everything in memory."""
 
 import os
-import shutil
 import time
 from collections.abc import Callable, Collection
 from typing import Literal
@@ -15,6 +14,7 @@ from kubedev.wire.node import Backend
 from kubedev.wire.processes.container_runtime import MemoryRuntime, ProcessRuntime, Runtime
 from kubedev.wire.processes.plugin_process import PluginProcess, started
 from kubedev.wire.socket_dir import KUBELET_SOCKET, have_grpc, private_directory
+from kubedev.wire.temp_dirs import remove_folder
 from kubedev.wire.transport import (
     OnPluginEvent,
     OnRegistered,
@@ -120,7 +120,7 @@ class RealBackend:
             self._early.communicate()
         for directory in self._directories:
             for _ in range(3):  # a plugin that ends may make its socket in it meanwhile
-                shutil.rmtree(directory, ignore_errors=True)
+                remove_folder(directory)
                 if not os.path.exists(directory):
                     break
                 time.sleep(0.05)

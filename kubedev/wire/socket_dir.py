@@ -12,7 +12,7 @@ import tempfile
 from importlib.util import find_spec
 from pathlib import Path
 
-from kubedev.wire.temp_dirs import owned_folder, sweep
+from kubedev.wire.temp_dirs import NAME_LENGTH, owned_folder, sweep
 
 __all__ = [
     "CHECKPOINT",
@@ -35,7 +35,10 @@ __all__ = [
 
 KUBELET_SOCKET = "kubelet.sock"
 CHECKPOINT = "kubelet_internal_checkpoint"
-MAX_SOCKET_PATH = 107  # bytes: the address of a unix socket has room for 108 with a closing zero
+MAX_SOCKET_PATH = 103 if sys.platform == "darwin" else 107
+"""The longest path of a Unix socket, in bytes. The address has 104 or 108, including a closing zero."""
+_LONGEST_SOCKET = 37
+"""The longest file name that `transport.endpoint_name` returns."""
 
 
 class SocketDirectoryError(Exception):
@@ -70,22 +73,25 @@ def check_socket_path(path: str) -> None:
         )
 
 
-def private_directory() -> str:
-    """Make a new socket directory for one run: short, and closed to other users (mode 0700).
+def private_directory(max_length: int | None = None) -> str:
+    """Create a socket directory for one run, which only this user can open.
 
-    Its name says which process it belongs to; those of processes that are gone are removed on the way.
+    It is in TMPDIR, or in /tmp if its path could be longer than `max_length` bytes there. By default, that limit
+    leaves room for the socket of any resource.
     """
-    return owned_folder(_base())
+    return owned_folder(_base(max_length or MAX_SOCKET_PATH - 1 - _LONGEST_SOCKET))
 
 
 def remove_private_directories() -> None:
-    """Remove all of this process, which is about to end, whoever still serves in them."""
-    sweep(_base(), own=True)
+    """Remove the directories of this process, which is about to exit, even if their sockets are still served."""
+    for base in {tempfile.gettempdir(), _base(0)}:
+        sweep(base, own=True)
 
 
-def _base() -> str:
+def _base(max_length: int) -> str:
     base = tempfile.gettempdir()
-    return "/tmp" if len(os.fsencode(base)) > MAX_SOCKET_PATH // 2 and os.path.isdir("/tmp") else base
+    fits = len(os.fsencode(base)) + 1 + NAME_LENGTH <= max_length
+    return base if fits or not os.access("/tmp", os.W_OK | os.X_OK) else "/tmp"
 
 
 def prepare(directory: str) -> None:

@@ -1,7 +1,10 @@
-"""Folders for temporary files that say whose they are, so that what a killed process left can be removed.
+"""Temporary folders that a later run removes if their process was killed.
 
-The name is `kubedev-PID-START-RANDOM`: the process and when it was started, both in hexadecimal, since numbers of
-processes come again.
+A process holds a lock on each of its folders, and the system releases that lock however the process ends. A process ID
+couldn't prove ownership, because containers that share one TMPDIR each number their processes separately. The ID in a
+folder's name is only there for people to read.
+
+Windows can't lock a folder, so there a process only ever removes its own folders.
 """
 
 import os
@@ -9,66 +12,92 @@ import re
 import shutil
 import socket
 import stat
-import tempfile
+import sys
 from contextlib import suppress
 
-__all__ = ["owned_folder", "sweep"]
+__all__ = ["NAME_LENGTH", "owned_folder", "remove_folder", "sweep"]
 
-_NAME = re.compile("kubedev-([0-9a-f]+)-([0-9a-f]+)-.*")
+NAME_LENGTH = len("kubedev-3fffff-tmp123456")
+"""The longest name of a folder. Linux has no process ID above 0x3fffff."""
+
+# Earlier releases used other names and took no lock, so their folders must not match.
+_NAME = re.compile("kubedev-[0-9a-f]+-tmp[0-9a-f]{6}")
+
+_owned: dict[str, tuple[int, int | None]] = {}
+"""For each folder, the process that made it (a fork inherits this table) and the descriptor that holds its lock."""
 
 
 def owned_folder(base: str) -> str:
-    """Make a new folder of this process's in `base`, closed to other users; folders of dead processes go."""
+    """Create a folder in `base` that only this user can open, and remove the abandoned folders there."""
     sweep(base)
-    pid = os.getpid()
-    return tempfile.mkdtemp(prefix=f"kubedev-{pid:x}-{_start(pid) or 0:x}-", dir=base)
+    while True:
+        path = os.path.join(os.path.abspath(base), f"kubedev-{os.getpid():x}-tmp{os.urandom(3).hex()}")
+        try:
+            os.mkdir(path, 0o700)
+        except FileExistsError:
+            continue
+        _owned[path] = (os.getpid(), None)
+        # Until we hold the lock, another run may take the new folder for an abandoned one. Then we try again.
+        with suppress(BlockingIOError, FileNotFoundError):
+            _owned[path] = (os.getpid(), _lock(path))
+            if os.path.isdir(path):
+                return path
+        remove_folder(path)
+
+
+def remove_folder(path: str) -> None:
+    """Remove a folder that `owned_folder` returned, and release its lock."""
+    shutil.rmtree(path, ignore_errors=True)
+    _, lock = _owned.pop(path, (0, None))
+    if lock is not None:
+        os.close(lock)
 
 
 def sweep(base: str, own: bool = False) -> None:
-    """Remove the folders in `base` whose process is gone: only the user's, and none where somebody listens.
+    """Remove this user's folders in `base` that no process has locked and in which no socket is being served.
 
-    With `own` those of this process too, which is about to end.
+    With `own`, also remove the folders of this process, which is about to exit.
     """
-    with suppress(OSError), os.scandir(base) as entries:
-        for entry in entries:
-            match = _NAME.fullmatch(entry.name)
-            if not match:
-                continue
-            pid, start = int(match[1], 16), int(match[2], 16)
-            if (own and pid == os.getpid()) or (_is_dead(pid, start) and _is_ours(entry)):
-                shutil.rmtree(entry.path, ignore_errors=True)
+    for path, (pid, lock) in _owned.copy().items():
+        ending = own and pid == os.getpid() and os.path.dirname(path) == os.path.abspath(base)
+        if ending or (lock is not None and not os.path.isdir(path)):
+            remove_folder(path)
+    with suppress(OSError):
+        for name in filter(_NAME.fullmatch, os.listdir(base)):
+            with suppress(OSError):
+                _remove_if_abandoned(os.path.join(base, name))
 
 
-def _start(pid: int) -> int | None:
-    """When a process was started, in ticks since the machine's start; None where the system does not say."""
-    with (
-        suppress(OSError, ValueError, IndexError),
-        open(f"/proc/{pid}/stat", encoding="utf-8", errors="replace") as file,
-    ):
-        return int(file.read().rpartition(")")[2].split()[19])
-    return None
-
-
-def _is_dead(pid: int, start: int) -> bool:
+def _remove_if_abandoned(path: str) -> None:
+    lock = _lock(path)
+    if lock is None:
+        return
     try:
-        os.kill(pid, 0)
-    except ProcessLookupError:
-        return True
-    except OSError:  # it is somebody else's
-        pass
-    now = _start(pid)
-    return now is not None and start not in (0, now)
+        if os.fstat(lock).st_uid == os.getuid() and not any(map(_answers, list(os.scandir(path)))):
+            shutil.rmtree(path, ignore_errors=True)
+    finally:
+        os.close(lock)
 
 
-def _is_ours(entry: "os.DirEntry[str]") -> bool:
-    """Whether it is a folder of this user in which nobody listens: processes are counted anew in a container."""
+def _lock(path: str) -> int | None:
+    """Lock a folder and return the descriptor that holds the lock, or None if the system has no such locks.
+
+    Raises BlockingIOError if the folder is already locked, and another OSError if it can't be opened. The lock is on
+    the folder itself because a socket directory must not contain other files.
+    """
+    if sys.platform in ("win32", "emscripten"):
+        return None
+    import fcntl
+
+    descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
     try:
-        status = entry.stat(follow_symlinks=False)
-        if not stat.S_ISDIR(status.st_mode) or status.st_uid != os.getuid():
-            return False
-        return not any(map(_answers, os.scandir(entry.path)))
-    except OSError:
-        return False
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except OSError as error:
+        os.close(descriptor)
+        if isinstance(error, BlockingIOError):
+            raise
+        return None
+    return descriptor
 
 
 def _answers(entry: "os.DirEntry[str]") -> bool:

@@ -270,8 +270,14 @@ def test_nothing_is_left_when_it_is_stopped(place: Path, number: signal.Signals)
     while _processes(str(place)).count("sleep 1000") != 2:
         assert time.monotonic() < until
         time.sleep(0.05)
+    (folder,) = Path("/tmp").glob(f"kubedev-{process.pid:x}-*")
+    assert len(str(folder / "d")) <= len("/var/lib/kubelet/device-plugins"), "even though TMPDIR is long"
     process.send_signal(number)
     assert process.wait(PATIENCE) == (-9 if number == signal.SIGKILL else 2)
+    until = time.monotonic() + PATIENCE
+    while folder.exists():
+        assert time.monotonic() < until
+        time.sleep(0.05)
 
 
 @pytest.mark.slow

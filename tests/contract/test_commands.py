@@ -18,7 +18,6 @@ from pathlib import Path
 import pytest
 
 from kubedev.wire.socket_dir import CHECKPOINT, private_directory
-from kubedev.wire.temp_dirs import owned_folder, sweep
 from tests.contract.harness import PATIENCE
 from tests.contract.program import STARTED
 from tests.lab_server import MARK, left_over
@@ -562,25 +561,6 @@ def test_what_a_kernel_starts_in_the_moment_in_which_it_is_killed_ends_too() -> 
 
 
 # Folders of dead runs
-
-
-def test_r9_a_folder_of_a_process_that_is_gone_is_removed_and_no_other(tmp_path: Path) -> None:
-    gone = subprocess.Popen([sys.executable, "-c", "pass"])
-    gone.wait()
-    mine, theirs = Path(owned_folder(str(tmp_path))), tmp_path / "kubedev-somebody"
-    dead = tmp_path / f"kubedev-{gone.pid:x}-1-x"
-    again = tmp_path / f"kubedev-{os.getpid():x}-1-x"  # the number came again, the process was another one
-    listening = tmp_path / f"kubedev-{gone.pid:x}-2-x"
-    for path in (theirs, dead, again, listening):
-        path.mkdir()
-        (path / "file").touch()
-    with socket.socket(socket.AF_UNIX) as server:
-        server.bind(str(listening / "s"))
-        server.listen()
-        sweep(str(tmp_path))
-        assert set(tmp_path.iterdir()) == {mine, theirs, listening}
-    sweep(str(tmp_path))
-    assert set(tmp_path.iterdir()) == {mine, theirs}
 
 
 @pytest.mark.slow

@@ -1,6 +1,5 @@
 """Containers as the runtime tells of them."""
 
-import signal
 from typing import Any
 
 from kubedev.api.immutable import replace
@@ -10,6 +9,8 @@ from kubedev.cluster.state import ClusterState, with_container
 from kubedev.kubelet.events import ContainerExited
 
 __all__ = ["ended", "killed", "printed", "started", "went_live"]
+
+_SIGKILL = 9  # the simulated node runs Linux, and Windows has no signal.SIGKILL
 
 
 def started(state: ClusterState, event: e.ContainerStarted) -> ClusterState:
@@ -35,7 +36,7 @@ def killed(state: ClusterState, event: e.ContainerKilled) -> ClusterState:
     """You kill its process: it ends at once, whatever it does."""
     uid, name = event.pod_uid, event.container
     attempt = state.containers[uid, name].attempt
-    return ended(state, e.ContainerEnded(uid, name, -signal.SIGKILL, attempt))
+    return ended(state, e.ContainerEnded(uid, name, -_SIGKILL, attempt))
 
 
 def went_live(state: ClusterState, event: e.WentLive) -> ClusterState:

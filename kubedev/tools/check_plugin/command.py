@@ -52,7 +52,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         if options.running:
             directory = _running(options.running)
         else:
-            folder = private_directory()
+            # Any socket name that fits in a real kubelet's directory has to fit in ours.
+            folder = private_directory(max_length=len("/var/lib/kubelet/device-plugins") - len("/d"))
             directory = os.path.join(folder, "d")
             os.mkdir(directory, 0o750)
         return _check(options, ending, directory, filled(command, directory), folder)

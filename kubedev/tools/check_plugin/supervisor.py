@@ -17,7 +17,7 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 
-__all__ = ["Keeper", "adopt_orphans"]
+__all__ = ["Keeper", "adopt_orphans", "descendants"]
 
 SUBREAPER = 36  # man 2 prctl: PR_SET_CHILD_SUBREAPER
 KEPT_LINES = 200
@@ -115,8 +115,7 @@ class _Kept:
                 *lines, rest = (rest + data).split(b"\n")
                 for line in lines:
                     self._obey(line.decode())
-        self._pid = None
-        _end_all()
+        self._end_program()
         shutil.rmtree(self._folder, ignore_errors=True)
 
     def _obey(self, line: str) -> None:
@@ -137,9 +136,17 @@ class _Kept:
     def _reap(self) -> None:
         for pid, status in _reaped():
             if pid == self._pid:
-                self._pid = None
-                _end_all()  # as in a container, whose first process takes the others with it
+                self._end_program()  # as in a container, whose first process takes the others with it
                 _tell("ended", os.waitstatus_to_exitcode(status))
+
+    def _end_program(self) -> None:
+        """Kill the program and everything that it started."""
+        group, self._pid = self._pid, None
+        _end_all()
+        if group is not None and not _has_proc():
+            # Only Linux lets us adopt orphans. Elsewhere, they can still be reached through their process group.
+            with suppress(OSError):
+                os.killpg(group, signal.SIGKILL)
 
 
 def _tell(event: str, value: int | str) -> None:
@@ -166,7 +173,7 @@ def adopt_orphans() -> None:
 def _end_all() -> None:
     """Kill every process that descends from this one, until there is none."""
     for _ in range(200):
-        alive = _descendants()
+        alive = [pid for pid, (_, running) in descendants().items() if running]
         for pid in alive:
             with suppress(OSError):
                 os.kill(pid, signal.SIGKILL)
@@ -176,18 +183,47 @@ def _end_all() -> None:
         time.sleep(0.01)
 
 
-def _descendants() -> list[int]:
+def descendants() -> dict[int, tuple[int, bool]]:
+    """Return each process below this one, with its parent and whether it is still running (not a zombie).
+
+    On Windows, the result is always empty.
+    """
+    if sys.platform == "win32":
+        return {}
+    table = _read_proc() if _has_proc() else _read_ps()
     children: dict[int, list[int]] = {}
-    for name in os.listdir("/proc") if os.path.isdir("/proc") else ():
-        if name.isdecimal():
-            with suppress(OSError, ValueError, IndexError), open(f"/proc/{name}/stat", "rb") as file:
-                state, parent = file.read().rpartition(b")")[2].split()[:2]
-                if state != b"Z":
-                    children.setdefault(int(parent), []).append(int(name))
-    found = list(children.get(os.getpid(), ()))
+    for pid, (parent, _) in table.items():
+        children.setdefault(parent, []).append(pid)
+    found = children.pop(os.getpid(), [])
     for pid in found:
-        found.extend(children.get(pid, ()))
-    return found
+        found.extend(children.pop(pid, ()))
+    return {pid: table[pid] for pid in found}
+
+
+def _has_proc() -> bool:
+    return os.path.exists("/proc/self/stat")
+
+
+def _read_proc() -> dict[int, tuple[int, bool]]:
+    table = {}
+    for name in filter(str.isdecimal, os.listdir("/proc")):
+        with suppress(OSError, ValueError), open(f"/proc/{name}/stat", "rb") as file:
+            state, parent = file.read().rpartition(b")")[2].split()[:2]
+            table[int(name)] = int(parent), state != b"Z"
+    return table
+
+
+def _read_ps() -> dict[int, tuple[int, bool]]:
+    """Read the process table from `ps`, because macOS has no /proc."""
+    table = {}
+    command = ["ps", "-A", "-o", "pid=", "-o", "ppid=", "-o", "stat="]
+    with suppress(OSError), subprocess.Popen(command, stdout=subprocess.PIPE) as ps:
+        for line in ps.communicate()[0].splitlines():
+            with suppress(ValueError):
+                pid, parent, state = line.split()
+                table[int(pid)] = int(parent), not state.startswith(b"Z")
+        table.pop(ps.pid, None)
+    return table
 
 
 if __name__ == "__main__":

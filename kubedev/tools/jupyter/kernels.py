@@ -5,7 +5,6 @@ Their channels are unix sockets in a folder of our own, so that nobody else can 
 """
 
 import os
-import shutil
 import signal
 import tempfile
 import threading
@@ -17,10 +16,10 @@ from pathlib import Path
 from traitlets.config import Config
 
 from kubedev.console import END_SIGNALS, is_terminal
-from kubedev.tools.check_plugin.supervisor import adopt_orphans
+from kubedev.tools.check_plugin.supervisor import adopt_orphans, descendants
 from kubedev.tools.notebooks import PARTS
 from kubedev.wire.socket_dir import have_unix_sockets
-from kubedev.wire.temp_dirs import owned_folder, sweep
+from kubedev.wire.temp_dirs import owned_folder, remove_folder, sweep
 
 __all__ = [
     "STARTING",
@@ -70,7 +69,7 @@ def private_folder(*, here: bool = True) -> Iterator[Path]:
             os.environ.pop(name, None)
             if name in before:
                 os.environ[name] = before[name]
-        shutil.rmtree(folder, ignore_errors=True)
+        remove_folder(str(folder))
 
 
 def private_variables(folder: Path) -> dict[str, str]:
@@ -88,7 +87,8 @@ _FOLDERS = {
 
 def _base() -> str:
     base = tempfile.gettempdir()
-    return "/tmp" if len(os.fsencode(base)) > _LONGEST and os.path.isdir("/tmp") else base
+    too_long = have_unix_sockets() and len(os.fsencode(base)) > _LONGEST
+    return "/tmp" if too_long and os.path.isdir("/tmp") else base
 
 
 def end_at_signals(said: str = "") -> None:
@@ -122,11 +122,11 @@ def end_descendants() -> None:
     Orphans become children of this process: a kernel may start another one in the moment in which it is killed.
     """
     adopt_orphans()
-    for pid, parent in _descendants(os.getpid()).items():
+    for pid, (parent, _) in descendants().items():
         if parent == os.getpid():
             _kill(pid)
     begun = time.monotonic()
-    while left := [pid for pid in _descendants(os.getpid()) if _runs(pid)]:
+    while left := _running_descendants():
         waited = time.monotonic() - begun
         if waited > 4:  # seconds; what was killed is gone much earlier
             return
@@ -136,29 +136,15 @@ def end_descendants() -> None:
         time.sleep(0.02)
 
 
-def _descendants(root: int) -> dict[int, int]:
-    """The processes below one, with their parents; empty where the system has no /proc."""
-    parents = {}
-    for path in Path("/proc").glob("[0-9]*/stat"):
-        with suppress(OSError, ValueError, IndexError):
-            parents[int(path.parent.name)] = int(
-                path.read_text(errors="replace").rpartition(")")[2].split()[1]
-            )
-    below = {root}
-    while more := {pid for pid, parent in parents.items() if parent in below and pid not in below}:
-        below |= more
-    return {pid: parents[pid] for pid in below if pid != root}
+def _running_descendants() -> list[int]:
+    """Return the descendants that are still running, and reap the children that have exited."""
+    found = descendants()
+    for pid in found:
+        with suppress(OSError):
+            os.waitpid(pid, os.WNOHANG)
+    return [pid for pid, (_, running) in found.items() if running]
 
 
 def _kill(pid: int) -> None:
     with suppress(OSError):
         os.kill(pid, signal.SIGKILL)
-
-
-def _runs(pid: int) -> bool:
-    with suppress(OSError):
-        os.waitpid(pid, os.WNOHANG)
-    try:
-        return Path(f"/proc/{pid}/stat").read_text(errors="replace").rpartition(")")[2].split()[0] != "Z"
-    except (OSError, IndexError):
-        return False

@@ -1,0 +1,131 @@
+"""macOS and Windows, simulated on Linux by taking away what they lack."""
+
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+import psutil
+import pytest
+
+from kubedev import Cluster
+from kubedev.tools.check_plugin import supervisor
+from kubedev.tools.slides.handout import browser
+from kubedev.wire import socket_dir
+
+# Other packages are imported first, because they would look for Windows' own modules.
+WINDOWS = """
+import os, signal, socket, sys
+import anywidget, ipywidgets, nbclient, rich.console
+for module, names in (
+    (signal, "SIGKILL SIGHUP SIGTTIN SIGCHLD SIGSTOP SIGCONT"),
+    (os, "kill killpg getuid geteuid fork WNOHANG O_NONBLOCK O_DIRECTORY O_NOFOLLOW"),
+    (socket, "AF_UNIX"),
+):
+    for name in names.split():
+        delattr(module, name)
+sys.modules.update(fcntl=None, termios=None, tty=None, resource=None)
+sys.platform = "win32"
+"""
+
+LAB_08 = """
+from kubedev import Cluster
+from kubedev.tools.jupyter.kernels import end_descendants, private_folder, transport
+import kubedev.tools.lab, kubedev.tools.reset, kubedev.tools.run
+
+with private_folder() as first, private_folder():
+    assert first.is_dir()
+assert not first.exists()
+end_descendants()
+with Cluster(nodes=1) as cluster:
+    cluster.start_plugin("example.com/gpu", devices=2)
+    cluster.apply('''{apiVersion: v1, kind: Pod, metadata: {name: trainer}, spec: {restartPolicy: Never,
+        containers: [{name: app, image: app, resources: {limits: {example.com/gpu: 1}}}]}}''')
+    cluster.kill_container("trainer")
+    print(transport(), cluster.pod("trainer").phase)
+"""
+
+SOCKET_COMMANDS = """
+from kubedev.__main__ import main
+for command in ("kubelet --dir d", "plugin --kubelet-socket d/kubelet.sock", "check-plugin --resource a.com/b -- true"):
+    assert main(command.split()) != 0
+"""
+
+needs_ps = pytest.mark.skipif(not shutil.which("ps"), reason="ps isn't installed")
+
+
+def run_on_windows(code, folder):
+    done = subprocess.run([sys.executable, "-c", WINDOWS + code], cwd=folder, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    return done
+
+
+def test_a_cluster_and_the_kernel_helpers_work_without_unix_features(tmp_path):
+    assert run_on_windows(LAB_08, tmp_path).stdout.splitlines()[-1] == "tcp Failed"
+
+
+def test_the_commands_that_need_unix_sockets_say_so_on_windows(tmp_path):
+    errors = run_on_windows(SOCKET_COMMANDS, tmp_path).stderr.splitlines()
+    assert ["unix sockets" in line.lower() for line in errors] == [True] * 3, errors
+
+
+@pytest.mark.parametrize("length", [40, 41, 48])
+def test_a_long_resource_name_registers_with_the_socket_limit_of_macos(monkeypatch, length):
+    resource = "intel.com/intel_sriov_netdevices"  # the longest that isn't shortened for its socket
+    monkeypatch.setattr(socket_dir, "MAX_SOCKET_PATH", 103)
+    with tempfile.TemporaryDirectory(dir="/tmp", prefix="t" * (length - len("/tmp/12345678"))) as base:
+        monkeypatch.setattr(tempfile, "tempdir", base)
+        with Cluster(nodes=1, transport="grpc", plugins="thread") as cluster:
+            cluster.start_plugin(resource, devices=2)
+            assert str(cluster.node().allocatable[resource]) == "2"
+            assert bool(os.listdir(base)) == (length == 40), "TMPDIR is used as long as it leaves room"
+
+
+@needs_ps
+def test_descendants_are_found_without_proc(monkeypatch):
+    with subprocess.Popen(["sh", "-c", "exec 3<&0; cat <&3 & echo $!; wait"], stdin=-1, stdout=-1) as shell:
+        grandchild = int(shell.stdout.readline())
+        with_proc = supervisor.descendants()
+        monkeypatch.setattr(supervisor, "_has_proc", lambda: False)
+        monkeypatch.delattr(supervisor, "_read_proc")
+        for found in (with_proc, supervisor.descendants()):
+            assert (found[shell.pid], found[grandchild]) == ((os.getpid(), True), (shell.pid, True))
+            assert not {os.getpid(), os.getppid()} & found.keys()
+
+
+@needs_ps
+def test_check_plugin_kills_a_plugins_orphans_without_proc_or_adoption(tmp_path):
+    keeper = (
+        "import sys; from kubedev.tools.check_plugin import supervisor as s;"
+        "s._has_proc = lambda: False; s.adopt_orphans = lambda: None;"
+        "s._Kept(sys.argv[1], ['sh', '-c', '(sleep 200 & echo $! >&2); exec sleep 200']).run()"
+    )
+    with subprocess.Popen([sys.executable, "-c", keeper, tmp_path], stdin=-1, stderr=-1) as process:
+        os.write(process.stdin.fileno(), b"start\n")
+        orphan = psutil.Process(int(process.stderr.readline()))
+        while process.pid in [parent.pid for parent in orphan.parents()]:
+            time.sleep(0.02)
+        process.communicate(timeout=100)  # waits until every process has closed its standard error
+    assert (process.returncode, tmp_path.exists()) == (0, False)
+
+
+@pytest.mark.parametrize(
+    ("variable", "program"),
+    [
+        ("HOME", "Applications/Google Chrome.app/Contents/MacOS/Google Chrome"),
+        ("PROGRAMFILES", "Google/Chrome/Application/chrome.exe"),
+        ("LOCALAPPDATA", "Google/Chrome/Application/chrome.exe"),
+        ("PROGRAMFILES(X86)", "Microsoft/Edge/Application/msedge.exe"),
+    ],
+)
+def test_a_browser_is_found_where_its_installer_puts_it(tmp_path, monkeypatch, variable, program):
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setenv(variable, str(tmp_path))
+    assert browser() is None
+    file = tmp_path / program
+    file.parent.mkdir(parents=True)
+    file.touch(0o755)
+    assert Path(browser()) == file
