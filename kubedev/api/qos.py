@@ -1,7 +1,9 @@
-"""Quality of service: Guaranteed, Burstable or BestEffort, and the rule that decided it.
+"""Compute a pod's quality of service (QoS) class: Guaranteed, Burstable or BestEffort.
 
-Go source: `pkg/apis/core/v1/helper/qos/qos.go: ComputePodQOS`. Only CPU and memory count, only amounts above
-0, and init containers count like the others: one of them without limits spoils Guaranteed.
+Only CPU and memory amounts above 0 count. Init containers count like any other container, so a single init
+container without limits keeps the pod from being Guaranteed.
+
+Go source: `pkg/apis/core/v1/helper/qos/qos.go`.
 """
 
 from collections.abc import Iterable
@@ -23,7 +25,7 @@ GUARANTEED, BURSTABLE, BEST_EFFORT = "Guaranteed", "Burstable", "BestEffort"
 
 
 class QOSRule(StrEnum):
-    """What decided the class, in the order in which it is looked at."""
+    """The rules that can decide the QoS class, in the order they are checked."""
 
     STATUS = "the class stands in the pod's status"
     NOTHING_SET = "no container requests or limits CPU or memory"
@@ -34,9 +36,10 @@ class QOSRule(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class QOSDecision:
-    """A pod's class, the rule that decided it, and the container or resource that it was decided by.
+    """A pod's QoS class and the rule that decided it.
 
-    `requests` and `limits` are the sums over all containers.
+    `because` names the container or resource that triggered the rule. `requests` and `limits` are the sums over
+    all containers.
     """
 
     qos_class: str
@@ -47,18 +50,18 @@ class QOSDecision:
 
 
 def get_pod_qos(pod: Pod) -> QOSDecision:
-    """The class in the pod's status, else the computed one (Go: `GetPodQOS`)."""
+    """Return the QoS class from the pod's status, or compute it if it isn't set. Go: `GetPodQOS`."""
     if pod.qos_class:
         return QOSDecision(pod.qos_class, QOSRule.STATUS, f"status.qosClass: {pod.qos_class}", {}, {})
     return compute_pod_qos(pod)
 
 
 def compute_pod_qos(pod: Pod) -> QOSDecision:
-    """The class that follows from requests and limits; API defaulting is not applied here."""
+    """Compute the QoS class from requests and limits, without applying API defaults. Go: `ComputePodQOS`."""
     return _qos(IdentityKey(pod.containers), IdentityKey(pod.init_containers))
 
 
-@lru_cache(maxsize=256)  # a pod is asked again and again, and pods of one template share their containers
+@lru_cache(maxsize=256)  # called often, and pods from the same template share their containers
 def _qos(
     of_containers: IdentityKey[tuple[Container, ...]], of_init_containers: IdentityKey[tuple[Container, ...]]
 ) -> QOSDecision:
@@ -79,12 +82,12 @@ def _qos(
 
 
 def counted(quantities: ResourceList) -> ResourceList:
-    """CPU and memory above 0."""
+    """Keep only the CPU and memory amounts that are above 0."""
     return {name: quantities[name] for name in QOS_RESOURCES if quantities.get(name, Quantity()).sign() > 0}
 
 
 def sum_lists(lists: Iterable[ResourceList]) -> ResourceList:
-    """The sums by name."""
+    """Add up resource lists, resource by resource."""
     total: ResourceList = {}
     for quantities in lists:
         total = add_lists(total, quantities)
@@ -92,7 +95,7 @@ def sum_lists(lists: Iterable[ResourceList]) -> ResourceList:
 
 
 def missing_limit(containers: Iterable[Container]) -> str:
-    """The first container that does not limit both CPU and memory; empty where there is none."""
+    """Describe the first container that lacks a CPU or memory limit, or return "" if there is none."""
     for container in containers:
         missing = [name for name in QOS_RESOURCES if name not in counted(container.limits)]
         if missing:
@@ -101,7 +104,7 @@ def missing_limit(containers: Iterable[Container]) -> str:
 
 
 def difference(requests: ResourceList, limits: ResourceList) -> str:
-    """The first resource whose sums differ; empty where there is none."""
+    """Describe the first resource whose total request and limit differ, or return "" if there is none."""
     for name in QOS_RESOURCES:
         if name not in requests:
             return f"no request for {name}"

@@ -1,8 +1,10 @@
-"""What a pod requests: from its containers to the numbers that the scheduler and the kubelet count with.
+"""Compute a pod's total request, which the scheduler and the kubelet use to decide whether it fits.
 
-Go source: `k8s.io/component-helpers/resource/helpers.go: PodRequests`, `pkg/scheduler/framework/types.go:
-Resource, calculateResource`. Init containers run one after another before the others, so of them only the
-peak counts; sidecars (init containers that go on running) count in every moment from their start.
+Init containers run one at a time before the app containers, so only their peak counts. Sidecars are init
+containers that keep running, so each one counts from the moment it starts.
+
+Go source: `k8s.io/component-helpers/resource/helpers.go: PodRequests` and `pkg/scheduler/framework/types.go:
+Resource, calculateResource`.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -43,7 +45,7 @@ NON_MISSING: ResourceList = {
 
 
 class Role(StrEnum):
-    """The part that a container plays in a pod's request."""
+    """The kind of container, which determines how it counts toward the pod's request."""
 
     CONTAINER = "container"
     SIDECAR = "sidecar"
@@ -52,10 +54,10 @@ class Role(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class RequestStep:
-    """One container: what it requests, and what is needed in the moment that it stands for.
+    """One container's requests, and the total that the pod needs once that container has started.
 
-    For an init container that is itself and the sidecars before it, for a sidecar all sidecars up to itself,
-    for another container all of those up to itself.
+    For an init container or a sidecar, `needed` is its own requests plus those of the sidecars before it. For
+    an app container, it is its own requests plus those of the app containers before it.
     """
 
     container: str
@@ -66,9 +68,9 @@ class RequestStep:
 
 @dataclass(frozen=True, slots=True)
 class PodArithmetic:
-    """A pod's request and the way to it: `total = max(running, starting) + overhead`, by resource.
+    """A pod's request and its parts. For each resource, `total = max(running, starting) + overhead`.
 
-    `running` is the sum of containers and sidecars, `starting` the largest need of any init container.
+    `running` is the sum of the app containers and sidecars. `starting` is the peak during initialization.
     """
 
     steps: tuple[RequestStep, ...]
@@ -79,12 +81,12 @@ class PodArithmetic:
 
 
 def pod_requests(pod: Pod) -> ResourceList:
-    """What a pod requests, by resource, before any rounding."""
+    """Return a pod's total request for each resource, before any rounding. Go: `PodRequests`."""
     return pod_arithmetic(pod).total
 
 
 def pod_arithmetic(pod: Pod, non_missing: ResourceList | None = None) -> PodArithmetic:
-    """Work out a pod's request. `non_missing` stands in wherever a container has no request of that name."""
+    """Compute a pod's request step by step. `non_missing` holds defaults for requests that a container omits."""
     return _arithmetic(
         IdentityKey(pod.containers),
         IdentityKey(pod.init_containers),
@@ -93,7 +95,7 @@ def pod_arithmetic(pod: Pod, non_missing: ResourceList | None = None) -> PodArit
     )
 
 
-@lru_cache(maxsize=256)  # a pod is asked again and again, and pods of one template share their containers
+@lru_cache(maxsize=256)  # called often, and pods from the same template share their containers
 def _arithmetic(
     of_containers: IdentityKey[tuple[Container, ...]],
     of_init_containers: IdentityKey[tuple[Container, ...]],
@@ -124,12 +126,12 @@ def _arithmetic(
 
 
 def effective_requests(container: Container, non_missing: ResourceList | None) -> ResourceList:
-    """A container's requests, with a stand-in for each one that is missing; an explicit 0 is not missing."""
+    """Return a container's requests, with defaults for the missing ones. An explicit 0 stays 0."""
     return {**non_missing, **container.requests} if non_missing else container.requests
 
 
 def add_lists(left: ResourceList, right: ResourceList) -> ResourceList:
-    """The sums by name."""
+    """Add two resource lists, resource by resource."""
     if not left or not right:
         return left or right
     total = dict(left)
@@ -139,7 +141,7 @@ def add_lists(left: ResourceList, right: ResourceList) -> ResourceList:
 
 
 def max_lists(left: ResourceList, right: ResourceList) -> ResourceList:
-    """The larger ones by name."""
+    """Return the larger quantity of each resource in two resource lists."""
     if not left or not right:
         return left or right
     larger = dict(left)
@@ -151,9 +153,10 @@ def max_lists(left: ResourceList, right: ResourceList) -> ResourceList:
 
 @dataclass(frozen=True, slots=True)
 class Resource:
-    """A resource list in whole numbers: millicores, bytes, counts. All are int64, and wrap as in Go.
+    """A resource list as integers: millicores, bytes and counts. They overflow like Go's int64.
 
-    A scalar of 0 is not the same as none: a pod with one is no longer a pod that "asks for nothing".
+    A scalar resource set to 0 is different from a missing one, because Kubernetes then no longer treats the pod
+    as requesting nothing.
     """
 
     milli_cpu: int = 0
@@ -164,17 +167,20 @@ class Resource:
 
     @classmethod
     def of(cls, quantities: ResourceList) -> Self:
-        """The resources of a list, each rounded up (Go: `NewResource`)."""
+        """Convert a resource list, rounding each quantity up. Go: `NewResource`."""
         return cls().add(quantities)
 
     def add(self, quantities: ResourceList) -> Self:
-        """Plus a list; names that are neither known nor scalar are left out (Go: `Add`)."""
+        """Add a resource list, ignoring names that are neither built-in nor scalar resources. Go: `Add`."""
         other = whole_numbers(quantities)
         pods = quantities[PODS].value() if PODS in quantities else 0
         return self.plus(replace(other, allowed_pod_number=pods))
 
     def set_max(self, quantities: ResourceList, plain: bool = False) -> Self:
-        """The larger one of each; never below 0, and pods are not looked at (Go: `SetMaxResource`)."""
+        """Return the larger amount of each resource, never below 0. The pod count is left unchanged.
+
+        Go: `SetMaxResource`.
+        """
         other = whole_numbers(quantities, plain)
         scalars = dict(self.scalar_resources)
         for name, number in other.scalar_resources.items():
@@ -188,7 +194,7 @@ class Resource:
         )
 
     def plus(self, other: "Resource", sign: int = 1) -> Self:
-        """Plus another resource, or minus it with sign -1."""
+        """Add another Resource, or subtract it if `sign` is -1."""
         scalars = self.scalar_resources
         if other.scalar_resources:
             scalars = dict(scalars)
@@ -203,7 +209,7 @@ class Resource:
         )
 
     def get(self, name: str) -> int:
-        """The number of a resource by its name; what is not there is 0."""
+        """Return the amount of the named resource, or 0 if it is missing."""
         if name == CPU:
             return self.milli_cpu
         if name == MEMORY:
@@ -214,7 +220,7 @@ class Resource:
 
 
 def summed(resources: Sequence[Resource]) -> Resource:
-    """The sum, as `plus` one after another gives it: int64 wraps the same whenever that is done."""
+    """Add up many Resources at once. The result is the same as repeated `plus`, even on int64 overflow."""
     scalars: dict[str, int] = {}
     for one in resources:
         for name, number in one.scalar_resources.items():
@@ -229,7 +235,7 @@ def summed(resources: Sequence[Resource]) -> Resource:
 
 
 def whole_numbers(quantities: ResourceList, plain: bool = False) -> Resource:
-    """The numbers of a list, pods aside; with `plain` they are as large as they are, and no int64."""
+    """Convert a resource list to integers, without the pod count. With `plain`, they aren't limited to int64."""
 
     def number(name: str, scale: int = 0) -> int:
         quantity = quantities.get(name, ZERO)
@@ -244,15 +250,17 @@ def whole_numbers(quantities: ResourceList, plain: bool = False) -> Resource:
 
 
 def calculate_resource(pod: Pod) -> tuple[Resource, Resource]:
-    """What a pod takes of its node: its requests, and CPU and memory as scoring sees them.
+    """Return a pod's requests, and the CPU and memory that scoring counts for it.
 
-    Scoring puts 100m and 200Mi in place of each container's missing request, so that pods without any do not
-    all seem to cost nothing.
+    Scoring assumes 100m of CPU and 200Mi of memory for each container that omits those requests, so that such
+    pods don't appear to be free.
+
+    Go: `calculateResource`.
     """
     return _taken(IdentityKey(pod.containers), IdentityKey(pod.init_containers), IdentityKey(pod.overhead))
 
 
-@lru_cache(maxsize=4096)  # pods of one template share what this is reckoned from
+@lru_cache(maxsize=4096)  # pods from the same template share these arguments
 def _taken(
     of_containers: IdentityKey[tuple[Container, ...]],
     of_init_containers: IdentityKey[tuple[Container, ...]],
@@ -265,10 +273,10 @@ def _taken(
 
 
 def compute_pod_resource_request(pod: Pod, switches: Collection[str] = ()) -> Resource:
-    """What the scheduler asks of a node for a pod: nothing below 0, scalars by name.
+    """Return the request that the scheduler checks against a node, with scalar resources sorted by name.
 
-    Huge quantities wrap as int64 does, and then fit; with the switch 128684 they do not.
-    Go: `noderesources/fit.go: computePodResourceRequest`.
+    No amount is below 0. In v1.32, a huge quantity overflows int64, so the pod appears to fit
+    (kubernetes/kubernetes#128684). The switch "128684" fixes that.
     """
     return _asked(IdentityKey(pod_requests(pod)), "128684" in switches)
 

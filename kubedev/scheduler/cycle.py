@@ -1,8 +1,8 @@
-"""One scheduling cycle: from a pending pod to its node, or to the exact words in which it is refused.
+"""One scheduling cycle, which either picks a node for a pending pod or explains why none fits.
 
-`schedule_one` only decides; what the decision does to queue and cache is in `scheduler`.
+`schedule_one` only makes the decision. The `scheduler` module applies it to the queue and the cache.
 
-Go: `pkg/scheduler/schedule_one.go: schedulingCycle, schedulePod, findNodesThatFitPod`.
+Go source: `pkg/scheduler/schedule_one.go: schedulingCycle, schedulePod, findNodesThatFitPod`.
 """
 
 from collections.abc import Callable, Sequence
@@ -24,7 +24,7 @@ __all__ = ["Decision", "Outcome", "PluginAnswer", "first_by_name", "schedule_one
 
 
 class Outcome(Enum):
-    """How a cycle ends; the values of the last two are the reasons in the pod's condition PodScheduled."""
+    """How a cycle ended. The last two values are used as the reason in the pod's PodScheduled condition."""
 
     SCHEDULED = "Scheduled"
     UNSCHEDULABLE = "Unschedulable"
@@ -33,7 +33,7 @@ class Outcome(Enum):
 
 @dataclass(frozen=True, slots=True)
 class PluginAnswer:
-    """What one plugin says of one node; `status` is None where it was not asked, as one before it refused."""
+    """One filter plugin's result for one node. `status` is None if an earlier plugin filtered the node out."""
 
     plugin: str
     status: Status | None
@@ -41,11 +41,12 @@ class PluginAnswer:
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """What a cycle decided, with everything that led to it.
+    """The result of a scheduling cycle, with the details that led to it.
 
-    `nominated_node_name`: None leaves the pod's nomination as it is, an empty text clears it. `message` is
-    what the user reads; empty if the pod is scheduled. `next_start` is where the next cycle begins to look at
-    nodes. `framework` is the profile that looked at them.
+    - `nominated_node_name` is the pod's new nomination. None keeps the current one, and "" clears it.
+    - `message` is the explanation shown to the user. It is empty if the pod was scheduled.
+    - `next_start` is the index of the node that the next cycle checks first.
+    - `framework` is the scheduler profile that ran the cycle.
     """
 
     pod: Pod
@@ -63,7 +64,7 @@ class Decision:
     framework: Framework | None = field(default=None, compare=False, repr=False)
 
     def status(self, node_name: str) -> Status | None:
-        """What was found of one node, by a filter or by PreFilter; None if its turn did not come."""
+        """Return a node's status from Filter or PreFilter, or None if the cycle never reached the node."""
         if self.found is None:
             return None
         if node_name in self.found.checks:
@@ -72,7 +73,7 @@ class Decision:
         return absent if absent.reasons and node_name not in worth_a_look else None
 
     def answers(self, node_name: str) -> tuple[PluginAnswer, ...]:
-        """Every filter's answer for one node, in order; empty if the node was not looked at."""
+        """Return each filter plugin's result for a node, in order, or () if the node wasn't checked."""
         check = self.found.checks.get(node_name) if self.found else None
         if self.found is None or check is None:
             return ()
@@ -86,21 +87,21 @@ class Decision:
 
 
 Choose = Callable[[Sequence[str]], str]
-"""Picks one of the nodes that share the best score, which come sorted by name; Kubernetes does so at random."""
+"""Breaks a tie between the best-scoring nodes, given their sorted names. Kubernetes picks one at random."""
 
 
 def first_by_name(names: Sequence[str]) -> str:
-    """The choice that can be predicted."""
+    """Pick the first name, so that the result is predictable."""
     return names[0]
 
 
 def schedule_one(
     framework: Framework, pod: Pod, snapshot: Snapshot, start: int = 0, choose: Choose = first_by_name
 ) -> Decision:
-    """Decide where a pod runs, or why it does not, and whether preemption would help.
+    """Pick a node for a pod. If none fits, explain why and check whether preemption would help.
 
-    `start` is the index of the node to begin with, so that all nodes have their turn where not all are looked
-    at.
+    `start` is the index of the first node to check. In a large cluster, a cycle checks only some of the nodes,
+    so moving the starting point gives every node a turn.
     """
     total = len(snapshot.node_infos)
     if total == 0:
@@ -123,15 +124,15 @@ def schedule_one(
     return replace(decision, scores=scores, node_name=choose(best))
 
 
-# How the nodes are looked at
+# Choosing an evaluator
 
 
 MANY_NODES = 16
-"""From so many nodes on, columns are quicker."""
+"""The vectorized evaluator is faster with at least this many nodes."""
 
 
 def way_of(framework: Framework, pod: Pod, snapshot: Snapshot) -> Evaluator:
-    """The one place where the way is chosen: over columns where there are many nodes, and numpy is there."""
+    """Return the vectorized evaluator if there are many nodes and NumPy is installed, or else the sequential one."""
     if len(snapshot.node_infos) >= MANY_NODES and (over_columns := columns()) is not None:
         return over_columns(framework, pod, snapshot)
     return SequentialEvaluator(framework, pod, snapshot)
@@ -139,7 +140,7 @@ def way_of(framework: Framework, pod: Pod, snapshot: Snapshot) -> Evaluator:
 
 @lru_cache(maxsize=1)
 def columns() -> Callable[[Framework, Pod, Snapshot], Evaluator] | None:
-    """The way over columns, which needs numpy: loaded when it is used, None without."""
+    """Import the vectorized evaluator on first use. Return None if NumPy isn't installed."""
     try:
         from kubedev.scheduler.vectorized.evaluator import VectorizedEvaluator
     except ImportError:
@@ -148,12 +149,12 @@ def columns() -> Callable[[Framework, Pod, Snapshot], Evaluator] | None:
 
 
 def failed(decision: Decision, message: str) -> Decision:
-    """An error: the pod is tried again after its back-off."""
+    """Mark the decision as an error, so that the pod is retried after its backoff."""
     return replace(decision, outcome=Outcome.ERROR, message=message, nominated_node_name="")
 
 
 def no_fit(decision: Decision, framework: Framework, found: FilterResult, snapshot: Snapshot) -> Decision:
-    """No node fits: ask the PostFilter plugins (preemption) what can be done."""
+    """Run the PostFilter plugins (preemption) for a pod that fits no node, and mark it as unschedulable."""
     pre_filtered, pod = found.pre_filtered, decision.pod
     cycle = FailedCycle(framework, pod, snapshot, pre_filtered.state, found.statuses)
     result = run_post_filters(cycle)

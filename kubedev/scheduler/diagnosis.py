@@ -1,6 +1,6 @@
-"""Why a pod fits no node: every node's refusal, and the one line that Kubernetes makes of them.
+"""Collect the reasons why each node was filtered out, and build the `FailedScheduling` message from them.
 
-Go: `pkg/scheduler/framework/types.go: Diagnosis, FitError`, `pkg/scheduler/framework/interface.go:
+Go source: `pkg/scheduler/framework/types.go: Diagnosis, FitError` and `pkg/scheduler/framework/interface.go:
 NodeToStatus`.
 """
 
@@ -18,25 +18,25 @@ NO_NODES_AVAILABLE = "no nodes available to schedule pods"
 
 @dataclass(frozen=True, slots=True)
 class NodeToStatus:
-    """The refusals by node; `absent` is the answer for every node that was not even looked at."""
+    """The status of each node that was filtered out. `absent` applies to all nodes that weren't checked."""
 
     explicit: Mapping[str, Status] = field(default_factory=dict)
     absent: Status = Status(Code.UNSCHEDULABLE_AND_UNRESOLVABLE)
 
     def get(self, node_name: str) -> Status:
-        """The status of one node."""
+        """Return the status of one node."""
         return self.explicit.get(node_name, self.absent)
 
     def nodes_for_status_code(self, node_infos: Sequence[NodeInfo], code: Code) -> tuple[NodeInfo, ...]:
-        """The nodes that were refused with this code."""
+        """Return the nodes whose status has this code."""
         return tuple(info for info in node_infos if self.get(info.name).code is code)
 
     def refusals(self) -> Iterable[Status]:
-        """The refusals that there are; many nodes may share one."""
+        """Return the statuses of the nodes that were filtered out. Several nodes may share one status."""
         return self.explicit.values()
 
     def reasons(self, num_all_nodes: int) -> Mapping[str, int]:
-        """How many nodes give each reason; a node may give several."""
+        """Count the nodes for each reason. A node can have several reasons."""
         counts: Counter[str] = Counter()
         for status in self.explicit.values():
             counts.update(status.reasons)
@@ -49,10 +49,10 @@ class NodeToStatus:
 def fit_error(
     num_all_nodes: int, statuses: NodeToStatus, pre_filter_message: str = "", post_filter_message: str = ""
 ) -> str:
-    """The message of a pod that fits no node.
+    """Build the `FailedScheduling` message for a pod that fits no node.
 
-    The reasons are sorted as texts with their numbers, so "10 ..." comes before "2 ...". A refusal in
-    PreFilter holds for all nodes and has no number.
+    Each reason is prefixed with its count and then sorted as a string, so "10 ..." comes before "2 ...". A
+    PreFilter rejection applies to all nodes, so it has no count.
 
     Go: `pkg/scheduler/framework/types.go: FitError.Error`.
     """

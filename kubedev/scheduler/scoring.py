@@ -1,6 +1,6 @@
-"""Scoring: which of the nodes that fit is best, and how every plugin sees each of them.
+"""Score the nodes that passed filtering, keeping each plugin's contribution to the total.
 
-Go: `pkg/scheduler/schedule_one.go: prioritizeNodes, selectHost`, `framework/runtime/framework.go:
+Go source: `pkg/scheduler/schedule_one.go: prioritizeNodes, selectHost` and `framework/runtime/framework.go:
 RunScorePlugins`.
 """
 
@@ -21,19 +21,19 @@ __all__ = ["PluginScores", "ScoreError", "Scores", "prioritize_nodes"]
 RECOMPUTING = frozenset(
     {"ImageLocality", "NodeAffinity", "NodeResourcesBalancedAllocation", "NodeResourcesFit"}
 )
-"""The scores that work out what they need themselves where no PreScore is asked. ImageLocality has none in Go."""
+"""Score plugins that still work if their PreScore is disabled. In Go, ImageLocality has no PreScore at all."""
 
 
 AskPreScore = Callable[[Any, Pod, Sequence[NodeInfo], Context], tuple[Any, Status]]
 
 
 class ScoreError(ValueError):
-    """A score plugin failed: the pod is not scheduled this time, although nodes fit."""
+    """Raised when a score plugin fails. The pod isn't scheduled in this cycle, even though some nodes fit."""
 
 
 @dataclass(frozen=True, slots=True)
 class PluginScores:
-    """One plugin's view of the nodes: raw scores with their reasons, normalized ones (0..100), and its weight."""
+    """One plugin's weight and scores: the raw scores with their reasons, and the normalized ones (0 to 100)."""
 
     plugin: str
     weight: int
@@ -41,26 +41,29 @@ class PluginScores:
     normalized: Mapping[str, int]
 
     def weighted(self, node_name: str) -> int:
-        """What the plugin adds to the node's total."""
+        """Return this plugin's contribution to a node's total score."""
         return self.weight * self.normalized[node_name]
 
 
 @dataclass(frozen=True, slots=True)
 class Scores:
-    """All scores: by plugin, and in total. `skipped` are the plugins that had nothing to say about the pod."""
+    """Each node's total score, and the scores by plugin. `skipped` lists plugins that don't apply to the pod."""
 
     totals: Mapping[str, int]
     plugins: Sequence[PluginScores] = ()
     skipped: tuple[str, ...] = field(default=())
 
     def best(self) -> tuple[str, ...]:
-        """The nodes that share the highest total, by name. Kubernetes picks any of them."""
+        """Return the sorted names of the nodes with the highest total. Kubernetes picks one of them at random."""
         highest = max(self.totals.values())
         return tuple(sorted(name for name, total in self.totals.items() if total == highest))
 
 
 def prioritize_nodes(framework: Framework, pod: Pod, nodes: Sequence[NodeInfo], context: Context) -> Scores:
-    """Score the nodes that fit. Without score plugins each has 1. Raises ScoreError."""
+    """Score the nodes that fit. If there are no score plugins, every node scores 1.
+
+    Raises ScoreError if a plugin fails. Go: `prioritizeNodes`.
+    """
     scorers = framework.at("score")
     if not scorers:
         return Scores({info.name: 1 for info in nodes})
@@ -85,7 +88,7 @@ def pre_score(
     context: Context,
     ask: AskPreScore = lambda plugin, pod, nodes, context: plugin.pre_score(pod, nodes, context),
 ) -> tuple[dict[str, Any], tuple[str, ...]]:
-    """What the score plugins work out once, and who has nothing to say. Go: `RunPreScorePlugins`."""
+    """Run PreScore, and return each plugin's state and the plugins to skip. Go: `RunPreScorePlugins`."""
     states: dict[str, Any] = {}
     skipped: list[str] = []
     asked = framework.at("pre_score")
@@ -107,7 +110,7 @@ def pre_score(
 def score_with(
     plugin: Any, weight: int, state: Any, pod: Pod, named: Sequence[tuple[str, NodeInfo]]
 ) -> PluginScores:
-    """One plugin's scores of all nodes. Go: `RunScorePlugins`."""
+    """Score all nodes with one plugin, and normalize the scores. Go: `RunScorePlugins`."""
     score = plugin.score
     raw: dict[str, Score] = {name: score(state, pod, info) for name, info in named}
     normalized: Mapping[str, int] = {name: one.value for name, one in raw.items()}
@@ -118,7 +121,7 @@ def score_with(
 
 
 def check_range(plugin: str, normalized: Iterable[int]) -> None:
-    """ScoreError for the first score that is out of range."""
+    """Raise ScoreError if a normalized score is outside the range 0 to 100."""
     for value in normalized:
         if not 0 <= value <= MAX_NODE_SCORE:
             raise ScoreError(

@@ -1,7 +1,10 @@
-"""The eviction manager: every ten seconds it looks at the node, says what is short, and evicts at most one pod.
+"""The eviction manager, which evicts pods when the node runs low on memory, disk space or process IDs.
 
-`synchronize` is one look: from the state and the figures to the state after and everything that was decided on the
-way. Go source: `pkg/kubelet/eviction/eviction_manager.go`. Times are seconds on one clock.
+Every ten seconds, it compares the node's statistics with the eviction thresholds, updates the node conditions,
+and evicts at most one pod to relieve the pressure. `synchronize` runs one such check, and returns the new state
+along with every decision it made. All times are in seconds on the same clock.
+
+Go source: `pkg/kubelet/eviction/eviction_manager.go`.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -32,15 +35,15 @@ __all__ = [
 ]
 
 MONITORING_INTERVAL = 10.0
-IMMEDIATE = 1  # seconds a pod gets to end when it has to go at once
+IMMEDIATE = 1  # the grace period for an immediate eviction, in seconds
 CONTAINERS, IMAGES = "containers", "images"
 
 Reclaim = Callable[[tuple[str, ...]], Summary | None]
-"""Runs the collectors (`containers`, `images`) and gives the figures after it, None where they cannot be had."""
+"""Runs garbage collectors (`containers`, `images`) and returns fresh statistics, or None if unavailable."""
 
 
 class Outcome(StrEnum):
-    """How a look ended."""
+    """How an eviction check ended."""
 
     NOTHING_WATCHED = "no threshold is set and local storage is not watched"
     FAILED = "the file systems of the node could not be told"
@@ -56,10 +59,13 @@ class Outcome(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class EvictionConfig:
-    """The settings, and whether images and containers have file systems of their own.
+    """The eviction settings and the node's file system layout.
 
-    `transition_period` is evictionPressureTransitionPeriod, `max_pod_grace_period` evictionMaxPodGracePeriod, both in
-    seconds. `image_fs` with `split_fs`: only images are elsewhere. `image_fs_error`: it cannot be told.
+    - `transition_period` is evictionPressureTransitionPeriod, in seconds.
+    - `max_pod_grace_period` is evictionMaxPodGracePeriod, in seconds.
+    - `image_fs` means that images and containers are on a separate file system. If `split_fs` is also set, only
+      the images are.
+    - `image_fs_error` is set if the layout couldn't be determined.
     """
 
     thresholds: tuple[t.Threshold, ...] = ()
@@ -73,11 +79,14 @@ class EvictionConfig:
 
 @dataclass(frozen=True, slots=True)
 class EvictionState:
-    """What the manager keeps between two looks.
+    """The state that the eviction manager keeps between checks.
 
-    `thresholds` are those of the settings and, once file systems are known, those of containerfs. `conditions` are
-    shown in node.status; `observed_at` says when each was last seen, `first_observed` since when each threshold has
-    been met, `met` which have been for their grace period.
+    - `thresholds` holds the configured thresholds, plus those for containerfs once the file system layout is
+      known.
+    - `conditions` holds the conditions shown in node.status, and `observed_at` says when each was last
+      observed.
+    - `first_observed` says since when each threshold has been met.
+    - `met` holds the thresholds that have been met for their whole grace period.
     """
 
     thresholds: tuple[t.Threshold, ...] = ()
@@ -91,11 +100,15 @@ class EvictionState:
 
 @dataclass(frozen=True, slots=True)
 class EvictionRound:
-    """One look and all it decided. The state after it is `state`.
+    """The decisions from one eviction check. `state` is the state after the check.
 
-    `observations` are the signals, `crossed` the thresholds met now (grace aside), with those whose minimum reclaim is
-    not reached; `acting` those that drive eviction, in the order they are looked at, `threshold` the first.
-    `reclaimed` are the collectors that ran, `ranking` who was compared with whom, `evicted` uids.
+    - `observations` holds the values of the eviction signals.
+    - `crossed` holds the thresholds that are met now, ignoring grace periods, plus those whose minimum reclaim
+      hasn't been reached yet.
+    - `acting` holds the thresholds that can trigger an eviction, in priority order. `threshold` is the one that
+      was acted on.
+    - `reclaimed` names the garbage collectors that ran.
+    - `ranking` holds the pods in eviction order.
     """
 
     state: EvictionState
@@ -113,17 +126,17 @@ class EvictionRound:
 
     @property
     def evicted(self) -> tuple[str, ...]:
-        """The pods that go."""
+        """The UIDs of the evicted pods."""
         return tuple(kill.uid for kill in self.kills)
 
     @property
     def resource(self) -> str:
-        """What is short; empty where nothing drives eviction."""
+        """The resource being reclaimed, or "" if no threshold was acted on."""
         return "" if self.threshold is None else t.SIGNALS[self.threshold.signal].resource
 
 
 def new_eviction_manager(config: EvictionConfig) -> EvictionState:
-    """A manager that has not looked yet."""
+    """Return the eviction manager's state before its first check."""
     return EvictionState(config.thresholds)
 
 
@@ -135,7 +148,7 @@ def synchronize(
     now: float,
     reclaim: Reclaim,
 ) -> EvictionRound:
-    """One look at the node. `summary` is None where there are no figures; `pods` are the active ones."""
+    """Run one eviction check. `summary` is None if there are no statistics, and `pods` are the active pods."""
     if not state.thresholds and not config.local_storage_isolation:
         return EvictionRound(state, now, Outcome.NOTHING_WATCHED)
     watched = state.thresholds
@@ -144,7 +157,7 @@ def synchronize(
             text = f"eviction manager: failed to get HasDedicatedImageFs: {config.image_fs_error}"
             return EvictionRound(state, now, Outcome.FAILED, error=text)
         added, _ = t.with_container_fs(watched, config.image_fs, config.split_fs)
-        watched = added[: len(watched)]  # thresholds that were added are not looked at this time
+        watched = added[: len(watched)]  # as in Go, added thresholds apply from the next check
         state = replace(state, thresholds=added, started=True)
     if summary is None:
         return EvictionRound(state, now, Outcome.NO_STATS)
@@ -168,7 +181,7 @@ def _observed(
     summary: Summary,
     now: float,
 ) -> EvictionRound:
-    """What is short, for how long, and which conditions the node has because of it."""
+    """Find the thresholds that are met, track for how long, and update the node conditions."""
     observations = observe(summary)
     crossed = t.thresholds_met(watched, observations)
     crossed = t.merge_thresholds(crossed, t.thresholds_met(state.met, observations, enforce_min_reclaim=True))
@@ -202,7 +215,7 @@ def _drive(
     pods: Sequence[Pod],
     reclaim: Reclaim,
 ) -> EvictionRound:
-    """Reclaim what no pod needs, or else evict the first pod that may go."""
+    """Try garbage collection first. If that isn't enough, evict the first ranked pod that isn't critical."""
     signal, resource = threshold.signal, t.SIGNALS[threshold.signal].resource
     attempt = EvictionEvent("node", "EvictionThresholdMet", f"Attempting to reclaim {resource}")
     collectors = reclaim_collectors(signal, config.image_fs, config.split_fs)
@@ -229,7 +242,10 @@ def _drive(
 
 
 def reclaim_collectors(signal: str, image_fs: bool, split_fs: bool) -> tuple[str, ...]:
-    """What may make room before a pod has to go; only for disks (`buildSignalToNodeReclaimFuncs`)."""
+    """Return the garbage collectors to run before evicting a pod. Only disk signals have any.
+
+    Go: `buildSignalToNodeReclaimFuncs`.
+    """
     filesystem = signal.partition(".")[0]
     if filesystem not in ("nodefs", "imagefs", "containerfs"):
         return ()
@@ -252,10 +268,12 @@ def _event(pod: Pod, kill: Kill) -> EvictionEvent:
 
 
 def admit_under_pressure(conditions: Sequence[str], pod: Pod) -> str:
-    """Why a node with these conditions does not take a pod; empty where it does (`managerImpl.Admit`).
+    """Return the reason why a node with these conditions rejects the pod, or "" if it admits the pod.
 
-    Critical pods always come in. Memory pressure alone keeps out only best effort pods that do not tolerate its
-    taint; any other condition keeps out everybody.
+    Critical pods are always admitted. If MemoryPressure is the only condition, the node rejects only BestEffort
+    pods that don't tolerate its taint. Under any other condition, it rejects every pod that isn't critical.
+
+    Go: `managerImpl.Admit`.
     """
     if not conditions or is_critical_pod(pod):
         return ""

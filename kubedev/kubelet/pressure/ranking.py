@@ -1,8 +1,9 @@
-"""Who is evicted first: pods in order, with the keys that decide.
+"""Rank pods for eviction, keeping the sort keys that explain the order.
 
-Go source: `pkg/kubelet/eviction/helpers.go: rankMemoryPressure, rankPIDPressure, rankDiskPressureFunc`. The class of
-service is no key: a pod within its requests goes after every pod over its own. Pods that compare equal are in no
-order; here they keep the one they came in.
+The QoS class isn't one of the keys. Instead, pods that use more than they requested are evicted before pods
+that don't. Kubernetes leaves the order of tied pods undefined, whereas we keep their input order.
+
+Go source: `pkg/kubelet/eviction/helpers.go: rankMemoryPressure, rankPIDPressure, rankDiskPressureFunc`.
 """
 
 from collections.abc import Mapping, Sequence
@@ -30,7 +31,7 @@ BILLION = 10**9
 
 @dataclass(frozen=True, slots=True)
 class RankBy:
-    """What is compared: a resource, and for disks which kinds of data are counted."""
+    """The resource to rank pods by. For disk resources, `measured` lists the kinds of data that count."""
 
     resource: str
     measured: tuple[str, ...] = ()
@@ -38,10 +39,10 @@ class RankBy:
 
 @dataclass(frozen=True, slots=True)
 class Ranked:
-    """A pod in the order of eviction, with the values it is compared by.
+    """A pod with the values that determine its place in the eviction order.
 
-    `usage` is bytes or a count, None where there are no figures; `over` is usage less request in
-    billionths (a request can be finer than a byte). Process counts are compared without a request.
+    `usage` is in bytes or is a count, and is None if the pod has no statistics. `over` is usage minus request,
+    in billionths, because a request can be a fraction of a byte. Process counts have no request to subtract.
     """
 
     pod: Pod
@@ -52,7 +53,7 @@ class Ranked:
     over: int = 0
 
     def keys(self, resource: str) -> tuple[tuple[str, int], ...]:
-        """The keys in their order; the smaller value goes first."""
+        """Return the sort keys in order, as (name, value). The pod with the smaller value is evicted first."""
         missing = (NO_STATS, int(self.usage is not None))
         amount = (AMOUNT, -self.over)
         if resource == PIDS:
@@ -63,7 +64,7 @@ class Ranked:
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """Why one pod goes before the next: the first key in which they differ, empty where none does."""
+    """The reason why one pod is evicted before another. `key` is the first key that differs, or "" for a tie."""
 
     first: Ranked
     second: Ranked
@@ -72,22 +73,22 @@ class Comparison:
 
 @dataclass(frozen=True, slots=True)
 class Ranking:
-    """The pods in the order of their eviction."""
+    """Pods in eviction order."""
 
     by: RankBy
     ranked: tuple[Ranked, ...]
 
     def compare(self, first: Ranked, second: Ranked) -> Comparison:
-        """Which key tells two pods apart."""
+        """Find the first sort key in which two pods differ."""
         pairs = zip(first.keys(self.by.resource), second.keys(self.by.resource), strict=True)
         return Comparison(first, second, next((left[0] for left, right in pairs if left != right), ""))
 
     def comparisons(self) -> tuple[Comparison, ...]:
-        """Each pod compared with the one after it."""
+        """Compare each pod with the next one in the ranking."""
         return tuple(map(self.compare, self.ranked, self.ranked[1:]))
 
     def groups(self) -> tuple[tuple[Ranked, ...], ...]:
-        """The pods in order, those that compare equal together."""
+        """Return the pods in eviction order, with tied pods grouped together."""
         groups: list[list[Ranked]] = []
         for each in self.ranked:
             if groups and not self.compare(groups[-1][0], each).key:
@@ -98,7 +99,7 @@ class Ranking:
 
 
 def rank(pods: Sequence[Pod], stats: Mapping[str, PodStats], by: RankBy) -> Ranking:
-    """The pods in the order in which they would be evicted; `stats` are by uid."""
+    """Sort pods into eviction order. `stats` is keyed by pod UID."""
     ranked = (_ranked(pod, stats.get(pod.uid), by) for pod in pods)
     ordered = sorted(ranked, key=lambda each: tuple(value for _, value in each.keys(by.resource)))
     return Ranking(by, tuple(ordered))
@@ -114,14 +115,17 @@ def _ranked(pod: Pod, stats: PodStats | None, by: RankBy) -> Ranked:
     in_memory = by.resource == MEMORY
     usage = (stats.memory or 0) if in_memory else disk_usage(stats, pod, by.measured, by.resource)
     own = request_quantity(pod, by.resource)
-    # inodes too are compared with what the pod requests of disk space
+    # As in Go, the ephemeral storage request is subtracted even when ranking by inodes.
     less = own if in_memory else request_quantity(pod, EPHEMERAL_STORAGE)
     over_request = usage * BILLION > own.rounded_up(NANO)
     return Ranked(pod, priority, usage, own, over_request, usage * BILLION - less.rounded_up(NANO))
 
 
 def rank_by_signal(signal: str, image_fs: bool, split_fs: bool) -> RankBy | None:
-    """What pods are ranked by under a signal, which depends on the node's file systems (`buildSignalToRankFunc`)."""
+    """Return how to rank pods for an eviction signal, given the node's file system layout.
+
+    Returns None if the signal has no ranking. Go: `buildSignalToRankFunc`.
+    """
     if signal in ("memory.available", "allocatableMemory.available"):
         return RankBy(MEMORY)
     if signal == "pid.available":

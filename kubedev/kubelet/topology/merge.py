@@ -1,15 +1,15 @@
-"""The merge: from the hints of all resources, the one place where a container (or pod) is to live.
+"""Merge the topology hints of all resources into one NUMA affinity for a container or pod.
 
-Take one hint of each resource: that is a *permutation*. It merges to the NUMA nodes that all its masks
-share, and is preferred only if every hint in it is preferred and all masks are equal. The best merged hint
-wins. Kubernetes tries every permutation, and their number is the product of the numbers of hints: on 8 NUMA
-nodes a resource has up to 255, so four resources make 4.2 billion.
+A *permutation* is a choice of one hint for each resource. It merges to the NUMA nodes that all of its masks
+have in common. The merged hint is preferred only if every hint in the permutation is preferred and all masks
+are equal. The best merged hint wins.
 
-But all these permutations merge to at most 2^n masks. So it is enough to know for each mask how many
-permutations merge to it, and that can be counted without looking at any of them. Both ways are here, with
-the same answer.
+Kubernetes tries every permutation, which can be very slow. On 8 NUMA nodes, a resource has up to 255 hints, so
+four resources give 4.2 billion permutations. But on n NUMA nodes, they merge to at most 2^n different masks,
+and the number of permutations behind each mask can be computed without listing them. `merge_by_permutation`
+follows Kubernetes, `merge_at_once` uses this shortcut, and both give the same result.
 
-Source: `pkg/kubelet/cm/topologymanager/policy.go`, `numa_info.go`.
+Go source: `pkg/kubelet/cm/topologymanager/policy.go` and `numa_info.go`.
 """
 
 from collections import Counter
@@ -50,19 +50,19 @@ __all__ = [
     "permutations",
 ]
 
-# A resource with more hints than 16 nodes have masks is not stepped through.
+# `permutations` raises an error if a resource has more hints than this, the number of masks on 16 NUMA nodes.
 MOST_LISTED = 1 << MAX_NUMA_NODES
 
-# What one hint provider answers, by resource. None and an empty mapping: it cares for nothing.
+# One hint provider's hints, by resource. None or an empty mapping means that it has no preference.
 ProviderHints = Mapping[str, Hints] | None
 
 
 @dataclass(frozen=True, slots=True)
 class NUMAInfo:
-    """The machine's NUMA nodes, and the distance from each to the others: `distances[a][b]`, by node id.
+    """The machine's NUMA nodes and the distances between them, as `distances[a][b]` by node ID.
 
-    Distances are as the firmware gives them: 10 within a node, 20 or so to another. They are needed only
-    where the closest nodes are preferred.
+    The distances come from the firmware: 10 within a node, and around 20 to another node. They are only needed
+    with the prefer-closest-numa-nodes option.
     """
 
     nodes: tuple[int, ...]
@@ -70,11 +70,14 @@ class NUMAInfo:
 
     @property
     def default_affinity_mask(self) -> int:
-        """All nodes."""
+        """The mask that contains every NUMA node."""
         return mask_of(self.nodes)
 
     def average_distance(self, mask: int) -> float:
-        """The mean over all pairs of the mask's nodes, each node with itself too; 0 for the empty mask."""
+        """Return the mean distance between the mask's nodes, or 0 for an empty mask.
+
+        The mean includes each node's distance to itself.
+        """
         nodes = nodes_of(mask)
         if not nodes:
             return 0.0
@@ -83,10 +86,10 @@ class NUMAInfo:
 
 @dataclass(frozen=True, slots=True)
 class FilteredHints:
-    """One resource's hints as the merge takes them, with no resource where its provider cares for none.
+    """One resource's hints, ready to merge. `resource` is None if the provider returned no resources.
 
-    `no preference` became one hint, anywhere and preferred; `cannot be satisfied` became anywhere and not
-    preferred.
+    Both special cases become a single hint that allows any NUMA node. That hint is preferred for `no
+    preference`, and not preferred for `cannot be satisfied`.
     """
 
     provider: int
@@ -96,7 +99,7 @@ class FilteredHints:
 
 
 def filter_providers_hints(providers: Sequence[ProviderHints]) -> tuple[FilteredHints, ...]:
-    """The providers' answers as lists of hints, resources in sorted order (in Go their order is random)."""
+    """Flatten the providers' hints into one list per resource, sorted by name. (Go's order is random.)"""
     filtered = []
     for i, answer in enumerate(providers):
         resources = sorted(answer.items()) if answer else [(None, None)]
@@ -113,12 +116,13 @@ def _filtered(provider: int, resource: str | None, hints: Hints) -> FilteredHint
 
 
 class Rank(NamedTuple):
-    """What a merged hint is judged by, field after field: the smallest rank wins.
+    """The sort key of a merged hint. Fields are compared in order, and the smallest rank wins.
 
-    Kubernetes writes this as a chain of comparisons of the best so far with the next. `nodes_off` is the
-    number of nodes of a preferred hint. Among hints that are not preferred the aim is the number of nodes
-    that the neediest resource has to have: up to it the more the better, and beyond it (`too_wide`) the
-    fewer.
+    Kubernetes expresses the same order as a chain of comparisons between the best hint so far and the next one.
+
+    For a preferred hint, `nodes_off` is its number of NUMA nodes. For other hints, it is the distance from a
+    target, which is the minimum number of nodes that the most demanding resource needs. Hints that exceed the
+    target (`too_wide`) rank below all hints that don't.
     """
 
     not_preferred: bool
@@ -130,14 +134,14 @@ class Rank(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Candidate:
-    """A merged hint, the number of permutations that lead to it, and its rank."""
+    """A merged hint, the number of permutations that produce it, and its rank."""
 
     hint: TopologyHint
     permutations: int
     rank: Rank
 
     def loses_by(self, other: "Candidate") -> str | None:
-        """The first field of the rank in which it is behind the other; None if it is not behind."""
+        """Return the name of the Rank field on which this candidate loses to `other`, or None if it doesn't."""
         pairs = zip(Rank._fields, self.rank, other.rank, strict=True)
         first = next(((name, mine > theirs) for name, mine, theirs in pairs if mine != theirs), None)
         return first[0] if first and first[1] else None
@@ -145,12 +149,14 @@ class Candidate:
 
 @dataclass(frozen=True, slots=True)
 class Merge:
-    """The outcome of a merge, and how many permutations lead to each merged mask, preferred or not.
+    """The result of a merge, with the number of preferred and non-preferred permutations behind each mask.
 
-    A merged mask without nodes is out of the race. If nothing else is left, the outcome is: all nodes, not
-    preferred. `searched` says that there were too many masks to count: only the outcome was looked for, and
-    Kubernetes, which would try all permutations, would not answer. Where very many nodes are all at other distances,
-    the outcome may not be `proven` to be the closest.
+    An empty mask can't win. If all merged masks are empty, the result is a non-preferred hint for all NUMA
+    nodes.
+
+    `searched` is true if there were too many masks to count, so only the winner was searched for. Kubernetes
+    would never finish such a merge. `proven` is false if the search couldn't confirm that the winner has the
+    closest nodes, which can happen with very many nodes at different distances.
     """
 
     filtered: tuple[FilteredHints, ...]
@@ -165,7 +171,7 @@ class Merge:
 
     @property
     def permutations(self) -> int:
-        """How many permutations there are."""
+        """The total number of permutations."""
         if self.searched:
             return permutation_count(self.filtered)
         return sum(self.preferred.values()) + sum(self.not_preferred.values())
@@ -182,7 +188,7 @@ class Merge:
         return tuple(sorted(found, key=lambda candidate: candidate.rank))
 
     def rank(self, mask: int, preferred: bool) -> Rank:
-        """The rank of a merged hint that has nodes. Source: `policy.go: HintMerger.compare`."""
+        """Return the rank of a merged hint with a non-empty mask. Go: `policy.go: HintMerger.compare`."""
         count, aim = mask.bit_count(), self.best_non_preferred_affinity_count
         distance = self.numa.average_distance(mask) if self.prefer_closest else 0.0
         if preferred:
@@ -195,24 +201,27 @@ Merger = Callable[[Sequence[FilteredHints], NUMAInfo, bool], Merge]
 
 @dataclass(frozen=True, slots=True)
 class Permutation:
-    """One hint of each resource, and what they merge to."""
+    """One hint for each resource, and the result of merging them."""
 
     hints: tuple[TopologyHint, ...]
     merged: TopologyHint
 
 
 def permutation_count(filtered: Sequence[FilteredHints]) -> int:
-    """How many permutations there are; look before you step through them. Hints that cannot be counted count once."""
+    """Count the permutations. Check this before iterating over them, because there can be billions.
+
+    A resource whose hints can't be counted is treated as having one hint.
+    """
     counts = (hint_count(resource.hints) for resource in filtered)
     return prod(1 if count is None else count for count in counts)
 
 
 def permutations(filtered: Sequence[FilteredHints], numa: NUMAInfo) -> Iterator[Permutation]:
-    """Every permutation in Kubernetes' order: the last resource's hint changes fastest.
+    """Yield every permutation in Kubernetes' order, where the last resource's hint changes fastest.
 
-    TooManyNUMANodesError where a resource's hints alone are too many.
+    Raises TooManyNUMANodesError if a single resource has too many hints to list.
 
-    Source: `policy.go: iterateAllProviderTopologyHints, mergePermutation`.
+    Go: `policy.go: iterateAllProviderTopologyHints, mergePermutation`.
     """
     counts = [hint_count(resource.hints) for resource in filtered]
     if any(count is None or count > MOST_LISTED for count in counts):
@@ -229,7 +238,7 @@ def permutations(filtered: Sequence[FilteredHints], numa: NUMAInfo) -> Iterator[
 def merge_by_permutation(
     filtered: Sequence[FilteredHints], numa: NUMAInfo, prefer_closest: bool = False
 ) -> Merge:
-    """The merge as Kubernetes does it: `permutation_count(filtered)` steps."""
+    """Merge hints as Kubernetes does, by trying all `permutation_count(filtered)` permutations."""
     counts = Counter(p.merged for p in permutations(filtered, numa))
     preferred, not_preferred = (
         {hint.numa_node_affinity or 0: times for hint, times in counts.items() if hint.preferred is wanted}
@@ -239,11 +248,13 @@ def merge_by_permutation(
 
 
 def merge_at_once(filtered: Sequence[FilteredHints], numa: NUMAInfo, prefer_closest: bool = False) -> Merge:
-    """The same merge in about resources times n * 2^n steps on n NUMA nodes.
+    """Merge hints without listing the permutations, in about n * 2^n steps per resource on n NUMA nodes.
 
-    A permutation merges to a mask or more than it if each of its hints has that mask or more: so these
-    numbers are products of one number a resource. Their superset differences are how many merge to exactly
-    the mask. On more than 16 nodes the outcome is searched for, see `wide_merge`.
+    A permutation merges to a superset of a mask exactly when each of its hints is a superset of that mask. So
+    the number of such permutations is the product of one count per resource. `superset_differences` turns those
+    products into the number of permutations that merge to exactly each mask.
+
+    With more than 16 NUMA nodes, this falls back to `merge_wide`.
     """
     if len(numa.nodes) > MAX_NUMA_NODES:
         return merge_wide(filtered, numa, prefer_closest)
@@ -261,9 +272,9 @@ def merge_at_once(filtered: Sequence[FilteredHints], numa: NUMAInfo, prefer_clos
 
 
 def merge_wide(filtered: Sequence[FilteredHints], numa: NUMAInfo, prefer_closest: bool = False) -> Merge:
-    """The outcome alone, searched for: for machines with more nodes than anybody can list the masks of.
+    """Search for the winning hint only, on machines with too many NUMA nodes to list all masks.
 
-    SearchTooLongError where no mask is found in a moment.
+    Raises SearchTooLongError if the search doesn't find a mask quickly.
     """
     everywhere, aim = numa.default_affinity_mask, _aim(filtered)
     resources = tuple(Resource.of(resource.hints) for resource in filtered)
@@ -280,7 +291,7 @@ def merge_wide(filtered: Sequence[FilteredHints], numa: NUMAInfo, prefer_closest
 
 
 def _masks_on(everywhere: int, resource: FilteredHints) -> list[int]:
-    """The resource's masks as far as they are on the machine."""
+    """Return the resource's masks, restricted to the NUMA nodes that the machine has."""
     return [
         everywhere if (mask := hint.numa_node_affinity) is None else mask & everywhere
         for hint in resource.hints
@@ -288,10 +299,9 @@ def _masks_on(everywhere: int, resource: FilteredHints) -> list[int]:
 
 
 def _preferred_counts(filtered: Sequence[FilteredHints], everywhere: int) -> Mapping[int, int]:
-    """For each mask, how many preferred permutations merge to it.
+    """Count the preferred permutations that merge to each mask.
 
-    In such a permutation every hint is preferred, and is either anywhere or the one mask that all the
-    others have.
+    In such a permutation, every hint is preferred, and all hints that have a mask have the same one.
     """
     wanted = [Counter(h.numa_node_affinity for h in resource.hints if h.preferred) for resource in filtered]
     all_anywhere = prod(resource[None] for resource in wanted)
@@ -303,7 +313,10 @@ def _preferred_counts(filtered: Sequence[FilteredHints], everywhere: int) -> Map
 
 
 def _aim(filtered: Sequence[FilteredHints]) -> int:
-    """The number of nodes that the neediest resource has to have. (`policy.go: maxOfMinAffinityCounts`)"""
+    """Return the minimum number of NUMA nodes that the most demanding resource needs.
+
+    Go: `policy.go: maxOfMinAffinityCounts`.
+    """
     sizes = (
         [h.numa_node_affinity.bit_count() for h in written_out(r.hints) if h.numa_node_affinity is not None]
         for r in filtered

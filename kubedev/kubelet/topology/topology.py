@@ -1,12 +1,14 @@
-"""The topology manager: can a pod's CPUs and devices be had close together, and where?
+"""The topology manager, which tries to place a pod's CPUs and devices on the same NUMA nodes.
 
-At admission each hint provider (CPU manager, device manager) says where it could serve the pod. The hints are
-merged, the policy admits or refuses the outcome, and the merged hint is kept as the *affinity* of each
-container. Only then do the providers allocate, within that affinity as far as they can. With scope
-`container` all this happens container after container, so the first ones keep what they got when a later
-one is refused; with scope `pod` there is one merge for the whole pod.
+During admission, each hint provider (such as the CPU manager or the device manager) reports which NUMA nodes
+could satisfy the pod. The topology manager merges these hints, and its policy admits or rejects the result. The
+merged hint is stored as the container's *affinity*. The providers then allocate resources, staying within that
+affinity if they can.
 
-Source: `pkg/kubelet/cm/topologymanager/{topology_manager,policy_*,scope_*}.go`.
+With the `container` scope, this happens for one container at a time, so earlier containers keep their
+allocations if a later one is rejected. With the `pod` scope, there is a single merge for the whole pod.
+
+Go source: `pkg/kubelet/cm/topologymanager/{topology_manager,policy_*,scope_*}.go`.
 """
 
 from collections.abc import Mapping, Sequence
@@ -55,17 +57,17 @@ BEST_EFFORT = "best-effort"
 RESTRICTED = "restricted"
 SINGLE_NUMA_NODE = "single-numa-node"
 
-# The affinity of a container that nobody has decided on: Go's zero value.
+# The affinity of a container that has no stored hint. This is Go's zero value.
 ANYWHERE = TopologyHint(None, False)
 
 
 class TopologyManagerError(ValueError):
-    """The kubelet does not start with this configuration on this machine; the text is Kubernetes' own."""
+    """Raised when the kubelet wouldn't start with this configuration. The message is Kubernetes' own."""
 
 
 @dataclass(frozen=True, slots=True)
 class TopologyManager:
-    """The configuration, fixed while the kubelet runs. With policy none the scope is none too."""
+    """The topology manager's configuration, fixed at startup. If the policy is `none`, so is the scope."""
 
     policy: str = NONE
     scope: str = NONE
@@ -81,10 +83,14 @@ class TopologyManager:
         options: Mapping[str, str] | None = None,
         gates: Gates | None = None,
     ) -> Self:
-        """Check settings against the machine; TopologyManagerError or PolicyOptionError if they clash.
+        """Validate the settings against the machine, and create the configuration.
 
-        Kubernetes would start with more than 16 NUMA nodes if told so, and never end its first admission; here it
-        ends (`remark`). Source: `topology_manager.go: NewManager`.
+        Raises TopologyManagerError or PolicyOptionError if the settings are invalid.
+
+        Kubernetes can be configured to start with more than 16 NUMA nodes, but its first admission would never
+        finish. Ours does finish, and `remark` points out the difference.
+
+        Go: `topology_manager.go: NewManager`.
         """
         if policy == NONE:
             return cls(NONE, NONE, numa=numa)
@@ -104,7 +110,7 @@ class TopologyManager:
 
     @property
     def remark(self) -> str:
-        """What Kubernetes would make of so many nodes; empty where it would answer in time."""
+        """A warning if the machine has too many NUMA nodes for Kubernetes to finish a merge, or else ""."""
         count = len(self.numa.nodes)
         if self.policy == NONE or count <= MAX_NUMA_NODES:
             return ""
@@ -119,7 +125,7 @@ class TopologyManager:
 
 @dataclass(frozen=True, slots=True)
 class PolicyDecision:
-    """The merged hint, whether the policy admits it, and the merge behind it (policy none does not merge)."""
+    """The merged hint, whether the policy admits it, and the merge itself (None for the `none` policy)."""
 
     policy: str
     hint: TopologyHint
@@ -130,13 +136,16 @@ class PolicyDecision:
 def decide(
     manager: TopologyManager, providers: Sequence[ProviderHints], merger: Merger = merge_at_once
 ) -> PolicyDecision:
-    """Merge the providers' hints, and let the policy admit or refuse.
+    """Merge the providers' hints, and apply the policy to admit or reject the result.
 
-    Policy none admits unseen, best-effort whatever comes of the merge, restricted a preferred hint only.
-    single-numa-node drops all hints but the preferred ones of one node before the merge. A merge of its
-    that comes to all nodes (a machine with one node, or no hint left at all) becomes "anywhere".
+    - `none` admits the pod without merging.
+    - `best-effort` admits any merged hint.
+    - `restricted` admits only a preferred hint.
+    - `single-numa-node` also admits only a preferred hint. Before merging, it drops hints that aren't preferred
+      or that span several NUMA nodes. If the result covers all nodes, because the machine has only one or no
+      hints were left, its mask becomes None.
 
-    Source: `policy_*.go: Merge, canAdmitPodResult`.
+    Go: `policy_*.go: Merge, canAdmitPodResult`.
     """
     if manager.policy == NONE:
         return PolicyDecision(NONE, ANYWHERE, True)
@@ -158,7 +167,7 @@ def _single_numa_hints(resource: FilteredHints) -> FilteredHints:
 
     listed = resource.hints
     if isinstance(listed, WideHints):
-        # All masks of one node are among the first ones: there are at most 64.
+        # There are at most 64 single-node masks, so `first` includes all of them.
         listed = listed.first
     hints = tuple(filter(fits, listed))
     return FilteredHints(resource.provider, resource.resource, hints, resource.reason)
@@ -169,23 +178,20 @@ def _single_numa_hints(resource: FilteredHints) -> FilteredHints:
 
 @dataclass(frozen=True, slots=True)
 class AffinityStore:
-    """The merged hint of each container, by pod uid and container name.
-
-    Source: `scope.go: podTopologyHints`.
-    """
+    """The merged hint of each container, keyed by pod UID and container name. Go: `scope.go: podTopologyHints`."""
 
     hints: Mapping[tuple[str, str], TopologyHint] = field(default_factory=dict)
 
     def get_affinity(self, pod_uid: str, container: str) -> TopologyHint:
-        """The container's affinity; ANYWHERE where nothing is stored."""
+        """Return a container's affinity, or ANYWHERE if none is stored."""
         return self.hints.get((pod_uid, container), ANYWHERE)
 
     def set_affinity(self, pod_uid: str, container: str, hint: TopologyHint) -> "AffinityStore":
-        """The store with this affinity."""
+        """Return a copy with the container's affinity set to `hint`."""
         return AffinityStore({**self.hints, (pod_uid, container): hint})
 
     def remove_container(self, pod_uid: str, container: str) -> "AffinityStore":
-        """The store without a container that is gone for good."""
+        """Return a copy without the entry of a container that was permanently removed."""
         return AffinityStore({key: h for key, h in self.hints.items() if key != (pod_uid, container)})
 
 
@@ -194,14 +200,14 @@ class AffinityStore:
 
 @dataclass(frozen=True, slots=True)
 class Refusal:
-    """Why a pod is refused: reason and message of its status."""
+    """The reason and message for the status of a rejected pod."""
 
     reason: str
     message: str
 
     @classmethod
     def unexpected(cls, error: str) -> Self:
-        """An allocation that failed. Source: `pkg/kubelet/cm/admission/errors.go: GetPodAdmitResult`."""
+        """Build the rejection for a failed allocation. Go: `pkg/kubelet/cm/admission/errors.go: GetPodAdmitResult`."""
         return cls("UnexpectedAdmissionError", f"Allocate failed due to {error}, which is unexpected")
 
 
@@ -211,17 +217,20 @@ NO_LOCALITY = Refusal("TopologyAffinityError", "Resources cannot be allocated wi
 
 @dataclass(frozen=True, slots=True)
 class Allocated:
-    """A provider's decision on one container, whatever it is made of, and whether it refuses the pod."""
+    """A provider's allocation for one container. `refusal` is set if the provider rejects the pod.
+
+    The type of `decision` depends on the provider.
+    """
 
     decision: object
     refusal: Refusal | None = None
 
 
 class KeepsAffinities(Protocol):
-    """A state with an AffinityStore in it."""
+    """A state that contains an AffinityStore."""
 
     def with_affinity(self, pod_uid: str, container: str, hint: TopologyHint) -> Self:
-        """The state with this affinity in its store."""
+        """Return a copy of the state with the container's affinity set to `hint`."""
         ...
 
 
@@ -229,36 +238,36 @@ S = TypeVar("S", bound=KeepsAffinities)
 
 
 class HintProvider(Protocol[S]):
-    """A manager of some resource, as the topology manager sees it.
+    """The interface between the topology manager and a resource manager.
 
-    Source: `topology_manager.go: HintProvider`.
+    Go: `topology_manager.go: HintProvider`.
     """
 
     @property
     def name(self) -> str:
-        """What the views call it."""
+        """The provider's display name."""
         ...
 
     def get_topology_hints(
         self, state: S, pod: Pod, container: Container
     ) -> tuple[S, Mapping[str, ResourceHints]]:
-        """Where could this container be served? Empty: no resource of it is this provider's business."""
+        """Return a container's hints by resource. The result is empty if it uses none of this provider's resources."""
         ...
 
     def get_pod_topology_hints(self, state: S, pod: Pod) -> tuple[S, Mapping[str, ResourceHints]]:
-        """Where could the whole pod be served?"""
+        """Return the hints for the whole pod, by resource."""
         ...
 
     def allocate(
         self, state: S, pod: Pod, container: Container, affinity: TopologyHint
     ) -> Conversation[S, Allocated]:
-        """Allocate what the container asks for."""
+        """Allocate the resources that the container requests."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class Alignment:
-    """One merge of an admission: of a container, or of the whole pod (None), with each provider's answer."""
+    """One merge during admission, with each provider's hints. `container` is None for the whole pod."""
 
     container: str | None
     answers: tuple[tuple[str, Mapping[str, ResourceHints]], ...]
@@ -267,7 +276,7 @@ class Alignment:
 
 @dataclass(frozen=True, slots=True)
 class TopologyAdmission:
-    """The outcome and everything done for it, in order; `refusal` is None if the pod is admitted."""
+    """The result of admission, with its merges and allocations in order. `refusal` is None on success."""
 
     refusal: Refusal | None = None
     alignments: tuple[Alignment, ...] = ()
@@ -277,11 +286,12 @@ class TopologyAdmission:
 def admit(
     manager: TopologyManager, state: S, pod: Pod, providers: Sequence[HintProvider[S]]
 ) -> Conversation[S, TopologyAdmission]:
-    """Admit a pod: find its affinity and have all providers allocate, init containers first.
+    """Admit a pod by choosing its affinity and having every provider allocate, starting with init containers.
 
-    What was allocated before a refusal stays, until the pod is no longer active.
+    If the pod is rejected, the resources that were already allocated stay allocated until it is no longer
+    active.
 
-    Source: `scope_container.go, scope_pod.go, scope_none.go: Admit`.
+    Go: `scope_container.go, scope_pod.go, scope_none.go: Admit`.
     """
     alignments: tuple[Alignment, ...] = ()
     allocations: tuple[Allocated, ...] = ()
@@ -314,9 +324,9 @@ def align(
     container: Container | None,
     providers: Sequence[HintProvider[S]],
 ) -> tuple[S, Alignment]:
-    """Ask all providers about a container, or about the whole pod (None), and decide.
+    """Collect every provider's hints and apply the policy. Pass None as `container` for the whole pod.
 
-    Source: `scope_container.go, scope_pod.go: accumulateProvidersHints, calculateAffinity`.
+    Go: `scope_container.go, scope_pod.go: accumulateProvidersHints, calculateAffinity`.
     """
     answers: tuple[tuple[str, Mapping[str, ResourceHints]], ...] = ()
     for provider in providers:

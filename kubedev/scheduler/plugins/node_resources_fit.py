@@ -1,6 +1,6 @@
-"""NodeResourcesFit: refuses nodes that have too little of something, and scores the others.
+"""The NodeResourcesFit plugin, which filters and scores nodes by their free resources.
 
-Go: `pkg/scheduler/framework/plugins/noderesources/fit.go`.
+Go source: `pkg/scheduler/framework/plugins/noderesources/fit.go`.
 """
 
 from collections.abc import Sequence
@@ -32,9 +32,9 @@ __all__ = ["NodeResourcesFit"]
 
 @dataclass(frozen=True, slots=True)
 class NodeResourcesFit:
-    """Refuses nodes that have too little of something, and scores the others by how full they would be.
+    """Filter out nodes that lack a requested resource, and score the rest by how full they would be.
 
-    `shape` is for RequestedToCapacityRatio only.
+    `shape` is only used by the RequestedToCapacityRatio strategy.
     """
 
     strategy: Strategy = Strategy.LEAST_ALLOCATED
@@ -52,11 +52,11 @@ class NodeResourcesFit:
     def pre_filter(
         self, pod: Pod, nodes: Sequence[NodeInfo], context: Context
     ) -> tuple[Resource, Status, None]:
-        """The state is what the pod requests."""
+        """Compute the pod's request once, as the state for `filter`."""
         return compute_pod_resource_request(pod), SUCCESS, None
 
     def filter(self, state: Resource, pod: Pod, node_info: NodeInfo) -> Status:
-        """Refuse the pod, with a reason for each resource that falls short; `why` has their numbers."""
+        """Filter out the node if it lacks resources, with one reason for each. The numbers are in `why`."""
         insufficient = fits(state, node_info, self.ignored_resources, self.ignored_groups)
         if not insufficient:
             return SUCCESS
@@ -67,11 +67,11 @@ class NodeResourcesFit:
     def pre_score(
         self, pod: Pod, nodes: Sequence[NodeInfo], context: Context
     ) -> tuple[tuple[int, ...], Status]:
-        """The state is what the pod requests of each scored resource; 100m and 200Mi where it does not."""
+        """Compute the pod's request for each scored resource. Missing requests count as 100m CPU and 200Mi memory."""
         return requests_of(pod, self.resources, NON_MISSING), SUCCESS
 
     def score(self, state: tuple[int, ...], pod: Pod, node_info: NodeInfo) -> Score:
-        """The weighted mean over the resources; `why` is each one's ResourceScore."""
+        """Return the weighted mean of the resources' scores, with each ResourceScore in `why`."""
         why = []
         total = weights = 0
         ratio = self.strategy is Strategy.REQUESTED_TO_CAPACITY_RATIO
@@ -90,7 +90,7 @@ class NodeResourcesFit:
         return Score(round_half_away(total / weights) if ratio else quotient(total, weights), tuple(why))
 
     def _score(self, requested: int, capacity: int) -> int:
-        """One resource's score, 0 to 100."""
+        """Score one resource from 0 to 100."""
         if self.strategy is Strategy.LEAST_ALLOCATED:
             free = 0 if requested > capacity else capacity - requested
             return quotient(wrap_int64(free * MAX_NODE_SCORE), capacity)

@@ -1,6 +1,8 @@
-"""Preemption: pods of lower priority have to go, so that a pod that fits nowhere can run.
+"""Preemption removes lower-priority pods to make room for a pod that doesn't fit on any node.
 
-Go: `pkg/scheduler/framework/preemption/preemption.go`,
+The pods to remove are called victims, and a node where removing them would help is a candidate.
+
+Go source: `pkg/scheduler/framework/preemption/preemption.go` and
 `framework/plugins/defaultpreemption/default_preemption.go`.
 """
 
@@ -31,14 +33,14 @@ NOT_HELPFUL = Status(Code.UNSCHEDULABLE_AND_UNRESOLVABLE, ("Preemption is not he
 
 @dataclass(frozen=True, slots=True)
 class Criterion:
-    """One way to compare candidates: the smallest value wins."""
+    """A rule for comparing candidates. The smallest value wins."""
 
     name: str
     value: Callable[[NodeTrial], float]
 
 
 def latest_start(trial: NodeTrial) -> float:
-    """When the longest running of the victims with the highest priority started, the later the better."""
+    """Return the earliest start time among the highest-priority victims, negated so that a later start wins."""
     highest = max(map(priority_of, trial.victims))
     return -min(start_time_of(pod) for pod in trial.victims if priority_of(pod) == highest)
 
@@ -46,17 +48,17 @@ def latest_start(trial: NodeTrial) -> float:
 CRITERIA = (
     Criterion("fewest broken disruption budgets", lambda trial: trial.num_pdb_violations),
     Criterion("lowest highest priority", lambda trial: max(map(priority_of, trial.victims))),
-    # 2^31 makes all priorities positive, so that fewer pods of a negative priority are better than more.
+    # Adding 2^31 removes negative priorities. Otherwise, extra victims could lower the sum and win.
     Criterion("smallest sum of priorities", lambda trial: sum(priority_of(p) + 2**31 for p in trial.victims)),
     Criterion("fewest victims", lambda trial: len(trial.victims)),
     Criterion("latest start of the most important victims", latest_start),
 )
-"""How candidates are compared, one after the other while there is a tie. Go: `pickOneNodeForPreemption`."""
+"""The criteria in order. Each one breaks the ties left by the previous one. Go: `pickOneNodeForPreemption`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Round:
-    """One criterion applied: every remaining candidate's value, and who is left."""
+    """The result of applying one criterion: each candidate's value, and the candidates that remain."""
 
     criterion: str
     values: Mapping[str, float]
@@ -65,12 +67,15 @@ class Round:
 
 @dataclass(frozen=True, slots=True)
 class Preemption:
-    """All that preemption looked at.
+    """A record of one preemption attempt.
 
-    `not_eligible` tells why the pod may not preempt at all. `trials` are the nodes that were tried, in order;
-    nodes that no removal could help are not. `rounds` compare the candidates; `tied` are those that no
-    criterion tells apart, of which Kubernetes takes any, and we the first by name. `clear_nominations` are
-    pods of lower priority nominated to the node, which have to look for another one.
+    - `not_eligible` explains why the pod isn't allowed to preempt, if it isn't.
+    - `trials` holds the nodes that were tried, in order. Nodes where removing pods can't help are skipped.
+    - `rounds` holds the comparisons between candidates.
+    - `tied` holds the candidates left after the last round. Kubernetes picks any of them, and we pick the first
+      by name.
+    - `clear_nominations` holds the lower-priority pods that were nominated to the chosen node, and now have to
+      find another one.
     """
 
     not_eligible: str = ""
@@ -83,16 +88,17 @@ class Preemption:
 
     @property
     def candidates(self) -> tuple[NodeTrial, ...]:
-        """The nodes on which preemption helps."""
+        """The trials in which preemption made room for the pod."""
         return tuple(trial for trial in self.trials if trial.status.is_success)
 
 
 @dataclass(frozen=True, slots=True)
 class DefaultPreemption:
-    """The PostFilter plugin. Of large clusters, only a part of the nodes is tried, but at least so many
-    candidates.
+    """The PostFilter plugin that performs preemption.
 
-    `offset` is the index of the node to begin with; Kubernetes takes a random one.
+    In a large cluster, it stops trying nodes once it has the number of candidates that the two
+    `min_candidate_nodes` settings require. `offset` is the index of the first node to try, which Kubernetes
+    picks at random.
     """
 
     min_candidate_nodes_percentage: int = 10
@@ -101,7 +107,7 @@ class DefaultPreemption:
     name: str = "DefaultPreemption"
 
     def post_filter(self, cycle: FailedCycle) -> PostFilterResult:
-        """Find victims for a pod that fits nowhere. Go: `Evaluator.Preempt`."""
+        """Choose a node and victims for a pod that doesn't fit on any node. Go: `Evaluator.Preempt`."""
         pod, snapshot = cycle.pod, cycle.snapshot
         why = eligible(cycle)
         if why:
@@ -119,9 +125,9 @@ class DefaultPreemption:
         return PostFilterResult(SUCCESS, best.node_name, preemption)
 
     def dry_run(self, cycle: FailedCycle) -> tuple[NodeTrial, ...]:
-        """Try the nodes where removing pods may help, until there are candidates enough.
+        """Simulate preemption on the nodes where it might help, until there are enough candidates.
 
-        Go: `Evaluator.DryRunPreemption`; there, candidates without broken budgets come first.
+        Go: `Evaluator.DryRunPreemption`, which lists the candidates that violate no disruption budget first.
         """
         potential = cycle.statuses.nodes_for_status_code(cycle.snapshot.node_infos, Code.UNSCHEDULABLE)
         if not potential:
@@ -142,12 +148,12 @@ class DefaultPreemption:
         return tuple(trials)
 
     def num_candidates(self, num_nodes: int) -> int:
-        """How many candidates are enough. Go: `calculateNumCandidates`."""
+        """Return the number of candidates to find before stopping. Go: `calculateNumCandidates`."""
         share = num_nodes * self.min_candidate_nodes_percentage // 100
         return min(max(share, self.min_candidate_nodes_absolute), num_nodes)
 
     def hopeless(self, cycle: FailedCycle, trials: tuple[NodeTrial, ...]) -> PostFilterResult:
-        """Preemption helps nowhere: say why on each node; an earlier nomination is void."""
+        """Report why preemption helps on no node. Unless a trial had an error, clear the pod's nomination."""
         errors = [trial.status.message for trial in trials if trial.status.code is Code.ERROR]
         if errors:
             text = errors[0] if len(errors) == 1 else f"[{', '.join(errors)}]"
@@ -160,10 +166,12 @@ class DefaultPreemption:
 
 
 def eligible(cycle: FailedCycle) -> str:
-    """Why the pod may not preempt others now; empty if it may.
+    """Return the reason why the pod can't preempt others right now, or "" if it can.
 
-    It may not while a victim of its earlier preemption is still going away on its nominated node, unless that
-    node has become impossible for it. Go: `PodEligibleToPreemptOthers`.
+    A pod has to wait while an earlier victim is still terminating on its nominated node, unless preemption can
+    no longer make the pod fit there.
+
+    Go: `PodEligibleToPreemptOthers`.
     """
     pod = cycle.pod
     if pod.preemption_policy == "Never":
@@ -179,14 +187,14 @@ def eligible(cycle: FailedCycle) -> str:
 
 
 def is_victim_leaving(node_info: NodeInfo, priority: int) -> bool:
-    """Whether a pod of lower priority is on its way out because of preemption."""
+    """Return whether a lower-priority pod on the node is terminating because it was preempted."""
     return any(
         priority_of(info.pod) < priority and is_terminating_by_preemption(info.pod) for info in node_info.pods
     )
 
 
 def is_terminating_by_preemption(pod: Pod) -> bool:
-    """Whether the pod is being deleted, and its condition DisruptionTarget names the scheduler as the reason."""
+    """Return whether the pod is being deleted and its DisruptionTarget condition says it was preempted."""
     if pod.deletion_timestamp is None:
         return False
     target = next((one for one in pod.conditions if one.type == "DisruptionTarget"), None)
@@ -194,7 +202,7 @@ def is_terminating_by_preemption(pod: Pod) -> bool:
 
 
 def select_candidate(candidates: Sequence[NodeTrial]) -> tuple[tuple[Round, ...], tuple[str, ...]]:
-    """Compare candidates, criterion by criterion; returns the rounds, and who is left at the end, by name.
+    """Apply the criteria in order. Return the rounds and the sorted names of the candidates that remain.
 
     Go: `pickOneNodeForPreemption`.
     """

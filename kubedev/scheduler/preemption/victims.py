@@ -1,9 +1,10 @@
-"""Which pods would have to go from one node: a trial on copies, nothing is really removed.
+"""Choose the preemption victims on one node. This is a simulation, so no pod is actually removed.
 
-All pods of lower priority are taken away; if the pod then fits, as many as possible are given back
-(reprieved), the most important first, and those first whose disruption budget would be broken.
+The scheduler simulates removing all lower-priority pods. If the incoming pod then fits, the scheduler adds back
+(reprieves) as many of them as it can. It starts with the pods whose removal would violate a disruption budget,
+and within each group it starts with the most important pod.
 
-Go: `pkg/scheduler/framework/plugins/defaultpreemption/default_preemption.go: SelectVictimsOnNode`.
+Go source: `pkg/scheduler/framework/plugins/defaultpreemption/default_preemption.go`.
 """
 
 import math
@@ -37,7 +38,7 @@ NO_VICTIMS = Status(
 
 @dataclass(frozen=True, slots=True)
 class Reprieve:
-    """A pod given back in the trial: with it there again the filters answer `status`; if they refuse it is a victim."""
+    """An attempt to add a pod back. `status` is the filter result, and the pod is a victim if it is a failure."""
 
     pod: Pod
     violates_budget: bool
@@ -45,17 +46,17 @@ class Reprieve:
 
     @property
     def spared(self) -> bool:
-        """Whether it may stay."""
+        """Whether the pod can stay on the node."""
         return self.status.is_success
 
 
 @dataclass(frozen=True, slots=True)
 class NodeTrial:
-    """What preemption on one node would take.
+    """The result of simulating preemption on one node.
 
-    `potential` are all pods of lower priority, the most important first. Where preemption helps, `status` is
-    success and `victims` the pods that have to go, again the most important first; else it tells why not.
-    `num_pdb_violations` says how many victims break a disruption budget.
+    If preemption helps, `status` is a success and `victims` holds the pods to remove. Otherwise, `status`
+    explains why it doesn't. `potential` holds all lower-priority pods. Both lists start with the most important
+    pod. `num_pdb_violations` is the number of victims whose removal violates a PodDisruptionBudget.
     """
 
     node_name: str
@@ -67,19 +68,22 @@ class NodeTrial:
 
 
 def start_time_of(pod: Pod) -> float:
-    """When the pod started; one that has not yet counts as the latest of all. Go: `GetPodStartTime`."""
+    """Return the pod's start time. A pod that hasn't started counts as the newest. Go: `GetPodStartTime`."""
     return math.inf if pod.start_time is None else pod.start_time
 
 
 def importance(pod: Pod) -> tuple[int, float]:
-    """Sorts the more important pod first: the higher priority, then the longer running one. Go: `MoreImportantPod`."""
+    """Return a sort key that puts higher priority first, and then earlier start time. Go: `MoreImportantPod`."""
     return -priority_of(pod), start_time_of(pod)
 
 
 def select_victims_on_node(
     checker: NodeChecker, node_info: NodeInfo, budgets: Sequence[PodDisruptionBudget]
 ) -> NodeTrial:
-    """Find the fewest, least important pods that have to go for the pod to fit."""
+    """Choose the pods to remove so that the incoming pod fits, sparing the most important ones first.
+
+    Go: `SelectVictimsOnNode`.
+    """
     name, preemptor = node_info.name, priority_of(checker.pod)
     lower = [info for info in node_info.pods if priority_of(info.pod) < preemptor]
     if not lower:
@@ -107,38 +111,38 @@ def select_victims_on_node(
 
 
 def no_victim(node_name: str) -> Status:
-    """The error where the pod fits beside all that were taken away."""
+    """Return the error for a trial in which the pod fits even after every removed pod was added back."""
     return Status(Code.ERROR, (f'expected at least one victim pod on node "{node_name}"',))
 
 
 class Trial:
-    """A copy of a node and of the filters' states, from which pods are taken and to which they are given back."""
+    """A scratch copy of a node and the filter plugins' state, for simulating the removal of pods."""
 
     def __init__(self, checker: NodeChecker, node_info: NodeInfo) -> None:
         self.checker, self.node_info = checker, node_info
 
     def remove(self, info: PodInfo) -> None:
-        """As if the pod were gone."""
+        """Simulate removing a pod."""
         self.node_info = self.node_info.remove_pod(info.pod)
         state = self.checker.framework.remove_pod(self.checker.state, info.pod, self.node_info)
         self.checker = self.checker.with_state(state)
 
     def add(self, info: PodInfo) -> None:
-        """As if it were there again."""
+        """Simulate adding a pod back."""
         self.node_info = self.node_info.add_pod(info)
         state = self.checker.framework.add_pod(self.checker.state, info.pod, self.node_info)
         self.checker = self.checker.with_state(state)
 
     def status(self) -> Status:
-        """Whether the preemptor fits now."""
+        """Run the filters to check whether the incoming pod fits now."""
         return self.checker.check(self.node_info).status
 
 
 def pods_with_budget_violation(pods: Iterable[Pod], budgets: Sequence[PodDisruptionBudget]) -> frozenset[str]:
-    """The uids of the pods that would break a budget, if they went in this order.
+    """Return the UIDs of the pods that would violate a disruption budget if they were removed in this order.
 
-    A budget allows as many as its status says; it may be stale. Pods already counted as disrupted are not
-    counted again, and a budget with an empty or an invalid selector, or none, matches nothing.
+    The number of allowed disruptions comes from the budget's status, which may be stale. Pods that it already
+    lists as disrupted aren't counted again. A budget with a missing, empty or invalid selector matches no pods.
 
     Go: `filterPodsWithPDBViolation`.
     """
@@ -154,7 +158,7 @@ def pods_with_budget_violation(pods: Iterable[Pod], budgets: Sequence[PodDisrupt
 
 
 def covers(budget: PodDisruptionBudget, pod: Pod) -> bool:
-    """Whether the pod's disruption counts against this budget."""
+    """Return whether removing the pod counts against this budget."""
     if not pod.labels or budget.namespace != pod.namespace or pod.name in budget.disrupted_pods:
         return False
     try:
