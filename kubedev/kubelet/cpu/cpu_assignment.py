@@ -1,10 +1,13 @@
-"""Which CPUs a container gets: packed close together, or the same number from each NUMA node.
+"""Choose a container's exclusive CPUs, packed as close together as possible.
 
-*Packed* takes the largest free things that fit into the request: whole sockets and NUMA nodes, then (if
-wanted) whole caches, then whole cores, then single CPUs; and among equals it begins where the least is
-free, so that large pieces stay whole.
+The algorithm takes the largest free units that fit into the request. It starts with whole sockets and NUMA
+nodes, then takes whole uncore caches if that option is on, then whole cores, and finally single CPUs. Among
+units of the same kind, it starts with the one that has the fewest free CPUs, so that large free units stay
+intact.
 
-Source: `pkg/kubelet/cm/cpumanager/cpu_assignment.go`; the distributed way is in `cpu_distribution`.
+The alternative, which takes the same number of CPUs from each NUMA node, is in `cpu_distribution`.
+
+Go source: `pkg/kubelet/cm/cpumanager/cpu_assignment.go`.
 """
 
 from collections.abc import Iterable
@@ -16,13 +19,14 @@ from kubedev.kubelet.cpu.cpuset import CPUSet
 
 __all__ = ["Accumulator", "CPUAssignment", "CPUStep", "Strategy", "take_by_topology_numa_packed"]
 
-# How single CPUs are taken: core after core; or by their numbers, of which neighbours are mostly other cores.
+# The order for taking single CPUs. "packed" fills one core at a time. "spread" goes by CPU number within each
+# socket, which spreads the CPUs out because consecutive numbers are usually on different cores.
 Strategy = Literal["packed", "spread"]
 
 
 @dataclass(frozen=True, slots=True)
 class CPUStep:
-    """CPUs that were taken together: a whole socket, cache, core and so on, or single ones."""
+    """CPUs that were taken in one step, such as a whole socket, a whole core or a single CPU."""
 
     what: Level | Literal["cpu", "part of uncore_cache"]
     id: int
@@ -31,7 +35,7 @@ class CPUStep:
 
 @dataclass(frozen=True, slots=True)
 class CPUAssignment:
-    """The CPUs taken and how, or no CPU and an error with Go's text."""
+    """The chosen CPUs and the steps that chose them. On failure, `error` holds Kubernetes' message instead."""
 
     cpus: CPUSet = frozenset()
     steps: tuple[CPUStep, ...] = ()
@@ -39,9 +43,9 @@ class CPUAssignment:
 
 
 class Accumulator:
-    """Takes CPUs out of `free` until no more are `needed`. Lives as long as one assignment.
+    """The working state of one assignment, which takes CPUs from `free` until `needed` reaches 0.
 
-    Source: `cpu_assignment.go: cpuAccumulator`.
+    Go: `cpu_assignment.go: cpuAccumulator`.
     """
 
     def __init__(self, topology: CPUTopology, available: CPUSet, count: int, strategy: Strategy) -> None:
@@ -58,42 +62,43 @@ class Accumulator:
         return self.needed < 1
 
     def result(self) -> CPUAssignment:
-        """What has been taken."""
+        """Return the CPUs taken so far, with the steps that took them."""
         taken = frozenset[int]().union(*(step.cpus for step in self.steps))
         return CPUAssignment(taken, tuple(self.steps))
 
     def take(self, step: CPUStep) -> None:
-        """Take the CPUs of a step."""
+        """Record a step, and remove its CPUs from `free`."""
         self.steps.append(step)
         self.free = self.free.keep_only(self.free.cpus - step.cpus)
         self.needed -= len(step.cpus)
 
-    # The order of things: those with the fewest free CPUs first, inner ones within their outer one
+    # Ordering. Units with the fewest free CPUs come first, and smaller units are grouped by the unit they are
+    # in.
 
     def numa_nodes(self) -> list[int]:
-        """NUMA nodes with a free CPU."""
+        """Return the NUMA nodes that have a free CPU, in the order to try them."""
         if self.numa_first:
             return self._by_free("numa_node", self.free.ids("numa_node"))
         return self._within("numa_node", "socket", self.sockets())
 
     def sockets(self) -> list[int]:
-        """Sockets with a free CPU."""
+        """Return the sockets that have a free CPU, in the order to try them."""
         if self.numa_first:
             return self._within("socket", "numa_node", self.numa_nodes())
         return self._by_free("socket", self.free.ids("socket"))
 
     def cores(self) -> list[int]:
-        """Cores with a free CPU."""
+        """Return the cores that have a free CPU, in the order to try them."""
         if self.numa_first:
             return self._within("core", "socket", self.sockets())
         return self._within("core", "numa_node", self.numa_nodes())
 
     def uncore_caches(self) -> list[int]:
-        """Caches with a free CPU."""
+        """Return the uncore caches that have a free CPU, in the order to try them."""
         return self._within("uncore_cache", "numa_node", self.numa_nodes())
 
     def cpus(self) -> list[int]:
-        """Free CPUs, in the order of the strategy."""
+        """Return the free CPUs, in the order that the strategy takes them."""
         level: Level
         level, places = ("core", self.cores()) if self.strategy == "packed" else ("socket", self.sockets())
         return [cpu for place in places for cpu in sorted(self.free.cpus_in(level, place))]
@@ -107,7 +112,7 @@ class Accumulator:
     # Taking
 
     def take_whole(self, level: Level, ids: list[int]) -> None:
-        """Take those of the places that are wholly free and not larger than what is still needed."""
+        """Take each unit in `ids` that is completely free and fits into the remaining request."""
         for id_ in [i for i in ids if len(self.free.cpus_in(level, i)) == self._size(level, i)]:
             cpus = self.topology.details.cpus_in(level, id_)
             if self.needed >= len(cpus):
@@ -121,7 +126,7 @@ class Accumulator:
         return len(self.topology.details.cpus_in(level, id_))
 
     def take_largest(self) -> None:
-        """Take whole sockets and NUMA nodes, the larger kind first."""
+        """Take whole sockets and NUMA nodes, starting with whichever is larger on this machine."""
         if self.numa_first:
             self.take_whole("numa_node", self.numa_nodes())
         else:
@@ -134,7 +139,7 @@ class Accumulator:
             self.take_whole("numa_node", self.numa_nodes())
 
     def take_uncore_caches(self) -> None:
-        """Take whole caches, and then the rest from one cache if one has room for all of it."""
+        """Take whole uncore caches, and then take the remainder from a single cache if one has room for it."""
         for cache in self.uncore_caches():
             if self.needed >= self.topology.cpus_per_uncore_cache:
                 self.take_whole("uncore_cache", self.uncore_caches())
@@ -158,7 +163,7 @@ class Accumulator:
 
 
 def not_enough(count: int, available: CPUSet) -> CPUAssignment:
-    """The error of a request for more CPUs than there are."""
+    """Return the error for a request that exceeds the available CPUs."""
     return CPUAssignment(
         error=f"not enough cpus available to satisfy request: requested={count}, available={len(available)}"
     )
@@ -171,9 +176,9 @@ def take_by_topology_numa_packed(
     strategy: Strategy = "packed",
     prefer_align_by_uncore_cache: bool = False,
 ) -> CPUAssignment:
-    """Take `count` of the available CPUs, as close together as they can be had.
+    """Take `count` of the available CPUs, as close together as possible.
 
-    Source: `cpu_assignment.go: takeByTopologyNUMAPacked`.
+    Go: `cpu_assignment.go: takeByTopologyNUMAPacked`.
     """
     accumulator = Accumulator(topology, available, count, strategy)
     if accumulator.is_satisfied:

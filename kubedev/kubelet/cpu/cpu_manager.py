@@ -1,12 +1,17 @@
-"""The CPU manager's static policy: CPUs of their own for containers that ask for whole ones in a Guaranteed pod.
+"""The CPU manager, which gives containers exclusive CPUs.
 
-All other containers share what is left, the *default* set. Reserved CPUs are in it (or, with the option
-strict-cpu-reservation, in no set at all) and are never given away. CPUs are not devices: a container that
-gets none of its own still runs, and no plugin is asked. But as a hint provider the CPU manager stands
-beside the device manager, so that both serve a container from the same NUMA nodes. With policy none
-everything is shared, and there are no hints.
+Under the `static` policy, a container gets exclusive CPUs if it is in a Guaranteed pod and requests a whole
+number of CPUs. All other containers share the remaining CPUs, which are called the *default* set. Reserved CPUs
+are never assigned exclusively. They are part of the default set, unless the strict-cpu-reservation option is
+on.
 
-Source: `pkg/kubelet/cm/cpumanager/{cpu_manager,policy_static,policy_none}.go`.
+Unlike devices, CPUs need no plugin, and a container can run without exclusive ones. But like the device
+manager, the CPU manager provides topology hints, so that a container's CPUs and devices can come from the same
+NUMA nodes.
+
+Under the `none` policy, all CPUs are shared and there are no hints.
+
+Go source: `pkg/kubelet/cm/cpumanager/{cpu_manager,policy_static,policy_none}.go`.
 """
 
 from collections.abc import Collection, Mapping
@@ -44,10 +49,10 @@ __all__ = [
 
 @dataclass(frozen=True, slots=True)
 class CPUManagerState:
-    """The CPU manager as a value; with `policy` None nothing is ever assigned.
+    """The CPU manager's immutable state. If `policy` is None, no CPUs are ever assigned.
 
-    `default` are the shared CPUs, `assignments` those of single containers, `cpus_to_reuse` by pod uid the
-    CPUs of finished init containers.
+    `default` holds the shared CPUs, and `assignments` holds each container's exclusive CPUs. `cpus_to_reuse`
+    holds, by pod UID, the init containers' CPUs that later containers can reuse.
     """
 
     policy: StaticPolicy | None = None
@@ -58,26 +63,26 @@ class CPUManagerState:
 
     @property
     def policy_name(self) -> str:
-        """none or static."""
+        """The policy's name, either `none` or `static`."""
         return "static" if self.policy else "none"
 
     @property
     def checkpoint(self) -> str:
-        """The text of the file cpu_manager_state, which is written at every change."""
+        """The content of the cpu_manager_state file, which the kubelet writes after every change."""
         return write_state(self.policy_name, self.default, self.assignments)
 
     def assigned(self, pod_uid: str, container: str) -> CPUSet | None:
-        """The CPUs that belong to a container; None if it shares."""
+        """Return a container's exclusive CPUs, or None if it uses the shared ones."""
         return self.assignments.get(pod_uid, {}).get(container)
 
     def cpus_of(self, pod_uid: str, container: str) -> CPUSet:
-        """The CPUs that a container may run on, its own or the shared ones. (Go: `GetCPUAffinity`)"""
+        """Return the CPUs that a container can run on, whether exclusive or shared. Go: `GetCPUAffinity`."""
         own = self.assigned(pod_uid, container)
         return self.default if own is None else own
 
     @property
     def available(self) -> CPUSet:
-        """CPUs that can be given to a container now. (Go: `GetAvailableCPUs`)"""
+        """The CPUs that are free for exclusive assignment. Go: `GetAvailableCPUs`."""
         return self.default - self.policy.reserved if self.policy else NO_CPUS
 
 
@@ -88,13 +93,15 @@ def start(
     switches: frozenset[str] = frozenset(),
     by_runtime_id: Mapping[str, tuple[str, str]] | None = None,
 ) -> CPUManagerState:
-    """The state after the kubelet's start, from its file (None if there is none), or CPUManagerError.
+    """Restore the CPU manager's state when the kubelet starts.
 
-    The file must have been written under the same policy, with the same CPUs, and with the reserved ones
-    where they are to be.
-    `by_runtime_id` are the containers that the runtime knows, for a file of before 1.18.
+    `checkpoint` is the content of the state file, or None if there is no file. Raises CPUManagerError unless
+    the file matches the current policy, the machine's CPUs and the reserved CPUs.
 
-    Source: `cpu_manager.go: Start`, `policy_static.go: validateState`.
+    `by_runtime_id` holds the containers that the runtime knows, by container ID. It is needed to read files
+    written before Kubernetes 1.18.
+
+    Go: `cpu_manager.go: Start` and `policy_static.go: validateState`.
     """
     state = CPUManagerState(policy, switches=switches)
     if checkpoint is not None:
@@ -146,10 +153,10 @@ def _validate_reserved(policy: StaticPolicy, default: CPUSet) -> None:
 
 @dataclass(frozen=True, slots=True)
 class CPUDecision:
-    """What a container got and why. `cpus` is None where it shares.
+    """The CPUs that a container got, and why. `cpus` is None if it got no exclusive CPUs.
 
-    `aligned` is what was taken within the affinity `mask`, `remaining` what was taken after that from
-    anywhere.
+    `aligned` holds the CPUs taken from the NUMA nodes in `mask`, and `remaining` holds those taken afterward
+    from any node.
     """
 
     pod_uid: str
@@ -166,7 +173,10 @@ class CPUDecision:
 
 
 def guaranteed_cpus(pod: Pod, container: Container) -> int:
-    """How many CPUs of its own a container asks for: a whole number, in a Guaranteed pod; else 0."""
+    """Return the number of exclusive CPUs that a container qualifies for.
+
+    That is 0 unless the pod is Guaranteed and the container requests a whole number of CPUs.
+    """
     if CPU not in container.requests or get_pod_qos(pod).qos_class != GUARANTEED:
         return 0
     request = container.requests[CPU]
@@ -176,12 +186,9 @@ def guaranteed_cpus(pod: Pod, container: Container) -> int:
 def allocate(
     state: CPUManagerState, pod: Pod, container: Container, mask: int | None = None
 ) -> tuple[CPUManagerState, CPUDecision]:
-    """Give a container CPUs of its own, if it qualifies; `mask` is the topology manager's affinity.
+    """Assign exclusive CPUs to a container if it qualifies. `mask` is the topology manager's NUMA affinity.
 
-    In v1.32 full-pcpus-only is judged before it is seen that the container has its CPUs already, so that
-    after a restart of the kubelet a running pod may be refused (switch 129078).
-
-    Source: `policy_static.go: Allocate`.
+    Go: `policy_static.go: Allocate`.
     """
     requested, qos = guaranteed_cpus(pod, container), get_pod_qos(pod)
     decision = CPUDecision(pod.uid, container.name, requested, "assigned", qos, mask=mask)
@@ -192,6 +199,9 @@ def allocate(
         guaranteed = qos.qos_class == GUARANTEED
         return state, replace(decision, reason="no whole CPUs" if guaranteed else "not Guaranteed")
     held = state.assigned(pod.uid, container.name)
+    # v1.32 checks full-pcpus-only before it notices that the container already has its CPUs, so a running pod
+    # can be rejected after a kubelet restart (kubernetes/kubernetes#129078). The fix skips the check in that
+    # case.
     looks_first = held is not None and "129078" in state.switches
     error = None if looks_first else _smt_alignment_error(policy, state, requested)
     if error:
@@ -235,7 +245,10 @@ def _smt_alignment_error(policy: StaticPolicy, state: CPUManagerState, requested
 def _allocate_cpus(
     policy: StaticPolicy, state: CPUManagerState, pod: Pod, requested: int, mask: int | None
 ) -> tuple[CPUAssignment, CPUAssignment]:
-    """Take CPUs within the mask first, then anywhere. (`policy_static.go: allocateCPUs, getAlignedCPUs`)"""
+    """Take CPUs from the NUMA nodes in the mask first, and then from any node.
+
+    Go: `policy_static.go: allocateCPUs, getAlignedCPUs`.
+    """
     allocatable = state.available | state.cpus_to_reuse.get(pod.uid, NO_CPUS)
     aligned = CPUAssignment()
     if mask is not None:
@@ -252,9 +265,12 @@ def _allocate_cpus(
 
 
 def _offer_for_reuse(state: CPUManagerState, pod: Pod, container: Container, cpus: CPUSet) -> CPUManagerState:
-    """Offer an init container's CPUs to the pod's next containers, or take away what this one goes on using.
+    """Update the pod's reusable CPUs after assigning CPUs to a container.
 
-    Source: `policy_static.go: updateCPUsToReuse`.
+    An init container adds its CPUs to the set. An app container or a sidecar removes its CPUs from the set,
+    because it keeps running.
+
+    Go: `policy_static.go: updateCPUsToReuse`.
     """
     reusable = state.cpus_to_reuse.get(pod.uid, NO_CPUS)
     init = next((c for c in pod.init_containers if c.name == container.name), None)
@@ -263,7 +279,7 @@ def _offer_for_reuse(state: CPUManagerState, pod: Pod, container: Container, cpu
 
 
 def remove_container(state: CPUManagerState, pod_uid: str, container: str) -> CPUManagerState:
-    """Share the CPUs of a container that is gone, but for those that other containers of its pod still have."""
+    """Move a removed container's CPUs to the default set, except those that other containers in its pod hold."""
     released = state.assigned(pod_uid, container)
     if released is None:
         return state
@@ -277,9 +293,11 @@ def remove_container(state: CPUManagerState, pod_uid: str, container: str) -> CP
 
 
 def remove_stale_state(state: CPUManagerState, active_pods: Collection[Pod]) -> CPUManagerState:
-    """Share the CPUs of containers that are in no active pod; done before hints and before allocations.
+    """Release the CPUs of containers that don't belong to an active pod.
 
-    Not before all sources of pods have been seen. Source: `cpu_manager.go: removeStaleState`.
+    Call this before generating hints or allocating, but only once all pod sources are ready.
+
+    Go: `cpu_manager.go: removeStaleState`.
     """
     active = {(pod.uid, c.name) for pod in active_pods for c in (*pod.init_containers, *pod.containers)}
     for uid, containers in state.assignments.items():

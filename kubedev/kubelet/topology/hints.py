@@ -1,17 +1,17 @@
-"""Topology hints: on which NUMA nodes could a request be served, and where best?
+"""Generate topology hints, which say which NUMA nodes could satisfy a request.
 
-A resource answers with one hint for each set of NUMA nodes (a mask) that has enough of it. Two things
-surprise:
+A resource gets one hint for each set of NUMA nodes (a mask) that has enough of the resource available. Two
+things about hints are easy to miss:
 
-- A hint is *preferred* if its mask is as small as any mask could be that would serve the request on an
-  empty, healthy machine. So a node that is full, or whose devices are sick, still makes all wider masks
-  "not preferred".
-- Hints do not say how much a mask has left. The merge sees masks and nothing else.
+- A hint is *preferred* only if its mask is as small as the smallest mask that could satisfy the request on an
+  empty, healthy machine. So if one NUMA node would be enough, wider masks aren't preferred, even when that node
+  is full or its devices are unhealthy.
+- A hint doesn't say how much of the resource is left, so the merge can't take that into account.
 
-Counting is done in two ways with the same result: mask by mask, as Kubernetes does it, which looks at every
-device for every mask; and at once, which looks at every device once. Devices and CPUs are counted alike.
+Devices and CPUs are counted the same way. `count_mask_by_mask` follows Kubernetes and checks every device for
+every mask. `count_at_once` gets the same result while checking each device only once.
 
-Source: `pkg/kubelet/cm/devicemanager/topology_hints.go`, and `cpumanager/policy_static.go` for CPUs.
+Go source: `pkg/kubelet/cm/devicemanager/topology_hints.go`, and `cpumanager/policy_static.go` for CPUs.
 """
 
 from collections import Counter
@@ -42,32 +42,33 @@ __all__ = [
     "written_out",
 ]
 
-# A device or CPU by its id, and where it is: None if it sent no topology, () if it sent one without nodes.
+# `Places` maps a device or CPU ID to its NUMA nodes. None means that it reported no topology, and () means that
+# it reported a topology with no nodes.
 T = TypeVar("T", str, int)
 Places = Mapping[T, Sequence[int] | None]
 
 
-# What a resource answers: hints, or None (it does not care), or () (no place can serve the request). On machines with
-# more nodes than anybody can list the masks of, the hints are a value.
+# A resource's hints. None means that it has no preference, and () means that no mask can satisfy the request.
+# If the machine has too many NUMA nodes to list all masks, a WideHints object describes the hints instead.
 Hints = tuple[TopologyHint, ...] | WideHints | None
 
 
 def written_out(hints: Hints) -> tuple[TopologyHint, ...]:
-    """The hints as far as they are listed: all, or the first 64 of a machine with very many nodes."""
+    """Return the hints as a tuple. For WideHints, return only the first 64."""
     return hints.first if isinstance(hints, WideHints) else hints or ()
 
 
 def hint_count(hints: Hints) -> int | None:
-    """How many hints there are; None where they are too different to be counted."""
+    """Return the number of hints, or None if they are too irregular to count without listing them."""
     return hints.count if isinstance(hints, WideHints) else len(hints or ())
 
 
 @dataclass(frozen=True, slots=True)
 class MaskCounts:
-    """What one mask holds of one resource. A device on several nodes belongs to each mask with any of them.
+    """The number of devices or CPUs in one mask. A device counts if any of its NUMA nodes is in the mask.
 
-    `all` counts unhealthy and allocated ones too; `left_out` are reusable ones that are on none of the
-    mask's nodes.
+    `all` includes unhealthy and allocated devices. `left_out` counts the reusable devices that are outside the
+    mask.
     """
 
     mask: int
@@ -79,14 +80,14 @@ class MaskCounts:
 
 @dataclass(frozen=True, slots=True)
 class MaskVerdict:
-    """Whether a mask became a hint, and why: `too few` and `reusable left out` did not."""
+    """The verdict on one mask. Masks with `too few` or `reusable left out` don't become hints."""
 
     counts: MaskCounts
     verdict: Literal["preferred", "not preferred", "too few", "reusable left out"]
 
     @property
     def hint(self) -> TopologyHint | None:
-        """The hint that the mask became, if any."""
+        """The hint for this mask, or None if the mask can't satisfy the request."""
         if self.verdict in ("too few", "reusable left out"):
             return None
         return TopologyHint(self.counts.mask, self.verdict == "preferred")
@@ -94,10 +95,10 @@ class MaskVerdict:
 
 @dataclass(frozen=True, slots=True)
 class ResourceHints:
-    """A resource's answer, and how it came about.
+    """A resource's hints, and how they were computed.
 
-    Only `counted` and `already allocated` have `masks`, one verdict a mask, and `min_affinity_size`: the
-    least number of nodes that could ever serve the request.
+    `masks` holds the verdict on each mask, and `min_affinity_size` is the smallest number of NUMA nodes that
+    could ever satisfy the request. Both are only set if `reason` is `counted` or `already allocated`.
     """
 
     resource: str
@@ -112,10 +113,10 @@ class ResourceHints:
 
 
 class Counting(Protocol):
-    """A way of counting what each mask holds.
+    """A function that counts the devices or CPUs in each mask.
 
-    `places` is everything there is of the resource, `available` what may be taken, `reusable` what this
-    pod's finished init containers had. Ids that are no longer listed count nowhere.
+    `places` holds all devices of the resource, `available` the free ones, and `reusable` those of the pod's
+    earlier init containers. IDs that are missing from `places` aren't counted.
     """
 
     def __call__(
@@ -125,14 +126,14 @@ class Counting(Protocol):
         reusable: AbstractSet[T],
         numa_nodes: Sequence[int],
     ) -> tuple[MaskCounts, ...]:
-        """The counts of every mask, small masks first."""
+        """Return the counts for every mask, smallest masks first."""
         ...
 
 
 def count_mask_by_mask(
     places: Places[T], available: AbstractSet[T], reusable: AbstractSet[T], numa_nodes: Sequence[int]
 ) -> tuple[MaskCounts, ...]:
-    """Count as Kubernetes does: masks times devices steps."""
+    """Count as Kubernetes does, by checking every device for every mask."""
     bound = _with_topology(places, reusable)
     counts = []
     for mask in iterate_bit_masks(numa_nodes):
@@ -145,11 +146,11 @@ def count_mask_by_mask(
 def count_at_once(
     places: Places[T], available: AbstractSet[T], reusable: AbstractSet[T], numa_nodes: Sequence[int]
 ) -> tuple[MaskCounts, ...]:
-    """The same counts in devices plus masks times nodes steps: each device is looked at once.
+    """Compute the same counts as `count_mask_by_mask`, in about devices + masks * nodes steps.
 
-    A device misses a mask if it is away from all of the mask's nodes. So devices are counted by the set of
-    nodes they are away from, and the superset sums of these counts say for each mask how many devices miss
-    it.
+    A device is outside a mask if it is attached to none of the mask's NUMA nodes. So we group the devices by
+    the set of nodes they aren't attached to. The superset sums of those group sizes give the number of devices
+    outside each mask.
     """
     bound = _with_topology(places, reusable)
     masks = zip(iterate_bit_masks(range(len(numa_nodes))), iterate_bit_masks(numa_nodes), strict=True)
@@ -160,12 +161,15 @@ def count_at_once(
 
 
 def _with_topology(places: Places[T], ids: AbstractSet[T]) -> set[T]:
-    """The ids whose device sent a topology, be it one without nodes: then every mask leaves it out."""
+    """Return the IDs of the devices that reported a topology.
+
+    That includes a topology with no NUMA nodes, which puts the device outside every mask.
+    """
     return {id_ for id_ in ids if places.get(id_) is not None}
 
 
 def _count_in_masks(places: Places[T], ids: AbstractSet[T], numa_nodes: Sequence[int]) -> list[int]:
-    """How many of the ids each mask holds; bit p of a place in the list stands for `numa_nodes[p]`."""
+    """Count the IDs in each mask. The result is indexed by mask, where bit p stands for `numa_nodes[p]`."""
     away_from = [0] * (1 << len(numa_nodes))
     listed = ids & places.keys()
     for id_ in listed:
@@ -186,11 +190,12 @@ def generate_topology_hints(
     numa_nodes: Sequence[int],
     count: Counting = count_at_once,
 ) -> ResourceHints:
-    """Count, and judge each mask.
+    """Count the devices or CPUs in each mask, and turn the masks that satisfy the request into hints.
 
-    On more than 16 nodes nothing is listed: the hints are a value, and there is no verdict for each mask.
+    With more than 16 NUMA nodes, this calls `wide_topology_hints`, so there are no verdicts on individual
+    masks.
 
-    Source: `topology_hints.go: generateDeviceTopologyHints`, `policy_static.go: generateCPUTopologyHints`.
+    Go: `topology_hints.go: generateDeviceTopologyHints` and `policy_static.go: generateCPUTopologyHints`.
     """
     if len(numa_nodes) > MAX_NUMA_NODES:
         return wide_topology_hints(resource, request, places, available, reusable, numa_nodes)
@@ -210,7 +215,7 @@ def wide_topology_hints(
     reusable: AbstractSet[T],
     numa_nodes: Sequence[int],
 ) -> ResourceHints:
-    """The same hints as a value, however many nodes there are: no mask is looked at."""
+    """Describe the hints as a WideHints object without listing masks, so that any number of nodes works."""
     everywhere = mask_of(numa_nodes)
 
     def amounts(*groups: AbstractSet[T]) -> tuple[tuple[int, int], ...]:
@@ -242,7 +247,7 @@ def _verdict(counts: MaskCounts, request: int, min_affinity_size: int) -> MaskVe
 
 
 def has_topology_alignment(devices: Mapping[str, Device]) -> bool:
-    """Whether any device says on which NUMA node it is. (`topology_hints.go: deviceHasTopologyAlignment`)"""
+    """Return whether any device reports a NUMA node. Go: `topology_hints.go: deviceHasTopologyAlignment`."""
     return any(device.numa_nodes for device in devices.values())
 
 
@@ -256,12 +261,13 @@ def device_hints(
     reusable: AbstractSet[str] = frozenset(),
     count: Counting = count_at_once,
 ) -> ResourceHints:
-    """The hints of one resource for a container or a pod that asks `request` devices of it.
+    """Generate one resource's hints for a container or pod that requests `request` devices.
 
-    `devices` are all of the resource, by id. `allocated` are those that this very container (or pod) holds
-    already, as after a restart of the kubelet: then the hints are those that lead to them again.
+    `devices` holds all devices of the resource, by ID. `allocated` holds the devices that this container or pod
+    already has, for example after a kubelet restart. If it has any, the hints are generated from those devices
+    only.
 
-    Source: `topology_hints.go: GetTopologyHints, GetPodTopologyHints`, the bodies of their loops.
+    Go: the loop bodies of `topology_hints.go: GetTopologyHints, GetPodTopologyHints`.
     """
     if not has_topology_alignment(devices):
         return ResourceHints(resource, request, None, "no topology")

@@ -1,9 +1,10 @@
-"""Which devices of a node go to which claims: the first that will do, all claims together or none.
+"""Allocate a node's devices to resource claims, for dynamic resource allocation (DRA).
 
-Every request takes one device after the other, in the order of the pools; where a later one finds nothing, the
-earlier ones give back and try the next. Nothing is ranked: the first full solution is the answer.
+The allocator is a backtracking search. Each request takes matching devices one at a time, in the order of the
+pools. If a later request can't be satisfied, earlier requests release their devices and try the next ones.
+Solutions aren't ranked, so the first complete one wins. Either all claims are allocated or none is.
 
-Go: `k8s.io/dynamic-resource-allocation/structured/allocator.go`.
+Go source: `k8s.io/dynamic-resource-allocation/structured/allocator.go`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence, Set
@@ -36,16 +37,16 @@ from kubedev.scheduler.dra.steps import (
 __all__ = ["Allocator"]
 
 MOST_DEVICES = 32
-"""The devices of one claim. Go: `AllocationResultsMaxSize`."""
+"""The maximum number of devices in one claim. Go: `AllocationResultsMaxSize`."""
 MOST_STEPS = 300
-"""The steps that are kept of one node."""
+"""The maximum number of search steps to record for one node."""
 
 
 @dataclass(frozen=True, slots=True)
 class Allocator:
-    """What is to be allocated, and from what; `in_use` are devices of claims that are allocated already.
+    """The claims to allocate and the devices to choose from. `in_use` holds devices that other claims have.
 
-    Go: `NewAllocator`; the feature DRAAdminAccess is off.
+    The DRAAdminAccess feature gate is off. Go: `NewAllocator`.
     """
 
     claims: tuple[ResourceClaim, ...]
@@ -54,7 +55,12 @@ class Allocator:
     slices: Sequence[ResourceSlice] = ()
 
     def allocate(self, node: Node) -> Allocation:
-        """Allocate all claims on a node. Raises AllocationError where that makes no sense on any. Go: `Allocate`."""
+        """Try to allocate all claims on one node.
+
+        Raises AllocationError for a problem that should stop scheduling, rather than just rule out this node.
+
+        Go: `Allocate`.
+        """
         try:
             pools = gather_pools(self.slices, node)
         except ValueError as error:
@@ -68,11 +74,11 @@ class Allocator:
 
 
 class StopSearchError(Exception):
-    """There is no solution, whatever else is tried."""
+    """Raised to end the search when backtracking can't lead to a solution."""
 
 
 class Search:
-    """One run of the allocator, with what it has taken so far."""
+    """The mutable state of one search, including the devices taken so far."""
 
     def __init__(self, allocator: Allocator, pools: Sequence[Pool]) -> None:
         self.claims, self.in_use = allocator.claims, allocator.in_use
@@ -88,7 +94,7 @@ class Search:
     # Before the search
 
     def prepare(self, claim: ResourceClaim) -> None:
-        """Check a claim, and count its devices."""
+        """Validate a claim, and add its requests and constraints to the search."""
         number = len(self.constraints)
         total = 0
         for request in claim.spec.requests:
@@ -108,7 +114,7 @@ class Search:
         self.taken.append([])
 
     def wanted_of(self, claim: ResourceClaim, request: DeviceRequest) -> Wanted:
-        """A request with its number of devices, and these themselves where it wants all."""
+        """Work out how many devices a request needs. In `All` mode, also list those devices."""
         wanted = wanted_of(claim, request, self.classes)
         if request.allocation_mode == EXACT_COUNT:
             wanted.count = request.count
@@ -120,7 +126,7 @@ class Search:
         return wanted
 
     def all_devices(self, wanted: Wanted) -> list[PoolDevice]:
-        """Every device that a request for all of them means."""
+        """Return every device that matches a request in `All` mode."""
         found = []
         for pool in self.pools:
             if pool.is_incomplete or pool.invalid_reason:
@@ -134,7 +140,7 @@ class Search:
     # Selectors
 
     def is_selected(self, wanted: Wanted, found: PoolDevice) -> bool:
-        """Whether all selectors of the class and of the request are true of a device. Go: `isSelectable`."""
+        """Return whether a device matches all selectors of the class and the request. Go: `isSelectable`."""
         if found.device.basic is None:
             self.note(wanted, found.id, Look.NOT_SELECTED, SelectorMismatch("", 0, ""))
             return False
@@ -148,17 +154,19 @@ class Search:
     # The search
 
     def run(self) -> bool:
-        """Whether there is a solution; it is in `taken` then."""
+        """Run the search, and return whether it found a solution. The solution is left in `taken`."""
         try:
             return self.allocate_from(0, 0)
         except StopSearchError:
             return False
 
     def allocate_from(self, index: int, device: int, start: int = 0) -> bool:
-        """Allocate from this device of this request on. Go: `allocateOne`.
+        """Allocate the remaining devices recursively, starting with device number `device` of request `index`.
 
-        A request's devices are taken in their order only (`start`), and not at all where too few are left: Go tries
-        every order, and finds the same.
+        Go tries a request's devices in every order. We reach the same result faster by trying them only in list
+        order, from `start` on, and by giving up early if too few are left.
+
+        Go: `allocateOne`.
         """
         while index < len(self.wanted) and device >= self.wanted[index][1].count:
             index, device, start = index + 1, 0, 0
@@ -188,9 +196,10 @@ class Search:
         return False
 
     def are_too_few(self, number: int, wanted: Wanted, start: int, needed: int) -> bool:
-        """Whether it is known already that not so many devices are left that would do.
+        """Return whether it is already certain that fewer than `needed` suitable devices are left.
 
-        A device that a constraint is against stays so, whatever else is taken.
+        It is safe to exclude a device that violates a constraint, because taking more devices can't change
+        that.
         """
         looks: list[tuple[DeviceID, Look, ConstraintMismatch | None]] = []
         for _, found in self.devices[start:]:
@@ -209,7 +218,7 @@ class Search:
         return too_few
 
     def against(self, number: int, wanted: Wanted, found: PoolDevice) -> ConstraintMismatch | None:
-        """The first constraint that a device does not go with."""
+        """Return the first constraint that the device would violate, or None."""
         basic = found.device.basic
         assert basic is not None
         for i, constraint in enumerate(self.constraints[number]):
@@ -220,7 +229,7 @@ class Search:
         return None
 
     def take(self, number: int, wanted: Wanted, found: PoolDevice, must: bool = False) -> bool:
-        """Take a device if it is free and no constraint is against it. Go: `allocateDevice`."""
+        """Take a device if it is free and violates no constraint. Go: `allocateDevice`."""
         if found.id in self.in_use or found.id in self.allocating:
             self.note(wanted, found.id, Look.IN_USE)
             return False
@@ -245,7 +254,7 @@ class Search:
         return True
 
     def give_back(self, number: int, wanted: Wanted, found: PoolDevice) -> None:
-        """Take the last device of a claim back."""
+        """Release the device that a claim took last, in order to backtrack."""
         for constraint in self.constraints[number]:
             constraint.remove(wanted.request.name)
         self.allocating.remove(found.id)
@@ -259,14 +268,14 @@ class Search:
         look: Look,
         why: SelectorMismatch | ConstraintMismatch | None = None,
     ) -> None:
-        """Keep a step, as long as there are not too many."""
+        """Record a search step. After MOST_STEPS steps, only count it."""
         if len(self.steps) < MOST_STEPS:
             self.steps.append(Step(wanted.claim.key, wanted.request.name, id, look, why))
         else:
             self.left_out += 1
 
     def results(self) -> Iterator[AllocationResult]:
-        """What each claim got."""
+        """Yield the allocation result of each claim."""
         for number, claim in enumerate(self.claims):
             mine = [(one.request.name, one.device_class) for owner, one in self.wanted if owner == number]
             yield result_of(claim, mine, self.taken[number])

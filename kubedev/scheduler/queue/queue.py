@@ -1,9 +1,10 @@
-"""The scheduling queue: where a pending pod waits, and what lets it move on.
+"""The scheduling queue, which holds pending pods and decides when to retry them.
 
-The places and the moves between them are in `queue_transitions`. The queue is a value: every operation
-returns the queue afterwards, and adds the moves that it made to `moves`.
+A pod waits as active, in backoff or as unschedulable, and is *in flight* while the scheduler is trying to place
+it. `queue_transitions` defines these places and the moves between them. The queue is immutable, so each
+operation returns a new queue, with the moves it made appended to `moves`.
 
-Go: `pkg/scheduler/backend/queue/scheduling_queue.go`, `active_queue.go`.
+Go source: `pkg/scheduler/backend/queue/scheduling_queue.go` and `active_queue.go`.
 """
 
 from collections.abc import Callable, Iterable
@@ -34,25 +35,28 @@ __all__ = ["SchedulingQueue"]
 
 @dataclass(frozen=True, slots=True)
 class SchedulingQueue(QueueState):
-    """The queue, and what happens to the pods in it.
+    """The operations on the scheduling queue.
 
     Go: `pkg/scheduler/backend/queue/scheduling_queue.go: PriorityQueue`.
     """
 
     def without_moves(self) -> "SchedulingQueue":
-        """The same, with nobody moved or asked yet."""
+        """Return the same queue with its logs, `moves` and `asked`, cleared."""
         return replace(self, moves=(), asked=()) if self.moves or self.asked else self
 
-    # What happens to a pod
+    # Operations on one pod
 
     def add(self, pod: Pod, now: float) -> "SchedulingQueue":
-        """A new pending pod: to be scheduled, unless a gate holds it. Go: `PriorityQueue.Add`."""
+        """Add a new pod to the active queue, unless a scheduling gate blocks it. Go: `PriorityQueue.Add`."""
         work = Work(self, now)
         work.enter(QueuedPod(pod, now), Place.OUTSIDE, Trigger.POD_ADDED)
         return work.result()
 
     def update(self, old: Pod, new: Pod, now: float) -> "SchedulingQueue":
-        """A pending pod changed: a refused one moves on if that may change a refusal. Go: `PriorityQueue.Update`."""
+        """Update a pending pod. If it is unschedulable and the change might help, requeue it.
+
+        Go: `PriorityQueue.Update`.
+        """
         work = Work(self, now)
         events = pod_scheduling_properties_change(new, old)
         if not work.see_in_flight(events, old, new):
@@ -60,7 +64,7 @@ class SchedulingQueue(QueueState):
         return work.result()
 
     def delete(self, pod: Pod) -> "SchedulingQueue":
-        """A pending pod is gone; one that is in flight will not come back. Go: `PriorityQueue.Delete`."""
+        """Remove a deleted pod. If it is in flight, mark it so that it isn't requeued. Go: `PriorityQueue.Delete`."""
         work = Work(self, 0)
         work.nominator = work.nominator.delete(pod.uid)
         place = self.place_of(key_of(pod))
@@ -71,7 +75,7 @@ class SchedulingQueue(QueueState):
         return work.result()
 
     def pop(self) -> tuple["SchedulingQueue", QueuedPod | None]:
-        """Take the next active pod: this is one more attempt, and it is in flight. Go: `activeQueue.pop`."""
+        """Take the next active pod, count the attempt, and mark the pod as in flight. Go: `activeQueue.pop`."""
         work = Work(self, 0)
         while (queued := work.active.first()) is not None:
             work.move(queued, Place.ACTIVE, Trigger.POPPED, Place.IN_FLIGHT)
@@ -85,7 +89,7 @@ class SchedulingQueue(QueueState):
         return work.result(), None
 
     def done(self, uid: str) -> "SchedulingQueue":
-        """The pod's attempt is over, and it does not come back: it is bound, or gone. Go: `activeQueue.done`."""
+        """Stop tracking an in-flight pod that was bound or deleted. Go: `activeQueue.done`."""
         work = Work(self, 0)
         if queued := self.find_in_flight(uid):
             work.move(queued, Place.IN_FLIGHT, Trigger.DONE, Place.OUTSIDE)
@@ -95,9 +99,11 @@ class SchedulingQueue(QueueState):
     def add_unschedulable(
         self, uid: str, unschedulable: Iterable[str], pending: Iterable[str], now: float
     ) -> "SchedulingQueue":
-        """A pod in flight comes back, with the plugins that refused it; with none after an error.
+        """Put a pod back in the queue after a failed scheduling attempt.
 
-        It waits for an event, unless one of those that came while it was in flight already helps.
+        `unschedulable` and `pending` name the plugins that rejected the pod, and are empty after an error. A
+        rejected pod waits for a cluster event that might help, unless such an event already happened while it
+        was in flight.
 
         Go: `PriorityQueue.AddUnschedulableIfNotPresent`.
         """
@@ -116,7 +122,7 @@ class SchedulingQueue(QueueState):
         work.line = list(without(work.line, uid))
         return work.result()
 
-    # What happens in the cluster, and in time
+    # Cluster events and timers
 
     def move_all(
         self,
@@ -126,9 +132,10 @@ class SchedulingQueue(QueueState):
         now: float,
         pre_check: Callable[[Pod], bool] = lambda pod: True,
     ) -> "SchedulingQueue":
-        """Something happened in the cluster: move on the refused pods whose refusal it may change.
+        """Requeue the unschedulable pods that a cluster event might help.
 
-        `old` and `new` are the object before and after; None where there is none.
+        `old` and `new` are the object before and after the event. Either is None if the object didn't exist at
+        that point.
 
         Go: `PriorityQueue.MoveAllToActiveOrBackoffQueue`.
         """
@@ -140,7 +147,7 @@ class SchedulingQueue(QueueState):
         return work.result()
 
     def activate(self, pods: Iterable[Pod], now: float) -> "SchedulingQueue":
-        """A plugin wants these pods to be tried at once, whatever they wait for. Go: `PriorityQueue.Activate`."""
+        """Move pods straight to the active queue at a plugin's request. Go: `PriorityQueue.Activate`."""
         work = Work(self, now)
         for pod in pods:
             place = self.place_of(key_of(pod))
@@ -152,7 +159,7 @@ class SchedulingQueue(QueueState):
         return work.result()
 
     def flush_backoff(self, now: float) -> "SchedulingQueue":
-        """Activate the pods whose back-off is over; the real scheduler looks every second.
+        """Activate the pods whose backoff has expired. The real scheduler does this every second.
 
         Go: `PriorityQueue.flushBackoffQCompleted`.
         """
@@ -163,9 +170,9 @@ class SchedulingQueue(QueueState):
         return work.result()
 
     def flush_unschedulable(self, now: float) -> "SchedulingQueue":
-        """Retry the pods that wait for more than five minutes; the real scheduler looks every 30 s.
+        """Requeue pods that have been unschedulable for too long, which is more than five minutes by default.
 
-        Go: `PriorityQueue.flushUnschedulablePodsLeftover`.
+        The real scheduler does this every 30 seconds. Go: `PriorityQueue.flushUnschedulablePodsLeftover`.
         """
         work = Work(self, now)
         longest = self.durations.max_in_unschedulable
@@ -175,5 +182,8 @@ class SchedulingQueue(QueueState):
         return work.result()
 
     def nominate(self, pod: Pod, node_name: str | None) -> "SchedulingQueue":
-        """Remember the pod's nomination; None takes it from the pod's status. Go: `nominator.AddNominatedPod`."""
+        """Record the node that a pod is nominated to. If `node_name` is None, read it from the pod's status.
+
+        Go: `nominator.AddNominatedPod`.
+        """
         return replace(self, nominator=self.nominator.add(pod, node_name))
