@@ -123,6 +123,8 @@ def alone_in(path: Path) -> set[str]:
     """What one place alone may import; the scheduler's columns, which nobody imports before there are many nodes."""
     if path.name == "regenerate.py":
         return {"grpc_tools"}
+    if path.name == "powerpoint.py":
+        return {"pptx"}
     if path.parent == PACKAGE / "tools" / "site":
         return SITE | BROWSER
     return {"numpy"} if path.parent == PACKAGE / "scheduler" / "vectorized" else set()

@@ -79,6 +79,8 @@ async function fitSlide(page) {
     shrink(headline, 36, () => lineCount(headline) === 1);
     shrink(headline, 26, () => lineCount(headline) <= 2);
   }
+  const steps = talkPages.filter((other) => other.matches(".diagram-slide") && other.dataset.cell === page.dataset.cell);
+  if (steps.length > 1 && steps.includes(page)) headline.style.minHeight = "84px"; // two lines, so the drawing stays still
   if (lead) shrink(lead, 20, () => lineCount(lead) <= (body ? 3 : 9));
   const chart = page.querySelector(".chart");
   if (chart) await drawChart(chart, body.clientHeight);
@@ -87,7 +89,8 @@ async function fitSlide(page) {
 
 await document.fonts.ready;
 const stack = document.querySelector(".slides > section");
-for (const page of [...stack.children]) {
+const talkPages = [...stack.children];
+for (const page of talkPages) {
   workshop.append(page);
   await fitSlide(page);
   stack.append(page);
