@@ -127,9 +127,9 @@ def register(
         socket, unreadable = dial_address(path), None
     except URLError as wrong:
         socket, unreadable = path, str(wrong)
-    # v1.32 replaces the resource's client before it knows whether the new plugin responds (issue 121994).
     endpoint = transition(Endpoint(resource, socket, "absent"), "Register")
     state = _with_connection(state, client, endpoint)
+    # v1.32 replaces the resource's client before it knows whether the new plugin responds (issue 121994).
     if "121994" not in state.switches:
         state = replace(state, clients={**state.clients, resource: client})
 
@@ -149,8 +149,8 @@ def register(
 
 def _refused(state: DeviceManagerState, client: int, what: str) -> DeviceManagerState:
     """Clean up after a failed registration."""
-    # v1.32 removes the resource's client even if an earlier plugin is still connected (issue 121994).
     resource = state.connections[client].resource
+    # v1.32 removes the resource's client even if an earlier plugin is still connected (issue 121994).
     if "121994" not in state.switches:
         state = _without_client(state, resource)
     return _move(state, client, what)
