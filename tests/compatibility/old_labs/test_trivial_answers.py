@@ -8,7 +8,9 @@ import pytest
 from tests.compatibility.old_labs.exercises import Notebook, answers, check_with
 
 NOTHING = "from kubedev.lab.node.admin import pod_yaml\nlab.delete('{0}'); lab.apply(pod_yaml('{0}', {{}}))"
-LESS = "from kubedev.lab.node.admin import pod_yaml\nlab.delete('{0}'); lab.apply(pod_yaml('{0}', {{{1!r}: 1}}))"
+LESS = (
+    "from kubedev.lab.node.admin import pod_yaml\nlab.delete('{0}'); lab.apply(pod_yaml('{0}', {{{1!r}: 1}}))"
+)
 GPU, DEV = "nvidia.com/gpu", "test.com/dev"
 BOTH = "answers = [pods.apply(lab, pods.manifest(pods.container('notebook'), name=name)) for name in ('alice', 'bob')]"
 LABS = {
