@@ -164,9 +164,9 @@ class KubeletTool:
         return True
 
     def _apply(self, event: KubeletEvent) -> None:
-        self._tell(event_line(self.state, event))
-        before = capacity_line(self.state)
+        line, before = event_line(self.state, event), capacity_line(self.state)
         self.state, effects = step(self.state, event, self.now)
+        self._tell(line)  # Only now, so that whoever reads the line finds the event applied.
         self._write_checkpoint()
         for effect in effects:
             self._carry_out(effect)
