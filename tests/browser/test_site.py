@@ -5,7 +5,7 @@ The articles and the browser-only version are tested in one file, because they s
 
 import re
 from collections.abc import Iterator
-from urllib.parse import unquote, urldefrag
+from urllib.parse import unquote, urldefrag, urljoin
 
 import pytest
 from playwright.sync_api import Browser, Page, expect
@@ -72,7 +72,8 @@ def site(offline: Browser, server: Served) -> Iterator[SitePage]:
     page.start(page.page.get_by_role("link", name="Run in your browser").get_attribute("href"))
     yield page
     context.close()
-    own = (server.base, "data:", "blob:")
+    # JupyterLite pings its service worker at this path on the same host, even when it is served under a sub-path.
+    own = (server.base, urljoin(server.base, "/api/service-worker-heartbeat"), "data:", "blob:")
     assert {asked for asked in page.asked if not asked.startswith(own)} == set()
 
 
