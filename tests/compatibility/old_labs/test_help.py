@@ -5,8 +5,9 @@ from typing import Any
 
 import pytest
 
+from kubedev.compat.old_lab import exercise_help
 from kubedev.compat.old_lab.check import Checked
-from kubedev.lab import exercise_help, progress_file
+from kubedev.lab import progress_file
 from tests.compatibility.old_labs.exercises import FROZEN, answers
 
 

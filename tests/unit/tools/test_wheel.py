@@ -95,5 +95,14 @@ def test_an_installed_kubedev_lists_the_course_and_makes_slides(installed: Path,
         )
         assert ran.returncode == 0, ran.stdout + ran.stderr
     deck = next((tmp_path / "slides").glob("00-*.html")).read_text("utf-8")
-    assert 'class="block card answer"' in deck
-    assert 'class="block code' not in deck
+    assert deck.index("talk question-slide") < deck.index("talk answer-slide")
+    assert 'class="listing python"' not in deck
+
+
+def test_an_edit_to_a_copied_lab_appears_in_its_deck(installed: Path, tmp_path: Path) -> None:
+    original = all_labs(ROOT / "labs")[0]
+    copy = tmp_path / "kubedev-labs" / original.name
+    copy.parent.mkdir()
+    copy.write_text(original.read_text("utf-8").replace("# Lab 00: ", "# Lab 00: Tuesday's class, "), "utf-8")
+    subprocess.run([installed / "bin/kubedev", "slides", copy], cwd=tmp_path, capture_output=True, check=True)
+    assert "Tuesday" in next((tmp_path / "slides").glob("00-*.html")).read_text("utf-8")
