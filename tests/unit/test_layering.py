@@ -36,6 +36,8 @@ MAY_IMPORT = {
 }
 COMPAT_HOOKS = {  # the only places outside kubedev/__init__.py that call into compat
     "kubedev.cluster.history": ("kubedev.compat.history", "kubedev.compat.replay"),
+    "kubedev.lab": ("kubedev.compat.names",),
+    "kubedev.lab.session": ("kubedev.compat.lab_members",),
 }
 JUPYTER = {
     "IPython",
@@ -114,7 +116,7 @@ def test_a_module_imports_only_what_its_package_may(path: Path) -> None:
         top = imported.partition(".")[0]
         if top == "kubedev":
             hook = imported in COMPAT_HOOKS.get(name_of(path), ())
-            assert hook or package_of(imported) in MAY_IMPORT[layer] | {layer, "", "compat"}, imported
+            assert hook or package_of(imported) in MAY_IMPORT[layer] | {layer, ""}, imported
         elif top not in sys.stdlib_module_names:
             assert top in PACKAGES[layer] | alone_in(path), imported
 
