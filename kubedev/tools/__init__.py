@@ -5,6 +5,6 @@ Each command is imported only when it is run.
 
 import sys
 
-# If this package is installed, jsonschema imports it to validate IRIs, which takes about a second. Notebooks
-# don't need that check, so block the import to speed up each command's start.
+# jsonschema imports rfc3987_syntax, if it is installed, to validate IRIs. That takes about a second, and
+# notebooks don't need the check. Blocking the import makes every command start faster.
 sys.modules.setdefault("rfc3987_syntax", None)  # type: ignore[arg-type]

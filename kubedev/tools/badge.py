@@ -17,7 +17,7 @@ _ADDRESS = re.compile(r"(?:https://github\.com/|git@github\.com:)([\w-]+)/([\w.-
 
 
 def with_address(readme: str, address: str) -> str:
-    """Return the README with the Binder badge and the link to the website below its title."""
+    """Return the README with two links added below its title: the Binder badge and the website."""
     title, _, rest = readme.partition("\n\n")
     rest = re.sub(r"^\[!\[Open lab 00 on Binder\].*\n\n", "", rest, flags=re.M)
     return f"{title}\n\n{badge(address)} {github_pages_link(address)}\n\n{rest}"
@@ -59,7 +59,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _updated_files(address: str) -> dict[Path, str]:
-    """Return the new text of every file, so that a problem with one is found before any is written."""
+    """Return the new text of each file without writing it, so that an error leaves all files unchanged."""
     project, readme, labs = ROOT / "pyproject.toml", ROOT / "README.md", ROOT / "labs" / "README.md"
     authors = ROOT / "labs" / "docs" / "plugin-authors.md"
     settings, found = re.subn(

@@ -18,13 +18,13 @@ PARTS = {
     "12": "Beyond devices",
     "14": "Build your own",
 }
-"""The title of each part of the course, by the number of its first lab."""
+"""Maps the number of a lab to the title of the part of the course that starts with it."""
 FIRST_SECTION_TITLE = "Introduction"
 OPTIONAL_SECTION_TITLE = "Going deeper"
 """The title of a lab's first optional section. Optional sections don't count toward the lab's stated time."""
 _WORDS_PER_MINUTE = 150
 _CELL_MINUTES = ((r"\bcheck\w*\(", 5.0), (r"\b(tour|ask|predict|explore)\(", 1.5), ("", 0.5))
-"""The estimated minutes for a code cell, by the first pattern that matches its source."""
+"""Pairs of a regular expression and the estimated minutes for a code cell. The first match applies."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +38,11 @@ class Section:
 
 @dataclass(frozen=True, slots=True)
 class Outline:
-    """A lab's title, its time in minutes (0 if it doesn't state one), and the numbers of the labs it builds on."""
+    """The facts about one lab that the course overview shows.
+
+    `name` is the file name without `.ipynb`. `minutes` is the time that the lab takes, or 0 if the lab
+    doesn't say. `prerequisites` has the numbers of the labs that it builds on.
+    """
 
     name: str
     title: str
@@ -91,7 +95,10 @@ def _parse_time_line(intro: str) -> dict[str, object]:
 
 
 def _sections(notebook: NotebookNode, minutes: int) -> tuple[Section, ...]:
-    """Split a lab at its headings, and divide its time among the sections by how much there is to read and do."""
+    """Split a lab into sections at its headings, and estimate the minutes for each.
+
+    The estimates are scaled so that the required sections add up to the lab's stated `minutes`.
+    """
     efforts: dict[str, float] = {}
     first_cells: dict[str, str] = {}
     title, main_path, optional = FIRST_SECTION_TITLE, 0.0, False

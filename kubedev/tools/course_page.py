@@ -1,4 +1,7 @@
-"""`kubedev course`: list the labs with their time and prerequisites, and suggest plans for teaching them."""
+"""`kubedev course`: list the labs with their time and prerequisites, and suggest plans for teaching them.
+
+A plan is a list of class sessions, and a session is a list of labs. `address` is the repository's GitHub URL.
+"""
 
 from collections.abc import Iterator, Sequence
 from itertools import groupby
@@ -25,6 +28,7 @@ TOPICS = {
     "scheduler": ("00", "01", "09", "10", "11"),
     "failures": ("00", "03", "08", "12"),
 }
+"""The labs to teach for a course on a single topic."""
 BREAK = QUESTIONS = 20
 """The minutes for a session's break, and for questions at its end."""
 WEEKS = 5
@@ -66,7 +70,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def plans(labs: Sequence[Outline]) -> dict[str, list[list[Outline]]]:
-    """Return the sessions of each plan: one for half a day, two for a day, and five for five weeks."""
+    """Return the sessions of each plan. "half" (a day) has one session, "day" has two, and "weeks" has five."""
     half, day = ([lab for lab in labs if lab.number in numbers] for numbers in (SHORTEST_PATH, DAY))
     return {"half": [half], "day": _split(day, 2), "weeks": _split(labs, WEEKS)}
 
@@ -83,10 +87,12 @@ def _split(labs: Sequence[Outline], count: int) -> list[list[Outline]]:
 
 
 def _row_cells(lab: Outline) -> list[str]:
+    """Return a lab's minutes, prerequisites and summary as table cells."""
     return [str(lab.minutes), ", ".join(lab.prerequisites) or ui_text("course.none"), lab.summary]
 
 
 def _parts(labs: Sequence[Outline]) -> list[tuple[str, list[Outline]]]:
+    """Group the labs by the part of the course that they belong to."""
     return [(part, list(members)) for part, members in groupby(labs, lambda lab: lab.part)]
 
 
@@ -157,7 +163,7 @@ def write_pages(folder: Path, labs: Sequence[Outline], address: str) -> None:
 
 
 def with_lab_tables(page: str, labs: Sequence[Outline], address: str) -> str:
-    """Return the course page with the text between `BEGIN` and `END` replaced by a table and an image per part."""
+    """Return labs/README.md with new text between its markers: a table and an image for each part of the course."""
     blocks = [_shortest_path(labs)]
     for part, members in _parts(labs):
         first = members[0]
@@ -196,7 +202,8 @@ def _topics(labs: Sequence[Outline]) -> str:
 def labs_table(labs: Sequence[Outline], address: str = "", *, marked: bool = False) -> str:
     """Return a Markdown table that links to each lab.
 
-    With the repository's address, it also has Binder badges. `marked` adds a star to the labs on the shortest path.
+    If `address` is given, each row also has a Binder badge. If `marked` is true, the labs of the half-day
+    course get a star.
     """
     rows = [[ui_text(f"course.{column}") for column in _COLUMNS]]
     rows += [

@@ -1,7 +1,7 @@
 """`kubedev devices`: show which containers hold a node's devices, CPUs and memory.
 
-It calls the PodResources API of a real or simulated kubelet. On a real node, it needs permission to open
-/var/lib/kubelet/pod-resources/kubelet.sock.
+The command calls the PodResources API of a real or simulated kubelet. On a real node, it needs permission to open
+/var/lib/kubelet/pod-resources/kubelet.sock. A holder is a container that a resource is assigned to.
 """
 
 import os
@@ -174,6 +174,7 @@ def _claims(listed: ListPodResourcesResponse) -> list[Row]:
 
 
 def _keys(device: Any) -> Iterator[tuple[int | None, str, str]]:
+    """Yield (NUMA node, resource, device ID) for each device in an entry, once for each of its NUMA nodes."""
     for node in device.numa_nodes or (None,):
         for id_ in device.device_ids:
             yield node, device.resource_name, id_
@@ -212,6 +213,7 @@ def table(found: Row) -> str:
 
 
 def _claimed_device(device: Row) -> str:
+    """Return `driver/pool/device`, or the CDI device names if the kubelet doesn't report the device's name."""
     if not device["device"]:
         return ", ".join(device["cdi_devices"]) or "unnamed device"
     return f"{device['driver']}/{device['pool']}/{device['device']}"
@@ -233,6 +235,7 @@ def _name(holder: Row) -> str:
 
 
 def _size(size: int) -> str:
+    """Format a number of bytes with the largest binary unit that divides it, such as `512Mi`."""
     for unit, name in ((1 << 40, "Ti"), (1 << 30, "Gi"), (1 << 20, "Mi"), (1 << 10, "Ki")):
         if size and size % unit == 0:
             return f"{size // unit}{name}"

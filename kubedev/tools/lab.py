@@ -1,8 +1,8 @@
-"""`kubedev lab`: serve a lab in JupyterLab, on this machine only, until Ctrl-C.
+"""`kubedev lab`: serve a lab in JupyterLab until Ctrl-C. Only this machine can connect to the server.
 
 The settings in `jupyter/` give JupyterLab a clean layout. The server keeps those settings and all of its own files
-in a private folder that is deleted at exit, so nothing is created in the user's home. If the user has JupyterLab
-settings of their own, those still apply.
+in a private folder that is deleted at exit, so nothing is created in the user's home directory. If the user has
+JupyterLab settings of their own, those still apply.
 """
 
 import json
@@ -88,7 +88,7 @@ def _start_cell(notebook: Path, where: str) -> str:
 
 
 def _add_scripts_to_path() -> None:
-    """Make `kubedev` and its Python available in terminals, even if the virtual environment isn't activated."""
+    """Put `kubedev` and its Python on the PATH of JupyterLab's terminals, even if no virtual environment is active."""
     scripts, path = sysconfig.get_path("scripts"), os.environ.get("PATH", os.defpath)
     if scripts not in path.split(os.pathsep):
         os.environ["PATH"] = scripts + os.pathsep + path
@@ -106,13 +106,17 @@ def _export_settings() -> dict[str, object]:
 
 
 def _hide_jupyterlite(_handler: object, page: dict[str, Any]) -> dict[str, Any]:
-    """Remove the JupyterLite extensions from the page config. `kubedev site` needs them, but they don't work here."""
+    """Remove the JupyterLite extensions from JupyterLab's page config.
+
+    They are installed for `kubedev site`, and they don't work with a regular Jupyter server.
+    """
     extensions = page["federated_extensions"]
     remaining = [extension for extension in extensions if not extension["name"].startswith("@jupyterlite/")]
     return {**page, "federated_extensions": remaining}
 
 
 def _serve(notebook: Path, cell: str, port: int, *, browser: bool) -> None:
+    """Run JupyterLab until a signal stops it. The notebook opens at the cell with the ID `cell`, or at the top."""
     print(ui_text("lab.starting"), flush=True)
     from jupyterlab.commands import get_user_settings_dir  # This import takes seconds.
 
@@ -157,7 +161,7 @@ def _serve(notebook: Path, cell: str, port: int, *, browser: bool) -> None:
 
         class Server(app.serverapp_class):  # type: ignore[misc]
             def init_signal(self) -> None:
-                """Do nothing, because this command handles signals. Jupyter's handlers would log an early one."""
+                """Skip Jupyter's signal handlers, which would log a signal during startup. This command has its own."""
 
             def _bind_http_server_tcp(self) -> bool:
                 """Retry with another port, because two servers that start at once can pick the same one."""

@@ -45,18 +45,22 @@ __all__ = [
 
 FOLDER = Path("kubedev-labs")
 FOR_INSTRUCTORS = ("answers", "teaching.md", ".*")
+"""Patterns for the files and folders that a student copy leaves out."""
 RECORD = ".kubedev-copies.json"
 """The file that records the fingerprint of each file at the time it was copied."""
 RELEASED = Path(__file__).parents[1] / "compat" / "released_labs.json"
-"""The fingerprints of the files from earlier releases, which didn't write `RECORD`.
+"""The fingerprints of the labs in earlier releases, which didn't record what they had copied.
 
-It lists each file with and without instructor notes.
+Each file is listed both with and without instructor notes.
 """
 
 
 @dataclass
 class Update:
-    """The result of `update_copy`. `kept` lists the files that have a newer version but were edited."""
+    """The result of `update_copy`: how many files were added, which were replaced, and which were kept.
+
+    A file is kept if a newer version exists but the user has edited the old one.
+    """
 
     added: int = 0
     replaced: list[str] = field(default_factory=list)
@@ -82,7 +86,7 @@ def own_labs(*, upgrade: bool = True) -> Path:
 
 
 def student_labs(folder: Path) -> Path:
-    """Create or update a student copy. It has no instructor notes, and its checks show no solutions."""
+    """Create or update a student copy. It has no instructor notes, and its exercises don't reveal solutions."""
     folder = folder.resolve()
     if folder.is_relative_to(packaged_labs_dir()):
         raise OSError(ui_text("lab.student-in-source", folder=folder))

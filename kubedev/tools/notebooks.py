@@ -48,12 +48,15 @@ class UnknownLabError(ValueError):
 
 
 def is_installed() -> bool:
-    """Return whether kubedev runs from an installed wheel, which contains the labs, and not from its source tree."""
+    """Return True if kubedev was installed from a wheel, and False if it runs from its source tree.
+
+    Only a wheel has the labs inside the package.
+    """
     return (_PACKAGE / "labs").is_dir()
 
 
 def packaged_labs_dir() -> Path:
-    """Return the folder with the course's labs. It is inside an installed package, or next to the package's source."""
+    """Return the folder with the course's labs: `kubedev/labs` in a wheel, or `labs` in the source tree."""
     return _PACKAGE / "labs" if is_installed() else _PACKAGE.parent / "labs"
 
 
@@ -100,7 +103,7 @@ def find(lab: str, folder: Path) -> Path:
 
 
 def require_file(notebook: Path, lab: str, folder: Path) -> Path:
-    """Return the notebook if it is a regular file. Otherwise, raise UnknownLabError."""
+    """Return `notebook` if it is a regular file. Otherwise, raise the UnknownLabError that `find(lab, folder)` would."""
     if not notebook.is_file():
         raise _unknown(lab, folder)
     return notebook
@@ -192,7 +195,7 @@ def visible_files(folder: Path) -> list[Path]:
 
 
 def copy_missing(source: Path, target: Path) -> int:
-    """Copy the files that `target` lacks from `source`, and return their number. Existing files aren't changed.
+    """Copy the files that `target` lacks from `source`, and return how many. Existing files aren't changed.
 
     Each file is written atomically, so the next call can finish an interrupted copy.
     """

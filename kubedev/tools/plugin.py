@@ -106,7 +106,10 @@ def _parser() -> Parser:
 
 
 def _from_file(location: str) -> Plugin:
-    """Load the plugin class from `FILE` or `FILE:NAME`. Raises ValueError unless exactly one class matches."""
+    """Load the plugin class from `FILE` or `FILE:NAME`. Raises ValueError unless exactly one class matches.
+
+    A plugin class is defined in the file, has a `resource` attribute, and isn't the base of another candidate.
+    """
     path, _, wanted = location.partition(":")
     try:
         namespace = runpy.run_path(path)

@@ -47,9 +47,10 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def summary(progress: Mapping[str, bool]) -> dict[str, Count]:
-    """Count each lab's answered questions ("prediction") and checked exercises ("check").
+    """Count the results of each lab, and return the counts by lab number.
 
-    "prediction good" and "check good" count those that were correct.
+    Each lab has four counts. "prediction" is the number of questions answered, and "check" is the number of exercises
+    checked. "prediction good" and "check good" say how many of those were correct.
 
     The keys of `progress` look like `04:ask:NAME` for a question and `04:NAME-check` for an exercise. Earlier
     releases wrote `04-NAME` and `04-CELL-check`, which count as well.
@@ -90,6 +91,7 @@ def _labs_table(progress: Mapping[str, bool]) -> Table:
 
 
 def _class_table(progress_by_folder: Mapping[str, Mapping[str, bool]]) -> Table:
+    """Return a table with the totals of each student in a class. Each student has one folder."""
     table = _table("progress.folder")
     for folder, progress in progress_by_folder.items():
         _row(table, folder, sum(summary(progress).values(), Counter()))

@@ -29,7 +29,7 @@ _RESULT_TYPES = (
     "kubedev.api.manifests:ManifestError",
     "kubedev.api.manifests:Manifests",
 )
-"""Classes that the public functions return or raise, and that have no page of their own."""
+"""Classes that the public functions return or raise. The page lists them although `kubedev` doesn't export them."""
 
 
 def api_page() -> str:
@@ -105,6 +105,7 @@ def _members(class_name: str, cls: type) -> Iterator[str]:
 
 
 def _definition(value: Any) -> Any:
+    """Return the syntax tree of a function or class."""
     return ast.parse(textwrap.dedent(inspect.getsource(value))).body[0]
 
 

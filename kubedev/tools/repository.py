@@ -1,4 +1,7 @@
-"""The repository's GitHub URL (its address), which is stored only in pyproject.toml, and the links derived from it."""
+"""The repository's GitHub URL, and the links derived from it.
+
+The URL is called `address` here. It is stored only in pyproject.toml.
+"""
 
 import tomllib
 from importlib.metadata import distributions
@@ -8,7 +11,7 @@ __all__ = ["OWNER_PLACEHOLDER", "ROOT", "badge", "binder_url", "github_pages_lin
 
 ROOT = Path(__file__).resolve().parents[2]
 OWNER_PLACEHOLDER = "OWNER"
-"""The placeholder for the owner while the address hasn't been set."""
+"""Appears in the address instead of a GitHub user name until the real address is set."""
 
 
 def repository() -> str:
@@ -31,7 +34,7 @@ def binder_url(address: str, lab: str) -> str:
 
 
 def badge(address: str, lab: str = "00-one-pod-one-gpu") -> str:
-    """Return the Markdown badge that opens a lab of `https://github.com/OWNER/NAME` on Binder."""
+    """Return a Markdown badge that opens a lab on Binder. `address` looks like `https://github.com/OWNER/NAME`."""
     url = binder_url(address, lab)
     return f"[![Open lab {lab[:2]} on Binder](https://mybinder.org/badge_logo.svg)]({url})"
 

@@ -50,7 +50,7 @@ def _confirm(question: str) -> bool:
 
 
 def forget(file: Path, labs: Sequence[str]) -> None:
-    """Delete the saved answers and progress of some labs, which are given by their two-digit numbers."""
+    """Delete the saved answers and progress of some labs from `file`. `labs` has their two-digit numbers."""
     try:
         saved = json.loads(read_file(file))
     except (OSError, ValueError):

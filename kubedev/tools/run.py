@@ -85,7 +85,10 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _run_all(notebooks: Sequence[Path], jobs: int, progress: Progress) -> Iterator[Outcome]:
-    """Yield the outcomes in the order of the labs. Only this thread starts labs, so none starts after a signal."""
+    """Run up to `jobs` labs at a time, and yield their outcomes in the order of `notebooks`.
+
+    Labs aren't queued in the thread pool, because a queued lab could start while the signal handler cleans up.
+    """
     futures: list[Future[Outcome]] = []
     with private_folder(), ThreadPoolExecutor(jobs) as pool:
         for notebook in notebooks:
@@ -125,8 +128,8 @@ def own_kernel(
 ) -> Iterator[NotebookClient]:
     """Run a new kernel for a notebook during the `with` block. `folder` is the kernel's working directory.
 
-    The kernel process's standard error is discarded, because cell output arrives as messages anyway. That only hides
-    noise at exit, such as a library's warning about a closed channel.
+    The kernel process's standard error is discarded. No cell output is lost, because that arrives as Jupyter messages.
+    Only noise at exit is hidden, such as a library's warning about a closed channel.
     """
     with ExitStack() as cleanup:
         with KERNEL_START_LOCK:
@@ -140,6 +143,7 @@ def own_kernel(
 
 
 def _first_failure(notebook: Path, on_cell: Callable[[int, int], None], timeout: float) -> tuple[str, str]:
+    """Run a notebook, and return the ID of the cell that failed and the error. Both are "" on success."""
     cell_id = ""
     try:
         document = read_notebook(notebook)

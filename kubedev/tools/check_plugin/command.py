@@ -50,7 +50,7 @@ def main(argv: Sequence[str] | None = None) -> int:
             return _check(options, shutdown, existing_directories(options.running, options.registry), [])
         _require_program(options.command[0])
         if not options.isolate and not any(map(_PLACEHOLDER.search, options.command)):
-            # Don't even start such a plugin, because it could register with this machine's real kubelet.
+            # The plugin wouldn't know our directory. Don't start it, because it could register with a real kubelet.
             return _report(options, Observations(options.resource, started=True, untestable=_NO_DIRECTORY))
         with temporary_directories() as directories:
             return _check(options, shutdown, directories, _plugin_command(options, directories))
@@ -84,7 +84,7 @@ def _require_program(name: str) -> None:
 
 
 def _require_writable(file: str | None) -> None:
-    """Raise OSError now if the report couldn't be written at the end."""
+    """Raise OSError if the report file can't be written, so that the user finds out before the checks run."""
     if file is not None:
         path = Path(file)
         existed = path.exists()
@@ -97,6 +97,7 @@ def _require_writable(file: str | None) -> None:
 def _check(
     options: argparse.Namespace, shutdown: ShutdownHandler, directories: Directories, command: list[str]
 ) -> int:
+    """Run all checks, print the results as they come in, and return the exit status."""
     table = None if options.json else Table(options.resource, is_terminal(1), lambda: shutdown.asked)
 
     def on_stage(stage: str, observed: Observations) -> None:

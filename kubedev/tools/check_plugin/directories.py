@@ -18,14 +18,18 @@ REAL_REGISTRY = f"{KUBELET_ROOT}/plugins_registry"
 
 @dataclass(frozen=True, slots=True)
 class Directories:
-    """The socket directory, the plugins_registry directory if any, and the temporary folder that holds both."""
+    """The paths that one run uses.
+
+    `sockets` holds kubelet.sock and the plugin's socket. `registry` is the plugins_registry directory, or "" if there
+    is none. `folder` is the temporary folder that contains both, or "" if the plugin was already running.
+    """
 
     sockets: str
     registry: str = ""
     folder: str = ""
 
     def translate(self, path: str) -> str:
-        """Convert a path below /var/lib/kubelet in the plugin's mount namespace (`--isolate`) to the real path."""
+        """Convert a path that the plugin sees under /var/lib/kubelet (with `--isolate`) to the path that we see."""
         path = posixpath.normpath(path)
         for mount in sorted(MOUNTS, key=len, reverse=True) if self.folder else ():
             if path.startswith(f"{mount}/"):

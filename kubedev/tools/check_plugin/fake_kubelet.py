@@ -1,4 +1,4 @@
-"""The kubelet that `kubedev check-plugin` uses. It registers plugins as a real one does, and restarts on demand.
+"""The fake kubelet of `kubedev check-plugin`. It registers plugins as a real kubelet does, and restarts on demand.
 
 It only reports what happens, as events. The checks in `kubedev.deviceplugin.checks` decide whether the plugin passes.
 """
@@ -63,7 +63,10 @@ class RegisterReceived:
 
 @dataclass(frozen=True, slots=True)
 class ListReceived:
-    """A device list arrived. `inflow` is the stream's queue, which delivers the next list after `inflow.handled()`."""
+    """A device list arrived on the ListAndWatch stream with the number `stream`.
+
+    `inflow` is that stream's queue. It holds back the next list until you call `inflow.handled()`.
+    """
 
     stream: int
     devices: tuple[Device, ...]
@@ -173,7 +176,10 @@ class CheckKubelet:
             self._server.abandon()
 
     def follow(self, client: PluginClient, stream: int) -> None:
-        """Call ListAndWatch, and post an event for each device list and for the end. `stream` identifies the call."""
+        """Call ListAndWatch, and post an event for each device list and for the end of the stream.
+
+        The events carry the number `stream`, which tells them apart from those of other streams.
+        """
         inflow = Inflow(
             lambda devices: self._post(ListReceived(stream, devices, time.monotonic(), inflow)),
             lambda error: self._post(StreamEnded(stream, error)),

@@ -21,7 +21,10 @@ class HealthStage(WatchedPlugin):
         healthy_ids = [device.id for device in self._healthy_devices()]
 
         def failed_devices() -> tuple[tuple[str, ...], tuple[str, ...]]:
-            """Return the devices that became unhealthy, and those that left the list, even if only briefly."""
+            """Return the IDs of the devices that became unhealthy, and of those that the plugin stopped listing.
+
+            The result comes from the first list that shows a change, so even a brief failure counts.
+            """
             for listed in self.observed.listed:
                 if listed.stage == "health":
                     health = {device.id: device.health for device in listed.devices}
@@ -48,7 +51,10 @@ class HealthStage(WatchedPlugin):
             self._record(health_changes=HealthChange(True, waited.seconds, recovered_devices()))
 
     def _run_command(self, option: str, command: str, device: str) -> None:
-        """Run a shell command while handling events. Raises CannotRunError if it fails."""
+        """Run a shell command while handling events. Raises CannotRunError if it fails.
+
+        `option` is the flag that the command came from, and `device` becomes the value of $DEVICE_ID.
+        """
         self._on_progress(f"running {option}")
         results: list[int | str] = []
 

@@ -27,7 +27,7 @@ MS_BIND, MS_REC, MS_PRIVATE = 0x1000, 0x4000, 0x40000
 
 
 def isolated(folder: str, command: Sequence[str]) -> list[str]:
-    """Return a command that runs `command` in the namespace, under the same process ID."""
+    """Wrap `command` so that it runs in the namespace. The wrapper uses exec, so the process ID stays the same."""
     return [sys.executable, "-I", "-S", __file__, folder, *command]
 
 
@@ -52,7 +52,7 @@ def _mount(source: str, target: str, flags: int, kind: bytes | None = None) -> N
 
 
 def _unshare() -> None:
-    """Enter new namespaces, in which the current user appears as root, as plugins expect."""
+    """Enter new user and mount namespaces. The current user appears as root there, because plugins expect to be root."""
     maps = {"setgroups": "deny", "uid_map": f"0 {os.geteuid()} 1", "gid_map": f"0 {os.getegid()} 1"}
     _call_libc("unshare", "unshare", CLONE_NEWUSER | CLONE_NEWNS)
     for name, text in maps.items():
@@ -64,8 +64,8 @@ def _unshare() -> None:
 def _make_parent_writable() -> None:
     """Cover /var/lib with a tmpfs, so that a mount point can be created there without touching the real directory.
 
-    The other entries of /var/lib are then mounted again on top of the tmpfs. The plugin itself may be in one of them,
-    such as /var/lib/jenkins.
+    The other entries of /var/lib are then mounted again on top of the tmpfs, because the plugin's own files may be
+    in one of them, such as /var/lib/jenkins.
     """
     parent, hidden = os.path.split(KUBELET_ROOT)
     descriptor = os.open(parent, os.O_RDONLY | os.O_DIRECTORY)
@@ -92,7 +92,8 @@ def _main(folder: str, *command: str) -> None:
             os.makedirs(target, exist_ok=True)
             _mount(os.path.join(folder, name), target, MS_BIND)
         if command:
-            for number in (signal.SIGPIPE, signal.SIGXFSZ):  # Python ignores these, and exec would keep that.
+            # Python ignores these signals, and the plugin would inherit that.
+            for number in (signal.SIGPIPE, signal.SIGXFSZ):
                 signal.signal(number, signal.SIG_DFL)
             os.execvp(command[0], command)
     except OSError as error:

@@ -1,7 +1,11 @@
 """Collect observations of one plugin while `kubedev check-plugin` tests it.
 
 The kubelet's events, the plugin's responses and the exit of its process all go into one queue. The main thread reads
-that queue whenever it waits for something. `stages.py` defines the stages of the test, such as `start` and `restart`.
+that queue whenever it waits for something. Two items are special: None interrupts the run, and an empty tuple only
+wakes the main thread.
+
+`stages.py` defines the stages of the test, such as `start` and `restart`. A stream is one ListAndWatch call, and a list
+is one of the device lists that it delivers.
 """
 
 import time
@@ -38,8 +42,8 @@ from kubedev.wire.rpc.client import PluginClient
 
 __all__ = ["CannotRunError", "StoppedError", "WatchedPlugin"]
 
-MAX_LISTS = 1000  # Beyond this many lists or errors, each new one replaces the last one.
-MAX_RESTARTS = 5  # How often a plugin that keeps exiting is restarted during one wait.
+MAX_LISTS = 1000  # After this many lists or errors are stored, each new one overwrites the newest.
+MAX_RESTARTS = 5  # How many times a plugin that keeps exiting is restarted during one wait.
 
 
 class CannotRunError(Exception):
@@ -132,16 +136,20 @@ class WatchedPlugin:
         self.observed = replace(self.observed, **extended)
 
     def _check_text(self, call: str, message: object) -> None:
-        """Look for invalid UTF-8 in a message that isn't stored in the observations, where the check would find it."""
+        """Record any invalid UTF-8 in a message that is about to be discarded.
+
+        The UTF-8 check only sees the messages that are stored in `self.observed`, so it would miss this one.
+        """
         if not self.observed.invalid_text and (problem := find_invalid_text(call, message)):
             self.observed = replace(self.observed, invalid_text=problem)
 
     def _wait(
         self, until: Callable[[], bool], seconds: float, restart: bool = False, poll: float = 1.0
     ) -> Waited:
-        """Handle events until `until()` is true or `seconds` have passed.
+        """Handle events until `until()` is true or `seconds` have passed. Return how long it took and which happened.
 
-        If `restart` is true, a plugin that exits is started again, as its DaemonSet would do.
+        If `restart` is true, a plugin that exits is started again, as it would be in a DaemonSet. `until` is called after
+        each event, and at least every `poll` seconds.
         """
         began = time.monotonic()
         restarts = 0
@@ -246,7 +254,7 @@ class WatchedPlugin:
         self._kubelet.follow(event.client, self._stream_count)
 
     def _is_reaction_to(self, end: StreamEnd) -> bool:
-        """Return whether the plugin is registering because this stream ended, and not because of a later restart."""
+        """Return whether the plugin is registering because this stream ended, and not because we restarted something since."""
         undisturbed = ("start", "calls", *INVALID_ALLOCATE_LABELS)
         return end.stage == self._stage or (end.stage in undisturbed and self._stage in undisturbed)
 

@@ -42,7 +42,7 @@ checks:
 
 
 def parse_options(arguments: Sequence[str]) -> argparse.Namespace:
-    """Parse the arguments, or exit with status 2. Everything after `--` becomes `command`."""
+    """Parse the arguments, or exit with status 2. Everything after `--` is stored in `options.command`."""
     split = arguments.index("--") if "--" in arguments else len(arguments)
     parser = _parser()
     options = parser.parse_args(arguments[:split])

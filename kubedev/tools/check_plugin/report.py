@@ -1,7 +1,7 @@
 """The reports of `kubedev check-plugin`: a table for people, and JSON and JUnit XML for CI.
 
-A `Verdict` is the result of one check, and its `duty` is the check itself. The outcome `broken` means failed. Several
-functions take `incomplete`, which is the result of `why_incomplete`.
+A `Verdict` is the result of one check, and its `duty` is the check itself. The outcome `broken` means that the check
+failed. The parameter `incomplete` says why too little of the plugin was tested, and is "" for a complete run.
 """
 
 import re
@@ -34,7 +34,7 @@ KEY_WIDTH = 17
 
 
 def allow(verdicts: Sequence[Verdict], keys: Collection[str]) -> list[Verdict]:
-    """Turn the failures of the checks in `keys` into warnings."""
+    """Return the verdicts, with each failure changed to a warning if its check's ID is in `keys` (`--allow`)."""
     return [
         replace(verdict, outcome="warning", allowed=True)
         if verdict.outcome == "broken" and verdict.duty.key in keys
@@ -44,7 +44,7 @@ def allow(verdicts: Sequence[Verdict], keys: Collection[str]) -> list[Verdict]:
 
 
 def why_incomplete(seen: Observations) -> str:
-    """Return why too little was tested for the plugin to pass, or "" if enough was tested."""
+    """Return "" if the run tested enough for the plugin to pass. Otherwise, return the reason why it didn't."""
     if seen.untestable or seen.allocated():
         return seen.untestable
     if seen.listed and not seen.calls_labeled("one"):
@@ -65,7 +65,7 @@ def outcome(verdicts: Sequence[Verdict], incomplete: str = "") -> Outcome:
 
 
 def exit_status(verdicts: Sequence[Verdict], incomplete: str) -> int:
-    """Return 0 for a pass, 1 for a failure, and 2 if the plugin wasn't really tested."""
+    """Return 0 if the plugin passed, 1 if it failed, and 2 if the run was incomplete."""
     return {"broken": 1, "not tested": 2}.get(outcome(verdicts, incomplete), 0)
 
 
@@ -97,7 +97,7 @@ def as_json(resource: str, verdicts: Sequence[Verdict], output: Sequence[str], i
 def as_junit(resource: str, verdicts: Sequence[Verdict], incomplete: str = "") -> str:
     """Return a JUnit test suite with one test case for each check.
 
-    An incomplete run is reported as an error of `allocate-one`, so that CI doesn't show the suite as passed.
+    An incomplete run is reported as an error in the `allocate-one` check, so that CI doesn't show the suite as passed.
     """
     suite = ElementTree.Element(
         "testsuite", name=_xml(f"kubedev check-plugin {resource}"), tests=str(len(verdicts))
@@ -130,7 +130,11 @@ def _label(verdict: Verdict) -> str:
 
 
 class Table:
-    """Prints each result as soon as it is known. On a terminal, it also uses colors and shows the current step."""
+    """Prints each result as soon as it is known.
+
+    If `terminal` is true, it also uses colors and shows the current step. `stopping` returns True once the user has
+    asked the command to exit.
+    """
 
     def __init__(self, resource: str, terminal: bool, stopping: Callable[[], bool]) -> None:
         self._terminal, self._stopping = terminal, stopping

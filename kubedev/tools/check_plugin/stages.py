@@ -3,6 +3,8 @@
 Each stage does something to the plugin and records how it reacts. The checks in `kubedev.deviceplugin.checks` then
 examine those observations, and `observations.py` in that package lists the stage names. The helpers for waiting and
 recording are inherited from `observer.WatchedPlugin`.
+
+Each `_test_*` method runs one stage and returns whether the plugin can be tested further.
 """
 
 import os
@@ -32,7 +34,7 @@ from kubedev.wire.socket_dir import KUBELET_SOCKET, is_live, is_socket
 __all__ = ["USE_ISOLATE", "PluginCheck"]
 
 USE_ISOLATE = "Add --isolate to give the plugin a private directory at that path."
-CALLS_PER_BATCH = 50  # During the memory check, events are handled after this many calls.
+CALLS_PER_BATCH = 50  # The memory check pauses to handle events after every batch of calls.
 CONNECTION_LOST_CODES = ("Unavailable", "Canceled")
 NOT_CONNECTED = RpcError("Unavailable", "the plugin is not connected")
 
@@ -65,7 +67,7 @@ class PluginCheck(HealthStage):
                 survived_restart and not self.observed.uses_only_plugin_watcher(),
             )
             self._run_stage("end", self._test_shutdown, usable)
-            # This comes last because the devices may never recover.
+            # The health stage comes last because the devices may never recover.
             if usable and health_command:
                 self._change_health(health_command, recover_command)
         finally:
@@ -176,9 +178,10 @@ class PluginCheck(HealthStage):
                 self._call_with_retry((self._allocate_call("after restart", devices[0].id),))
 
     def _test_unresponsive_kubelet(self) -> bool:
-        """Start a kubelet that never replies to Register, and see whether the plugin registers with the next one.
+        """Start a kubelet that never replies to Register, and see whether the plugin registers with the next kubelet.
 
-        The first kubelet's socket is moved into place, which also tests whether the plugin notices a rename.
+        The unresponsive kubelet creates its socket under another name and then renames it to kubelet.sock. That also
+        tests whether the plugin notices a rename.
         """
         self._on_progress("starting a kubelet that doesn't reply")
         self._crash_kubelet()
@@ -209,6 +212,7 @@ class PluginCheck(HealthStage):
         return True
 
     def _test_shutdown(self) -> bool:
+        """Send SIGTERM, record which sockets the plugin leaves behind, and start it again."""
         if self._supervisor is None or not self._running:
             return False
         self._on_progress("sending SIGTERM")
@@ -263,6 +267,7 @@ class PluginCheck(HealthStage):
                 self._record(memory=MemorySize(call_count, size))
 
     def _remove_own_socket(self) -> None:
+        """Delete the plugin's socket, and record whether the plugin recreates it, registers again or exits."""
         if not is_socket(self._socket):
             return
         self._on_progress("deleting the plugin's socket")
@@ -307,7 +312,10 @@ class PluginCheck(HealthStage):
         return Ask(label, Call(self.observed.resource, self._socket, "Allocate", request, self._limits.call))
 
     def _make_calls(self, batches: Questions) -> None:
-        """Make the calls that a generator yields, and stop early if the connection is lost."""
+        """Make each batch of calls that the generator yields, and send it the responses. Stop if the connection is lost.
+
+        An invalid request may crash the plugin. In that case, the plugin is restarted and the calls continue.
+        """
         with suppress(StopIteration):
             batch = next(batches)
             while True:
@@ -324,7 +332,7 @@ class PluginCheck(HealthStage):
                 batch = batches.send(answers)
 
     def _call_with_retry(self, batch: tuple[Ask, ...]) -> tuple[Asked, ...]:
-        """Make calls concurrently. Repeat them if the plugin drops the connection and registers again."""
+        """Make a batch of calls concurrently. Retry once if the plugin drops the connection and registers again."""
         for _ in range(2):
             client, streams = self._client, self._stream_count
             answers = self._send(client, batch)

@@ -29,8 +29,10 @@ OnEvent = Callable[[str, int | str], None]
 class Supervisor:
     """Controls a supervisor process.
 
-    `on_event` is called on another thread. It gets "failed" and the reason if the program can't be started. It gets
-    "ended" and the exit code when the program exits. A negative code means that a signal killed the program.
+    `on_event` is called on another thread, in one of two ways:
+
+    - `on_event("failed", reason)` if the program can't be started.
+    - `on_event("ended", exit_code)` when it exits. A negative code means that a signal killed it.
     """
 
     def __init__(self, command: Sequence[str], folder: str, on_event: OnEvent) -> None:
@@ -55,7 +57,7 @@ class Supervisor:
         self._send("start")
 
     def signal(self, number: int) -> None:
-        """Send a signal to the program's first process, as a container runtime does."""
+        """Send a signal only to the program's main process, as a container runtime does."""
         self._send(f"signal {number}")
 
     def output(self) -> tuple[str, ...]:
@@ -69,7 +71,7 @@ class Supervisor:
             self._process.stdin.close()
         self._process.wait()
         for thread in self._threads:
-            thread.join(1)  # A process that escaped may still hold the pipe open.
+            thread.join(1)  # A process that couldn't be killed may still hold the pipe open.
 
     def _send(self, line: str) -> None:
         assert self._process.stdin
@@ -140,7 +142,7 @@ class _Program:
     def _reap(self) -> None:
         for pid, status in _wait_for_exited():
             if pid == self._pid:
-                self._end_program()  # As in a container, the other processes die with the first one.
+                self._end_program()  # As in a container, the other processes die with the main one.
                 _report("ended", os.waitstatus_to_exitcode(status))
 
     def _end_program(self) -> None:
@@ -159,6 +161,7 @@ def _report(event: str, value: int | str) -> None:
 
 
 def _wait_for_exited() -> list[tuple[int, int]]:
+    """Reap the children that have exited, without blocking. Return the process ID and wait status of each."""
     exited = []
     with suppress(ChildProcessError):
         while (result := os.waitpid(-1, os.WNOHANG))[0]:
@@ -188,7 +191,7 @@ def _kill_descendants() -> None:
 
 
 def descendants() -> dict[int, tuple[int, bool]]:
-    """Return each process below this one, with its parent and whether it is still running (not a zombie).
+    """Map the ID of each descendant process to (parent ID, is running). A zombie doesn't count as running.
 
     On Windows, the result is always empty.
     """

@@ -16,7 +16,7 @@ _PACKAGE = Path(__file__).resolve().parents[2]
 
 
 class LabContentsManager(AsyncLargeFileManager):
-    """The files in the labs' folder, plus kubedev's own files under `kubedev/`."""
+    """Serves the files in the labs' folder, plus kubedev's source files under the path `kubedev/`."""
 
     @cached_property
     def _package_files(self) -> AsyncLargeFileManager:
@@ -27,7 +27,7 @@ class LabContentsManager(AsyncLargeFileManager):
         return parts[:1] == ("kubedev",) and ".." not in parts and not Path(self.root_dir, "kubedev").exists()
 
     async def get(self, path: str, *args: Any, **options: Any) -> Any:
-        """Return the model of a file or a folder."""
+        """Return Jupyter's description of a file or folder. Source files are marked as read-only."""
         manager: Any = super()
         if self._is_source(path):
             manager = self._package_files

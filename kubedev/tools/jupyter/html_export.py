@@ -1,7 +1,8 @@
-"""Make the diagrams in JupyterLab's HTML exports work offline, with the steps that were last saved.
+"""Make the diagrams in JupyterLab's HTML exports work offline.
 
-nbconvert prefers a widget's own format, which needs scripts from the internet. This preprocessor makes it use the
-widget's HTML fallback instead. `exported.json` enables the preprocessor for `kubedev lab` and Binder.
+A widget's output has two formats: the live widget and an HTML fallback. nbconvert prefers the live widget, which
+needs scripts from the internet. This preprocessor makes it use the fallback instead, updated with the animation
+steps that were saved in the notebook. `exported.json` enables the preprocessor for `kubedev lab` and Binder.
 """
 
 from typing import Any

@@ -1,7 +1,7 @@
-"""Give Jupyter kernels a private folder for their sockets and files, and clean them up after a signal.
+"""Give Jupyter kernels a private folder for their sockets and files, and clean up the kernels after a signal.
 
 A kernel's channels are Unix sockets in a folder that other users can't access. ipykernel also opens one port on
-127.0.0.1 for the output of processes that a cell forks. It ignores messages there that lack the kernel's key.
+127.0.0.1 for the output of processes that a cell forks. On that port, it ignores messages without the kernel's key.
 """
 
 import os
@@ -32,7 +32,7 @@ __all__ = [
 ]
 
 _MAX_TEMP_PATH = 14
-"""The maximum length of the temp folder's path, in bytes.
+"""The maximum length of the system temp folder's path, in bytes. If the path is longer, /tmp is used instead.
 
 macOS allows 103 bytes for the path of a socket, and a kernel's socket adds 86 to the temp folder's path.
 """
@@ -128,7 +128,8 @@ def end_at_signals(said: str = "") -> None:
 def end_descendants() -> None:
     """Kill this process's children. Their descendants get 3 seconds to exit before they are killed too.
 
-    This process adopts orphans first, because a kernel may start a new process just as it is killed.
+    A kernel may start a new process just as it is killed. To find that one too, this process first becomes the
+    parent of any orphaned descendants.
     """
     adopt_orphans()
     for pid, (parent, _) in descendants().items():

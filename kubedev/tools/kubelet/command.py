@@ -1,4 +1,4 @@
-"""`kubedev kubelet`: run the kubelet's device manager in a socket directory, to test any device plugin."""
+"""`kubedev kubelet`: run the kubelet's device manager on its own, so that you can test any device plugin."""
 
 import argparse
 import sys
@@ -17,9 +17,9 @@ __all__ = ["main"]
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run the kubelet until `quit` or a signal. Return 1 if it can't start.
+    """Run the kubelet until it gets the `quit` command or a signal. Return 1 if it can't start.
 
-    It shows a live view on a terminal, and prints lines of JSON otherwise.
+    The output is a full-screen view on a terminal, and lines of JSON otherwise.
     """
     parser = Parser(
         "kubedev kubelet",

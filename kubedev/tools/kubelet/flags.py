@@ -22,9 +22,10 @@ from kubedev.kubelet.topology.topology import BEST_EFFORT, NONE
 __all__ = ["MAX_NUMA_NODES", "add_flags", "configuration_from_flags", "with_numa_nodes"]
 
 MAX_NUMA_NODES = 64
-"""The most NUMA nodes that a machine can have, because Kubernetes uses 64-bit masks."""
+"""The maximum number of NUMA nodes. Kubernetes stores a set of NUMA nodes as a 64-bit mask."""
 
 DEFAULT_MAX_NUMA_NODES = 8
+"""The Topology Manager's limit on NUMA nodes, unless the policy option below raises it."""
 MAX_NUMA_NODES_OPTION = "max-allowable-numa-nodes"
 
 # The kubelet flags that each set one string field of KubeletConfig.
@@ -110,7 +111,7 @@ def _problem(path: str, error: OSError | UnicodeDecodeError) -> str:
 
 
 def with_numa_nodes(config: KubeletConfig, numa: int) -> KubeletConfig:
-    """Return the configuration for a machine with `numa` NUMA nodes, or unchanged if `numa` is 0.
+    """Return a copy of `config` for a machine with `numa` NUMA nodes. If `numa` is 0, return `config` itself.
 
     The topology policy `none` becomes `best-effort`, so that devices are aligned.
     """

@@ -1,4 +1,4 @@
-"""Builds the JSON objects that `kubedev kubelet` prints, one per line.
+"""Build the JSON objects that `kubedev kubelet` prints, one per line.
 
 There are lines for events (the kubelet's inputs), for effects (the actions that it takes) and for the results of
 commands. The `event` key holds the type of the line. The other keys are named after the fields of Kubernetes' messages.
@@ -120,9 +120,9 @@ def capacity_line(state: KubeletState) -> Line:
 
 
 def device_lines(state: KubeletState) -> list[Line]:
-    """Return one line per resource, with its plugin's phase and each device's health, NUMA nodes and pod.
+    """Return one line per resource, with its plugin's connection state and each device's health, NUMA nodes and pod.
 
-    An allocated device that the plugin has stopped listing has the health `not listed`. A device that is marked as
+    If the plugin has stopped listing an allocated device, its health is `not listed`. A device that is marked as
     allocated but belongs to no pod has a `note`.
     """
     manager = state.devices

@@ -1,10 +1,10 @@
-"""The main loop of `kubedev kubelet`, which serves plugins, writes the checkpoint and runs the user's commands.
+"""The main loop of `kubedev kubelet`, which talks to plugins, writes the checkpoint and runs the user's commands.
 
 The kubelet's logic is the pure function `step`. It takes an event and returns the new state and a list of effects,
 which are the I/O actions that this loop has to perform.
 
-The loop doesn't start containers. Instead, it prints the configuration that the container runtime would get. It
-writes the checkpoint the way a real kubelet does, so you can stop it and start it again.
+The loop doesn't start containers. Instead, it prints the configuration that the container runtime would get. Like a
+real kubelet, it saves its device allocations in a checkpoint file, so you can stop it and start it again.
 """
 
 import os
@@ -69,6 +69,7 @@ USAGE = {
 NODE_CAPACITY = {
     name: Quantity.parse(text) for name, text in (("cpu", "1k"), ("memory", "1Ti"), ("pods", "10k"))
 }
+"""These amounts are huge, so that only devices limit which pods are admitted."""
 
 PrintLine = Callable[[Line], None]
 Work = KubeletEvent | str | Callable[[], None] | None
@@ -174,6 +175,7 @@ class KubeletTool:
         self._wire.close()
 
     def _handle_next_item(self) -> bool:
+        """Handle one item from the queue, and return False if the loop should exit."""
         try:
             item: Work = self._inbox.get(timeout=NODE_STATUS_PERIOD)
         except Empty:
@@ -219,7 +221,7 @@ class KubeletTool:
         if line is not None:
             self._print(line)
 
-    # These methods are called from other threads, so they leave the work to the loop.
+    # These methods are called from other threads, so they only queue work for the loop.
 
     def _note(self, note: str) -> None:
         self._inbox.put(partial(self._print, {"event": "note", "note": note}))
@@ -240,7 +242,7 @@ class KubeletTool:
     # The checkpoint file
 
     def _start(self, reboot: bool) -> None:
-        """Restore the state from the checkpoint. Unless `reboot` is true, the containers are still running."""
+        """Restore the state from the checkpoint. `reboot` is false if only the kubelet restarted and containers still run."""
         self._checkpoint_on_disk, self._last_checkpoint = self._read_checkpoint(), None
         self._apply(KubeletRestarted(self._checkpoint_on_disk, reboot))
         if self.state.devices.read_error:

@@ -23,7 +23,7 @@ from kubedev.tools.kubelet.runner import KubeletTool
 __all__ = ["edit_line", "run_on_terminal", "view"]
 
 RESTORE_SCREEN = b"\x1b[?1049l\x1b[?25h"  # Leaves the alternate screen and shows the cursor again.
-MAX_DEVICES_SHOWN = 64  # The most devices to show per resource, because thousands wouldn't fit.
+MAX_DEVICES_SHOWN = 64  # The limit per resource, because thousands of devices wouldn't fit.
 
 
 def run_on_terminal(
@@ -94,6 +94,7 @@ def _resources(state: KubeletState) -> Table:
 
 
 MARKS = {"Unhealthy": ("✕", "red"), "not listed": ("?", "yellow")}
+"""The symbol and the color for each health value other than Healthy."""
 
 
 def _devices(devices: Sequence[Line]) -> Text:
@@ -144,9 +145,9 @@ def keys(descriptor: int) -> Iterator[str]:
 
 
 def edit_line(parts: Iterator[str]) -> Iterator[tuple[str, bool]]:
-    """Yield the command line after each key, and whether the key submitted it.
+    """Apply keystrokes to the command line. After each key, yield the line's text and whether it was submitted.
 
-    Backspace and Ctrl-U edit the line. Ctrl-D on an empty line submits `quit`.
+    Enter submits the line, and Backspace and Ctrl-U edit it. Ctrl-D on an empty line submits `quit`.
     """
     line = ""
     for key in (key for part in parts for key in part):
