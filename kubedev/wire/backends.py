@@ -31,7 +31,8 @@ __all__ = ["MemoryBackend", "RealBackend", "backend", "world"]
 class MemoryBackend:
     """A backend without sockets or processes.
 
-    It is used on platforms without gRPC, and for a cluster that was rewound and continues from an earlier step.
+    It is used on platforms without gRPC. It is also used when the user rewinds a cluster and continues from an
+    earlier step, because real processes can't be rewound.
     """
 
     adopts = True
@@ -71,8 +72,9 @@ class MemoryBackend:
 class RealBackend:
     """A backend that uses gRPC over Unix sockets in private directories, and runs containers as processes.
 
-    Each plugin runs in its own process, or on a thread if `plugins` is "thread". A custom plugin that the user wrote
-    always runs on a thread. The process for the first plugin is started early, so it loads while the kubelet starts.
+    Each plugin runs in its own process, or on a thread if `plugins` is "thread". A custom plugin (a class that the
+    user wrote) always runs on a thread. The first plugin's process is started in advance, so that it can import its
+    modules while the kubelet starts.
     """
 
     adopts = False

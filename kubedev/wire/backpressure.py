@@ -1,9 +1,10 @@
 """A bounded queue between a plugin's ListAndWatch stream and the event loop that applies its device lists.
 
 The loop gets one list at a time, and gets the next one only after it has applied the previous one. When the queue is
-full, the thread that reads the stream blocks, and HTTP/2 flow control slows the plugin down. The queue then skips to
-its newest list, which is safe because each list replaces the one before. So lists are only ever skipped for a plugin
-that floods the kubelet.
+full, the thread that reads the stream blocks, and HTTP/2 flow control slows the plugin down.
+
+A plugin that fills the queue, or exceeds `FLOOD_RATE`, is flooding the kubelet. During a flood, the queue delivers only
+its newest list and skips the older ones. That is safe because each list replaces the one before.
 """
 
 import threading
@@ -16,12 +17,13 @@ from kubedev.api.messages import Device
 __all__ = ["MAX_QUEUED_LISTS", "Inflow"]
 
 MAX_QUEUED_LISTS = 100
-"""How many lists can be queued. Devices that are merely flapping send fewer than this in one burst."""
+"""How many lists can be queued. This is more than a burst of ordinary health changes would produce."""
 MAX_QUEUED_BYTES = 8_000_000
-"""The queue is also full once its lists take about this much memory, which is two lists of 20,000 devices."""
+"""The queue is also full once its lists take about this much memory, which equals two lists of 20,000 devices."""
 FLOOD_RATE = 200
-"""More lists per second than this are a flood, even if the loop keeps up with them."""
+"""The number of lists per second above which a plugin is flooding, even if the loop keeps up."""
 _BYTES_PER_DEVICE = 200
+"""A rough size of one `Device` object, not counting its strings."""
 
 Devices = tuple[Device, ...]
 
@@ -70,13 +72,13 @@ class Inflow:
         self._deliver_next()
 
     def end(self, error: str) -> None:
-        """Record the end of the stream, which is delivered after the queued lists."""
+        """Record that the stream has ended. The loop is notified after it has received the queued lists."""
         with self._changed:
             self._end = error
         self._deliver_next()
 
     def handled(self) -> None:
-        """Record that the loop has applied the last list."""
+        """Record that the loop has applied the most recent list, so that the next one can be delivered."""
         if not self._flooding:
             self._resume()
             return
@@ -84,7 +86,7 @@ class Inflow:
         timer.daemon = True
         try:
             timer.start()
-        except RuntimeError:  # Python 3.12 starts no threads while it exits
+        except RuntimeError:  # Python 3.12 can't start threads during shutdown.
             self.close()
 
     def close(self) -> None:

@@ -1,10 +1,10 @@
 """Performs a simulated cluster's side effects on sockets, plugins and containers, either real or in memory.
 
-`World` performs the I/O that each event asks for, and posts the outcome as a new event. All decisions are made
-elsewhere, in `kubedev.cluster` and the packages that it uses.
+`World` performs the I/O that each event asks for, and posts the outcome to the cluster as a new event. All decisions
+are made elsewhere, in `kubedev.cluster` and the packages that it uses.
 
 A cluster can also continue from a saved state in which plugins and containers are already running. The in-memory
-backend adopts those, which means that it recreates them exactly as they were. The real backend has to restart them.
+backend adopts them, which means that it recreates them exactly as they were. The real backend has to restart them.
 """
 
 import threading
@@ -60,7 +60,7 @@ class World:
         return self._node(node).plugins[name]
 
     def answers(self, node: str, name: str, own: OwnPlugin) -> None:
-        """Choose the user's custom plugin `own` as the implementation of the plugin called `name` on a node."""
+        """Use a custom plugin (a class that the user wrote) whenever the plugin called `name` starts on this node."""
         self._node(node).own[name] = own
 
     def server(self, node: str, name: str, state: Callable[[], Plugin], methods: Collection[str]) -> Server:
@@ -74,7 +74,8 @@ class World:
     def open(self, post: Post, state: ClusterState) -> None:
         """Recreate the plugins, streams and containers that are running in `state`, if the backend can adopt them.
 
-        This posts no events. Operations that were in progress are held back until `go_on` is called.
+        `post` is the function that delivers all later events to the cluster, but this method posts none itself.
+        Operations that were in progress stay on hold until `go_on` is called.
         """
         self._post = post
         self._register_ids = count(1 + max(resume.register_ids(state), default=0))
@@ -98,9 +99,9 @@ class World:
     def go_on(self, state: ClusterState, recorded: Sequence[e.Event] = ()) -> None:
         """Resume the operations that were in progress when `open` was called, if they still apply to `state`.
 
-        `recorded` holds the events that followed in the original run. The in-memory backend takes the response to a
-        pending call from there, unless the plugin has changed since `open`. The real backend restarts all plugins and
-        containers instead.
+        `recorded` holds the events that came next in the original run, before it was rewound. The in-memory backend
+        answers each pending call with the response from those events, unless the plugin has changed since `open`. The
+        real backend can't resume anything, so it restarts all plugins and containers.
         """
         if self._backend.adopts:
             self._resume_plugins(state)
@@ -232,6 +233,6 @@ class World:
 
 
 def _skip_first(already_posted: int, post: Post) -> Post:
-    """Return a version of `post` that skips the events that an adopted container has already posted."""
+    """Return a version of `post` that drops the first events, which an adopted container has already posted."""
     numbers = count(1)
     return lambda event: post(event) if next(numbers) > already_posted else None

@@ -1,9 +1,9 @@
-"""Performs a kubelet's I/O over any transport.
+"""Performs a kubelet's I/O, over gRPC or in memory.
 
 The kubelet itself is a pure function that returns effects, which are requests for I/O. `KubeletWire` performs them. It
 responds to plugins and to PodResources clients, calls plugins, and reads their ListAndWatch streams.
 
-Each outcome is reported as an event through the `tell` callback, which can run on any thread. `carry_out`,
+Each outcome is reported as an event through the `tell` callback, which can run on any thread. The methods `carry_out`,
 `handled`, `restart` and `close` must all be called from the same thread.
 """
 
@@ -35,19 +35,20 @@ __all__ = ["KubeletWire", "Stream"]
 
 PostEvent = Callable[[KubeletEvent], None]
 
-# Over gRPC, each stream needs two threads and each connection a file descriptor, so their numbers are limited.
+# Over gRPC, each stream needs two threads and each connection needs a file descriptor, so we limit how many are open.
 MAX_STREAMS = 128
 MAX_STREAMS_PER_RESOURCE = 8
 MAX_IDLE_CONNECTIONS = 32
 FLOOD_PAUSE = 0.1
-"""The delay between two device lists from a plugin that floods the kubelet, in seconds."""
+"""The seconds to wait between applying two device lists, when a plugin floods the kubelet with them."""
 
 
 @dataclass(frozen=True, slots=True)
 class Stream:
-    """An open ListAndWatch stream in a cluster state.
+    """A ListAndWatch stream that is open in a saved cluster state.
 
-    `known` is the last device list that the kubelet received on it. `over` is true if its plugin is gone.
+    `client` is the kubelet's ID for the connection. `known` is the last device list that the kubelet received on the
+    stream. `over` is true if a newer plugin has taken over the socket, so the stream is about to end.
     """
 
     node: str
@@ -127,7 +128,7 @@ class KubeletWire:
                 self.drop_stream(number)
 
     def follow(self, number: int, socket: str, resource: str = "") -> None:
-        """Open a ListAndWatch stream for the client with the ID `number`.
+        """Open a ListAndWatch stream. `number` is the kubelet's ID for the connection.
 
         Each stream gets its own connection, even if two plugins registered the same socket before either stream
         was opened.
@@ -156,8 +157,8 @@ class KubeletWire:
     def resume(self, stream: Stream) -> None:
         """Reopen a stream that is already open in a saved cluster state.
 
-        The plugin immediately sends its device list, which is ignored if the kubelet already has it. A different
-        list, or the end of the stream, is only reported when `release` is called.
+        The plugin immediately sends its device list. If the kubelet already has that list, it is ignored. If the list
+        is different or the stream has ended, the event is deferred until `release` is called.
         """
         waiting = [stream.known]
 
@@ -186,7 +187,7 @@ class KubeletWire:
             self._post(event)
 
     def expect_reply(self, register_id: int, reply: Reply) -> None:
-        """Take over a Register call that is waiting for its response."""
+        """Remember to call `reply` when the kubelet responds to a Register call from a saved cluster state."""
         self._replies[register_id] = reply
 
     def _follow(self, number: int, connection: "_Connection", post: PostEvent) -> None:
@@ -216,7 +217,7 @@ class KubeletWire:
         connection.client.list_and_watch(put, end)
 
     def handled(self, event: KubeletEvent) -> None:
-        """Record that the kubelet has applied an event. After a device list, this lets the stream deliver the next."""
+        """Record that the kubelet has applied an event. If it was a device list, the stream can deliver the next one."""
         if isinstance(event, Answered):
             self._pending_calls.pop(event.call_id, None)
         if isinstance(event, ListReceived):
@@ -262,7 +263,7 @@ class KubeletWire:
             raise
 
     def _dial(self, socket: str) -> _Connection:
-        """Open a new connection, and close idle connections that use the same socket or exceed the limit."""
+        """Open a new connection. First close any idle ones to the same socket, and the oldest if too many are idle."""
         idle = [c for c in self._connections if c.number is None and c not in self._pending_calls.values()]
         for position, connection in enumerate(idle):
             if connection.socket == socket or position < len(idle) - MAX_IDLE_CONNECTIONS:

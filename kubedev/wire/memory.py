@@ -1,9 +1,9 @@
 """The in-memory transport, which runs a kubelet and its plugins on one thread without sockets or gRPC.
 
-It is used in the browser, on platforms without Unix sockets, and for a cluster that was rewound and continues from an
+It is used in the browser, on platforms without Unix sockets, and after the user rewinds a cluster and continues from an
 earlier step. It behaves like `rpc/server.py`, `rpc/client.py` and a plugin process, except that everything is
-synchronous. For example, the kubelet's registration callback has already run when a plugin's `start` returns. The same
-tests in tests/contract run against both transports.
+synchronous. For example, the kubelet's registration callback has already run when a plugin's `start` returns. The tests
+in tests/contract run against both this transport and the gRPC one.
 """
 
 import errno
@@ -120,7 +120,7 @@ class MemoryClient:
         self._on_list: OnList | None = None
 
     def ask(self, call: Call, on_answer: OnAnswer) -> None:
-        """Call `on_answer` with the plugin's response. If the plugin is frozen, that happens when it resumes."""
+        """Call `on_answer` with the plugin's response. If the plugin is frozen (paused), wait until it resumes."""
         server = None if self._closed else self._connected()
         if server is not None and server.frozen:
             server.waiting.append(lambda: on_answer(self.call(call)))

@@ -1,4 +1,4 @@
-"""In-memory plugins, which replace `rpc/plugin_server.py` and `processes/plugin_process.py`."""
+"""In-memory plugins, the counterparts of `rpc/plugin_server.py` and `processes/plugin_process.py`."""
 
 from collections.abc import Callable
 
@@ -69,10 +69,10 @@ class MemoryPlugin:
         self._has_registered = True
 
     def kubelet_appeared(self) -> None:
-        """React to a new kubelet.sock by ending the old streams, serving and registering.
+        """React to a new kubelet.sock: end the old streams, start serving, and register.
 
         A plugin that is configured not to register again only ends its streams. If no kubelet is listening, the
-        plugin reports the event `away`, which means that the kubelet is unreachable.
+        plugin reports the event "away", which means that the kubelet is unreachable.
         """
         self._server.end_streams()
         if self._has_registered and not self.state.registers_again:

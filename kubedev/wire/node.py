@@ -52,7 +52,10 @@ class Backend(Protocol):
     def server(
         self, transport: Transport, name: str, state: Callable[[], Plugin], methods: Collection[str]
     ) -> Server:
-        """Create a plugin server with a socket called `name`. Calls other than `methods` fail as Unimplemented."""
+        """Create a plugin server with a socket called `name`. RPCs that aren't in `methods` fail as Unimplemented.
+
+        The server calls `state` for each request to get the current plugin.
+        """
 
     def register(self, transport: Transport, request: RegisterRequest, on_done: OnRegistered) -> Registering:
         """Send a Register call to the kubelet that listens on `transport`."""
@@ -61,7 +64,7 @@ class Backend(Protocol):
         """Make a plugin serve as if it had already registered."""
 
     def reply(self, handle: PluginHandle) -> Reply:
-        """Return the function that delivers the kubelet's Register response to an adopted plugin."""
+        """Return the function that delivers the kubelet's Register response to a plugin that was adopted."""
 
     def close(self) -> None:
         """Clean up the directories and processes that the backend created."""
@@ -72,7 +75,10 @@ def _warn(node: str, message: str) -> None:
 
 
 def _endpoint_of(plugin: PluginState) -> str:
-    """Return the file name of a plugin's socket. Two plugins for the same resource get different names."""
+    """Return the file name of a plugin's socket.
+
+    The second plugin for a resource is called `RESOURCE#2`, so it gets a different file name than the first.
+    """
     return endpoint_name(plugin.name.replace("#", "-"))
 
 
@@ -158,6 +164,7 @@ class Node:
             )
 
     def restart(self, reboot: bool) -> None:
+        """Restart the kubelet's servers. A reboot also kills all of the node's plugins."""
         if reboot:
             while self.plugins:
                 self.plugins.popitem()[1].kill()

@@ -62,7 +62,7 @@ def key(plugin: PluginState) -> tuple[str, str]:
 
 
 def register_ids(state: ClusterState) -> Iterator[int]:
-    """Yield the IDs of the Register calls in progress and of each plugin's most recent one."""
+    """Yield the IDs of the Register calls in progress, and of each plugin's most recent Register call."""
     yield from (plugin.register_id for plugin in state.plugins.values())
     yield from (number for _, number, _ in _registrations(state))
 
@@ -100,7 +100,7 @@ def streams(state: ClusterState) -> Iterator[Stream]:
 
 
 def calls(state: ClusterState) -> Iterator[tuple[str, int, Call]]:
-    """Yield the node, ID and call for each call that a kubelet has sent and that has no response yet."""
+    """Yield (node, call ID, call) for each call from a kubelet to a plugin that is still waiting for a response."""
     for node, kubelet in state.kubelets.items():
         queued = list(_pending(state, node))
         for call_id, conversation in kubelet.talks.items():
@@ -109,9 +109,9 @@ def calls(state: ClusterState) -> Iterator[tuple[str, int, Call]]:
 
 
 def containers(state: ClusterState) -> tuple[list[ContainerState], list[ContainerState]]:
-    """Return the containers that haven't exited, as two lists.
+    """Return the containers that haven't exited, as the two lists (idle, busy).
 
-    The first has the idle ones. The second has those that still have to start, print their output or exit.
+    An idle container is running and has printed all of its output. A busy one is about to start, print or exit.
     """
     idle: list[ContainerState] = []
     busy: list[ContainerState] = []

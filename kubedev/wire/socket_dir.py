@@ -36,7 +36,7 @@ __all__ = [
 KUBELET_SOCKET = "kubelet.sock"
 CHECKPOINT = "kubelet_internal_checkpoint"
 MAX_SOCKET_PATH = 103 if sys.platform == "darwin" else 107
-"""The longest path of a Unix socket, in bytes. The address field holds 104 or 108, including a final null byte."""
+"""The maximum length of a Unix socket's path, in bytes. The system allows 104 or 108, including a final null byte."""
 _LONGEST_SOCKET = 37
 """The length of the longest file name that `transport.endpoint_name` returns."""
 
@@ -74,7 +74,7 @@ def check_socket_path(path: str) -> None:
 
 
 def private_directory(max_length: int | None = None) -> str:
-    """Create a socket directory for one run, which only this user can open.
+    """Create a temporary socket directory that only this user can open.
 
     The directory is created in TMPDIR. If that would make its path longer than `max_length` bytes, it is created in
     /tmp instead. The default limit leaves room for the socket name of any resource.

@@ -1,10 +1,11 @@
-"""Temporary folders. If the process that created one is killed, a later run removes it.
+"""Temporary folders that get cleaned up even after a crash.
 
-A process holds a lock on each of its folders, and the system releases that lock no matter how the process ends. A
-process ID couldn't prove ownership, because containers that share one TMPDIR each number their processes separately.
-The ID in a folder's name is only there for people to read.
+If a process is killed before it can remove its folder, the next process that creates one removes it. To tell which
+folders are still in use, each process holds a lock on its own. The operating system releases that lock no matter how
+the process ends. Process IDs wouldn't work for this, because containers that share one TMPDIR each number their
+processes separately. The ID in a folder's name is only there for people to read.
 
-On Windows, folders can't be locked, so a process removes only its own.
+Windows can't lock folders, so there a process removes only its own folders.
 """
 
 import os
@@ -18,9 +19,9 @@ from contextlib import suppress
 __all__ = ["NAME_LENGTH", "owned_folder", "remove_folder", "sweep"]
 
 NAME_LENGTH = len("kubedev-3fffff-tmp123456")
-"""The longest name of a folder. Linux has no process ID above 0x3fffff."""
+"""The maximum length of a folder's name. Process IDs on Linux are at most 0x3fffff."""
 
-# Earlier releases used other names and took no lock, so their folders must not match.
+# Earlier releases didn't lock their folders, so those would always look abandoned. Their names must not match this.
 _NAME = re.compile("kubedev-[0-9a-f]+-tmp[0-9a-f]{6}")
 
 _owned: dict[str, tuple[int, int | None]] = {}

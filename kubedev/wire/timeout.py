@@ -20,7 +20,8 @@ class _TimeoutInterrupt(BaseException):
 def with_timeout(seconds: float) -> Callable[[Callable[[], Any]], Any]:
     """Return a runner that calls a function and raises TimeoutError after `seconds`.
 
-    If the function finishes in time, the runner passes on its return value or exception.
+    For example, `with_timeout(5)(lambda: solve(pods))` returns the result of `solve(pods)` or raises its exception,
+    unless it takes more than 5 seconds.
     """
 
     def run(call: Callable[[], Any]) -> Any:

@@ -1,7 +1,7 @@
 """The interfaces through which a kubelet accepts registrations, calls plugins and watches their device lists.
 
 There are two implementations, which produce the same events in the same order. `rpc/transport.py` uses gRPC over Unix
-sockets. `memory.py` is used in the browser, on platforms without Unix sockets, and for a cluster that was rewound
+sockets. `memory.py` is used in the browser, on platforms without Unix sockets, and after the user rewinds a cluster
 and continues from an earlier step.
 
 With gRPC, callbacks run on gRPC's threads. In memory, they run on the caller's thread. Either way, a callback
@@ -150,7 +150,7 @@ class PluginHandle(Protocol):
     """Controls a plugin that kubedev runs, whether in memory, on a thread or in a separate process."""
 
     def start(self) -> None:
-        """Start serving, and register now and after each kubelet restart. Call this only once."""
+        """Start serving and register. The plugin registers again after each kubelet restart. Call this only once."""
 
     def set_health(self, device_id: str, healthy: bool) -> None:
         """Mark a device as healthy or unhealthy."""
@@ -191,7 +191,7 @@ class Transport(Protocol):
         """Start serving the PodResources API, which monitoring agents on the node use."""
 
     def connect(self, socket: str) -> Client:
-        """Return a client for the plugin at the path `socket`. It doesn't connect until its first call (Dial)."""
+        """Return a client for the plugin at the path `socket`. The client connects on first use."""
 
     def files(self) -> list[str]:
         """Return the sorted names of the files in the socket directory."""

@@ -14,11 +14,16 @@ from kubedev.wire.processes import container_program
 __all__ = ["Follower", "MemoryRuntime", "ProcessRuntime", "Runtime"]
 
 Key = tuple[str, str]
+"""A container's pod UID and name."""
 
 
 @dataclass(frozen=True, slots=True)
 class Follower:
-    """Callbacks that receive a container's PID (None without a process), each line of output, and its exit code."""
+    """Callbacks that report a container's progress.
+
+    `started` receives the PID, or None if there is no real process. `printed` receives each line of output, and `ended`
+    receives the exit code.
+    """
 
     started: Callable[[int | None], None]
     printed: Callable[[str], None]
@@ -41,7 +46,7 @@ class Runtime(Protocol):
         """Ask a container to exit."""
 
     def kill(self, key: Key) -> None:
-        """Kill a container immediately. The runtime needn't report the exit, because the cluster has recorded it."""
+        """Kill a container immediately. Reporting its exit is optional, because the cluster has already recorded it."""
 
     def close(self) -> None:
         """Kill all containers and wait for them to exit."""

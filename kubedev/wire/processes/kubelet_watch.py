@@ -12,13 +12,13 @@ Identity = tuple[int, int] | None
 
 
 def identity(path: str) -> Identity:
-    """Return a value that distinguishes this kubelet.sock from the next. Raises OSError if it is inaccessible."""
+    """Return a value that changes whenever kubelet.sock is replaced. Raises OSError if the file is inaccessible."""
     status = os.stat(path)
     return status.st_ino, status.st_mtime_ns
 
 
 class KubeletWatch:
-    """Watches the directory of kubelet.sock on a thread, and calls `on_change` whenever it may have changed."""
+    """Watches a directory on a thread, and calls `on_change` whenever its kubelet.sock may have changed."""
 
     def __init__(self, directory: str, on_change: Callable[[], None]) -> None:
         self._directory = directory

@@ -114,7 +114,7 @@ class PluginProcess:
         return self._process is not None and (self._process.returncode or 0) < 0
 
     def start(self) -> None:
-        """Start the process, which serves and then registers now and after each kubelet restart."""
+        """Start the plugin. It serves and registers immediately, and registers again after each kubelet restart."""
         self._process = self._spare_process or start_child_process()
         self._reader.start()
         self._write(_encode_plugin(self._kubelet_socket, self._plugin, self._version))
@@ -175,7 +175,10 @@ class PluginProcess:
             self._reader.join()
 
     def _read(self) -> None:
-        """Turn each line of the child's output into an event. Lines that aren't JSON, as in a traceback, are errors."""
+        """Turn each line of the child's output into an event.
+
+        A line that isn't JSON, such as part of a traceback, becomes an "error" event.
+        """
         assert self._process
         assert self._process.stdout
         assert self._process.stdin

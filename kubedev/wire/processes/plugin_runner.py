@@ -1,7 +1,7 @@
 """The main loop of a gRPC plugin, which serves, registers, and registers again after each kubelet restart.
 
 The loop reads everything from one queue: commands, changes to kubelet.sock, and the kubelet's responses. Its state
-machine is defined in `deviceplugin.life_cycle`. The initial state, `away`, means that no kubelet is reachable.
+machine is defined in `deviceplugin.life_cycle`. It starts in the state "away", in which no kubelet is reachable.
 """
 
 import os
@@ -20,7 +20,8 @@ from kubedev.wire.transport import OnPluginEvent, PluginEvent, endpoint_name
 __all__ = ["PluginRunner"]
 
 RETRY_SECONDS = 1.0  # Seconds between attempts to reach the kubelet.
-UNREACHABLE_CODES = ("Unavailable", "DeadlineExceeded", "Canceled")  # Register didn't reach a kubelet.
+# These codes mean that a Register call never reached a kubelet.
+UNREACHABLE_CODES = ("Unavailable", "DeadlineExceeded", "Canceled")
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +92,8 @@ class PluginRunner:
     def post(self, command: str, wait: bool = False) -> None:
         """Queue a command, such as `unhealthy ID`, `healthy ID`, `set COUNT`, `stop` or `kill`. Thread-safe.
 
-        Unless `wait` is true, `stop` and `kill` take effect before any commands that are already queued.
+        With `wait=True`, this blocks while the queue is full. Otherwise, it never blocks, and `stop` and `kill` skip
+        ahead of the commands that are already queued.
         """
         command = command.strip()
         if command in ("stop", "kill") and not wait:
@@ -106,7 +108,7 @@ class PluginRunner:
             os.unlink(self._path)
 
     def run(self) -> int:
-        """Run the plugin and return its exit code, which is 1 if it was rejected or couldn't create its socket."""
+        """Run the plugin and return its exit code, which is 1 if the kubelet rejects it or it can't create a socket."""
         try:
             require_unix_sockets()
             check_socket_path(self._kubelet_socket)

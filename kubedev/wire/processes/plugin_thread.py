@@ -27,7 +27,7 @@ class PluginThread:
         )
 
     def start(self) -> None:
-        """Start serving, and register now and after each kubelet restart."""
+        """Start the plugin. It serves and registers immediately, and registers again after each kubelet restart."""
         self._thread.start()
 
     def set_health(self, device_id: str, healthy: bool) -> None:

@@ -1,4 +1,4 @@
-"""Protobuf classes for the v1beta1 messages in which every `string` field is replaced by `bytes`.
+"""Copies of the device plugin API's protobuf classes (v1beta1), with `bytes` in place of every `string` field.
 
 Plugins and kubelets written in Go don't check that strings are valid UTF-8, but Python's protobuf rejects invalid
 ones. Using `bytes` avoids that check and looks the same on the wire. Map keys can't be `bytes`, so each map becomes

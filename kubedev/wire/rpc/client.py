@@ -49,7 +49,7 @@ def rpc_error(error: grpc.RpcError, socket: str) -> RpcError:
 
 
 class PluginClient:
-    """A connection to a plugin's socket. It connects on the first dial or call, and reconnects after a failure.
+    """A connection to a plugin's socket. It connects on first use, and reconnects after a failure.
 
     As in a real kubelet, a call without a timeout waits forever. If the plugin hangs, only `close` ends the call.
     """
@@ -141,7 +141,7 @@ class PluginClient:
     def close(self) -> None:
         """Close the stream and cancel all calls in progress. Calling this twice is safe.
 
-        The channel is closed in the background, because after a dial gRPC needs up to 0.2 s to stop watching it.
+        The channel is closed in the background, because closing it can take up to 0.2 s after a dial.
         """
         with self._lock:
             if self._closed:

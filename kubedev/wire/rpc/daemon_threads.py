@@ -1,7 +1,7 @@
-"""An executor for servers whose calls can last as long as the process.
+"""An executor for gRPC servers whose calls can stay open for as long as the process runs.
 
-Python joins the threads of a ThreadPoolExecutor before it runs the atexit handlers, so a call that is waiting for its
-peer would keep the process from exiting.
+A ThreadPoolExecutor won't do, because Python waits for its threads before running the atexit handlers. A single open
+call would then keep the process from exiting.
 """
 
 import threading

@@ -1,8 +1,9 @@
-"""Translates the errors of gRPC's C core, which Python uses, into the errors that a Go client would report.
+"""Translates gRPC errors into the errors that a Go client would report.
 
-These errors end up in pod statuses, events and logs, so they should read as they do on a real cluster. Only errors
-that the C core generates itself are translated. A status that the plugin sent is passed through unchanged. The table
-was built by causing the same failures for a Go client and for the C core.
+Python's gRPC is built on a C library (the C core), which words its errors differently than Go's gRPC. These errors end
+up in pod statuses, events and logs, so they should read as they do on a real cluster. Only errors that the C core
+generates itself are translated. A status that the plugin sent is passed through unchanged. We found the translations by
+causing the same failures for a Go client and for a Python client.
 
 Go source: `google.golang.org/grpc/internal/transport/http2_client.go, http_util.go`, `rpc_util.go`, `clientconn.go`.
 """
@@ -43,6 +44,7 @@ _HTTP2_CODES = (
 _RST_STREAM_CODES = {3: "ResourceExhausted", 7: "Unavailable", 8: "Canceled", 11: "ResourceExhausted"} | {
     12: "PermissionDenied"
 }
+"""Go's status code for each HTTP/2 error code (an index into `_HTTP2_CODES`). All others become Internal."""
 _CONNECT_ERRORS = (
     errno.ECONNREFUSED,
     errno.ENOENT,
@@ -174,5 +176,5 @@ def not_connected(socket: str, number: int) -> RpcError:
 
 
 def too_large(length: int, limit: int) -> str:
-    """Return Go's error message for a message of `length` bytes that exceeds `limit`."""
+    """Return Go's error text for a gRPC message of `length` bytes that exceeds `limit`."""
     return f"grpc: received message larger than max ({length} vs. {limit})"

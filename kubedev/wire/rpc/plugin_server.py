@@ -27,7 +27,7 @@ MAX_QUEUED_LISTS = 100
 class PluginServer:
     """Serves a plugin's DevicePlugin service on a socket. Call `changed` whenever the device list changes.
 
-    RPCs other than `methods` fail as Unimplemented, as they would for a plugin that doesn't define them.
+    RPCs that aren't in `methods` fail as Unimplemented, as they would for a plugin that doesn't define them.
     """
 
     def __init__(self, path: str, state: State, methods: Collection[str] = tuple(METHODS)) -> None:
@@ -129,7 +129,7 @@ def _put(stream: ListQueue, devices: tuple[Device, ...] | None) -> None:
 class Registration:
     """A Register call in progress. `on_done` is called on a gRPC thread, with the call's error or None.
 
-    `timeout` is in seconds. The default is over 10 because the kubelet can spend that long dialing the plugin before
+    `timeout` is in seconds. The default is generous because the kubelet can spend 10 seconds dialing the plugin before
     it responds.
     """
 

@@ -1,8 +1,8 @@
 """The kubelet's plugin watcher, which is the second way for a device plugin to register.
 
 Instead of calling Register, a plugin can create a socket in the `plugins_registry` directory. The kubelet notices the
-socket, calls GetInfo on it, connects to the plugin as it would after Register, and reports the outcome with
-NotifyRegistrationStatus. Removing the socket deregisters the plugin.
+socket and performs a handshake: it calls GetInfo, connects to the plugin as it would after Register, and reports the
+outcome with NotifyRegistrationStatus. Removing the socket deregisters the plugin.
 
 Go source: `pkg/kubelet/pluginmanager` (`pluginwatcher`, `reconciler` and `operationexecutor`).
 """
@@ -39,7 +39,7 @@ FIRST_BACKOFF = 0.5
 MAX_BACKOFF = 122.0
 
 MAX_HANDSHAKES = 8
-"""How many plugins are registered at the same time. Each one needs a thread."""
+"""How many handshakes can be in progress at the same time. Each one needs a thread."""
 
 _PREFIX = "RegisterPlugin error -- "
 
@@ -48,8 +48,8 @@ _PREFIX = "RegisterPlugin error -- "
 class PluginInfo:
     """A plugin's response to GetInfo on `socket`. Bytes that aren't valid UTF-8 are kept as lone surrogates.
 
-    `name` is the resource name. `endpoint` is the path where the plugin serves the device plugin API, which is `socket`
-    if the plugin left it empty.
+    `name` is the resource name. `endpoint` is the path where the plugin serves the device plugin API. If the plugin
+    left it empty, it is the same as `socket`.
     """
 
     socket: str
@@ -83,13 +83,13 @@ class PluginWatcher:
 
     The callbacks run on the watcher's threads:
 
-    - `on_plugin(info, reply)` gets each valid device plugin. It connects to the plugin and then calls `reply`, from any
-      thread, with None or an error message.
-    - `on_removed(info)` is called when the socket of such a plugin is removed or replaced.
-    - `on_error(socket, message)` gets the message that a kubelet would log when a handshake fails. If it failed before
-      `on_plugin`, the watcher tries again with a growing delay.
+    - `on_plugin(info, reply)` is called for each valid device plugin. It must connect to the plugin and then call
+      `reply`, from any thread, with None or an error message.
+    - `on_removed(info)` is called when the socket of a valid plugin is removed or replaced.
+    - `on_error(socket, message)` is called when a handshake fails, with the message that a kubelet would log. If the
+      handshake failed before it reached `on_plugin`, the watcher retries with exponential backoff.
 
-    A watcher that is started again registers the existing sockets again, as a restarted kubelet does.
+    Restarting the watcher registers all existing sockets again, as restarting a kubelet does.
     """
 
     def __init__(
@@ -244,7 +244,7 @@ def _find_sockets(directory: str) -> dict[str, tuple[int, int]]:
             with suppress(OSError):
                 if is_socket(path):
                     status = os.lstat(path)
-                    # File systems reuse inode numbers at once, so the number alone isn't enough.
+                    # File systems reuse inode numbers immediately, so the inode alone isn't enough.
                     identities[path] = (status.st_ino, status.st_mtime_ns)
     return identities
 

@@ -133,7 +133,8 @@ class SocketServer:
     def start(self, put: Callable[[str, str], None] = os.rename) -> None:
         """Start serving, replacing any socket that is already at the path. Raises SocketDirectoryError.
 
-        `put(hidden, path)` is called to move the socket from its hidden name to its real path once it is serving.
+        The server first listens under a hidden file name. It then calls `put(hidden, path)` to move the socket to its
+        real path.
         """
         if os.path.lexists(self.path) and not is_socket(self.path):
             raise SocketDirectoryError(
@@ -182,7 +183,7 @@ class SocketServer:
 
 
 class Replies(Generic[R]):
-    """Blocks RPC handlers until another thread supplies their response, or until the server stops."""
+    """Blocks RPC handlers until another thread supplies their responses, or until the server stops."""
 
     def __init__(self) -> None:
         self._stopping = threading.Event()
@@ -259,8 +260,8 @@ class RegistrationServer:
         self._server.abandon()
 
     def _register(self, request: RegisterRequest, context: grpc.ServicerContext) -> Empty:
-        # This call had to wait for a thread. A real kubelet would have dialed the plugin immediately, so by now
-        # it would have given up if the plugin isn't listening.
+        # If this call spent the whole dial timeout waiting for a thread, don't wait that long again. A real kubelet
+        # would have started dialing immediately, and would have given up by now on a plugin that isn't listening.
         if self._server.seconds_queued() >= DIAL_TIMEOUT:
             socket = socket_path(os.path.dirname(self.path), request.endpoint)
             if not is_live(socket):

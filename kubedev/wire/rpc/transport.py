@@ -1,4 +1,4 @@
-"""The transport that real kubelets use: gRPC over Unix sockets in one directory."""
+"""The gRPC transport, which uses Unix sockets in one directory, as a real kubelet does."""
 
 import os
 
