@@ -1,4 +1,4 @@
-"""The `kubedev COMMAND ...` entry point. It imports only the module of the command that is being run."""
+"""The entry point for `kubedev COMMAND ...`. To start quickly, it imports only the requested command's module."""
 
 import signal
 import sys
@@ -18,7 +18,7 @@ __all__ = ["main"]
 
 NO_DIRECTORY = "the current directory no longer exists. Change to another directory and try again"
 
-# For each command, the module whose main(argv) runs it, and its summary for --help.
+# For each command: the module whose main(argv) runs it, and the summary that --help shows.
 COMMANDS = {
     "lab": ("kubedev.tools.lab", "open a lab in JupyterLab"),
     "run": ("kubedev.tools.run", "run labs without a browser and report any that fail"),
@@ -50,7 +50,7 @@ COMMANDS = {
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run the command that `argv` starts with, and return its exit status. The default is `sys.argv`."""
+    """Run the command that `argv` names, and return its exit status. `argv` defaults to `sys.argv[1:]`."""
     if argv is None:
         setup_streams()
     try:

@@ -1,7 +1,7 @@
 """Helpers that all commands share, for parsing arguments, reading files, printing and shutting down.
 
 A command reports a problem with one sentence and an exit status. Control characters are escaped before they reach a
-terminal. `kubedev.__main__` calls `setup_streams` before its slow imports, and `flush_stdout` when it exits.
+terminal. `kubedev.__main__` calls `setup_streams` before it imports a command, and `flush_stdout` before it exits.
 """
 
 import argparse
@@ -67,7 +67,11 @@ def _escape_match(match: re.Match[str]) -> str:
 
 
 def json_line(values: Any, indent: int | None = None) -> str:
-    """Format values as JSON that is safe for a terminal. A byte that isn't UTF-8 becomes a surrogate escape."""
+    """Format values as JSON that is safe to print to a terminal.
+
+    Control characters are written as JSON escapes. So are the lone surrogates that Python uses for bytes that aren't
+    valid UTF-8.
+    """
     text = json.dumps(values, ensure_ascii=False, indent=indent)
     return _control_char_pattern().sub(
         lambda match: match[0] if match[0] == "\n" else f"\\u{ord(match[0]):04x}", text
@@ -75,7 +79,7 @@ def json_line(values: Any, indent: int | None = None) -> str:
 
 
 def describe_error(error: Exception) -> str:
-    """Describe a system error without Python's details, as in `notes.txt: Permission denied`."""
+    """Describe an error without its errno or Python type, as in `notes.txt: Permission denied`."""
     if isinstance(error, OSError) and error.strerror:
         return f"{error.filename}: {error.strerror}" if error.filename else error.strerror
     if isinstance(error, UnicodeDecodeError):
@@ -88,15 +92,15 @@ MAX_FILE = 64 << 20
 
 
 def read_file(path: str | os.PathLike[str]) -> str:
-    """Read a UTF-8 file. Raises UnicodeDecodeError, or OSError as `read_bytes` does."""
+    """Read a UTF-8 file. Raises OSError like `read_bytes`, or UnicodeDecodeError if the file isn't UTF-8."""
     return io.TextIOWrapper(io.BytesIO(read_bytes(path)), encoding="utf-8").read()
 
 
 def read_bytes(path: str | os.PathLike[str], limit: int | None = None) -> bytes:
     """Read a file, or a pipe that a shell provides, such as `<(...)` or `/dev/stdin`.
 
-    Raises OSError for a file over `limit` bytes (by default `MAX_FILE`), and for a named pipe or a device, which
-    could block forever.
+    Raises OSError if the file is larger than `limit` bytes (by default `MAX_FILE`). Named pipes and devices also raise
+    OSError, because reading them could block forever.
     """
     name = os.fspath(path)
     if not name:  # Path would treat it as the current directory
@@ -138,7 +142,7 @@ class Parser(argparse.ArgumentParser):
         super().error(escape_control_chars(message))
 
     def _print_message(self, message: str, file: Any = None) -> None:
-        """Print a message. Unlike argparse, raise an error if standard output can't be written."""
+        """Print a message. Raises OSError if standard output can't be written, which argparse would ignore."""
         stream = file or sys.stderr
         try:
             stream.write(message)
@@ -151,10 +155,10 @@ class Parser(argparse.ArgumentParser):
 
 
 def setup_streams() -> None:
-    """Make sure that the standard streams are open, and that a signal during imports exits silently.
+    """Prepare the standard streams, and make signals end the process without a traceback.
 
-    A closed stream is opened on /dev/null. Otherwise, the next file to be opened would get its descriptor.
-    Characters that the terminal's encoding lacks are printed as escapes.
+    If a standard stream is closed, it is reopened on /dev/null, so that the next file to be opened doesn't get its
+    descriptor. Characters that the terminal can't encode are printed as escapes.
     """
     for descriptor, name in enumerate(("stdin", "stdout", "stderr")):
         try:
@@ -170,7 +174,10 @@ def setup_streams() -> None:
 
 
 def end_quietly() -> None:
-    """Restore the default signal handlers, which end the process at once. Use this if there is nothing to clean up."""
+    """Restore the default signal handlers, so that a signal ends the process immediately.
+
+    Use this in a command that has nothing to clean up.
+    """
     if threading.current_thread() is threading.main_thread():
         for number in END_SIGNALS:
             signal.signal(number, signal.SIG_DFL)
@@ -179,7 +186,7 @@ def end_quietly() -> None:
 def flush_stdout(command: str, code: int) -> int:
     """Flush standard output, and return the exit status.
 
-    The status is normally `code`. If the output can't be written, report the error and return 1 instead of 0.
+    The status is normally `code`. If the output can't be written, the error is reported and a status of 0 becomes 1.
     A closed pipe doesn't count as an error.
     """
     try:
@@ -193,7 +200,7 @@ def flush_stdout(command: str, code: int) -> int:
 
 
 def _discard_output(stream: IO[str]) -> None:
-    """Discard a stream's buffer, so that Python doesn't try to flush it again at exit."""
+    """Redirect a stream to /dev/null, so that Python's final flush at exit doesn't fail again."""
     with suppress(OSError, ValueError):
         null = os.open(os.devnull, os.O_WRONLY)
         os.dup2(null, stream.fileno())
@@ -240,7 +247,7 @@ def write(text: str, stopping: Callable[[], bool]) -> None:
 
 
 _PIPE_BUF = 4096
-"""This many bytes can be written without blocking once select reports room (PIPE_BUF in `man 7 pipe`)."""
+"""The number of bytes that a writable pipe accepts without blocking (PIPE_BUF in `man 7 pipe`)."""
 
 
 # Shutdown

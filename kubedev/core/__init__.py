@@ -1,29 +1,30 @@
 """The core of kubedev: a device plugin, the kubelet's device manager, and the scheduler's Fits check.
 
-Start reading here. To tour the package, follow one GPU from a plugin to a container:
+Start reading here. To tour the package, follow one GPU from a plugin to a container. The module for each step is in
+parentheses.
 
-1. A device plugin (`plugin`) finds eight GPUs on its node, and offers them as `example.com/gpu`.
-2. It registers with the kubelet (`registration`), which connects back to the plugin's socket (`endpoint`).
-3. It sends its list of devices (`list_and_watch`), which the device manager stores (`device_state`).
+1. A device plugin finds eight GPUs on its node, and offers them as `example.com/gpu` (`plugin`).
+2. The plugin registers with the kubelet (`registration`), and the kubelet connects to the plugin's socket (`endpoint`).
+3. The plugin sends its list of devices (`list_and_watch`), and the kubelet's device manager stores it (`device_state`).
 4. The kubelet counts the devices, and reports 8 as the node's capacity and allocatable (`capacity`).
 5. A pod requests one GPU. The scheduler adds up the requests of the pods already on the node (`node_info`), and
-   checks that one more fits (`fits`). It sees only counts, and never device IDs.
-6. The kubelet admits the pod. It chooses a device (`allocation`), after asking the plugin which one it prefers
-   (`preferred_allocation`). It then calls the plugin's Allocate and records the response (`device_manager`).
-7. It saves that record to a file, so that the allocation survives a kubelet restart (`checkpoint`).
-8. The container starts with the environment variables, mounts, and device nodes in the response (`run_options`).
+   checks that one more GPU fits (`fits`). The scheduler sees only counts, never device IDs.
+6. The kubelet admits the pod. It asks the plugin which device it prefers (`preferred_allocation`), and chooses one
+   (`allocation`). It then calls the plugin's Allocate method and records the response (`device_manager`).
+7. The kubelet saves that record to a file, so that the allocation survives a kubelet restart (`checkpoint`).
+8. The container starts with the environment variables, mounts, and device nodes from the response (`run_options`).
 
-Two modules are off this path. `custom_plugin` turns your own Python class into a plugin, and `holdings` lists
+Two modules aren't part of this tour. `custom_plugin` turns your own Python class into a plugin, and `holdings` lists
 which container holds which device.
 
 Four conventions apply throughout:
 
 - State is immutable. A function takes the current state and returns a new one.
-- The package does no I/O, and imports only `kubedev.api`. A function that calls a plugin is a generator, typed as
-  `Conversation`. It yields the state and the call to make, and its caller sends back the latest state and the
-  plugin's response.
-- `state.switches` holds the feature gates and bug fixes that are turned on. With none, the code behaves like
+- The package does no I/O, and imports only `kubedev.api`. A function that needs to call a plugin is a generator,
+  typed as `Conversation`. It yields the state and the call to make. Its caller makes the call, and sends back the
+  latest state and the plugin's response.
+- `state.switches` holds the feature gates and bug fixes that are turned on. If it is empty, the code behaves like
   Kubernetes v1.32, bugs included. `kubedev.api.switches` defines each fix, such as `FIX_LEAKED_ALLOCATION`, and
   links to its bug report.
-- "Go:" in a docstring names the function's counterpart in Kubernetes. The module's docstring gives the file's path.
+- "Go:" in a docstring names the function's counterpart in Kubernetes. The module's docstring gives the Go file's path.
 """

@@ -1,13 +1,13 @@
 """Choose the devices that a container gets.
 
-The kubelet first reuses devices from the pod's init containers. Next it takes aligned devices, which are on the
-NUMA nodes that the topology manager picked, and then any others.
+The kubelet first reuses devices from the pod's init containers. Next it takes aligned devices, which are the ones on
+the NUMA nodes that the topology manager picked. If it still needs more, it takes any other available devices.
 
 If the plugin supports GetPreferredAllocation, the kubelet may ask which devices it prefers. The response is
-only a suggestion, and IDs outside the allowed set are ignored. Other events can happen during the call, so
-allocation continues from the state as it is when the response arrives.
+only a suggestion, and the kubelet ignores any ID that it didn't offer. The state can change during that call, so
+allocation continues with the latest state once the response arrives.
 
-Where Go takes devices from a set in random order, we take the smallest ID first.
+Go takes devices from a set in random order, whereas we take the smallest ID first.
 
 `devices_to_allocate` is a `Conversation`, which is a generator that yields each call to the plugin and receives the
 response (see the package's docstring).
@@ -57,7 +57,7 @@ NONE: Ids = frozenset()
 
 @dataclass(frozen=True, slots=True)
 class Affinity:
-    """The available devices, split into three disjoint sets by the NUMA affinity mask."""
+    """The available devices, split into three disjoint sets by `filter_by_affinity`."""
 
     aligned: Ids
     unaligned: Ids
@@ -65,10 +65,11 @@ class Affinity:
 
 
 def filter_by_affinity(devices: Mapping[str, Device], available: Ids, affinity: int | None) -> Affinity:
-    """Split a resource's available devices by the NUMA nodes in `affinity`, where bit n stands for node n.
+    """Split a resource's available devices according to the topology manager's choice of NUMA nodes.
 
-    A device is `aligned` if any of its NUMA nodes is in the mask, `unaligned` if all of them are outside it,
-    and `no_affinity` if it has no topology. Without a mask, every device is `no_affinity`.
+    `affinity` is a bit mask of NUMA nodes, so 0b101 means nodes 0 and 2. A device is `aligned` if any of its NUMA nodes
+    is in the mask, and `unaligned` if none of them is. It goes in `no_affinity` if the plugin reported no NUMA nodes for
+    it, or if there is no mask.
 
     Go: `manager.go: filterByAffinity`.
     """
@@ -99,7 +100,11 @@ class DeviceRequest:
     required: int
 
 
-# The rules in the order they apply: first the checks that can end a request early, then the sources of devices.
+# The rule behind each step of an allocation, in the order the rules apply.
+#
+# The first six are checks that can end a request early. For example, "held healthy" checks that the devices that the
+# container already holds are still healthy. "available" checks that enough devices are free, and "rest" checks that
+# none are still missing at the end. All the others name a set that devices are taken from.
 Rule = Literal[
     "same request",
     "running",
@@ -119,7 +124,7 @@ Rule = Literal[
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One step of an allocation: the rule, the reason, the candidate devices, and the devices taken."""
+    """One step of an allocation. `offered` holds the candidate devices, and `taken` holds the ones that were chosen."""
 
     rule: Rule
     why: str
@@ -153,7 +158,7 @@ class DevicesToAllocate:
     """The outcome of choosing devices for one request.
 
     `devices` is None if there was nothing to allocate or if allocation failed. On failure, `error` holds
-    Kubernetes' message. `asked` is the GetPreferredAllocation request, if one was sent.
+    Kubernetes' message. `asked` is the GetPreferredAllocation request, if the kubelet sent one.
     """
 
     request: DeviceRequest
@@ -169,7 +174,10 @@ Decided = tuple[DeviceManagerState, DevicesToAllocate]
 
 @dataclass(frozen=True, slots=True)
 class _Allocation:
-    """An allocation in progress. Each device is reserved in `state.allocated_devices` as soon as it is taken."""
+    """An allocation in progress. `needed` is the number of devices that are still missing.
+
+    Each device is reserved in `state.allocated_devices` as soon as it is taken.
+    """
 
     state: DeviceManagerState
     request: DeviceRequest
@@ -231,9 +239,10 @@ def devices_to_allocate(
 ) -> Conversation[DeviceManagerState, DevicesToAllocate]:
     """Choose a container's devices of one resource.
 
-    The chosen devices are reserved in `allocated_devices`, but the container has no allocation record for them
-    yet. `reusable` holds the devices of the pod's earlier init containers, and `affinity` is the topology
-    manager's NUMA mask.
+    `reusable` holds the devices of the pod's earlier init containers, and `affinity` is the topology manager's NUMA mask.
+
+    The chosen devices are only reserved, in `state.allocated_devices`. They are recorded as the container's later, once
+    the plugin's Allocate call has succeeded.
 
     Go: `manager.go: devicesToAllocate`.
     """
@@ -335,8 +344,10 @@ def _take_preferred(
 ]:
     """Ask the plugin which devices it prefers, and take those that are in `allowed`.
 
-    Does nothing if the plugin doesn't support the call. Go: `manager.go:
-    callGetPreferredAllocationIfAvailable`.
+    The result is the updated allocation, and an error message or None. If the plugin doesn't support
+    GetPreferredAllocation, nothing is taken.
+
+    Go: `manager.go: callGetPreferredAllocationIfAvailable`.
     """
     resource = allocation.request.resource
     endpoint = allocation.state.endpoint(resource)

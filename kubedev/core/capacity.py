@@ -51,10 +51,10 @@ class CapacityLine:
 
 @dataclass(frozen=True, slots=True)
 class Capacity:
-    """The result of GetCapacity, in numbers of devices.
+    """The result of GetCapacity. `capacity` and `allocatable` map each resource to a number of devices.
 
-    Resources in `deleted` are set to 0 in the node's status. If a plugin stopped before sending its first list,
-    its resource has a capacity of 0 and no entry in `allocatable`.
+    The kubelet sets the resources in `deleted` to 0 in the node's status. If a plugin stopped before sending its first
+    list, its resource has a capacity of 0 and no entry in `allocatable`.
     """
 
     capacity: Mapping[str, int]
@@ -107,10 +107,10 @@ def _forget(state: DeviceManagerState, resources: Collection[str]) -> DeviceMana
 def update_plugin_resources(
     state: DeviceManagerState, pod_uid: str, allocatable: Mapping[str, int]
 ) -> Mapping[str, int]:
-    """Return the allocatable that the kubelet's own Fits check should use for this pod.
+    """Return the allocatable amounts that the kubelet's own Fits check should use for this pod.
 
-    If the pod already holds devices, the numbers are adjusted by `sanitize_node_allocatable`. Other pods are
-    checked against the node's allocatable as it is.
+    If the pod already holds devices, `sanitize_node_allocatable` adjusts the amounts. For any other pod, they are
+    returned unchanged.
 
     Go: `manager.go: UpdatePluginResources`.
     """
@@ -133,8 +133,8 @@ def sanitize_node_allocatable(state: DeviceManagerState, allocatable: Mapping[st
 def should_reset_extended_resource_capacity(file_names: Collection[str], switches: Ids = frozenset()) -> bool:
     """Return whether the kubelet should set extended resources to 0 at startup.
 
-    It does so when there is no checkpoint, because the node then looks like a new machine. `file_names` are the
-    files in the plugin directory.
+    The kubelet does this if it finds no checkpoint file, because the node then looks like a new machine. `file_names`
+    lists the files in the plugin directory.
 
     Go: `manager.go: ShouldResetExtendedResourceCapacity`.
     """
@@ -156,9 +156,11 @@ def allocated_resources_status(
 ) -> Mapping[str, Mapping[str, str]]:
     """Return the health of a container's devices for the pod's status, keyed by resource and then by ID.
 
-    `before` is the previous status. Its entries for other resources are kept, and if the feature gate is off,
-    nothing is added to it. A device that its plugin no longer lists counts as healthy. The kubelet doesn't
-    report this status for init containers.
+    `before` is the previous status. The result keeps its entries for resources that the container has no devices of. If
+    the feature gate is off, the previous status is returned unchanged.
+
+    A device that its plugin no longer lists counts as healthy. The kubelet doesn't report this status for init
+    containers.
 
     Go: `manager.go: UpdateAllocatedResourcesStatus`.
     """

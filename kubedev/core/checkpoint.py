@@ -59,7 +59,11 @@ Lists = Mapping[Any, tuple[str, ...] | None]
 
 @dataclass(frozen=True, slots=True)
 class PodDevicesEntry:
-    """One container's devices of one resource. None is written as `null`, which differs from an empty value."""
+    """One container's devices of one resource, as stored in the file.
+
+    `device_ids` is keyed by NUMA node, and `alloc_resp` is the plugin's Allocate response, encoded as protobuf. In both
+    fields, None stands for JSON's `null`, which has a different checksum than an empty value.
+    """
 
     pod_uid: str
     container_name: str
@@ -183,7 +187,7 @@ def _list_text(ids: tuple[str, ...] | None) -> str:
 
 
 def read_checkpoint(source: str | None) -> tuple[PodDevices, tuple[str, ...], str | None]:
-    """Parse a checkpoint file into allocation records, registered resource names, and an error message or None.
+    """Parse a checkpoint file. Return the allocation records, the registered resources, and an error message or None.
 
     A missing file (`source` is None) isn't an error. An entry is skipped if its Allocate response can't be
     decoded.
@@ -229,7 +233,7 @@ _NO_FILE = {"Data": {"PodDeviceEntries": [], "RegisteredDevices": {}}, "Checksum
 def unmarshal_checkpoint(source: str) -> CheckpointData | None:
     """Parse a checkpoint file as leniently as Go does. Return None if the checksum doesn't match.
 
-    A missing list of entries or map of resources is read as empty rather than null. Raises JSONError if the
+    If `PodDeviceEntries` or `RegisteredDevices` is missing, it is read as empty rather than null. Raises JSONError if the
     file isn't valid JSON or has the wrong structure.
 
     Go: `checkpoint.go: UnmarshalCheckpoint, VerifyChecksum`.

@@ -1,4 +1,4 @@
-"""Use a plain Python class as a device plugin. It has one method for each call of the API that it supports.
+"""Use a plain Python class as a device plugin. The class has one method for each gRPC call that it supports.
 
     class MyPlugin:
         resource = "example.com/gpu"
@@ -18,11 +18,14 @@
         def pre_start_container(self, device_ids):
             ...
 
-The methods return plain values or the messages in `kubedev.api.messages`. `list_and_watch` returns the current list.
-The code that serves the class calls it again later, and sends the list if it has changed. `allocate` returns the
-response for one container. If it returns a list, each item is the response for one container. A missing method
-gives the gRPC error Unimplemented, as in Go. If a method raises or returns something invalid, the kubelet gets an
-error.
+The methods can return plain values, as above, or the message classes in `kubedev.api.messages`.
+
+- `list_and_watch` returns the current devices. kubedev calls it repeatedly, and sends the kubelet a new list whenever
+  the result changes.
+- `allocate` returns the response for one container, or a list with one response per container.
+
+A missing method gives the gRPC error Unimplemented, as in Go. If a method raises an exception or returns something
+invalid, the kubelet also gets a gRPC error.
 """
 
 import inspect
@@ -63,7 +66,7 @@ METHODS = {
 
 T = TypeVar("T")
 Run = Callable[[Callable[[], Any]], Any]
-"""Runs the user's code, and may raise TimeoutError if it takes too long."""
+"""A function that runs the user's code and returns its result. It may raise TimeoutError if the code takes too long."""
 
 
 def unimplemented(method: str) -> RpcError:
@@ -101,7 +104,7 @@ class OwnPlugin:
         return callable(getattr(self._plugin, _method_name(method), None))
 
     def options(self) -> DevicePluginOptions | RpcError:
-        """Return the optional calls that the plugin supports."""
+        """Return the plugin's options, which say which optional calls it supports."""
         return self._call_method("GetDevicePluginOptions", (), _options)
 
     def devices(self) -> tuple[Device, ...]:
@@ -141,7 +144,7 @@ class OwnPlugin:
         return self.options()
 
     def _call_method(self, method: str, args: Sequence[object], convert: Callable[[Any], T]) -> T | RpcError:
-        """Call a method and convert its result."""
+        """Call the user's implementation of a gRPC method, and convert its result. Any failure becomes an RpcError."""
         name = _method_name(method)
         where = f"{self._name}.{name}"
         call = getattr(self._plugin, name, None)
@@ -179,10 +182,11 @@ class OwnPlugin:
 
 
 class _ReadError(Exception):
-    """A method returned an invalid value."""
+    """The user's method returned an invalid value. The converters below raise it with a description of what they expected."""
 
 
 def _read(value: Any, where: str, convert: Callable[[Any], T]) -> T:
+    """Convert a method's return value. If it is invalid, raise an error that names the method and the likely mistake."""
     try:
         return convert(value)
     except _ReadError as error:
@@ -230,7 +234,7 @@ def _container(value: Any) -> ContainerAllocateResponse:
 def _message(
     value: Any, kind: type[T], convert: Mapping[str, Callable[[Any], Any]], required_key: str = ""
 ) -> T:
-    """Convert a dict to a message, or accept the message itself."""
+    """Convert a dict to a message, using the converter that `convert` has for each key. A message is returned as it is."""
     if isinstance(value, kind):
         return value
     if (

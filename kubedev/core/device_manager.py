@@ -4,8 +4,8 @@ Devices are allocated one container at a time, starting with the init containers
 the next container starts, so later containers can reuse its devices (`devices_to_reuse`). A sidecar, which is a
 restartable init container, keeps running and so keeps its devices.
 
-The kubelet never tells a plugin that a device is free again. It just drops the records of inactive pods during
-the next allocation.
+The kubelet never tells a plugin that a device is free again. During the next allocation, it just drops the records of
+pods that are no longer active, meaning that they have terminated or were deleted.
 
 A function that calls a plugin is a `Conversation`, which is a generator that yields each call and receives the
 response (see the package's docstring).
@@ -15,9 +15,9 @@ different name or location here:
 
 - Start is `restart`.
 - Stop is `registration.stop`.
-- The handler that GetWatcherHandler returns is `validate_plugin`, `register` and `deregister` in
+- GetWatcherHandler returns a handler whose methods are `validate_plugin`, `register` and `deregister` in
   `registration`.
-- GetHealthChecker monitors a server, so it belongs to the code that does the I/O.
+- GetHealthChecker isn't in this package, because monitoring a server requires I/O.
 - The two topology hint methods are in `kubedev.kubelet.topology.device_provider`.
 """
 
@@ -132,11 +132,11 @@ def _allocate_container_resources(
 ) -> Conversation[DeviceManagerState, AllocationDecision]:
     """Allocate each of the container's resources, stopping at the first error.
 
-    We process the resources in order of name, whereas Go's order is random. Only limits are read, because
-    devices can't be overcommitted.
+    We sort the resources by name, whereas Go's order is random. Only the container's limits are read, because a device
+    request always equals its limit.
 
     After an error, the resources that were already allocated stay recorded until the rejected pod is no longer
-    active. Those records are kept in memory, and this call doesn't write them to the checkpoint file.
+    active. Those records are only in memory, because the checkpoint file is written only on success.
 
     Go: `manager.go: allocateContainerResources`.
     """
@@ -174,6 +174,8 @@ def _allocate_from_plugin(
     state: DeviceManagerState, request: DeviceRequest, devices: Ids
 ) -> Conversation[DeviceManagerState, str | None]:
     """Call the plugin's Allocate with the chosen devices, and record the response. The call has no timeout.
+
+    The result is an error message, or None on success.
 
     Go: the second half of the loop in `manager.go: allocateContainerResources`.
     """
@@ -226,11 +228,10 @@ def get_device_run_container_options(
 ) -> Conversation[DeviceManagerState, DeviceRunContainerOptions | str | None]:
     """Prepare a container's devices, and return the options to pass to the container runtime.
 
-    The result is the options, None if the container has no devices, or an error message.
+    The result is None if the container has no devices, and an error message if something fails.
 
-    Every time the container starts, PreStartContainer is called on the plugins that require it. If a resource
-    has no allocation record, which can happen after a badly timed kubelet restart, its devices are allocated
-    now.
+    Every time the container starts, the kubelet calls PreStartContainer on the plugins that require it. A badly timed
+    kubelet restart can leave a resource without an allocation record. In that case, its devices are allocated now.
 
     Go: `manager.go: GetDeviceRunContainerOptions`.
     """
@@ -286,9 +287,11 @@ def restart(
     UTF-8, so decode the bytes with `errors="surrogateescape"`. `running` holds the containers that the runtime
     reports as running, by pod UID.
 
-    Until its plugin registers again, each resource in the file has no devices and a stopped endpoint whose
-    grace period starts at `now`. If the file can't be parsed, the device manager starts empty and `read_error`
-    says why. The file itself is left alone until the next write.
+    Each resource in the file starts with no devices. Its plugin counts as stopped until it registers again, and the
+    five-minute grace period starts at `now`.
+
+    If the file can't be parsed, the device manager starts empty and the state's `read_error` says why. The file itself is
+    left alone until the next write.
 
     Go: `manager.go: Start`.
     """

@@ -72,18 +72,20 @@ class Written:
 class DeviceManagerState:
     """Everything the device manager remembers. Mappings are keyed by resource name unless noted below.
 
-    - `allocated_devices` holds the devices that allocation treats as in use. These are the devices in the
-      allocation records (`pod_devices`), plus those reserved for an Allocate call in progress.
+    - `allocated_devices` holds the devices that count as in use. These are the devices in the allocation records, plus
+      those reserved for an Allocate call in progress.
+    - `pod_devices` holds the allocation records, by pod UID, then container, then resource.
     - `devices_to_reuse` holds, by pod UID, the init containers' devices that later containers can reuse.
-    - `connections` holds the plugin connections by ID. A negative ID is a plugin known only from the
-      checkpoint.
-    - `clients` holds the ID of the connection that registered last.
-    - `endpoints` holds the ID of the active connection.
+    - `connections` holds the plugin connections, by connection ID. A negative ID stands for a plugin that is known only
+      from the checkpoint.
+    - `clients` holds the ID of each resource's most recently registered connection.
+    - `endpoints` holds the ID of each resource's active connection, which is the one used to allocate devices.
     - `running` holds, by pod UID, the containers that were already running when the kubelet started.
     - `sources_ready` is false after a restart, until the kubelet has received all of its pods.
+    - `checkpoint` is the checkpoint file. It is None if there is no file, the file's text if it was found at startup,
+      and a `Written` once the device manager has written it.
+    - `read_error` says why the checkpoint file couldn't be read at startup, or is None.
     - `switches` holds the enabled feature gates and bug fixes (see `kubedev.api.switches`).
-    - `checkpoint` is the checkpoint file. It is None if there is no file, a string if the file was found at
-      startup, and a `Written` once the device manager has written it.
     """
 
     all_devices: Mapping[str, Mapping[str, Device]] = field(default_factory=dict)
@@ -152,7 +154,7 @@ def allocated_by(pods: PodDevices) -> Mapping[str, Ids]:
 
 
 def by_numa_node(devices: Mapping[str, Device], ids: Collection[str]) -> DevicesPerNUMA:
-    """Group device IDs by NUMA node. A device that is attached to two nodes appears under both."""
+    """Group device IDs by NUMA node. A device that is attached to two NUMA nodes appears under both."""
     nodes: dict[int, list[str]] = {}
     for device in sorted(ids):
         device_nodes = devices[device].numa_nodes if device in devices else None
@@ -166,8 +168,8 @@ def get_devices(
 ) -> Mapping[str, Mapping[str, Device]]:
     """Return a container's devices, keyed by resource and then by ID.
 
-    The NUMA nodes come from the allocation record. The record doesn't store health, so ignore that field in the
-    result.
+    The devices are rebuilt from the allocation record, which stores their NUMA nodes but not their health. Ignore their
+    `health` field.
 
     Go: `manager.go: GetDevices`.
     """

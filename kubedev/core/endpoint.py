@@ -22,8 +22,11 @@ __all__ = [
 Phase = Literal["absent", "dialing", "asking options", "connected", "superseded", "dead unnoticed", "stopped"]
 
 # The state machine of a connection, as (phase, event) -> next phase. `transition` allows only these steps, and
-# the labs draw their diagram from this table. With FIX_SUPERSEDED_CONNECTION, lists from a "superseded"
-# connection are ignored, and "dead unnoticed" is never reached.
+# the labs draw their diagram from this table.
+#
+# A connection is "superseded" once a newer one has replaced it. It is "dead unnoticed" if its ListAndWatch stream has
+# ended but the kubelet still treats it as connected. With the switch FIX_SUPERSEDED_CONNECTION, device lists from a
+# "superseded" connection are ignored, and "dead unnoticed" is never reached.
 PLUGIN_PHASES: Mapping[tuple[Phase, str], Phase] = {
     ("absent", "Register"): "dialing",
     ("absent", "kubelet restarts"): "stopped",
@@ -55,8 +58,8 @@ NODE_STATUS_PERIOD = 10.0
 class Endpoint:
     """One connection to a plugin.
 
-    `options` is None until the plugin has reported its options, and also after a kubelet restart. `stop_time`
-    is the time when the plugin stopped, in seconds, or None if it hasn't stopped.
+    `options` is None until the plugin has reported its options, and again after a kubelet restart. `stop_time`
+    is when the plugin stopped, in seconds, or None if it hasn't stopped.
     """
 
     resource: str

@@ -39,7 +39,7 @@ class InsufficientResource:
 
     @property
     def exceeds_node(self) -> bool:
-        """Whether the request wouldn't fit even on the empty node. Go: `Unresolvable`."""
+        """Whether the request is too large even for the node with no pods on it. Go: `Unresolvable`."""
         return self.resource_name != PODS and self.requested > self.capacity
 
     @property
@@ -58,13 +58,14 @@ def fits(
     ignored_resources: Collection[str] = (),
     ignored_groups: Collection[str] = (),
 ) -> tuple[InsufficientResource, ...]:
-    """Return the resources that the node is short of. An empty result means that the pod fits.
+    """Return the resources that the node doesn't have enough of. An empty result means that the pod fits.
 
-    The order is pods, CPU, memory, ephemeral storage, and then scalar resources by name. (Go checks scalar
-    resources in map order.) A resource that the pod doesn't request always fits, even on an overcommitted node.
+    The result lists pods, CPU, memory and ephemeral storage first. Then come the scalar resources (all the others, such
+    as GPUs and huge pages), which we sort by name and Go checks in random order. A resource that the pod doesn't request
+    always fits, even on an overcommitted node.
 
-    Extended resources that another component manages can be skipped. List their full names in
-    `ignored_resources`, or the part before the slash in `ignored_groups`.
+    To skip extended resources that another component manages, list their full names in `ignored_resources`, or their
+    domains (the part before the slash) in `ignored_groups`.
 
     Go: `fit.go: fitsRequest`.
     """

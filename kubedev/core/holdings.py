@@ -1,4 +1,7 @@
-"""The device manager's allocation records as flat rows, for use in tables, checks and graphs."""
+"""List which container holds which device, as flat rows for tables, checks and graphs.
+
+The rows come from the device manager's allocation records, which are nested by pod, container and resource.
+"""
 
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -1,9 +1,9 @@
 """The kubelet's handler for ListAndWatch updates.
 
-A plugin always sends its full list of devices, and the kubelet replaces what it knew with that list. `capacity`
-turns the result into the node's numbers, and `registration.stream_ended` handles the end of the stream.
+A plugin always sends its full list of devices, which replaces the kubelet's previous list. The `capacity` module
+counts those devices for the node's status, and `registration.stream_ended` handles the end of the stream.
 
-Source: `pkg/kubelet/cm/devicemanager/manager.go: genericDeviceUpdateCallback`.
+Go source: `pkg/kubelet/cm/devicemanager/manager.go: genericDeviceUpdateCallback`.
 """
 
 from collections.abc import Sequence
@@ -55,13 +55,13 @@ def with_plugin(
 
 
 def pods_to_update(state: DeviceManagerState, resource: str, devices: Sequence[Device]) -> tuple[str, ...]:
-    """Return the UIDs of the pods whose status is affected by a new device list.
+    """Return the UIDs of the pods that hold a device whose health changes with this new list.
 
     Call this before applying the list. The result is always empty unless the ResourceHealthStatus feature gate
     is on.
 
-    A new device counts as changed, because it may be returning after an absence. Kubernetes looks for the pod
-    that holds a device ID across all resources, and picks any one match. We pick the first in order of UID.
+    A device that wasn't in the previous list counts as changed, because a pod may still hold it from earlier. Kubernetes
+    looks up the device's pod by ID alone, ignoring the resource, and takes an arbitrary match. We take the smallest UID.
 
     Go: part of `manager.go: genericDeviceUpdateCallback`.
     """

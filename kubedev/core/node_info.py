@@ -29,8 +29,8 @@ NO_NODE = Node("")
 class PodInfo:
     """A pod together with the resources and host ports that it needs on a node.
 
-    `non_zero` is the CPU and memory that scoring uses, with defaults for missing requests. `terms` holds the
-    parsed pod affinity terms. If a list of terms contains an invalid one, that whole list is empty.
+    `resource` is the pod's total request. `non_zero` is the CPU and memory that scoring uses, with defaults for missing
+    requests. `terms` holds the parsed pod affinity terms. If one term is invalid, its whole list is left empty.
     """
 
     pod: Pod
@@ -63,7 +63,7 @@ class PodInfo:
 
 
 def pod_info(pod: Pod) -> PodInfo:
-    """Return a pod's PodInfo. It is cached, because every admission looks at all of the node's pods."""
+    """Return a pod's PodInfo. It is cached, because the kubelet needs one for every pod each time it admits a new pod."""
     return _pod_info(IdentityKey(pod))
 
 
@@ -182,7 +182,7 @@ def without(pods: tuple[PodInfo, ...], removed: PodInfo) -> tuple[PodInfo, ...]:
 
 
 def pod_host_ports(pod: Pod) -> list[HostPort]:
-    """Return the host ports that a pod takes. Init containers take none, except sidecars in newer versions.
+    """Return the host ports that a pod occupies. Init containers don't count, but in newer versions, sidecars do.
 
     Go: `getContainerPorts` in the NodePorts plugin (v1.32), or `util.GetHostPorts` (v1.34).
     """

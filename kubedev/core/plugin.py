@@ -128,9 +128,9 @@ def set_health(plugin: Plugin, device_id: str, healthy: bool) -> Plugin:
 
 
 def set_listed(plugin: Plugin, device_id: str, listed: bool) -> Plugin:
-    """Remove a device from the plugin's list, or add it back at the end, and return the updated plugin.
+    """Add a device back to the end of the plugin's list, or remove it if `listed` is false. Return the updated plugin.
 
-    Devices that share the ID move together. Nothing changes if the device is already in the requested state.
+    If several devices have this ID, they all move. Nothing changes if the device is already in the requested state.
     Raises PluginError if the plugin has no such device.
     """
     known = tuple(sorted((*plugin.devices, *plugin.left_out), key=lambda device: device.id))
@@ -221,9 +221,9 @@ def container_answer(plugin: Plugin, device_ids: tuple[str, ...]) -> ContainerAl
 def variable_name(resource: str) -> str:
     """Return the name of the environment variable that lists a container's devices of this resource.
 
-    Lowercase letters become uppercase. The slash and the dots in the domain become `_`. Other characters,
-    except digits, are spelled out in lowercase, so two resources never share a variable. For example,
-    `a.com/b-c` gives `KUBEDEV_A_COM_B_dash_C`.
+    For example, `a.com/b-c` gives `KUBEDEV_A_COM_B_dash_C`. Lowercase letters become uppercase, and digits stay as they
+    are. The slash and the domain's dots become `_`. Every other character is spelled out, so that two resources never
+    share a variable.
     """
     domain, _, kind = resource.partition("/")
     domain_part = "_".join("".join(map(_escape_char, label)) for label in domain.split("."))

@@ -6,15 +6,15 @@ options in the Register request itself.
 
 The kubelet tracks plugins in two maps, both keyed by resource name. The registration server's `clients` map
 holds the connection that registered last, and is updated as soon as Register is called. The device manager's
-`endpoints` map holds the active connection, which is the one used to allocate devices. This causes two bugs in
-v1.32:
+`endpoints` map holds the active connection, which is the one used to allocate devices. The two maps can disagree,
+which causes two bugs in v1.32:
 
 - When any connection for a resource ends, the kubelet disconnects the one that registered last, even if that is
   a different connection.
 - When a second registration fails, the resource is removed from `clients`. If the first plugin exits later, the
   kubelet doesn't notice.
 
-The switch `FIX_SUPERSEDED_CONNECTION` fixes both (https://github.com/kubernetes/kubernetes/issues/121994).
+Turn on `FIX_SUPERSEDED_CONNECTION` to fix both (https://github.com/kubernetes/kubernetes/issues/121994).
 
 `register` is a `Conversation`, which is a generator that yields each call to the plugin and receives the response
 (see the package's docstring).
@@ -87,7 +87,9 @@ def validate(version: str, resource_name: str) -> str | None:
 
 
 def validate_plugin(name: str, versions: Sequence[str]) -> str | None:
-    """Check a plugin that the plugin watcher found. Return an error message, or None if it is valid.
+    """Check a plugin that the kubelet discovered in its plugin registry directory, without a Register call.
+
+    Return an error message, or None if the plugin is valid.
 
     Go: `handler.go: ValidatePlugin`.
     """
@@ -107,9 +109,9 @@ def server_socket_error(path: str) -> str | None:
 
 
 def socket_path(socket_dir: str, endpoint: str) -> str:
-    """Join a plugin's endpoint to the socket directory.
+    """Return the path of a plugin's socket. `endpoint` is the file name from its Register request.
 
-    An endpoint such as `/x` stays inside the directory, but `../x` points outside it.
+    An endpoint such as `/x` stays inside `socket_dir`, but `../x` points outside it.
     """
     path = posixpath.normpath(posixpath.join(socket_dir, endpoint.lstrip("/")))
     return path.removeprefix("/") if path.startswith("//") else path
@@ -123,8 +125,8 @@ def register(
     `client` is the ID of the new connection. On success, the caller should open ListAndWatch on that
     connection.
 
-    The socket path is parsed as a URL, as gRPC does in Go. So the endpoint `a%20b.sock` refers to the socket `a
-    b.sock`, and an endpoint with a control character is rejected immediately.
+    Go's gRPC library parses the socket path as a URL, and so do we. The endpoint `a%20b.sock` therefore refers to the
+    socket `a b.sock`, and an endpoint with a control character is rejected immediately.
 
     Go: `server.go: Register`, `handler.go: connectClient` and `client.go: Connect`.
     """
@@ -184,7 +186,7 @@ def plugin_connected(
     if resource in state.endpoints:
         state = _apply_transition(state, state.endpoints[resource], "replaced")
     state = _with_connection(state, client, endpoint)
-    # With the fix, a connection becomes the client only after it has connected.
+    # With the fix, `clients` is updated only now that the plugin has responded.
     if FIX_SUPERSEDED_CONNECTION in state.switches:
         state = replace(state, clients={**state.clients, resource: client})
     return replace(state, endpoints={**state.endpoints, resource: client})

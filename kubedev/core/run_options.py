@@ -22,7 +22,10 @@ __all__ = ["Conflict", "DeviceRunContainerOptions", "device_run_container_option
 
 @dataclass(frozen=True, slots=True)
 class Conflict:
-    """Two different values for the same key. `kept` was used, and `dropped`, from `resource`, was ignored."""
+    """Two different values for the same key, such as one environment variable that two plugins set.
+
+    The container gets the value `kept`. The value `dropped` is ignored, and `resource` is the resource that it came from.
+    """
 
     kind: str
     key: str
