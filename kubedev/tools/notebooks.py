@@ -103,7 +103,7 @@ def find(lab: str, folder: Path) -> Path:
 
 
 def require_file(notebook: Path, lab: str, folder: Path) -> Path:
-    """Return `notebook` if it is a regular file. Otherwise, raise the UnknownLabError that `find(lab, folder)` would."""
+    """Return `notebook` if it is a regular file. Otherwise, raise UnknownLabError as `find(lab, folder)` does."""
     if not notebook.is_file():
         raise _unknown(lab, folder)
     return notebook

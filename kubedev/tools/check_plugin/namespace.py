@@ -52,7 +52,7 @@ def _mount(source: str, target: str, flags: int, kind: bytes | None = None) -> N
 
 
 def _unshare() -> None:
-    """Enter new user and mount namespaces. The current user appears as root there, because plugins expect to be root."""
+    """Enter new user and mount namespaces. The current user appears as root there, which plugins expect."""
     maps = {"setgroups": "deny", "uid_map": f"0 {os.geteuid()} 1", "gid_map": f"0 {os.getegid()} 1"}
     _call_libc("unshare", "unshare", CLONE_NEWUSER | CLONE_NEWNS)
     for name, text in maps.items():

@@ -146,10 +146,10 @@ class WatchedPlugin:
     def _wait(
         self, until: Callable[[], bool], seconds: float, restart: bool = False, poll: float = 1.0
     ) -> Waited:
-        """Handle events until `until()` is true or `seconds` have passed. Return how long it took and which happened.
+        """Handle events until `until()` is true or `seconds` have passed. The result says which, and after how long.
 
-        If `restart` is true, a plugin that exits is started again, as it would be in a DaemonSet. `until` is called after
-        each event, and at least every `poll` seconds.
+        If `restart` is true, a plugin that exits is started again, as it would be in a DaemonSet. `until` is called
+        after each event, and at least every `poll` seconds.
         """
         began = time.monotonic()
         restarts = 0
@@ -254,7 +254,7 @@ class WatchedPlugin:
         self._kubelet.follow(event.client, self._stream_count)
 
     def _is_reaction_to(self, end: StreamEnd) -> bool:
-        """Return whether the plugin is registering because this stream ended, and not because we restarted something since."""
+        """Return whether the plugin is registering because this stream ended, and not because of a later stage."""
         undisturbed = ("start", "calls", *INVALID_ALLOCATE_LABELS)
         return end.stage == self._stage or (end.stage in undisturbed and self._stage in undisturbed)
 

@@ -312,9 +312,10 @@ class PluginCheck(HealthStage):
         return Ask(label, Call(self.observed.resource, self._socket, "Allocate", request, self._limits.call))
 
     def _make_calls(self, batches: Questions) -> None:
-        """Make each batch of calls that the generator yields, and send it the responses. Stop if the connection is lost.
+        """Make each batch of calls that the generator yields, and send the responses back to it.
 
-        An invalid request may crash the plugin. In that case, the plugin is restarted and the calls continue.
+        Stop if the connection is lost, unless an invalid request caused that. If an invalid request crashes the
+        plugin, it is restarted for the next batch.
         """
         with suppress(StopIteration):
             batch = next(batches)

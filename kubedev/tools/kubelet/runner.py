@@ -242,7 +242,7 @@ class KubeletTool:
     # The checkpoint file
 
     def _start(self, reboot: bool) -> None:
-        """Restore the state from the checkpoint. `reboot` is false if only the kubelet restarted and containers still run."""
+        """Restore the state from the checkpoint. If `reboot` is false, the containers are still running."""
         self._checkpoint_on_disk, self._last_checkpoint = self._read_checkpoint(), None
         self._apply(KubeletRestarted(self._checkpoint_on_disk, reboot))
         if self.state.devices.read_error:

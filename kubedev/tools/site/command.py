@@ -1,4 +1,8 @@
-"""`kubedev site`: build the landing page, the articles, the slides, the manual and the browser-only JupyterLab."""
+"""`kubedev site`: build the course's website.
+
+It has a landing page, an article (a read-only page) and slides for each lab, the manual, and a JupyterLab that runs
+entirely in the browser.
+"""
 
 import io
 import shutil
@@ -88,7 +92,8 @@ def build(
 ) -> None:
     """Build the site in the folder `out`. If the build fails, that folder isn't changed.
 
-    `node` is the path of Node.js. `on_lab` is called with each lab's name after that lab has run.
+    `pyodide` is a folder with a copy of Pyodide to include, and `node` is the path of Node.js. `on_lab` is called
+    with each lab's name after that lab has run.
     """
     if out.exists() and (not out.is_dir() or any(out.iterdir())):
         raise SiteError(f"{out}: the output folder must be new or empty. Remove it or choose another one")

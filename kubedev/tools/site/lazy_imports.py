@@ -1,6 +1,7 @@
 """Download packages on first import when the labs run in the browser (Pyodide).
 
-An import can't await a download, but the kernel runs in a web worker, which may make synchronous requests.
+An import statement can't await a download, so this module makes synchronous requests. Browsers allow those because
+the kernel runs in a web worker.
 """
 
 import importlib
@@ -17,7 +18,7 @@ import pyodide_js
 
 
 class LazyPackageFinder:
-    """An import hook that downloads the package that provides a module, along with its dependencies."""
+    """An import hook that downloads a missing module's package and that package's dependencies."""
 
     def __init__(self) -> None:
         self._packages: dict[str, Any] = pyodide_js.lockfile.packages.to_py()
@@ -26,7 +27,7 @@ class LazyPackageFinder:
         }
 
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
-        """Download the module's package. Return None if the site has no such package, or it is already loaded."""
+        """Download a module's package and return the module's spec. Return None if there is nothing to download."""
         package = self._by_module.get(name)
         if path is not None or package is None or not self._download(package):
             return None

@@ -43,7 +43,7 @@ EXTENSIONS = (
 
 
 class BrowserLab:
-    """A build of the browser-only version, which keeps its intermediate files in the folder `scratch`.
+    """Builds the browser-only version, and keeps its intermediate files in the folder `scratch`.
 
     The constructor only sets up Pyodide, so a wrong `pyodide` folder raises NotPyodideError before any slow work.
     """
@@ -62,7 +62,7 @@ class BrowserLab:
         write_lock(self._target, wheels)
         if self._bundled and node:
             precompile(self._target, wheels, node)
-        # A student's copy is normally marked by a hidden file. Static hosts often skip those, so use a variable.
+        # A hidden file normally marks a student copy. Web hosts often skip those, so use an environment variable.
         kernel = settings(
             wheels, python, own=self._bundled, variables={STUDENT_VARIABLE: "1"} if student else {}
         )
@@ -76,7 +76,10 @@ class BrowserLab:
 
 
 def _explain_stale_widgets(page: Path) -> None:
-    """Add a hint to widgets from an earlier visit. They never load, because JupyterLite ignores comm_info_request."""
+    """Add a hint to the widgets that were saved in a notebook during an earlier visit.
+
+    Those widgets never load, because JupyterLite ignores the kernel message comm_info_request.
+    """
     selector = ".lm-Panel.jp-OutputArea-output:not(.jupyter-widgets,:empty,:has(>*))::after"
     style = f"<style>{selector}{{content:{json.dumps(ui_text('site.waits'), ensure_ascii=False)}}}</style>"
     page.write_text(page.read_text("utf-8").replace("</head>", f"{style}</head>"), "utf-8")
@@ -89,7 +92,7 @@ def _open_paths_last(page: Path) -> None:
 
 
 def _default_lock_url() -> str:
-    """Return the URL of the package list of the Pyodide version that the kernel expects."""
+    """Return the URL of Pyodide's lock file (its package list), for the Pyodide version that the kernel expects."""
     from jupyterlite_pyodide_kernel.constants import PYODIDE_LOCK_DEFAULT_URL
 
     return str(PYODIDE_LOCK_DEFAULT_URL)
@@ -135,7 +138,7 @@ def _run_jupyterlite(labs: Path, lite: Path, out: Path, kernel: dict[str, object
     }
     (lite / "jupyter_lite_config.json").write_text(json.dumps(config))
     overrides = json.loads((_SETTINGS / "overrides.json").read_text("utf-8"))
-    del overrides["@jupyter-widgets/jupyterlab-manager:plugin"]  # a saved state would never be shown
+    del overrides["@jupyter-widgets/jupyterlab-manager:plugin"]  # Saved widgets can't be shown here.
     page = {
         "jupyter-lite-schema-version": 0,
         "jupyter-config-data": {
@@ -156,7 +159,7 @@ def _run_jupyterlite(labs: Path, lite: Path, out: Path, kernel: dict[str, object
 
 
 def _copy_labs(labs: Path, folder: Path) -> None:
-    """Copy the labs, add a note about the browser to each, and replace the course page with a short list."""
+    """Copy the labs, add a note about the browser-only version to each, and replace README.md with a list of labs."""
     shutil.copytree(labs, folder, ignore=shutil.ignore_patterns(".*", "hub.md", "teaching.md"))
     (folder / "README.md").write_text(ui_text("site.overview", table=labs_table(course(folder))), "utf-8")
     for path in all_labs(folder):
@@ -176,7 +179,7 @@ def _copy_linked_sources(text: str, folder: Path) -> None:
 
 
 def _workspace(first: str) -> dict[str, Any]:
-    """Return the window layout of `kubedev lab`, with one lab open."""
+    """Return the window layout of `kubedev lab`, with one notebook open."""
     layout: dict[str, Any] = json.loads((_SETTINGS / "workspace.json").read_text("utf-8"))
     tab = f"notebook:{first}"
     dock = {"type": "tab-area", "currentIndex": 0, "widgets": [tab]}

@@ -1,7 +1,7 @@
-"""Precompile the modules that every page imports at startup. This runs inside the site's Pyodide during the build.
+"""Precompile the modules that every kernel imports at startup. This runs inside the site's Pyodide during the build.
 
 Bytecode is specific to a Python version, so the Python that builds the site can't generate it. The source files
-stay in the archives, so that tracebacks can show them and people can read them.
+stay in the wheels and the standard library's ZIP file, so that tracebacks can show them and people can read them.
 """
 
 import py_compile

@@ -1,4 +1,4 @@
-"""Set up Pyodide for the site, including its core files and its lock file, which lists the available packages."""
+"""Set up Pyodide (Python for the browser) for the site: its core files, and the lock file that lists its packages."""
 
 import json
 import shutil
@@ -76,7 +76,7 @@ def python_version(source: Path) -> str:
 
 
 def write_lock(target: Path, wheels: Sequence[Wheel]) -> None:
-    """Replace the lock file's packages with these wheels. Pyodide would try to download any leftover entry."""
+    """Make the lock file list only these wheels, because Pyodide would try to download any other package in it."""
     lock = json.loads((target / LOCK).read_text("utf-8"))
     available = {wheel.name for wheel in wheels}
     lock["packages"] = {wheel.name: _entry(wheel, available) for wheel in wheels}

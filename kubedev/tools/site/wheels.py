@@ -1,6 +1,6 @@
 """Build wheels for the browser from the installed packages.
 
-This way, the browser runs the same code as this Python does, and the build downloads no packages.
+This way, the browser runs the same code as the local Python, and the build downloads no packages.
 """
 
 import hashlib
@@ -35,6 +35,7 @@ _COMPILED = {".so", ".pyd", ".pyc"}
 _UNUSED_STUBS = ("jedi/third_party/django-stubs/", "jedi/third_party/typeshed/stubs/")
 """About 5,000 type stub files that we leave out, because they are for packages that the browser doesn't have."""
 _EPOCH = (1980, 1, 1, 0, 0, 0)
+"""The earliest date that a ZIP file can store. A fixed date makes builds reproducible."""
 
 
 class MissingPackageError(Exception):
@@ -54,10 +55,10 @@ class Wheel:
 
 
 def resolve_dependencies(roots: Iterable[str], python: str, without: Iterable[str] = ()) -> list[str]:
-    """Return the packages in `roots` and all their dependencies, for a browser with this Python version.
+    """Return the packages in `roots` and all the dependencies that they need in a browser.
 
-    Packages in `without` are already available, so they and their dependencies are skipped. Raises
-    MissingPackageError if a package isn't installed.
+    `python` is the browser's Python version. Packages in `without` are already available, so they and their
+    dependencies are skipped. Raises MissingPackageError if a package isn't installed.
     """
     found, known = [], set(without)
     queue = [name for name in roots if name not in known]

@@ -1,7 +1,7 @@
 """`kubedev slides`: run labs and turn each one into a slide deck that needs no kernel and no network.
 
-By default, the deck is a talk, which has only a lab's key diagrams and commands, with its text as speaker notes.
-With `--full`, the deck shows the whole notebook.
+There are two kinds of deck. The default is a talk, which shows only a lab's key diagrams and commands and uses the
+lab's text as speaker notes. With `--full`, the deck shows the whole notebook.
 """
 
 import argparse
@@ -108,7 +108,7 @@ def _parser() -> Parser:
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Build the slides of some labs. Return 1 if a lab fails, and exit with 2 if the arguments are wrong."""
+    """Build the slides of the given labs, or of all labs. The exit status is 1 if a lab fails, or 2 for bad usage."""
     end_at_signals(ui_text("slides.stopped"))
     parser = _parser()
     args = parser.parse_args(argv)
@@ -141,6 +141,7 @@ def _escaped(text: object) -> str:
 
 
 def _make_one(notebook: Path, args: argparse.Namespace, console: Console, *, mine: bool) -> int:
+    """Build one lab's deck or list its sections, print the result, and return the exit status."""
     lab = _escaped(notebook.stem)
     try:
         document = _read(notebook, mine=mine)
@@ -220,6 +221,7 @@ def slides_html(notebook: Path, document: NotebookNode, pictures: Mapping[str, s
 
 
 def _talk(notebook: Path, document: NotebookNode, options: Options) -> Talk | None:
+    """Plan the talk for a notebook. Return None if the deck should show the whole notebook instead."""
     if options.full or not is_talk(document):
         return None
     numbers = None if options.sections is None else pick(split_sections(document), options.sections)
@@ -252,9 +254,10 @@ def _write(notebook: Path, out: Path, html: str) -> Path:
 
 
 def record(notebook: Path, document: NotebookNode | None = None) -> tuple[NotebookNode, dict[str, str]]:
-    """Run a notebook, or `document` if it is given. Raises BrokenLabError if a cell fails.
+    """Run the notebook at the path `notebook`. Raises BrokenLabError if a cell fails.
 
-    Return the notebook with its outputs, and the HTML of its widgets by model ID.
+    If `document` is given, it is run instead of the file's content. Return the notebook with its outputs, and a dict
+    that maps each widget's Jupyter model ID to the widget's HTML.
     """
     document = document or read_notebook(notebook)
     plotly = {"PLOTLY_RENDERER": "plotly_mimetype"}  # Output charts as JSON.

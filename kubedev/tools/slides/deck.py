@@ -2,6 +2,9 @@
 
 That layout turns each cell into blocks of HTML, and `reveal/deck.js` measures how many blocks fit on a slide. The
 other layout, a talk with only the key diagrams, is in `talk_html.py`.
+
+Each block has a kind, which becomes its CSS class. A "card" is the box in which a lesson shows a diagram, question or
+exercise result. A "picture" is an animated diagram of a cluster. `pictures` holds the final HTML of every widget.
 """
 
 import base64
@@ -38,7 +41,7 @@ __all__ = [
 ]
 
 Code = Literal["read", "all", "none"]
-"""Which code cells to show. "read" hides the code behind diagrams, charts and questions, and shows the rest."""
+"""Which code cells to show. "read", the default, hides only the code behind diagrams, charts and questions."""
 
 # reveal.js, reveal.css and notes.js are unmodified files of reveal.js 4.6.1. Its MIT license is in the same folder.
 _ASSETS = Path(__file__).with_name("reveal")
@@ -80,7 +83,7 @@ def deck_html(
     """Return a deck that shows a whole notebook, which must already have been run.
 
     `pictures` has the HTML of its diagrams and questions by widget model ID. Image paths are relative to
-    `folder`. `minutes` sets the pace in the speaker view.
+    `folder`. `minutes` is the planned duration, for the timer in the speaker view.
     """
     stacks = _stacks(notebook, _Source(pictures, folder, code))
     sections = "".join(f"<section>{''.join(stack)}</section>" for stack in stacks)
@@ -88,7 +91,7 @@ def deck_html(
 
 
 def page_html(title: str, sections: str, minutes: int, *, talk: bool) -> str:
-    """Wrap slides in a page with reveal.js. `talk` selects the layout for a talk instead of for a whole notebook."""
+    """Wrap the HTML of the slides in a page with reveal.js. `talk` chooses between the two layouts."""
     style = theme_variables().replace(".kdl", ".talk") + _asset("talk.css") if talk else _asset("cards.css")
     layout = _asset("talk.js") if talk else _asset("cards.js") + _asset("deck.js")
     return _PAGE.format(
@@ -107,7 +110,7 @@ def _asset(name: str) -> str:
 
 
 def _page_style() -> str:
-    """Return the style sheet for cluster diagrams, adjusted to skip lesson cards, which style their own text."""
+    """Return the style sheet for cluster diagrams. Its text rule is changed to skip cards, which have their own."""
     return page_sheet().replace(".kd text{", ".kd text:where(:not(.kdl *)){")
 
 
@@ -133,7 +136,7 @@ def _title(notebook: NotebookNode) -> str:
 
 
 def _stacks(notebook: NotebookNode, source: _Source) -> list[list[str]]:
-    """Group the cells by their slide metadata, and return each slide together with its sub-slides."""
+    """Group the cells by their slide metadata. Each group (a stack) has the HTML of a slide and its sub-slides."""
     stacks: list[list[str]] = []
     page: list[str] = []
 
@@ -165,7 +168,7 @@ def markdown_html(source: str) -> str:
 
 
 def prose_html(markdown: str, folder: Path) -> str:
-    """Convert Markdown for a slide. Embed its images from `folder`, and point its links to labs at their decks."""
+    """Convert Markdown to HTML for a slide. Images are embedded from `folder`, and a link to a lab opens its deck."""
     html = re.sub(r'(?<=src=")[^":]+(?=")', lambda match: _image(folder / match[0]), markdown_html(markdown))
     return re.sub(r'(href="[\w./-]+)\.ipynb(?=[#"])', r"\1.html", html)
 
@@ -177,7 +180,10 @@ def chart_script(figure: Mapping[str, Any]) -> str:
 
 
 def _blocks(cell: NotebookNode, fragment: bool, source: _Source) -> Iterator[str]:
-    """Yield a cell's contents as blocks, each of which should stay together on one slide."""
+    """Yield a cell's contents as blocks, each of which should stay together on one slide.
+
+    If `fragment` is true, the blocks are revealed by a key press instead of appearing with their slide.
+    """
     block = partial(_block, fragment=fragment, cell=cell.get("id", ""))
     if cell.cell_type == "markdown":
         # In notebooks from earlier releases, the metadata key "room" holds alternative text for slides.
@@ -217,11 +223,12 @@ _SELF_EXPLANATORY = {"card", "picture", "chart", "image", "question", "check"}
 
 
 def _shows_code(cell: NotebookNode, shown: set[str], code: Code) -> bool:
+    """Return whether a cell's source belongs on the slide, given the kinds of its outputs."""
     lines = [line for line in cell.source.splitlines() if line.strip() and not line.startswith("#")]
     if code == "none" or not cell.source.strip() or cell.metadata.get("jupyter", {}).get("source_hidden"):
         return False
     if re.search(r"^(def|class) ", cell.source, re.M) and "card check" in shown:
-        return True  # the exercise itself
+        return True  # This cell is an exercise, and its code is the point.
     return code == "all" or (bool(lines) and not any(kind.split()[0] in _SELF_EXPLANATORY for kind in shown))
 
 

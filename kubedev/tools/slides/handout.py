@@ -1,4 +1,4 @@
-"""Find and run the browser that prints PDFs and draws images."""
+"""Find and run the headless browser that prints decks as PDF handouts and converts diagrams to images."""
 
 import os
 import shutil
@@ -16,7 +16,10 @@ _TIMEOUT_SECONDS = 180
 
 
 def browser() -> str | None:
-    """Return the path of Chrome, Chromium or Edge. On macOS and Windows, they are usually not on the PATH."""
+    """Return the path of Chrome, Chromium or Edge, or None.
+
+    On macOS and Windows, they are usually not on the PATH, so the standard install folders are searched too.
+    """
     mac_apps = [
         os.path.join(os.path.expanduser(folder), f"{app}.app", "Contents", "MacOS", app)
         for app in ("Google Chrome", "Chromium", "Microsoft Edge")
@@ -53,7 +56,7 @@ def run_browser(*arguments: str) -> str:
             "--headless",
             "--disable-gpu",
             f"--user-data-dir={profile}",
-            "--virtual-time-budget=60000",  # until diagrams and charts are drawn
+            "--virtual-time-budget=60000",  # Gives diagrams and charts time to be drawn.
             *arguments,
         ]
         if hasattr(os, "geteuid") and os.geteuid() == 0:

@@ -28,7 +28,7 @@ _SCRIPT = Path(__file__).with_name("reveal") / "images.js"
 
 
 def save_figures(cells: Sequence[NotebookNode], folder: Path, image_format: Format = "svg") -> list[Path]:
-    """Write every step of every diagram in some executed cells to `folder`, and return the files."""
+    """Write an image of every step of every diagram to `folder`, and return the files. The cells must have run."""
     pictures_by_name: dict[str, str | Chart] = {}
     for index, cell in enumerate(cells):
         stem = re.sub(r"[^\w-]", "-", cell.get("id", f"cell-{index + 1}"))
@@ -45,6 +45,7 @@ def save_figures(cells: Sequence[NotebookNode], folder: Path, image_format: Form
 
 
 def _pictures(cell: NotebookNode) -> Iterator[str | Chart]:
+    """Yield a cell's charts, and the SVG text of each step of its diagrams and questions."""
     for output in cell.get("outputs", []):
         data = output.get("data", {})
         if CHART_MIME in data:
@@ -68,7 +69,10 @@ def bare_svg(figure: Figure) -> str:
 
 
 def render(pictures: Sequence[str | Chart], image_format: Format) -> list[bytes]:
-    """Convert SVG files and charts to image files, in one run of the browser. Raises RuntimeError if it fails."""
+    """Convert SVG text and charts to images, and return each image's bytes.
+
+    The browser is started at most once. Raises RuntimeError if it fails.
+    """
     jobs = [picture.figure if isinstance(picture, Chart) else picture for picture in pictures]
     has_charts = any(isinstance(picture, Chart) for picture in pictures)
     if not jobs or (image_format == "svg" and not has_charts):

@@ -1,4 +1,7 @@
-"""Shorten manifests and command output to what fits on a slide, and mark the lines that matter."""
+"""Shorten manifests and command output to what fits on a slide, and highlight the lines that matter.
+
+A line matters if it mentions a key term, which is a word that the surrounding text formats as code or in bold.
+"""
 
 import re
 from collections.abc import Sequence
@@ -42,8 +45,8 @@ def terminal(
 ) -> Listing:
     """Return commands and their output, shortened to about `height` lines.
 
-    `headline` is the slide's title, and `nearby` is the notebook's text around the cell. Lines that mention a code or
-    bold term from either are kept first.
+    `headline` is the slide's title, and `nearby` is the notebook's text around the cell. Lines that mention a key
+    term from either one have priority.
     """
     texts = [line.rstrip() for line in output.expandtabs().strip("\n").splitlines()]
     narrowed = _without_unneeded_columns(texts)
@@ -62,7 +65,7 @@ def terminal(
 
 
 def manifests(yaml: str, headline: str, nearby: str) -> list[Listing]:
-    """Return the documents of a YAML file, to be shown side by side."""
+    """Return a listing for each of the first few documents in a YAML file. They are shown side by side."""
     documents = [text for text in re.split(r"^---\s*$", yaml, flags=re.M) if text.strip()]
     key_terms = [*terms(headline), *terms(nearby)]
     listings = []
@@ -84,7 +87,7 @@ def manifests(yaml: str, headline: str, nearby: str) -> list[Listing]:
 
 
 def source_listing(source: str, language: Literal["python", "text"]) -> Listing:
-    """Return source code, or the data of a question, in full."""
+    """Return a listing with every line of `source`, which is Python code or the text that accompanies a question."""
     return Listing(tuple(Line(text) for text in source.strip("\n").splitlines()), language)
 
 
@@ -116,11 +119,13 @@ def _without_unneeded_columns(texts: Sequence[str]) -> list[str]:
 
 
 def _is_row(text: str, starts: Sequence[int]) -> bool:
+    """Return whether a line is a row of the table whose columns begin at the offsets in `starts`."""
     aligned = all(text[start - 2 : start] in ("  ", "") for start in starts[1:])
     return aligned and len(text) > starts[1] and not _TABLE_HEADER.fullmatch(text)
 
 
 def _rows(text: str) -> int:
+    """Return how many rows a line takes up on a slide after wrapping."""
     return 1 + len(text) // _MAX_COLUMNS
 
 
@@ -150,9 +155,9 @@ def _children(texts: Sequence[str], index: int) -> range:
 
 
 def _relevant(texts: Sequence[str], key_terms: Sequence[str], max_rows: int) -> set[int]:
-    """Choose the lines that mention one of the terms, along with their headings.
+    """Return the indexes of the lines to keep: those that mention a key term, with their parents and children.
 
-    If no line does, or if the text is a table, fill the remaining room with the first and last lines.
+    If no line mentions one, or if the text is a table, fill the remaining rows with the first and last lines.
     """
     kept_indexes: set[int] = set()
 
@@ -180,7 +185,11 @@ def _relevant(texts: Sequence[str], key_terms: Sequence[str], max_rows: int) -> 
 
 
 def _matches(texts: Sequence[str], candidates: set[int], key_terms: Sequence[str]) -> set[int]:
-    """Return the lines to highlight, which are those with the first term that appears in only one to three lines."""
+    """Return the indexes of the lines to highlight.
+
+    They are the lines that mention the first selective key term. A term is selective if it appears in at most three
+    of the candidate lines, and in no more than half of them.
+    """
     for term in key_terms:
         found = {index for index in candidates if _mentions(texts[index], term)}
         if 0 < len(found) <= min(3, len(candidates) / 2):
@@ -189,6 +198,7 @@ def _matches(texts: Sequence[str], candidates: set[int], key_terms: Sequence[str
 
 
 def _lines(texts: Sequence[str], kept_indexes: set[int], marked: set[int]) -> list[Line]:
+    """Return the kept lines, with "…" in the place of omitted ones."""
     lines: list[Line] = []
     previous = -1
     for index in sorted(kept_indexes):

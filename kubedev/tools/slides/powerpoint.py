@@ -29,7 +29,7 @@ Box = tuple[float, float, float, float]
 """Left, top, width and height, in the pixels of a 1280 by 720 slide."""
 
 _LEFT, _WIDTH, _BOTTOM, _GAP = 56, 1168, 684, 16
-_TITLE_ONLY = 5  # a layout of python-pptx's default template
+_TITLE_ONLY = 5  # The index of the "Title Only" layout in python-pptx's default template.
 _MONO = "Consolas"
 
 
@@ -98,6 +98,7 @@ def _color(name: str) -> Any:
 
 
 def _columns(count: int, top: float, height: float) -> list[Box]:
+    """Divide the slide's width into `count` equal boxes."""
     step = (_WIDTH + _GAP) / max(count, 1)
     return [(_LEFT + index * step, top, step - _GAP, height) for index in range(count)]
 
@@ -174,6 +175,7 @@ def _paragraphs(html: str) -> list[str]:
 
 
 def _prose(shapes: Any, html: str, box: Box) -> None:
+    """Add the image in some HTML to a slide. If there is none, add its table, or else its text."""
     if image := re.search(r'src="data:image/(png|jpeg|svg\+xml);base64,([^"]+)"', html):
         content = base64.b64decode(image[2])
         _picture(shapes, render([content.decode()], "png")[0] if "svg" in image[1] else content, box)

@@ -44,6 +44,7 @@ class Section:
     """A heading and the cells under it.
 
     Sections are numbered from 1, and the introduction is 0. A subsection has the same `number` as its parent section.
+    `level` is the number of # signs in the heading. `optional` is true for "Going deeper" and its subsections.
     """
 
     number: int
@@ -85,7 +86,7 @@ def without_details(block: str) -> str:
 
 
 def sentences(cells: Sequence[NotebookNode]) -> list[str]:
-    """Return the sentences in the paragraphs of some cells, other than notes for instructors."""
+    """Return the sentences in the paragraphs of these cells. Speaker notes and skipped cells are left out."""
     texts = [c.source for c in cells if c.cell_type == "markdown" and slide_type(c) not in ("notes", "skip")]
     return [sentence for text in texts for sentence in text_sentences(text)]
 
@@ -97,7 +98,10 @@ def text_sentences(markdown: str) -> list[str]:
 
 
 def as_headline(sentence: str) -> str:
-    """Drop a sentence's opening conjunction and final period. A long sentence also loses its trailing clauses."""
+    """Turn a sentence into a headline by dropping its opening conjunction and final period.
+
+    A long sentence also loses its trailing clauses, such as ", because ...".
+    """
     text = sentence.replace("**", "")
     if text.startswith("(") and text.endswith(")"):
         text = text[1:-1]
@@ -124,6 +128,7 @@ def split_sections(notebook: NotebookNode) -> list[Section]:
 
 
 def _parts(cell: NotebookNode) -> Iterator[tuple[re.Match[str] | None, NotebookNode]]:
+    """Split a cell at its headings. Yield each heading (or None) with a copy of the cell that has the text below it."""
     if cell.cell_type != "markdown" or slide_type(cell) == "notes":
         yield None, cell
         return

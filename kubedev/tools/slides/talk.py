@@ -1,8 +1,11 @@
 """Plan a talk from an executed notebook: which cells get a slide, under which headline, and with which notes.
 
 A talk shows a lab's diagrams, questions and commands, and turns the text around them into speaker notes. Three
-cell tags adjust the plan. `talk:skip` leaves a cell out, and `talk:show` forces it onto a slide. `headline: WORDS`
-takes the headline from the closest sentence that contains those words.
+cell tags adjust the plan:
+
+- `talk:skip` leaves a cell out.
+- `talk:show` forces a cell onto a slide.
+- `headline: WORDS` takes the slide's headline from the closest sentence that contains those words.
 """
 
 import re
@@ -35,7 +38,7 @@ from kubedev.views.drawing.markup import plain
 
 __all__ = ["Talk", "chart_of", "is_talk", "plan_talk"]
 
-_MAX_INLINE_CODE_LINES = 3  # lines of Python that are shown above their output
+_MAX_INLINE_CODE_LINES = 3  # Python cells up to this length are shown above their output.
 
 
 @dataclass
@@ -47,7 +50,7 @@ class Talk:
 
 
 def is_talk(notebook: NotebookNode) -> bool:
-    """Return whether a notebook uses kubedev's lessons or diagrams, which a talk is made from."""
+    """Return whether a notebook can become a talk, which requires that it uses kubedev's lessons or diagrams."""
     return any(
         re.search(r"kubedev\.course|%load_ext kubedev", cell.source)
         or any('class="kdl ' in d.get("text/html", "") for d in _displayed(cell))
@@ -64,7 +67,11 @@ def plan_talk(
     sections: frozenset[int] | None = None,
     deeper: bool = False,
 ) -> Talk:
-    """Return the talk for some sections, or by default for all that aren't optional. `folder` has the images."""
+    """Plan the slides for a notebook that has been run.
+
+    `sections` has the numbers of the sections to include. By default, all but the optional ones are included, and
+    `deeper` adds those too. Image paths are relative to `folder`.
+    """
     talk = Talk()
     for section in split_sections(notebook):
         wanted = not section.optional if sections is None else section.number in (0, *sections)
@@ -74,7 +81,7 @@ def plan_talk(
 
 
 def chart_of(data: Mapping[str, Any]) -> tuple[str, Chart]:
-    """Return a plotly output's title, and the chart without it."""
+    """Return the title of a plotly output, and its chart with the title removed."""
     figure = data[CHART_MIME]
     layout = dict(figure.get("layout", {}))
     title = layout.pop("title", {}).get("text", "")
@@ -107,6 +114,8 @@ def _printed(cell: NotebookNode) -> str:
 
 
 def _question_slides(question: Mapping[str, Any]) -> Iterator[Slide]:
+    """Yield a slide that asks a question, and one that reveals the answer."""
+
     def visuals(items: list[Any]) -> list[Visual]:
         return [listings.source_listing(i, "text") if isinstance(i, str) else Figure(**i) for i in items]
 
@@ -121,7 +130,7 @@ def _question_slides(question: Mapping[str, Any]) -> Iterator[Slide]:
 
 @dataclass
 class _Planner:
-    """The planner for the slides of one section."""
+    """Plans the slides of one section. An `index` is the position of a cell in that section."""
 
     section: Section
     folder: Path
@@ -183,11 +192,12 @@ class _Planner:
         return Slide("title", self.section.heading, lead=without_links("".join(self._paragraphs()[:1])))
 
     def _text_slides(self) -> list[Slide]:
+        """Return the slide for a section that has nothing to show but text."""
         found = self._blocks()
         return [Slide("text", self.section.heading, [self._prose(found)])] if found else []
 
     def _prose(self, found: list[str]) -> Prose:
-        """Return the first table, image or code block, or else the first list, or else the first paragraph."""
+        """Choose one block to show. Prefer a table, image or code block, then a list, and then a paragraph."""
         block = min(found, key=lambda block: (not block.startswith(("|", "![", "```")), is_paragraph(block)))
         return Prose(prose_html(without_details(block), self.folder))
 
@@ -258,7 +268,7 @@ class _Planner:
             prompts = [
                 f">>> {line}" for line in lines if len(lines) <= _MAX_INLINE_CODE_LINES and not shows_source
             ]
-            # Next to kubectl, whatever Python printed would look like kubectl's output, so it is left out.
+            # If the cell ran kubectl, leave out what Python printed, because it would look like kubectl's output.
             exchanges = [([f"$ kubectl {call['arguments']}"], call["output"]) for call in calls]
             shown = [(commands * shows_code, text) for commands, text in exchanges or [(prompts, output)]]
             headline = self._headline(index)
@@ -277,14 +287,15 @@ class _Planner:
         return sentences(cells[max(index - 1, 0) : index]), sentences(cells[index + 1 : index + 2])
 
     def _nearby_text(self, index: int) -> str:
+        """Return the text around a cell, with the most relevant sentences first."""
         before, after = self._neighbors(index)
         return " ".join([*before[-1:], *after, *reversed(before[:-1])])
 
     def _headline(self, index: int, *, after: bool = True) -> str:
         """Return the headline for a cell's slide.
 
-        Use the sentence that the cell's `headline:` tag selects, if there is one. Otherwise, use the closest
-        sentence, and as a last resort the section's heading.
+        Use the sentence that the cell's `headline:` tag selects, if there is one. Otherwise, use the sentence right
+        after the cell, or right before it if `after` is false. The last resort is the section's heading.
         """
         earlier, later = self._neighbors(index)
         closest = [*later[:1], *earlier[-1:]] if after else [*earlier[-1:], *later[:1]]

@@ -12,7 +12,7 @@ __all__ = ["talk_html"]
 
 
 def talk_html(slides: Sequence[Slide], minutes: int = 0, *, notes: bool = True) -> str:
-    """Return the page. `minutes` sets the pace in the speaker's view."""
+    """Return the HTML page of a talk. `minutes` is the planned duration, for the timer in the speaker view."""
     sections = "".join(_slide(slide, notes=notes) for slide in slides)
     title = next((plain(slide.headline) for slide in slides if slide.kind == "title"), "kubedev")
     return page_html(title, f"<section>{sections}</section>", minutes, talk=True)

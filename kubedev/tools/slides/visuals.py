@@ -8,7 +8,11 @@ __all__ = ["Chart", "Figure", "Line", "Listing", "Prose", "Slide", "Visual"]
 
 @dataclass(frozen=True)
 class Figure:
-    """A drawing. `svg` follows the page's theme, and `file` is a complete SVG file with the title and caption."""
+    """One diagram, in two forms.
+
+    `svg` is an element to embed in a page, and it follows the page's theme. `file` is the text of a standalone SVG
+    file, which also shows the title and the caption.
+    """
 
     title: str
     caption: str

@@ -78,7 +78,10 @@ class Article:
             self.page.blocks.append(fenced(text, css_class="site-printed"))
 
     def _card(self, html: str, source: str) -> str:
-        """Return an HTML output. An explorer (a diagram with controls) also gets its precomputed diagrams."""
+        """Return an HTML output, with a note if part of it needs Python.
+
+        For an explorer (a diagram with controls), also precompute its diagrams and add them to `files`.
+        """
         if 'data-kubedev="check"' in html:
             return html + self._run_note("Checking your own answer needs Python.")
         if 'data-kubedev="explorer"' not in html or self._lab.number not in lab_numbers():
@@ -96,6 +99,7 @@ class Article:
         return f'<div class="site-explorer" data-settings="{name}">{html}</div>{note}'
 
     def _run_note(self, reason: str) -> str:
+        """Return a note that gives `reason` and links to the browser-only version of this lab."""
         url = escape(browser_url(f"{self._lab.name}.ipynb"))
         return f'<p class="site-note">{reason} <a href="../{url}">Run this lab in your browser</a></p>'
 

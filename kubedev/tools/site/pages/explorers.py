@@ -1,8 +1,11 @@
 """Precompute an explorer's diagrams, so that it works on a static web page without Python.
 
-An explorer is a diagram with controls such as sliders. For a small one, we compute every combination of values.
-For a larger one, we vary one control at a time and keep the others at their starting values. The controls under
+An explorer is a diagram with controls such as sliders. If it has few combinations of values, we compute them all.
+Otherwise, we vary one control at a time and keep the others at their starting values. The controls under
 "More options" are left out.
+
+A state has one value for each control. A pick is the string that the page sends when the user operates a control,
+such as "up" or an option's label.
 """
 
 import ast
@@ -34,7 +37,7 @@ def find_explorer(source: str, lesson: Lesson) -> tuple[ExplorerSpec, Values] | 
                 ast.Expr(ast.Call(ast.Attribute(attr="explore"), [ast.Constant(str(name))], keywords)),
             ] if name in lesson.explorers:
                 return lesson.explorers[name], {str(k.arg): ast.literal_eval(k.value) for k in keywords}
-    except (SyntaxError, ValueError):  # magics, or arguments that only the kernel knows
+    except (SyntaxError, ValueError):  # The cell has IPython magics, or arguments that aren't constants.
         pass
     return None
 
@@ -42,8 +45,9 @@ def find_explorer(source: str, lesson: Lesson) -> tuple[ExplorerSpec, Values] | 
 def precompute(spec: ExplorerSpec, values: Values) -> dict[str, Any]:
     """Return an explorer's precomputed diagrams as JSON data.
 
-    `cards` has the HTML for each combination of values, starting with the initial one. `moves[card][control][pick]`
-    is the index of the card to show when the user picks a value. `complete` is true if no combination is missing.
+    - `cards` has the HTML for each state. The first is the starting state.
+    - `moves[card][control][pick]` is the index of the card to show next.
+    - `complete` is true if every possible state has a card.
     """
     explorer = Explorer(spec, values)
     start = explorer.values
@@ -77,6 +81,7 @@ def _count(control: Control) -> int:
 
 
 def _choices(control: Control, start: Any) -> list[Any]:
+    """Return the values of a control to precompute, given its starting value."""
     if isinstance(control, Stepper):
         return sorted(control.range, key=lambda value: abs(value - start))[:MAX_VALUES]
     if isinstance(control, Slider):
@@ -102,7 +107,7 @@ def _picks(control: Control, choices: list[Any]) -> list[str]:
 def _moves(
     state: Values, states: list[Values], controls: Mapping[str, Control], choices: Mapping[str, list[Any]]
 ) -> dict[str, dict[str, int]]:
-    """Return the index of the state that each pick leads to, by control.
+    """Map each control and pick to the index of the state that it leads to from `state`.
 
     If the exact result wasn't precomputed, use the state in which the other controls have their starting values.
     """

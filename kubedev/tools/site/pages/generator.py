@@ -80,7 +80,7 @@ def _colors() -> str:
 
 
 def _manual(links: Links) -> list[Page]:
-    """Return a page for each Markdown file among the labs."""
+    """Return a page for each Markdown file in the labs' folder and its subfolders."""
     pages = []
     for file in visible_files(links.labs):
         if file.suffix == ".md":

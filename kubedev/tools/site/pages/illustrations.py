@@ -1,4 +1,7 @@
-"""The landing page's drawings: a small animation of how a pod gets a GPU, and a picture for each part of the course."""
+"""The landing page's drawings.
+
+They are a small animation of how a pod gets a GPU, and an illustration for each part of the course.
+"""
 
 from kubedev.views.drawing import Canvas
 from kubedev.views.drawing.icons import Icon
@@ -13,7 +16,7 @@ STEPS = (
     "The node's kubelet sees the pod and chooses GPU d0.",
     "The kubelet asks the device plugin to prepare d0.",
 )
-# Each entry is (icon, label, x, y, the label's y).
+# Each entry is (icon, label, x, y, y of the label).
 _COMPONENTS: tuple[tuple[Icon, str, int, int, int], ...] = (
     ("api-server", "API server", 58, 102, 54),
     ("scheduler", "Scheduler", 58, 218, 268),

@@ -14,7 +14,7 @@ from urllib.parse import quote, unquote
 __all__ = ["CODE", "Links", "browser_url", "page_name"]
 
 CODE = r"(?P<code>^[ \t]*(?P<fence>```+|~~~+)(?s:.*?)^[ \t]*(?P=fence)|`[^`\n]+`)"
-"""Matches fenced and inline code. Put it first in a pattern to skip text that only looks like Markdown."""
+"""Matches fenced and inline code. Make it the first alternative in a pattern to skip matches inside code."""
 
 _ROOT = Path(__file__).parents[4]
 _LINK = re.compile(
@@ -86,6 +86,10 @@ class Links:
         return re.sub(r'<a href="([\w.][\w./#%-]*)"', replace, html)
 
     def _resolve(self, target: str, path: str, *, embedded: bool) -> str:
+        """Return the site's URL for a link in the file at `path`, or "" if the link should be dropped.
+
+        `embedded` is true for content that loads with the page, such as an image.
+        """
         if _EXTERNAL.match(target):
             return "" if embedded and not target.startswith("data:") else target  # pages must work offline
         name, _, fragment = target.partition("#")

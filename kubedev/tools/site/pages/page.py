@@ -52,7 +52,7 @@ class Page:
             return style[0] * first
 
         def fill_slot(slot: re.Match[str]) -> str:
-            # The theme styles everything inside .md-typeset, so close that element around the card.
+            # The theme styles everything inside .md-typeset, so close that element here and reopen it afterward.
             content = _STYLE.sub(keep_first, self.slots[int(slot[1])])
             return f'</div><div class="site-output">{content}</div><div class="md-typeset">'
 
@@ -67,7 +67,7 @@ def fenced(text: str, language: str = "text", css_class: str = "") -> str:
 
 
 def from_github_markdown(text: str) -> str:
-    """Convert the Markdown dialect of GitHub and Jupyter to that of Python-Markdown, which is stricter."""
+    """Convert Markdown as GitHub and Jupyter accept it to the stricter dialect that MkDocs uses."""
     for pattern, replacement in (
         (r"<details>", '<details markdown="1">'),
         (rf"^(?!\s|{_LIST_ITEM}).+\n(?={_LIST_ITEM})", "\\g<0>\n"),  # a list needs a blank line before it
