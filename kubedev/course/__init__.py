@@ -1,7 +1,7 @@
-"""One package per lab, holding its tours, questions, explorers, exercises and scenarios.
+"""The content of the labs: one package per lab, with its tours, questions, explorers, exercises and scenarios.
 
-`kubedev.lab.teaching.lesson` says what each of these is. A notebook imports its package with
-`from kubedev.course import lab00 as lab`. To write one, see `labs/docs/writing-a-lab.md`.
+`kubedev.lab.teaching.lesson` explains these five terms. A notebook imports its package with
+`from kubedev.course import lab00 as lab`. To write a new lab, see `labs/docs/writing-a-lab.md`.
 """
 
 import pkgutil
@@ -16,13 +16,13 @@ __all__ = ["lab_numbers", "load_lesson"]
 
 
 def lab_numbers() -> list[str]:
-    """Return the two-digit numbers of the labs that have a module here."""
+    """Return the two-digit number of every lab, in order."""
     names = (module.name for module in pkgutil.iter_modules(__path__))
     return sorted(name.removeprefix("lab") for name in names if re.fullmatch(r"lab\d\d", name))
 
 
 def load_lesson(number: str) -> "Lesson":
-    """Import a lab's module and return its lesson."""
+    """Import a lab's package and return its lesson."""
     if number not in lab_numbers():
         raise ValueError(f"unknown lab {number!r} (choose from {', '.join(lab_numbers())})")
     lesson: Lesson = import_module(f"{__name__}.lab{number}").lesson

@@ -1,6 +1,7 @@
-"""Helpers for labs 10 and 11 that build GPU pods and nodes.
+"""Build the GPU pods and nodes that labs 10 and 11 use.
 
-The pods can run on a cluster, or be passed directly to the scheduler without one.
+The same pods work in two ways. `start_cluster` runs them on a simulated cluster, while `make_nodes` and
+`run_scheduling_cycle` call the scheduler directly.
 """
 
 import json
@@ -28,7 +29,7 @@ __all__ = ["Layout", "PodSketch", "count", "decide", "is_running", "make_node", 
 
 
 class PodSketch(NamedTuple):
-    """A short description of a pod. The pod requests 4 GiB of memory for each CPU, the same ratio as the nodes have."""
+    """A short description of a pod. Its memory request is 4 GiB per CPU, which matches the nodes' ratio."""
 
     name: str
     gpus: int
@@ -60,9 +61,9 @@ def _load_pod(manifest: str) -> Pod:
 
 
 def make_node(pods: Iterable[PodSketch], gpus: int = 8, number: int = 1) -> NodeInfo:
-    """Return a node with 16 CPUs and 64 GiB of memory, called `gpu-node-{number}`.
+    """Return a node named `gpu-node-{number}` that has 16 CPUs and 64 GiB of memory, and runs `pods`.
 
-    Its pods started one second apart.
+    The pods' start times are one second apart.
     """
     node = new_node(f"gpu-node-{number}")
     amounts = {**node.allocatable, GPU: Quantity.parse(str(gpus))}
@@ -73,17 +74,20 @@ def make_node(pods: Iterable[PodSketch], gpus: int = 8, number: int = 1) -> Node
 
 
 def make_nodes(layout: Layout) -> list[NodeInfo]:
-    """Return nodes with 8 GPUs each."""
+    """Return one node with 8 GPUs for each list of pods in `layout`."""
     return [make_node(pods, number=number) for number, pods in enumerate(layout, 1)]
 
 
 def decide(pod: PodSketch, nodes: Sequence[NodeInfo], framework: Framework | None = None) -> Decision:
-    """Run one scheduling cycle."""
+    """Run one scheduling cycle for `pod`, and return the scheduler's decision."""
     return schedule_one(framework or default_framework(), pod.pod(), Snapshot.of(Context(tuple(nodes))))
 
 
 def start_cluster(layout: Layout, name: str = "cluster", classes: Mapping[int, str] | None = None) -> Cluster:
-    """Start nodes with 8 GPUs each and run the pods on them. `classes` maps priorities to PriorityClass names."""
+    """Start a cluster whose nodes have 8 GPUs each, and run the pods of `layout` on it.
+
+    `classes` maps each priority to the name of a PriorityClass to create for it.
+    """
     cluster = Cluster(nodes=len(layout), name=name, transport="memory")
     classes = classes or {}
     for value, class_name in classes.items():
@@ -98,7 +102,7 @@ def start_cluster(layout: Layout, name: str = "cluster", classes: Mapping[int, s
 
 
 def is_running(cluster: Cluster, sketch: PodSketch) -> bool:
-    """Return whether the pod is running and still has its GPUs."""
+    """Return whether the pod is running and still requests its original number of GPUs."""
     return any(
         pod.name == sketch.name
         and pod.phase == "Running"

@@ -1,7 +1,8 @@
 """Draw the repository's images from the labs: `python -m kubedev.course.images [IMAGES_DIR [COVERS_DIR]]`.
 
-`images/` gets each lab's main diagram and the animated tour, in light and dark. `labs/img/` gets the light versions
-for the course page, because only `labs/` is installed with the package.
+`images/` gets each lab's cover image and an animation of lab 00's tour, in both the light and the dark theme.
+The course page needs its own copy of the light covers in `labs/img/`, because `images/` isn't installed with
+the package.
 """
 
 import sys
@@ -22,9 +23,9 @@ _THEMES: tuple[Theme, ...] = ("light", "dark")
 
 
 def animate(diagrams: Sequence[Diagram], theme: Theme) -> str:
-    """Return an SVG file that loops through the diagrams. It uses only CSS, so it also plays in an `<img>`.
+    """Return an SVG animation that loops through the diagrams. It uses only CSS, so it also plays in an `<img>`.
 
-    If the browser is set to reduce motion, it shows only the last diagram.
+    If the browser is set to reduce motion, the SVG shows only the last diagram.
     """
     frames = [diagram.svg(theme) for diagram in diagrams]
     roots = [ElementTree.fromstring(frame) for frame in frames]
@@ -47,7 +48,7 @@ def animate(diagrams: Sequence[Diagram], theme: Theme) -> str:
 
 
 def draw_files() -> tuple[dict[str, str], dict[str, str]]:
-    """Return the contents of `images/` and of `labs/img/`, by file name."""
+    """Return the files for `images/` and the files for `labs/img/`. Each dict maps a file name to its SVG text."""
     covers: dict[str, Diagram] = {n: import_module(f"kubedev.course.lab{n}").cover() for n in lab_numbers()}
     tour = [step.diagram for step in load_lesson("00").tour().steps]
     images = {f"tour-{theme}.svg": animate(tour, theme) for theme in _THEMES}

@@ -143,7 +143,7 @@ def room_after_a_failure() -> Question:
     failed=Selection("Unhealthy GPUs", DEVICES, value=["d0"]),
 )
 def node_status_explorer(pods: int, failed: frozenset[str]) -> Diagram:
-    """Start some pods, let some GPUs fail afterward, and show the numbers that result."""
+    """Start some pods, mark the selected GPUs as unhealthy, and draw the node's capacity and allocatable."""
     with _start_cluster([f"worker-{n + 1}" for n in range(pods)], sorted(failed)) as cluster:
         node = _gpus(cluster)
     room = {0: "no more GPU pods", 1: "1 more GPU pod"}.get(node.room, f"{node.room} more GPU pods")
@@ -163,6 +163,7 @@ def node_status(devices: dict[str, str]) -> tuple[int, int]:
 
 
 def _kubelet_status(devices: Mapping[str, str]) -> tuple[int, int]:
+    """Return the simulated kubelet's (capacity, allocatable), which the student's answer must match."""
     listed = [Device(device, health) for device, health in devices.items()]
     _, status = get_capacity(with_plugin(DeviceManagerState(), GPU, listed), now=0)
     return status.capacity[GPU], status.allocatable[GPU]
@@ -230,6 +231,7 @@ def _runs_on_healthy_gpus(cluster: Cluster, name: str, count: int) -> bool:
 
 
 def _hardware_is_unchanged(cluster: Cluster) -> bool:
+    """Return whether there are no extra nodes or GPUs, and d0 on the first node still isn't healthy."""
     nodes = cluster.state.store.nodes
     health = {device.id: device.healthy for device in _gpus(cluster).devices}
     return (

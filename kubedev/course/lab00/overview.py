@@ -45,8 +45,8 @@ class Stage(IntEnum):
 class Run:
     """The values from the simulated run that the tour shows.
 
-    `reported` is the node before the pod exists, `device` is the ID of the pod's GPU, and `variable` is the container's
-    environment variable as `NAME=value`.
+    `reported` holds the GPUs that the node reports before the pod is created. `device` is the ID of the pod's GPU.
+    `variable` is the environment variable that the plugin sets in the container, as `NAME=value`.
     """
 
     reported: NodeDevices
@@ -84,7 +84,7 @@ def _simulate() -> Run:
 
 
 def _captions(run: Run) -> dict[str, tuple[str, str]]:
-    """Return the title and the caption of each step, by the step's label."""
+    """Map each step's label to its (title, caption)."""
     return {
         "Node": (
             "The node has four GPUs, but Kubernetes can't see them",
@@ -284,7 +284,7 @@ def _draw_pod(canvas: Canvas, run: Run, stage: Stage) -> None:
 
 
 def _graph(run: Run, stage: Stage) -> "nx.DiGraph[str]":
-    """Return the components that have appeared so far. An edge's `action` says what connects two of them."""
+    """Return a graph of the components that have appeared so far. Each edge's `action` describes an interaction."""
     import networkx as nx
 
     graph: nx.DiGraph[str] = nx.DiGraph()

@@ -39,7 +39,7 @@ def cover() -> Diagram:
 
 @lesson.add_tour()
 def lifetime_tour() -> list[Step]:
-    """Add one kind of container after another to a pod."""
+    """Build up a pod one kind of container at a time, and show how its effective request changes."""
     steps = [
         (
             "App",
@@ -79,7 +79,7 @@ def lifetime_tour() -> list[Step]:
 
 
 def _create(spec: str) -> Pod:
-    """Create a pod from a spec that leaves out the images, and return it as the API server stores it."""
+    """Create a pod from a YAML spec, and return it as the API server stores it. Missing images are filled in."""
     fields = yaml.safe_load(spec)
     for container_spec in (*fields.get("initContainers", ()), *fields["containers"]):
         container_spec["image"] = f"example.com/{container_spec['name']}:1"
@@ -132,7 +132,7 @@ def lifetime_explorer(
 
 @lesson.add_question("qos-of-a-gpu-pod")
 def qos_of_a_gpu_pod() -> Question:
-    """Ask for the QoS class of a pod that only requests GPUs."""
+    """Ask for the QoS class of a pod that requests only GPUs."""
     return Question(
         "Which QoS class does this pod get?",
         context="A training pod has a single container, and these are all of its resources.",

@@ -49,15 +49,16 @@ def _random_case(random: Random) -> dict[str, object]:
 
 
 def _case(inits: list[tuple[int, bool]], containers: list[int], overhead: int = 0) -> dict[str, object]:
+    """Return the arguments for one test case. `inits` has a (CPUs, is sidecar) pair for each init container."""
     init_containers = [{"cpu": cpus, "sidecar": sidecar} for cpus, sidecar in inits]
     return {"init_containers": init_containers, "containers": containers, "overhead": overhead}
 
 
 def _mistake(formula: Any, hint: str) -> Mistake:
-    """Return a mistake that computes the request with a wrong formula, and then adds the overhead.
+    """Return a `Mistake` that computes the request with a wrong formula, and then adds the overhead.
 
-    The formula takes the list of regular init containers' requests, the list of sidecars' requests, and the total
-    of the app containers' requests.
+    `formula` takes three arguments: a list of the regular init containers' requests, a list of the sidecars' requests,
+    and the total of the app containers' requests.
     """
 
     def function(init_containers: list[dict[str, int]], containers: list[int], overhead: int) -> int:
@@ -69,6 +70,7 @@ def _mistake(formula: Any, hint: str) -> Mistake:
 
 
 def _size(case: Mapping[str, Any]) -> tuple[int, int]:
+    """Return a sort key that puts the simplest cases first."""
     return len(case["init_containers"]) + len(case["containers"]), case["overhead"]
 
 
@@ -124,9 +126,10 @@ def effective_request_exercise() -> Exercise:
 
 
 def _manifest(load_model: str, server: int = 2) -> str:
-    """Return the manifest of `inference`.
+    """Return the manifest of the pod `inference`.
 
-    `load_model` is the init container's resources, and `server` is a CPU count.
+    The first argument is the init container's `resources` field as YAML, and the second is the app container's
+    CPU request.
     """
     return f"""
     apiVersion: v1
@@ -174,7 +177,7 @@ def _loader_may_use_12_cpus(cluster: Cluster) -> bool:
 
 
 def full_node() -> Scenario:
-    """Have the student free the CPUs that an init container reserves, without slowing it down."""
+    """Have the student free the CPUs that an init container reserves, without slowing that container down."""
 
     def solution(broken: Cluster) -> None:
         # The scheduler reserves the request. The limit still lets load-model use 12 CPUs if they are idle.

@@ -6,7 +6,10 @@ from kubedev.views.drawing import Box, Canvas, Diagram, Table
 __all__ = ["draw_limits"]
 
 _WORKLOAD = Wants(work=1200, threads=4, step=64, peak=512, periods=12)
-"""The workload, which needs 1200 ms of CPU time on 4 threads, and grows by 64 MiB per period up to 512 MiB."""
+"""The simulated program. It needs 1200 ms of CPU time, spread over 4 threads.
+
+Its memory usage grows by 64 MiB in each 100 ms period of the CPU quota, up to 512 MiB.
+"""
 
 
 def draw_limits(cpu: str, memory: str) -> Diagram:
@@ -48,6 +51,7 @@ def _draw_axes(canvas: Canvas, x: float, label: str, top: int) -> Box:
 
 
 def _draw_bar(canvas: Canvas, chart: Box, period: int, share: float, color: str) -> None:
+    """Draw the bar for one period. `share` is its height as a fraction of the chart's height."""
     step, height = chart.width / _WORKLOAD.periods, chart.height * share
     canvas.rect(chart.x + step * period + 2, chart.bottom - height, step - 4, height, fill=color, radius=2)
 

@@ -18,7 +18,7 @@ def container(name: str, cpus: float, *, sidecar: bool = False) -> Container:
 def cpu_pod(
     init_containers: Sequence[Container], containers: Sequence[Container], overhead: float = 0
 ) -> Pod:
-    """Return the pod `inference` with these containers, and an overhead in CPUs."""
+    """Return a pod named `inference` with these containers. `overhead` is the pod overhead in CPUs."""
     return replace(
         Pod("inference"),
         init_containers=tuple(init_containers),

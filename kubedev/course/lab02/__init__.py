@@ -30,6 +30,10 @@ def cover() -> Diagram:
 
 @contextmanager
 def _serving_plugin(devices: int = 4, without: Sequence[str] = ()) -> Iterator[tuple[Cluster, ManualPlugin]]:
+    """Yield a new cluster and a plugin that is serving on its socket but hasn't registered yet.
+
+    `without` names the gRPC methods that the plugin doesn't implement.
+    """
     with Cluster(transport="memory") as cluster:
         plugin = cluster.manual_plugin(GPU, devices, without=without)
         plugin.serve()
@@ -52,7 +56,7 @@ def _status(cluster: Cluster) -> tuple[int, int]:
     devices=Slider("GPUs", 1, 64, value=4, more=True),
 )
 def registration(fault: str, resource: str, version: str, devices: int) -> Diagram:
-    """Register a plugin that may have something wrong with it."""
+    """Register a plugin that may have a bug, and draw its handshake with the kubelet."""
     with Cluster(transport="memory") as cluster:
         without = ["GetDevicePluginOptions"] if fault == "no options" else []
         plugin = cluster.manual_plugin(resource, devices, version=version, without=without)
@@ -102,7 +106,7 @@ _STORIES: dict[str, tuple[tuple[str, ...], str]] = {
         "Because of a bug in Kubernetes 1.32, the kubelet misses the exit.",
     ),
 }
-"""For each option of the explorer, the names of the `_STEPS` to perform and the diagram's caption."""
+"""The options of the "registration-states" explorer. Each has the `_STEPS` to perform, and a caption."""
 
 
 @lesson.add_explorer("registration-states", story=Options("What happens", _STORIES.keys()))
@@ -150,7 +154,10 @@ def broken_stream() -> Question:
 
 
 def _draw_plugins(plugins: Mapping[str, Sequence[str]], active: str = "") -> Diagram:
-    """Draw two plugins that registered one after the other. `active` names the one whose devices the kubelet uses."""
+    """Draw two plugins that registered one after the other.
+
+    `active` is the name of the plugin whose devices the kubelet uses. Leave it empty to avoid giving away the answer.
+    """
     canvas = Canvas(480, 232)
     kubelet = canvas.card(354, 94, 126, 44, "kubelet", icon="kubelet")
     for (name, devices), top in zip(plugins.items(), (0, 124), strict=True):
@@ -265,7 +272,7 @@ def _uses_the_original_plugin(cluster: Cluster) -> bool:
 
 @lesson.add_scenario("missing-gpus")
 def missing_gpus() -> Scenario:
-    """Have the student debug a plugin that has three faults, one of which gives no error."""
+    """Have the student debug a plugin that has three faults, one of which produces no error message."""
 
     def solution(broken: Cluster) -> None:
         gpu_plugin = broken.manual_plugins()[0]

@@ -1,4 +1,4 @@
-"""The exercise of lab 02: the checks that Register makes."""
+"""The exercise of lab 02: write the checks that the kubelet makes when a plugin calls `Register`."""
 
 from collections.abc import Callable, Mapping, Sequence
 from random import Random
@@ -47,6 +47,8 @@ def check_register(request: dict[str, str], sockets: dict[str, list[str]]) -> st
 
 
 def _kubelet_register(request: Mapping[str, str], sockets: Mapping[str, Sequence[str]]) -> str:
+    """Run the simulated kubelet's `Register` handler, and return its outcome in the same form as `check_register`."""
+
     def answer(call: Call) -> Answer:
         methods = sockets.get(call.socket.removeprefix("/"))
         if methods is None:
@@ -101,6 +103,7 @@ _REQUIRED = (OPTIONS_CALL, "ListAndWatch", "Allocate")
 def _case(
     resource: str = GPU, version: str = VERSION, socket: str = "gpu.sock", methods: Sequence[str] = _REQUIRED
 ) -> dict[str, object]:
+    """Return the arguments for one test case. The request always names gpu.sock, but the plugin serves on `socket`."""
     return {
         "request": {"version": version, "resource": resource, "socket": "gpu.sock"},
         "sockets": {socket: list(methods)},
@@ -117,7 +120,7 @@ def _random_case(random: Random) -> dict[str, object]:
 
 
 def _with_name_rule(is_valid: Callable[[str], bool]) -> Callable[..., str]:
-    """Return the solution with a different rule for names."""
+    """Return a version of `check_register` that uses `is_valid` to check the resource name."""
     return lambda request, sockets: check_register(
         {**request, "resource": GPU if is_valid(request["resource"]) else ""}, sockets
     )

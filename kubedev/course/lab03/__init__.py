@@ -31,6 +31,7 @@ def _status(cluster: Cluster, node: str = "") -> tuple[int, int]:
 
 
 def _connect(cluster: Cluster) -> ManualPlugin:
+    """Start a manual plugin with four GPUs, and register it with the kubelet."""
     plugin = cluster.manual_plugin(GPU, devices=4)
     plugin.serve()
     plugin.register()
@@ -46,7 +47,10 @@ def _connect(cluster: Cluster) -> ManualPlugin:
     devices=Slider("GPUs", 1, 64, value=4, more=True),
 )
 def list_and_watch_explorer(failure: str, returns_after: int, devices: int) -> Diagram:
-    """Let a GPU fail, let the plugin exit, and maybe start the plugin again."""
+    """Draw a timeline in which a GPU fails and then the plugin exits.
+
+    The plugin starts again after `returns_after` seconds. A value of 0 means that it never does.
+    """
     failing = f"d{min(2, devices - 1)}"
     with Cluster(transport="memory") as cluster:
         cluster.start_plugin(GPU, devices)
@@ -294,13 +298,13 @@ _ENDINGS: dict[str, tuple[str, Callable[[Cluster, ManualPlugin], object]]] = {
     ),
     "An old plugin exits after an upgrade": ("The old plugin's exit disconnects the new one", _upgrade),
 }
-"""For each way to end a manual plugin's stream, the diagram's title and the function that ends the stream."""
+"""The ways to end a manual plugin's stream. Each has the diagram's title and a function that ends the stream."""
 _KILLED, _RESTART = "The plugin is killed", "The kubelet restarts"
 
 
 @lesson.add_explorer("stream-endings", ending=Options("How the stream ends", [_KILLED, *_ENDINGS, _RESTART]))
 def stream_endings(ending: str) -> Diagram:
-    """End a stream in one of six ways, and then leave the node alone."""
+    """End the ListAndWatch stream in one of six ways, and draw what happens if nothing else is done."""
     with Cluster(transport="memory") as cluster:
         if ending in _ENDINGS:
             title, end = _ENDINGS[ending]

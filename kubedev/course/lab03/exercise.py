@@ -1,4 +1,4 @@
-"""The exercise of lab 03: applying one ListAndWatch message."""
+"""The exercise of lab 03: update the kubelet's device lists from one ListAndWatch message."""
 
 from collections.abc import Mapping, Sequence
 from random import Random
@@ -28,6 +28,7 @@ def handle_update(
 
 
 def _kubelet_update(known: _Known, resource: str, devices: Mapping[str, str]) -> _Known:
+    """Return the simulated kubelet's result, which the student's `handle_update` must match."""
     state = DeviceManagerState(
         healthy_devices={name: frozenset(sets["healthy"]) for name, sets in known.items()},
         unhealthy_devices={name: frozenset(sets["unhealthy"]) for name, sets in known.items()},

@@ -44,7 +44,7 @@ BUSY_NODE = Situation(needed=3, affinity=0b01, in_use=("d0", "d1"), unhealthy=("
 
 
 def cover() -> Diagram:
-    """Return the lab's cover image, which shows the allocation of a request that the aligned GPUs can satisfy."""
+    """Return the lab's cover image, which shows the kubelet picking two GPUs from the requested NUMA node."""
     return replace(BUSY_NODE, needed=2).draw()
 
 
@@ -73,7 +73,7 @@ def _draw_node(situation: Situation, title: str, *, decided: bool = False) -> Di
 
 @lesson.add_question("too-few-aligned")
 def too_few_aligned() -> Question:
-    """Ask what the kubelet does when the affinity's NUMA node has too few GPUs."""
+    """Ask what the kubelet does when the NUMA node in a container's affinity has too few available GPUs."""
     chosen = BUSY_NODE.decide().devices
     node = "d0 and d1 are in use, d7 is unhealthy, and d2 and d3 are the available GPUs on NUMA node 0"
     return Question(
@@ -235,7 +235,7 @@ def frozen_plugin() -> Question:
     fails=Toggle("The plugin returns an error", more=True),
 )
 def allocation_explorer(**values: Any) -> Diagram:
-    """Draw how the kubelet picks GPUs on a node that has eight."""
+    """Draw how the kubelet picks GPUs on a node with eight GPUs."""
     return Situation(**values).draw()
 
 
@@ -263,7 +263,7 @@ def large_node_explorer(gpus: int, numa: int, needed: int, in_use: int, unhealth
     devices = make_devices(gpus, numa)
 
     def share(percent: int) -> list[str]:
-        """Return the IDs of this percentage of the devices, evenly spaced."""
+        """Return the IDs of `percent` percent of the devices, spread evenly over the list."""
         return [
             device.id for n, device in enumerate(devices) if (n + 1) * percent // 100 > n * percent // 100
         ]

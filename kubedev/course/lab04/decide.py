@@ -1,4 +1,4 @@
-"""Run the simulated kubelet's `devices_to_allocate` on a node that is described by a few sets of device IDs."""
+"""Describe a GPU request and a node with a few sets of device IDs, and ask the simulated kubelet what it picks."""
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
@@ -27,9 +27,11 @@ __all__ = ["Situation"]
 class Situation:
     """A request for GPUs, and everything that the kubelet's choice depends on.
 
-    `needed` is the number of GPUs, and `affinity` is a bit mask of NUMA nodes. `preferred` is the plugin's
-    response to GetPreferredAllocation. If `fails` is true, that call returns an error instead. If neither is set,
-    the plugin doesn't support the call.
+    `needed` is the number of GPUs requested, and `affinity` is a bit mask of NUMA nodes. `reusable` lists the GPUs that
+    the pod's init containers had, and `no_topology` lists those that report no NUMA node.
+
+    `preferred` is the plugin's response to GetPreferredAllocation. If `preference_fails` is true, that call returns an
+    error instead. If neither is set, the plugin doesn't support the call.
     """
 
     needed: int

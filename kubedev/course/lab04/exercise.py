@@ -1,4 +1,7 @@
-"""The exercise `devices_to_allocate`, whose check accepts every choice that Kubernetes allows."""
+"""The exercise of lab 04: pick a container's GPUs. Any choice that a real kubelet could make is accepted.
+
+A GPU is "aligned" if it's on a NUMA node in the container's affinity, and "preferred" if the plugin recommends it.
+"""
 
 from collections.abc import Collection, Mapping
 from random import Random
@@ -40,10 +43,10 @@ def ask_kubelet(
 
 
 def judge_choice(case: Mapping[str, Any], actual: Collection[str] | None) -> str | None:
-    """Return why no kubelet would make this choice, or None if one could.
+    """Explain why a real kubelet would never make the student's choice, or return None if it could.
 
-    Go takes equally good devices from a set in random order. So a choice is allowed if it has as many devices of
-    each kind (aligned or not, preferred or not) as the simulator's choice.
+    The real kubelet picks among equally good devices in random order, because it iterates over a Go map. So a choice
+    is valid if it has as many aligned devices and as many preferred devices as the simulator's choice.
     """
     expected, available = ask_kubelet(**case), case["healthy"] - case["in_use"]
     counts = (

@@ -47,10 +47,11 @@ _STEPS = (
         "The runtime sets the variable, mounts the directory and creates the device files. Then the process starts.",
     ),
 )
+"""The label, title and caption of each step."""
 
 
 def _kubelet_commands(cluster: Cluster) -> Iterator[object]:
-    """Return the calls and commands that the kubelet has issued so far, such as starting a container."""
+    """Return everything that the kubelet has done so far, such as calling a plugin or starting a container."""
     events = (cluster.history[step].event for step in range(1, cluster.position + 1))
     return (event.effect for event in events if isinstance(event, FromKubelet))
 

@@ -40,7 +40,7 @@ def cover() -> Diagram:
     policy=Options("Topology Manager policy", ["none", "best-effort"]),
 )
 def replicas_explorer(pod: str, policy: str) -> Diagram:
-    """Admit the notebook's three replicas to the tour's machine, and show where one of them runs."""
+    """Admit the notebook's three trainer pods to the machine from the tour, and show where the selected one runs."""
     machine = build_machine()
     for name in REPLICAS:
         machine, _ = machine.admit(pod_asking(name, {"cpu": 2, "gpu": 1}), policy)
@@ -74,7 +74,10 @@ def hints_explorer(
 def large_machine_explorer(
     nodes: int, gpus: int, request: int, view: str, in_use: int, without_topology: int
 ) -> Diagram:
-    """Show the hints on a machine of any size, or where the `best-effort` policy then places the pod."""
+    """Show the hints on a machine of any size, or show where the `best-effort` policy places the pod.
+
+    `in_use` and `without_topology` are percentages of the GPUs.
+    """
     names = gpu_names(gpus)
     machine = build_machine(
         nodes,

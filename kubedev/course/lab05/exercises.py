@@ -1,4 +1,7 @@
-"""The exercises of lab 05: compute topology hints, and fix a pod whose CPUs and GPU aren't aligned."""
+"""The exercises of lab 05: compute topology hints, and fix a pod whose CPUs and GPU aren't aligned.
+
+A mask is a set of NUMA nodes, and a hint is a (mask, preferred) pair.
+"""
 
 from collections.abc import Mapping
 from random import Random
@@ -45,6 +48,7 @@ def topology_hints(
 def _kubelet_hints(
     request: int, devices: dict[str, int | None], free: set[str], masks: list[set[int]]
 ) -> list[tuple[set[int], bool]] | None:
+    """Return the simulated kubelet's hints, which the student's `topology_hints` must match."""
     listed = {
         name: Device(name, numa_nodes=None if node is None else (node,)) for name, node in devices.items()
     }

@@ -29,7 +29,7 @@ _LEGEND = {"other": "used by another pod", "unhealthy": "unhealthy", "free": "fr
 
 
 def gpu_names(count: int) -> list[str]:
-    """Return d0, d1 and so on."""
+    """Return the IDs of `count` GPUs: d0, d1 and so on."""
     return [f"d{number}" for number in range(count)]
 
 
@@ -41,7 +41,7 @@ def build_machine(
     unhealthy: Iterable[str] = (),
     without_topology: Iterable[str] = (),
 ) -> Machine:
-    """Return a machine whose GPUs are spread evenly over its NUMA nodes."""
+    """Return a machine whose GPUs are spread evenly over its NUMA nodes. The keyword arguments list GPU IDs."""
     distances = {
         node: [LOCAL_DISTANCE if node == other else REMOTE_DISTANCE for other in range(nodes)]
         for node in range(nodes)
@@ -74,7 +74,7 @@ def draw_machine(machine: Machine, title: str) -> Diagram:
 
 
 def kubelet_yaml(policy: str) -> str:
-    """Return the KubeletConfiguration that the notebooks use, with a Topology Manager policy."""
+    """Return the KubeletConfiguration that the notebooks use, with `policy` as its Topology Manager policy."""
     return (
         "apiVersion: kubelet.config.k8s.io/v1beta1\n"
         "kind: KubeletConfiguration\n"
@@ -87,7 +87,7 @@ def kubelet_yaml(policy: str) -> str:
 def exclusive_pod(name: str, limits: Mapping[str, int | str]) -> str:
     """Return the manifest of a pod with these limits and 8 GiB of memory.
 
-    If `limits` includes CPUs, the pod is Guaranteed, so a whole number of CPUs is allocated exclusively.
+    If `limits` includes a whole number of CPUs, the pod is Guaranteed and gets those CPUs exclusively.
     """
     lines = "".join(
         f"          {resource}: {amount}\n" for resource, amount in {**limits, "memory": "8Gi"}.items()

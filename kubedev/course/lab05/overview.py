@@ -15,6 +15,7 @@ _NOTES_X = WIDTH - PANEL_WIDTH + 24
 
 
 def _place_trainer(in_use: Iterable[str]) -> Hardware:
+    """Admit `trainer` while another pod has the GPUs in `in_use`, and return the resulting hardware layout."""
     machine, _ = build_machine(in_use=in_use).admit(pod_asking("trainer", {"cpu": 3, "gpu": 1}))
     return read_hardware(machine.kubelet, "trainer")
 
@@ -22,6 +23,7 @@ def _place_trainer(in_use: Iterable[str]) -> Hardware:
 def _draw_step(
     hardware: Hardware, title: str, caption: str, notes: list[str], only: int | None = None
 ) -> Diagram:
+    """Draw the machine with notes next to it. If `only` is set, draw just the NUMA node with that number."""
     canvas = Canvas()
     draw_panel(canvas, 0, hardware, only=only)
     y = 60.0

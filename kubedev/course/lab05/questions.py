@@ -15,6 +15,7 @@ _PREFERRED, _NOT_PREFERRED = (("{0,1}", True),), (("{0,1}", False),)
 
 
 def _hints(machine: Machine, request: int) -> tuple[tuple[str, bool], ...] | None:
+    """Return a (mask label, preferred) pair for each GPU hint, or None if the Device Manager has no preference."""
     (answer,) = machine.hints(gpu=request)
     if answer.hints is None:
         return None

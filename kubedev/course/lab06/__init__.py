@@ -36,6 +36,10 @@ def cover() -> Diagram:
 def _draw_admission(
     machine: Machine, policy: str, request: dict[str, int], control: str | None = None
 ) -> Diagram:
+    """Try to admit `trainer`, and draw how its hints are merged.
+
+    `control` names the explorer's control that changes when the student clicks a GPU.
+    """
     after, admission = machine.admit(pod_asking("trainer", request), policy)
     before, placed = read_hardware(machine.kubelet), read_hardware(after.kubelet, "trainer")
     return draw_merge(before, machine.hints(**request), admission, placed, control=control)
@@ -76,6 +80,6 @@ def merge_explorer(
 def large_machine_explorer(
     nodes: int, cpus: int, request: int, policy: str, gpus: int, in_use: int
 ) -> Diagram:
-    """Show how the hints are merged on a machine of any size."""
+    """Show how the hints are merged on a machine of any size. `in_use` is a percentage of the GPUs."""
     machine = build_machine(nodes, gpus, in_use=gpu_names(gpus * in_use // 100))
     return _draw_admission(machine, policy, {"cpu": cpus, "gpu": request})

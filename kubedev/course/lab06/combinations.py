@@ -1,4 +1,7 @@
-"""A guided tour that merges the topology hints of lab 06's rejected pod `trainer`, one combination at a time."""
+"""A guided tour that merges the topology hints of `trainer`, the pod that is rejected in lab 06.
+
+Each step merges one combination, which is one CPU hint paired with one GPU hint.
+"""
 
 from collections.abc import Sequence
 
@@ -27,6 +30,7 @@ def busy_machine() -> Machine:
 
 
 def _hints(combination: Permutation) -> tuple[TopologyHint, TopologyHint, TopologyHint]:
+    """Return the combination's CPU hint, GPU hint and merged hint."""
     gpu, cpu, _memory = combination.hints
     return cpu, gpu, combination.merged
 
@@ -55,10 +59,10 @@ def _draw_row(canvas: Canvas, left: float, y: float, hint: TopologyHint) -> None
 
 
 def _draw(combinations: Sequence[Permutation], done: int, current: int, title: str, caption: str) -> Diagram:
-    """Draw one card for each combination, and highlight the one at index `current`.
+    """Draw one card for each combination, and highlight the one at index `current` (-1 for none).
 
-    `done` is the number of combinations whose merged hint is shown. If it is larger than the number of
-    combinations, the highlighted one is also labeled as the best.
+    The first `merged_count` cards show their merged hint. If `merged_count` exceeds the number of combinations, the
+    highlighted card is also labeled "best hint".
     """
     canvas = Canvas(height=_CARD_HEIGHT + 18)
     for label, y in _ROWS.items():

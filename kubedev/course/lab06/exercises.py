@@ -1,4 +1,7 @@
-"""The exercises of lab 06: merge topology hints, apply the policies, and fix a pod that an idle node rejects."""
+"""The exercises of lab 06: merge topology hints, apply the policies, and fix a pod that an idle node rejects.
+
+A mask is a set of NUMA nodes, and a hint is a (mask, preferred) pair.
+"""
 
 from collections.abc import Mapping
 from itertools import product
@@ -49,10 +52,12 @@ def admits(policy: str, merged: list[tuple[set[int], bool]]) -> bool:
 
 
 def _provider(hints: _Hints) -> dict[str, tuple[TopologyHint, ...]]:
+    """Convert (mask, preferred) pairs to the form in which a hint provider returns them to the Topology Manager."""
     return {"resource": tuple(TopologyHint(mask_of(mask), preferred) for mask, preferred in hints)}
 
 
 def _pairs(hints: Any) -> _Hints:
+    """Convert the kubelet's `TopologyHint` objects to (mask, preferred) pairs."""
     return [(set(nodes_of(hint.numa_node_affinity)), hint.preferred) for hint in hints]
 
 
@@ -66,7 +71,7 @@ def _kubelet_admits(policy: str, merged: _Hints) -> bool:
 
 
 def _random_hints(random: Random, nodes: int) -> _Hints:
-    """Return the hints for a random request that can be satisfied, on a machine with two devices per NUMA node."""
+    """Return the hints for a random request that fits on a machine with two devices per NUMA node."""
     numa_nodes_by_device = {unit: (unit // 2,) for unit in range(2 * nodes)}
     request = random.choice([1, 1, 2, 2, 3])
     free = set(
@@ -85,7 +90,7 @@ def _random_pair(random: Random) -> dict[str, _Hints]:
 
 
 def _judge_merge(case: Mapping[str, Any], actual: Any) -> str | None:
-    """Accept the merged hints in any order, with or without duplicates."""
+    """Describe the first wrong or missing hint, or return None if there is none. Order and duplicates are ignored."""
     wanted, given = (
         {(frozenset(mask), bool(preferred)) for mask, preferred in hints}
         for hints in (_kubelet_merge(**case), actual)
@@ -214,7 +219,7 @@ def idle_node() -> Scenario:
 
     def solution(broken: Cluster) -> None:
         # Nine CPUs can't fit on one NUMA node, so the CPUs now prefer {0, 1}, as the GPUs do.
-        # Another answer is cpu: 4500m. A fractional amount isn't exclusive, so it has no hints.
+        # Another answer is cpu: 4500m. A fractional request doesn't get exclusive CPUs, so it has no CPU hints.
         manifest = """
         apiVersion: v1
         kind: Pod

@@ -29,7 +29,7 @@ STUCK_POD = (
 
 
 def cover() -> Diagram:
-    """Return the lab's cover image, which shows how a pod with all three kinds of container reuses its GPUs."""
+    """Return the lab's cover image, which shows GPUs passing from an init container to a sidecar and an app."""
     containers = [Spec("warmup", "init", 4), Spec("embedder", "sidecar", 1), Spec("main", "app", 3)]
     return replace(allocate_pod(containers, 6).draw(), title="A pod's GPUs pass from container to container")
 
@@ -63,7 +63,7 @@ def reuse_tour() -> list[Step]:
 
 @lesson.add_question("gpus-of-the-app")
 def gpus_of_the_app() -> Question:
-    """Ask whether the app container gets the init container's devices or others."""
+    """Ask whether the app container gets the init container's GPUs or different ones."""
     containers = [Spec("warmup", "init", 2), Spec("main", "app", 2)]
     allocation = allocate_pod(containers, 4)
     warmup, main = allocation.turns

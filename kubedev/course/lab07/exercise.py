@@ -29,13 +29,16 @@ def reusable_devices(earlier: list[tuple[str, set[str]]]) -> set[str]:
 
 
 def _allocate(requests: Sequence[tuple[str, int]]) -> Allocation:
-    """Allocate GPUs to these containers, and then to one more that asks for none."""
+    """Allocate GPUs to containers given as (kind, GPU count) pairs.
+
+    An extra container that needs no GPUs is added at the end, so that the result shows what it could reuse.
+    """
     containers = [Spec(f"container-{n}", kind, gpus) for n, (kind, gpus) in enumerate(requests)]
     return allocate_pod([*containers, Spec("next", "app", 0)], _GPUS)
 
 
 def _ask_kubelet(earlier: Earlier) -> set[str]:
-    # The cases come from the same deterministic kubelet, so the same requests get the same devices again.
+    # This kubelet also generated the test case. It's deterministic, so the same requests get the same devices.
     return set(_allocate([(kind, len(devices)) for kind, devices in earlier]).turns[-1].reusable)
 
 

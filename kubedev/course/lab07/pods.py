@@ -21,7 +21,7 @@ __all__ = ["Allocation", "Spec", "allocate_pod", "spec_yaml", "trainer_manifest"
 
 
 class Spec(NamedTuple):
-    """A container. Its `kind` is "init", "sidecar" or "app"."""
+    """A container and the number of GPUs that it requests. `kind` is "init", "sidecar" or "app"."""
 
     name: str
     kind: str
@@ -29,7 +29,7 @@ class Spec(NamedTuple):
 
 
 def spec_yaml(containers: Sequence[Spec], *, images: bool = False) -> str:
-    """Return the container lists of a pod spec as YAML."""
+    """Return a pod spec's `initContainers` and `containers` as YAML. `images` adds each container's image field."""
     lines = []
     for key, kinds in (("initContainers", ("init", "sidecar")), ("containers", ("app",))):
         listed = [container for container in containers if container.kind in kinds]
@@ -52,8 +52,8 @@ def trainer_manifest(containers: Sequence[Spec]) -> str:
 class Allocation:
     """The result of allocating GPUs to a pod.
 
-    `states` has the device manager's state at the start and after each container. `error` is None unless an allocation
-    failed.
+    `states` has the device manager's initial state, followed by its state after each container. `error` is the
+    kubelet's message if an allocation failed, and None otherwise.
     """
 
     pod: Pod
@@ -66,7 +66,7 @@ class Allocation:
         return read_turns(self.pod, GPU, self.states)
 
     def draw(self, columns: int | None = None) -> Diagram:
-        """Draw the GPUs passing from container to container."""
+        """Draw the GPUs passing from container to container. `columns` limits how many of the steps are revealed."""
         return draw_device_reuse(self.pod, GPU, self.states, self.error, columns=columns)
 
 

@@ -1,6 +1,7 @@
-"""Two diagrams of the kubelet's allocation records.
+"""Two diagrams of the kubelet's allocation records, which say which container has which device.
 
-One shows what the kubelet reports to monitoring agents, and the other shows when it clears `devicesToReuse`.
+One compares the records with what the kubelet reports to monitoring agents. The other shows when the kubelet clears
+`devicesToReuse`, its list of the init containers' devices that later containers in the pod may take.
 """
 
 from collections.abc import Collection, Sequence
@@ -32,6 +33,7 @@ def start_trainer(containers: Sequence[Spec], gpus: int = 4, name: str = "cluste
 
 
 def _records(kubelet: KubeletState) -> _Rows:
+    """Return a ("pod / container", device IDs) row for each container that has devices."""
     rows: dict[str, list[str]] = {}
     for holding in who_holds(kubelet.devices):
         rows.setdefault(f"{kubelet.pods[holding.pod_uid].pod.name} / {holding.container}", []).append(
@@ -41,6 +43,7 @@ def _records(kubelet: KubeletState) -> _Rows:
 
 
 def _draw_panels(title: str, caption: str, *panels: tuple[str, _Rows, DeviceMark]) -> Diagram:
+    """Draw two panels side by side. Each is given as (heading, rows, the style in which to draw its devices)."""
     canvas, width = Canvas(height=150), (WIDTH - 20) / 2
     tables = []
     for index, (heading, rows, mark) in enumerate(panels):
@@ -58,7 +61,7 @@ def _draw_panels(title: str, caption: str, *panels: tuple[str, _Rows, DeviceMark
 
 
 def draw_pod_resources() -> Diagram:
-    """Compare the kubelet's records with its answer to a monitoring agent."""
+    """Compare the kubelet's records with what its PodResources API reports to a monitoring agent."""
     with start_trainer(WARMUP_POD) as cluster:
         (kubelet,) = cluster.state.kubelets.values()
     _, response = pod_resources.answer(kubelet, ListPodResourcesRequest())

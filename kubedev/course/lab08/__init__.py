@@ -74,7 +74,7 @@ def allocatable_after_a_restart() -> Question:
 
 @lesson.add_tour()
 def restart_tour() -> list[Step]:
-    """Walk through a kubelet restart that does no harm."""
+    """Walk through a kubelet restart that every pod survives."""
     with start_cluster(web=True) as cluster:
         cluster.restart_kubelet()
         restart = read_restart(cluster.history, NODE)
@@ -190,7 +190,7 @@ def finished_init_container() -> Question:
     checkpoint=Options("Checkpoint file", ["intact", "corrupted", "missing"], value="intact", more=True),
 )
 def restart_explorer(reboot: bool, init_container: bool, plugin_returns: bool, checkpoint: str) -> Diagram:
-    """Restart a kubelet or its node, and draw what happens."""
+    """Restart the kubelet or reboot the whole node, and draw what happens."""
     with start_cluster(web=True, inference=init_container) as cluster:
         text = {"intact": None, "corrupted": corrupt(cluster.checkpoint()), "missing": ""}[checkpoint]
         if not (plugin_returns or reboot):

@@ -1,4 +1,4 @@
-"""The clusters that lab 08 restarts."""
+"""Build the cluster that lab 08 restarts, and the manifests of its pods."""
 
 import json
 
@@ -20,7 +20,7 @@ def _manifest(name: str, **spec: object) -> str:
 
 
 def inference_manifest(*, init_gpus: int = 1, server_gpus: int = 1) -> str:
-    """Return a pod whose init container and app container each request some GPUs."""
+    """Return the manifest of `inference`, whose init container and app container can each request GPUs."""
     return _manifest(
         "inference",
         initContainers=[_container("download", "download", init_gpus)],
@@ -29,7 +29,10 @@ def inference_manifest(*, init_gpus: int = 1, server_gpus: int = 1) -> str:
 
 
 def start_cluster(*, web: bool = False, inference: bool = False, name: str = "cluster") -> Cluster:
-    """Start a node with four GPUs, two of which `trainer` uses. `web` and `inference` add the pods with those names."""
+    """Start a node with four GPUs and the pod `trainer`, which uses two of them.
+
+    Pass `web=True` or `inference=True` to also create the pod with that name.
+    """
     cluster = Cluster(nodes=1, name=name, transport="memory")
     cluster.start_plugin(GPU, devices=4)
     cluster.kubectl("apply -f -", stdin=_manifest("trainer", containers=[_container("main", "trainer", 2)]))

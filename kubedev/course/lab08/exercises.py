@@ -15,8 +15,11 @@ __all__ = ["after_the_reboot", "restore_allocations", "restore_allocations_exerc
 
 NIC = "example.com/nic"
 Entries = list[dict[str, Any]]
+"""The checkpoint's allocations. Each has a "PodUID", a "ResourceName" and its "DeviceIDs" by NUMA node."""
 Registered = dict[str, list[str]]
+"""The device IDs that the checkpoint lists for each resource."""
 Restored = tuple[dict[str, set[str]], dict[str, set[str]]]
+"""The allocated device IDs and the healthy device IDs, each by resource."""
 
 
 def restore_allocations(entries: Entries, registered: Registered) -> Restored:
@@ -33,7 +36,7 @@ def restore_allocations(entries: Entries, registered: Registered) -> Restored:
 
 
 def _ask_kubelet(entries: Entries, registered: Registered) -> Restored:
-    """Write the case as a real checkpoint file, and start a device manager from it."""
+    """Encode the case in the real checkpoint format, start a device manager from it, and return (allocated, healthy)."""
     records = tuple(
         PodDevicesEntry(
             entry["PodUID"],
@@ -167,7 +170,7 @@ def _runs_with_gpus(cluster: Cluster, name: str, container: str, count: int) -> 
 def _survive_a_restart(cluster: Cluster) -> bool:
     """Return whether both pods would survive a kubelet restart.
 
-    This uses a copy of the state, not the cluster itself.
+    The restart is simulated on a copy of the state, so the student's cluster doesn't change.
     """
     records = step(cluster.state, KubeletStopped(NODE, False)).kubelets[NODE].pods
     uids = [cluster.pod(name).uid for name in ("trainer", "inference")]

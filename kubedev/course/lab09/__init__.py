@@ -34,7 +34,7 @@ TAINT = Taint("team", "research", "NoSchedule")
 
 
 def cover() -> Diagram:
-    """Return the lab's cover image, which shows why the Pending pod fits on none of the three nodes."""
+    """Return the lab's cover image, which shows why the Pending pod doesn't fit on any of the three nodes."""
     return three_nodes(cpus=4, memory=16, gpus=2, tainted=frozenset())
 
 
@@ -105,7 +105,7 @@ def three_nodes(cpus: int, gpus: int, memory: int, tainted: frozenset[str]) -> D
 
 
 def _draw_memory(rows: list[tuple[str, int, str]], allocatable: int) -> Diagram:
-    """Draw amounts of memory in GiB on one scale."""
+    """Draw one bar for each (label, GiB, color) row. A full bar stands for `allocatable` GiB."""
     height = 62 + 50 * len(rows)
     canvas = Canvas(480, height)
     canvas.panel(0, 0, 480, height, f"Node gpu-node-1, {allocatable} GiB allocatable", icon="node")
@@ -195,7 +195,7 @@ def more_requested_than_allocatable() -> Question:
 
 @lesson.add_question("message-with-a-taint")
 def message_with_a_taint() -> Question:
-    """Ask whether a node reports the reasons of every filter that it would fail."""
+    """Ask whether the message includes every filter that a node would fail, or only the first."""
     after = _with_taints(["gpu-node-2"])
     decision = decide(TRAINER, after)
     verdicts = read_node_fits(decision, after)

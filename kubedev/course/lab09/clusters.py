@@ -21,7 +21,7 @@ Amounts = Mapping[str, int | str]
 
 
 def requests(cpus: int, memory_gib: int, gpus: int) -> dict[str, int | str]:
-    """Return a container's requests, without those that are 0."""
+    """Return a container's requests, leaving out any that are 0."""
     amounts: Amounts = {"cpu": cpus, "memory": memory_gib and f"{memory_gib}Gi", GPU: gpus}
     return {resource: amount for resource, amount in amounts.items() if amount}
 
@@ -53,7 +53,7 @@ def nodes_of(cluster: Cluster) -> tuple[NodeInfo, ...]:
 
 
 def make_node(requested: Amounts, allocatable: Amounts) -> NodeInfo:
-    """Return a node with one pod on it."""
+    """Return a node with these allocatable amounts, and with one pod on it whose requests are `requested`."""
     amounts = {name: Quantity.parse(str(amount)) for name, amount in {"pods": 110, **allocatable}.items()}
     return NodeInfo.of(
         Node("gpu-node-1", capacity=amounts, allocatable=amounts), [make_pod("existing", requested)]

@@ -15,6 +15,7 @@ from kubedev.views.drawing import Diagram
 __all__ = ["fits", "fits_exercise", "stuck_trainer"]
 
 Counts = dict[str, int]
+"""An amount of each resource. CPU is in millicores."""
 
 
 def fits(request: dict[str, int], requested: dict[str, int], allocatable: dict[str, int]) -> list[str]:
@@ -148,6 +149,7 @@ def _runs_with(cluster: Cluster, name: str, amounts: Mapping[str, int | str]) ->
 
 
 def _count_missing(cluster: Cluster, env: Mapping[str, str]) -> int:
+    """Count the original pods with the labels `env` that are no longer running with their original requests."""
     return sum(
         not _runs_with(cluster, name, amounts) for name, _, amounts, labels in EXISTING_PODS if labels == env
     )

@@ -1,4 +1,4 @@
-"""Lab 10: how the scheduler chooses between nodes, and how to make it pack GPUs."""
+"""Lab 10: how the scheduler chooses between nodes, and how to make it pack GPU pods onto few nodes."""
 
 from collections.abc import Sequence
 
@@ -27,6 +27,7 @@ BUSY = (
     (),
     (PodSketch("notebook", 2, cpus=4),),
 )
+"""The pods on each of the tour's four nodes."""
 
 
 def cover() -> Diagram:
@@ -55,7 +56,7 @@ def _place(pods: Sequence[PodSketch], strategy: str) -> list[NodeInfo]:
     gpus=Stepper("GPUs each", 1, 2, value=2),
 )
 def strategies(strategy: str, pods: int, gpus: int) -> Diagram:
-    """Schedule the small pods and then the trainer."""
+    """Schedule the small pods and then `trainer` with the chosen scoring strategy, and draw where they land."""
     nodes = _place([*_sweep(pods, gpus), TRAINER], strategy)
     trainer_node = next(
         (node.name for node in nodes for info in node.pods if info.pod.name == TRAINER.name), ""
@@ -126,6 +127,7 @@ def cycle(strategy: str, gpus: int) -> Diagram:
 
 
 def _winning_node(decision: Decision) -> str:
+    """Return the name of the node with the highest score, or "tie" if several share it."""
     best = decision.scores.best() if decision.scores else (decision.node_name,)
     return best[0] if len(best) == 1 else "tie"
 

@@ -13,6 +13,7 @@ __all__ = ["gpu_score_exercise", "packing_the_wrong_thing"]
 
 
 def _ask_scheduler(request: int, requested: int, allocatable: int) -> int:
+    """Return the scheduler's MostAllocated score. It takes two nodes, because a single feasible node isn't scored."""
     nodes = [make_node([PodSketch("existing", requested)], allocatable, number) for number in (1, 2)]
     scores = decide(PodSketch("new", request), nodes, profile("MostAllocated by GPUs")).scores
     assert scores is not None  # Both nodes are feasible.
@@ -48,7 +49,10 @@ def _draw_case(case: Mapping[str, int], _expected: object, _actual: object) -> D
 
 
 def _judge(case: Mapping[str, int], actual: object) -> str | None:
-    """Reject a float even if its value is right, because the scheduler would reject it too."""
+    """Return None if the score is right. A wrong value gives "", because it needs no further explanation.
+
+    A float is wrong even if it has the right value, because the scheduler would reject it.
+    """
     if isinstance(actual, float):
         return "The scheduler only accepts a score that is an `int`."
     return None if actual == gpu_score(**case) else ""
@@ -113,13 +117,13 @@ def _start_broken_cluster() -> Cluster:
 
 
 def _packs_gpus(cluster: Cluster) -> bool:
-    """Return whether the cluster's scheduler now strictly prefers the node of `inference` for the pod `notebook`."""
+    """Return whether the cluster's scheduler would now put `notebook` on the same node as `inference`, with no tie."""
     scores = decide(NOTEBOOK, make_nodes(EXISTING), cluster.state.scheduler.framework).scores
     return scores is not None and scores.best() == ("gpu-node-2",)
 
 
 def packing_the_wrong_thing() -> Scenario:
-    """Have the student repair a configuration that packs CPUs, and then undo the placement that it made."""
+    """Have the student fix a configuration that packs CPUs instead of GPUs, and then remove the misplaced pod."""
 
     def solution(broken: Cluster) -> None:
         # The configuration packed CPU and memory, so notebook followed data-prep.

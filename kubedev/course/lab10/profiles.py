@@ -18,6 +18,7 @@ STRATEGIES = {
     "Default": ("LeastAllocated", ("cpu", "memory")),
     "MostAllocated by GPUs": ("MostAllocated", (GPU,)),
 }
+"""The scoring strategy's type and the resources that it scores, by the label that students see."""
 
 
 def gpu_score(request: int, requested: int, allocatable: int) -> int:
@@ -28,7 +29,7 @@ def gpu_score(request: int, requested: int, allocatable: int) -> int:
 
 
 class PackGPUs:
-    """The plugin that the student builds, with a correct score function."""
+    """The finished version of the score plugin that the student builds."""
 
     def score(self, _state: None, pod: Pod, node_info: NodeInfo) -> int:
         """Score one node."""
@@ -36,6 +37,7 @@ class PackGPUs:
 
 
 def _document(settings: object) -> str:
+    """Return a KubeSchedulerConfiguration that has one profile with these settings."""
     header = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}
     return json.dumps({**header, "profiles": [settings]})
 

@@ -1,4 +1,7 @@
-"""Lab 11: how the scheduler makes room for an urgent pod, and when it tries a waiting pod again."""
+"""Lab 11: how the scheduler makes room for an urgent pod, and when it retries a waiting pod.
+
+A victim is a pod that the scheduler preempts (deletes) to make room for a pod with a higher priority.
+"""
 
 from functools import cache
 
@@ -166,7 +169,7 @@ def one_victim_or_three() -> Question:
     priority=Options("Its priority", [BATCH, 300, URGENT, 2000], value=URGENT),
 )
 def which_node(gpus: int, priority: int) -> Diagram:
-    """Show the victims on each node of the main cluster, and the comparison between them."""
+    """Show the victims on each node of the main cluster, and how the scheduler chooses among the nodes."""
     pod, nodes = _pod("hotfix", gpus, priority), make_nodes(FULL_LAYOUT)
     preemption = preempt(pod, nodes)
     if not preemption.victims:
@@ -184,9 +187,9 @@ def which_node(gpus: int, priority: int) -> Diagram:
 
 @cache
 def wait_for_gpus(gpus: int, interval: int) -> Retries:
-    """Return the scheduling attempts of a pod that waits for GPUs on a full node.
+    """Return the scheduling attempts of a pod that needs `gpus` GPUs on a full node.
 
-    To make room for it, a pod with one GPU is deleted every `interval` seconds.
+    Every `interval` seconds, a pod with one GPU is deleted, until there is enough room.
     """
     small = [PodSketch(f"sweep-{n}", 1) for n in range(8)]
     with start_cluster([small]) as cluster:
@@ -197,7 +200,8 @@ def wait_for_gpus(gpus: int, interval: int) -> Retries:
             events: list[e.Event] = [e.ClockAdvanced(1)]
             if second % interval == 0 and second // interval <= gpus:
                 events.append(e.PodDeletionAsked(cluster.pod(small.pop().name).uid, None))
-            for event in events:  # Cluster.do would skip ahead to the end of the backoff.
+            # Post the events directly, because Cluster.do would skip to the end of the backoff.
+            for event in events:
                 cluster.simulation.post(event)
                 cluster.simulation.wait()
         return read_retries(cluster.history, "default/trainer")
@@ -209,7 +213,7 @@ def wait_for_gpus(gpus: int, interval: int) -> Retries:
     gpus=Stepper("GPUs for trainer", 2, 8, value=5),
 )
 def retries(interval: int, gpus: int) -> Diagram:
-    """Show a pod's attempts while the pods that are in its way are deleted one by one."""
+    """Show a pod's scheduling attempts while the pods in its way are deleted one by one."""
     history = wait_for_gpus(gpus, interval)
     free_at, bound_at = history.deletions[-1], history.attempts[-1].time
     title = f"trainer is scheduled after {bound_at:g} seconds, on attempt {len(history.attempts)}"
@@ -224,7 +228,7 @@ def retries(interval: int, gpus: int) -> Diagram:
 
 @lesson.add_question("quiet-cluster")
 def quiet_cluster() -> Question:
-    """Ask whether backoff makes the scheduler poll."""
+    """Ask whether the scheduler retries a pod after each backoff, even if nothing has changed."""
     with start_cluster([[PodSketch("pretrain", 8)]]) as cluster:
         cluster.apply(PodSketch("trainer", 4).manifest())
         cluster.advance(360)

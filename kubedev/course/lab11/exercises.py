@@ -19,7 +19,10 @@ Pods = list[dict[str, Any]]
 
 
 def preempt(pod: PodSketch, nodes: Sequence[NodeInfo]) -> Preemption:
-    """Return the scheduler's search for victims. Raises ValueError if the pod fits without preemption."""
+    """Run preemption for `pod`, and return the victims and how they were chosen.
+
+    Raises ValueError if the pod fits without preemption.
+    """
     result = decide(pod, nodes).post_filter
     if result is None or not isinstance(result.why, Preemption):
         raise ValueError(f"{pod.name} fits without preemption")
@@ -53,6 +56,7 @@ def _ask_scheduler(request: int, priority: int, pods: Pods, allocatable: int) ->
 
 
 def _case(request: int, priority: int, allocatable: int, *pods: tuple[int, int]) -> dict[str, Any]:
+    """Return the arguments for one test case. `pods` has a (priority, GPUs) pair for each running pod."""
     running = [
         {"name": f"job-{n}", "priority": pod_priority, "gpus": gpus}
         for n, (pod_priority, gpus) in enumerate(pods, 1)
@@ -82,6 +86,7 @@ def _draw_case(case: Mapping[str, Any], expected: Sequence[str], _actual: object
 
 
 def _lowest_first(request: int, priority: int, pods: Pods, allocatable: int) -> list[str]:
+    """Make the mistake of preempting pods from the lowest priority up, without adding any back."""
     missing, victims = request + sum(pod["gpus"] for pod in pods) - allocatable, []
     for pod in sorted(pods, key=lambda pod: -pod["priority"])[::-1]:
         if missing > 0 and pod["priority"] < priority:
@@ -172,8 +177,8 @@ def priority_without_preemption() -> Scenario:
     """Have the student find out why a pod with a high priority preempts nothing."""
 
     def solution(broken: Cluster) -> None:
-        # high-priority has preemptionPolicy: Never. deadline (700) may preempt,
-        # and it lies between fine-tune (500) and production (1000).
+        # The class high-priority has preemptionPolicy: Never. The class deadline (700) allows
+        # preemption. It outranks fine-tune (500), but not the production pods (1000).
         manifest = """
         apiVersion: v1
         kind: Pod

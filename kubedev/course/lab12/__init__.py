@@ -1,4 +1,7 @@
-"""Lab 12: when the kubelet evicts pods for memory, and which pod it picks."""
+"""Lab 12: when the kubelet evicts pods because memory is low, and which pod it picks.
+
+The lab's story is that `trainer` was evicted overnight, when its memory usage spiked.
+"""
 
 from kubedev.course.lab12.exercises import eviction_order_exercise, next_night
 from kubedev.course.lab12.night import PEAK, PODS, Pods, checks_of, rank_pods, run_night, start_node
@@ -48,7 +51,7 @@ def spike(peak: int, seconds: int) -> Diagram:
     priority=Options("Its priority", [0, 1000, 2000], value=0),
 )
 def ranking(usage: int, request: int, priority: int) -> Diagram:
-    """Rank the node's five pods for eviction, with these values for `trainer`."""
+    """Rank the node's five pods for eviction, using the chosen usage, request and priority for `trainer`."""
     return draw_ranking(
         rank_pods({**PODS, "trainer": {"request": request, "usage": usage, "priority": priority}})
     )
@@ -93,6 +96,7 @@ def new_pod_after_a_spike() -> Question:
 
 
 def _first_victim(pods: Pods, system_usage: int) -> str:
+    """Return the name of the first pod to be evicted. `system_usage` is the memory used outside of pods, in GiB."""
     with start_node(pods) as cluster:
         cluster.set_machine_usage(memory=f"{system_usage}Gi")
         cluster.advance(110)

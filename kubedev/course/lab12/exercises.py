@@ -76,7 +76,7 @@ def eviction_order_exercise() -> Exercise:
     """Have the student write the kubelet's ranking for memory pressure."""
 
     def sorted_by(key: Callable[[int, int, int], object], hint: str) -> Mistake:
-        """Return the mistake of sorting by a key of (usage minus request, priority, usage)."""
+        """Return a `Mistake` that sorts the pods by `key(usage - request, priority, usage)`."""
 
         def order(pods: Pods) -> list[str]:
             keys: dict[str, Any] = {
@@ -131,6 +131,7 @@ def eviction_order_exercise() -> Exercise:
 
 
 def _running(cluster: Cluster, name: str) -> Pod:
+    """Return a pod. Raises LookupError unless it's running on the lab's node."""
     pod = cluster.pod(name)
     if pod.phase != "Running" or pod.node_name != NODE:
         raise LookupError(f"{name} isn't running on {NODE}")
@@ -147,7 +148,7 @@ def _limit_allows_peak(cluster: Cluster) -> bool:
 
 
 def _survives(cluster: Cluster) -> bool:
-    """Return whether the student's `trainer` pod survives the overnight memory spike, on a new copy of the node."""
+    """Replay the overnight memory spike on a new copy of the node, and return whether `trainer` survives it."""
     trainer = _running(cluster, "trainer")
     with start_node(NEIGHBORS) as copy:
         spec = {**trainer.manifest["spec"], "nodeName": NODE}
@@ -162,6 +163,7 @@ def _survives(cluster: Cluster) -> bool:
 
 
 def _recreate(request: int, limit: int = 0) -> Callable[[Cluster], object]:
+    """Return a function that recreates `trainer` with this memory request and limit, in GiB. A limit of 0 means none."""
     manifest = json.loads(pod_manifest("trainer", {MEMORY: f"{request}Gi", GPU: 1}))
     if limit:
         manifest["spec"]["containers"][0]["resources"]["limits"][MEMORY] = f"{limit}Gi"
@@ -172,7 +174,7 @@ def next_night() -> Scenario:
     """Have the student change `trainer` so that it is no longer the first pod to be evicted."""
 
     def solution(tonight: Cluster) -> None:
-        # A request that covers the peak puts the trainer behind every pod that is over its request.
+        # If its request covers its peak, trainer is only evicted after every pod that is over its request.
         manifest = """
         apiVersion: v1
         kind: Pod

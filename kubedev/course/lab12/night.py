@@ -1,4 +1,4 @@
-"""The node of lab 12, its pods, and what happens to it overnight. Amounts of memory are in GiB."""
+"""Lab 12's node and pods, and the overnight memory spike that gets `trainer` evicted. Memory is in GiB."""
 
 import json
 from collections.abc import Mapping
@@ -50,6 +50,7 @@ NEIGHBORS: Pods = {
     "etl": {"request": 14, "usage": 12, "priority": 0},
     "notebook": {"request": 0, "usage": 2, "priority": 0},
 }
+"""The pods that share the node with `trainer`."""
 PODS: Pods = {**NEIGHBORS, "trainer": {"request": 16, "usage": NORMAL_USAGE, "priority": 0}}
 _GUARANTEED_POD = "database"
 
@@ -61,6 +62,7 @@ def priority_class(name: str, value: int) -> str:
 
 
 def _resources(name: str, request: int) -> tuple[dict[str, str], dict[str, str]]:
+    """Return a pod's (requests, limits). Only the Guaranteed pod has limits."""
     requests = {MEMORY: f"{request}Gi"} if request else {}
     if name == _GUARANTEED_POD:
         requests["cpu"] = "2"
@@ -79,7 +81,10 @@ def _manifest(name: str, pod: Mapping[str, int]) -> str:
 
 
 def start_node(pods: Pods = PODS, *, name: str = "cluster", age: int = 0) -> Cluster:
-    """Start a node with 64 GiB whose pods have been running for `age` seconds. Priorities are 0 or 1000."""
+    """Start a node with 64 GiB of memory, and run `pods` on it for `age` seconds.
+
+    Each pod's priority must be 0 or 1000.
+    """
     cluster = Cluster(nodes=1, name=name, transport="memory", config=KUBELET_CONFIG)
     cluster.start_plugin(GPU, devices=4)
     cluster.apply(priority_class("production", 1000))
@@ -109,7 +114,7 @@ def run_night(cluster: Cluster, peak: int = PEAK, seconds: int = 180) -> None:
 
 
 def checks_of(cluster: Cluster) -> list[Check]:
-    """Return the node's eviction checks so far."""
+    """Return the eviction checks that the kubelet has run so far."""
     return read_checks(cluster.history, cluster.position, NODE)
 
 

@@ -33,7 +33,7 @@ def cover() -> Diagram:
 
 @lesson.add_explorer("noisy-node")
 def noisy_node() -> Cluster:
-    """Return a node with the default CPU Manager policy, on which the trainer has two neighbors."""
+    """Return a node with the default CPU Manager policy, where `trainer` shares the CPUs with two other pods."""
     trainer = pod_with("trainer", main=limits(4, gpus=1))
     return start_node([trainer, *NEIGHBORS], name="noisy", static=False)
 

@@ -14,6 +14,7 @@ from kubedev.views.diagrams.cpusets import split_cores
 __all__ = ["exclusive_cpus", "exclusive_cpus_exercise", "unpinned_server"]
 
 Resources = dict[str, dict[str, int]]
+"""A container's "requests" and "limits". CPU is in millicores, and memory is in GiB."""
 Containers = dict[str, Resources]
 
 
@@ -73,6 +74,11 @@ def exclusive_cpus_exercise() -> Exercise:
         return {name: exclusive_cpus({name: resources})[name] for name, resources in containers.items()}
 
     def variant(passes: Callable[[Resources], bool], *, whole: bool = True) -> Callable[[Containers], object]:
+        """Return a solution that uses `passes` to decide whether a container meets the conditions for Guaranteed.
+
+        If `require_whole_cpus` is false, it rounds a fractional request down instead of giving it no CPUs.
+        """
+
         def count(containers: Containers) -> dict[str, int]:
             guaranteed = all(map(passes, containers.values()))
             cpus = {name: resources["requests"].get("cpu", 0) for name, resources in containers.items()}
@@ -140,11 +146,12 @@ def _has_whole_cores(cluster: Cluster) -> bool:
 
 
 def unpinned_server() -> Scenario:
-    """Have the student find both reasons why a pod has no exclusive CPUs."""
+    """Have the student find the two reasons why a pod has no exclusive CPUs."""
     unlimited = {"requests": {"cpu": "100m", "memory": "128Mi"}}
 
     def solution(broken: Cluster) -> None:
-        # metrics needs limits to make the pod Guaranteed, and main needs a whole, even number of CPUs.
+        # The metrics container needs limits to make the pod Guaranteed.
+        # The main container needs an even number of CPUs to fill whole cores.
         manifest = """
         apiVersion: v1
         kind: Pod

@@ -1,4 +1,4 @@
-"""The node of lab 13, which has two NUMA nodes with four cores each, and two CPUs per core."""
+"""The node of lab 13. It has two NUMA nodes with four cores each, and each core has two CPUs (hardware threads)."""
 
 import json
 from collections.abc import Mapping, Sequence
@@ -23,7 +23,7 @@ def limits(cpu: int | str, memory: str = "16Gi", gpus: int = 0) -> Resources:
 
 
 def pod_with(name: str, **containers: Resources) -> str:
-    """Return the manifest of a pod, given the resources of each container."""
+    """Return the manifest of a pod. Each keyword argument is a container's name and its resources."""
     spec = [
         {
             "name": container,
@@ -75,5 +75,5 @@ def exclusive_cpus_of(cluster: Cluster, pod: str, container: str = "main") -> CP
 
 
 def draw_node(cluster: Cluster, title: str = "", *, narrow: bool = False) -> Diagram:
-    """Draw the node's cpusets with the trainer highlighted."""
+    """Draw the CPUs that each container may run on (its cpuset), with `trainer` highlighted."""
     return draw_cpusets(cluster.state.kubelets[NODE], cluster.pod("trainer").uid, title, narrow=narrow)

@@ -34,7 +34,8 @@ def cover() -> Diagram:
 def ready(plugin_class: Callable[..., Any], device_updates: Callable[..., Any] | None = None) -> bool:
     """Return whether a notebook cell that uses the student's solutions can run. If it can't, print why.
 
-    The solutions must pass their checks. A cell that passes `device_updates` also needs real sockets.
+    The solutions must pass their checks. If `device_updates` is given, the cell starts a gRPC server, so real sockets
+    must be available too.
     """
     if device_updates is not None and not have_grpc():
         print("This cell needs real sockets, so run it on Binder or in a local install.")
@@ -52,6 +53,7 @@ def ready(plugin_class: Callable[..., Any], device_updates: Callable[..., Any] |
 
 
 def _status(state: ClusterState, resource: str) -> tuple[int, int]:
+    """Return the first node's (capacity, allocatable) for a resource."""
     node = next(iter(state.store.nodes.values()))
     if resource not in node.capacity:
         return 0, 0

@@ -30,6 +30,7 @@ _STEPS = (
         "The kubelet picks a card for the pod. Your class answers with an environment variable and a device file.",
     ),
 )
+"""The label, title and caption of each step."""
 _CALLS = (
     (1, 150, "GetDevicePluginOptions", "get_device_plugin_options()"),
     (2, 205, "ListAndWatch", "list_and_watch()"),
@@ -50,6 +51,7 @@ def overview() -> list[Step]:
 
 
 def _draw(step: int, statuses: dict[str, str], taken: tuple[str, ...]) -> Diagram:
+    """Draw one step, counting from 0. `statuses` has each card's status, and `allocated` lists the pod's cards."""
     marks: dict[str, DeviceMark] = {
         serial: "unhealthy" if status != "ok" else "taken" if step == 3 and serial in taken else "free"
         for serial, status in statuses.items()

@@ -73,7 +73,7 @@ spec:
 
 @dataclass(frozen=True, repr=False)
 class Package:
-    """The files of a plugin, by name, and the folder that they were written to."""
+    """A packaged plugin. `files` maps each file's name to its contents, and `folder` is where they were written."""
 
     folder: Path
     resource: str
@@ -122,6 +122,7 @@ def _temporary_folder() -> "TemporaryDirectory[str]":
 
 
 def _program(main: Callable[[], object], resource: str) -> str:
+    """Return the source of plugin.py. It embeds the API's protobuf messages, so it doesn't need kubedev."""
     from kubedev.wire.proto import v1beta1_pb2
 
     descriptor = textwrap.fill(base64.b64encode(v1beta1_pb2.DESCRIPTOR.serialized_pb).decode(), 100)

@@ -47,7 +47,7 @@ class AcmePlugin:
 
 
 def make_cards() -> Cards:
-    """Return a node's cards. They differ from the notebook's, so an answer can't hard-code them."""
+    """Return the cards to test with. They differ from the notebook's cards, so that a hard-coded answer fails."""
     statuses = {"K7": "ok", "B2": "overheated", "M5": "ok", "C9": "no link", "F4": "ok"}
     return {
         serial: {"path": f"/dev/acme{3 * number % 5}", "status": status}
@@ -56,7 +56,7 @@ def make_cards() -> Cards:
 
 
 def quoted(value: object) -> str:
-    """Format a value from the student's code for use in a sentence."""
+    """Format a value from the student's code as inline code for a sentence, shortened to 300 characters."""
     text = format_value(value, 10_000).replace("`", "'")
     return f"`{text[:300]}{'…' * (len(text) > 300)}`"
 
@@ -77,6 +77,7 @@ def _check_options(cls: _PluginClass) -> str | None:
 
 
 def _list_problem(plugin: Any, cards: Cards, *, health: bool) -> str | None:
+    """Describe what is wrong with the plugin's device list, or return None if nothing is."""
     listed = plugin.list_and_watch()
     if hasattr(listed, "__next__"):
         return "`list_and_watch()` is a generator. Use `return`, not `yield`."
@@ -113,6 +114,7 @@ def _check_health_changes(cls: _PluginClass) -> str | None:
 
 
 def _response_problem(plugin: Any, ids: list[str], key: str) -> str | None:
+    """Describe what is wrong with one part ("envs" or "devices") of the response to `allocate(ids)`, if anything."""
     response, call_text = plugin.allocate(list(ids)), f"`allocate({format_value(ids)})`"
     if not isinstance(response, dict) or not {key} <= response.keys() <= {"envs", "devices"}:
         return f'{call_text} returned {quoted(response)}, but it should return a dict with `"envs"` and `"devices"`.'
@@ -174,7 +176,7 @@ class _UsesOnlyTheFirstCard(AcmePlugin):
 
 
 def plugin_checklist() -> Checklist:
-    """Return the requirements for the student's class, in the order in which the methods are written."""
+    """Return the requirements for the student's class, in the order in which the student writes the methods."""
     return Checklist(
         solution=AcmePlugin,
         requirements=[

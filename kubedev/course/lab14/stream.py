@@ -1,4 +1,8 @@
-"""The exercise in which the student writes the ListAndWatch stream."""
+"""The exercise in which the student writes the generator behind the ListAndWatch stream.
+
+The generator takes the plugin and a function `wait`, which pauses and then returns whether the kubelet is still
+connected. The checks pass in a fake `wait` that changes a card's status instead of pausing.
+"""
 
 from collections.abc import Callable, Iterator
 from copy import deepcopy
@@ -12,9 +16,9 @@ __all__ = ["device_updates", "stream_checklist"]
 
 _Stream = Callable[[Any, Callable[[], bool]], Any]
 _STATUSES = ("ok", "ok", "overheated", "overheated", "ok", "ok")
-"""The status of one card at the start, and after each call of `wait`. Once these run out, `wait` returns False."""
+"""The status of card K7 at the start and after each call to `wait`. Once these run out, `wait` returns False."""
 _CHANGES = {2: "failed", 4: "recovered"}
-"""The calls of `wait` during which the card's status changes, and a word for each change."""
+"""How the card's status changes during the second and the fourth call to `wait`."""
 _MAX_CALLS = 30
 
 
@@ -29,14 +33,15 @@ def device_updates(plugin: Any, wait: Callable[[], bool]) -> Iterator[Any]:
 
 
 class _NeverStopsError(BaseException):
-    """An error that stops a stream that ignores the result of `wait`."""
+    """Raised by `wait` to stop a generator that keeps calling it after it has returned False."""
 
 
 @dataclass
 class _Recording:
     """A record of one run of the student's generator.
 
-    `sent` has an entry for each list that it yielded, which is the number of times that it had called `wait` by then.
+    `waits_before_yields` has one number for each list that was yielded, which is how often `wait` had been called by
+    then. For the correct solution, it's [0, 2, 4].
     """
 
     sent: list[int] = field(default_factory=list)

@@ -1,4 +1,7 @@
-"""Lab 15: ask for devices by their properties with Dynamic Resource Allocation."""
+"""Lab 15: ask for devices by their properties with Dynamic Resource Allocation (DRA).
+
+"Claim" is short for ResourceClaim, and "slice" for ResourceSlice. A switch is the PCIe switch that a GPU plugs into.
+"""
 
 from functools import partial
 
@@ -41,7 +44,7 @@ def cover() -> Diagram:
     "selectors", memory=_MEMORY, model=Options("Model", {"Any": "", "T4": "T4", "A100": "A100"}, value="")
 )
 def selectors_explorer(memory: int, model: str) -> Diagram:
-    """Draw a claim for one GPU in the idle cluster."""
+    """Draw which devices match a claim for one GPU, in the idle cluster."""
     return draw_narrowing(narrow(1, memory, model=model))
 
 
@@ -49,7 +52,7 @@ def selectors_explorer(memory: int, model: str) -> Diagram:
     "claim", count=Stepper("GPUs", 1, 4, value=2), memory=_MEMORY, same_switch=Toggle("Same switch", True)
 )
 def claim_explorer(count: int, memory: int, same_switch: bool) -> Diagram:
-    """Draw a claim for several GPUs while `trainer` is running."""
+    """Draw which devices match a claim for several GPUs, while `trainer` holds one."""
     return draw_narrowing(narrow(count, memory, same_switch=same_switch, busy=True))
 
 
@@ -188,7 +191,7 @@ def _take_trainers_gpu(cluster: Cluster) -> None:
 
 @lesson.add_scenario("pending-claim")
 def pending_claim() -> Scenario:
-    """Have the student fix a claim with two errors. Its wrong constraint only shows once its selector is fixed."""
+    """Have the student fix a claim with two errors. The wrong constraint shows up only after the selector is fixed."""
 
     def solution(broken: Cluster) -> None:
         # This cluster has no H100s, so select by memory. Its driver calls the attribute "switch".

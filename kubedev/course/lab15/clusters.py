@@ -38,7 +38,7 @@ class Gpu(NamedTuple):
 
 
 Fleet = Mapping[str, Sequence[Gpu]]
-"""The GPUs of each node, which are named d0, d1 and so on."""
+"""The GPUs of each node, by node name. On each node, the GPUs are named d0, d1 and so on."""
 
 FLEET: Fleet = {
     "gpu-node-1": [Gpu("T4", 16, 0), Gpu("T4", 16, 0)],
@@ -54,19 +54,20 @@ FLEET: Fleet = {
 
 
 def gpu_of(node: str, name: str) -> Gpu | None:
-    """Return a GPU of the lab's cluster, or None for another kind of device."""
+    """Look up a GPU in `FLEET` by its node and name. Return None if the device isn't a GPU."""
     return {f"d{index}": gpu for index, gpu in enumerate(FLEET[node])}.get(name)
 
 
 def manifest(kind: str, name: str, spec: object, version: str = "resource.k8s.io/v1") -> str:
-    """Return an object as JSON."""
+    """Return the JSON manifest of a Kubernetes object."""
     return json.dumps({"apiVersion": version, "kind": kind, "metadata": {"name": name}, "spec": spec})
 
 
 def start(fleet: Fleet = FLEET, *, name: str = "cluster", device_class: bool = True) -> Cluster:
-    """Return a cluster whose nodes offer these GPUs through both a device plugin and a DRA driver.
+    """Start a cluster whose nodes offer these GPUs through both a device plugin and a DRA driver.
 
-    The default cluster also has a network card, so that the DeviceClass has something to rule out.
+    If `device_class` is true, the DeviceClass "gpu" is created too. The default fleet also gets a network card, so that
+    this DeviceClass has something to rule out.
     """
     cluster = Cluster(len(fleet), name=name, transport="memory", version=VERSION)
     for node, gpus in fleet.items():
@@ -98,14 +99,17 @@ def request(count: int = 1, memory: int = 0, model: str = "") -> dict[str, Any]:
 
 
 def claim(name: str, *, count: int = 1, memory: int = 0, model: str = "", match: str = "") -> str:
-    """Return a ResourceClaim for GPUs. If `match` names an attribute, they must all have the same value for it."""
+    """Return the manifest of a ResourceClaim for GPUs.
+
+    If `match` names an attribute, such as "switch", all of the GPUs must have the same value for it.
+    """
     requests = [{"name": "gpu", "exactly": request(count, memory, model)}]
     constraints = [{"matchAttribute": f"{DRIVER}/{match}"}] if match else []
     return manifest("ResourceClaim", name, {"devices": {"requests": requests, "constraints": constraints}})
 
 
 def pod_with_claim(name: str, claim_name: str) -> str:
-    """Return a pod whose container uses a ResourceClaim."""
+    """Return the manifest of a pod whose container uses a ResourceClaim."""
     container = {"name": "main", "image": f"example.com/{name}:1", "resources": {"claims": [{"name": "gpu"}]}}
     spec = {"resourceClaims": [{"name": "gpu", "resourceClaimName": claim_name}], "containers": [container]}
     return manifest("Pod", name, spec, "v1")
@@ -118,7 +122,7 @@ def start_trainer(cluster: Cluster) -> None:
 
 
 def allocated(cluster: Cluster, pod: str) -> list[tuple[str, str]]:
-    """Return the node and the name of each device in the claims that are reserved for a pod."""
+    """Return (node, device name) for each device that a pod has through its ResourceClaims."""
     uid = cluster.pod(pod).uid
     return [
         (result.pool, result.device)

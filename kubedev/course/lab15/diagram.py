@@ -1,7 +1,7 @@
-"""Draw how a claim's rules narrow down the cluster's devices to the ones that are allocated.
+"""Draw how a ResourceClaim's rules narrow the cluster's devices down to the ones that are allocated.
 
-`kubedev.course.lab15.narrowing` computes the data. A rule is a test such as a selector, and a route is one device's
-way through the rules.
+`kubedev.course.lab15.narrowing` computes the data. A rule is a test that a device must pass, such as a selector.
+A route records how far one device got through the rules.
 """
 
 from itertools import groupby, pairwise
@@ -16,7 +16,8 @@ from kubedev.views.drawing.canvas import DeviceMark
 __all__ = ["draw_narrowing"]
 
 _TOP, _ROW, _GAP = 50, 31, 8
-_START, _LAST_RULE, _END = 322, 786, 884  # where the ribbons start, the rightmost rule, and where they end
+# The x coordinates of the ribbons' start, the last rule and the ribbons' end.
+_START, _LAST_RULE, _END = 322, 786, 884
 
 
 def draw_narrowing(narrowing: Narrowing) -> Diagram:
@@ -89,7 +90,7 @@ def _join(routes: list[Route]) -> str:
 
 
 def _title_and_caption(narrowing: Narrowing) -> tuple[str, str]:
-    """Return the title and the caption."""
+    """Return a title that states the result, and a caption that gives the reason."""
     routes = narrowing.routes
     taken = [route for route in routes if route.allocated]
     passing = [route for route in routes if route.stopped_by is None]

@@ -1,4 +1,8 @@
-"""The exercise of lab 15: match a claim's requests to the GPUs of one node."""
+"""The exercise of lab 15: match a ResourceClaim's requests to the GPUs of one node.
+
+Each request is for one GPU with at least that many GiB of memory. A GPU's "switch" is the number of the PCIe switch
+that it plugs into, and a claim can require all of its GPUs to be on the same one.
+"""
 
 import json
 from collections.abc import Iterator
@@ -33,7 +37,7 @@ def allocate(requests: list[int], gpus: _Gpus, in_use: set[str], same_switch: bo
 
 
 def simulate(requests: list[int], gpus: _Gpus, in_use: set[str], same_switch: bool) -> list[str] | None:
-    """Turn a case into a ResourceSlice and a ResourceClaim, and run the scheduler's allocator on them."""
+    """Turn a test case into a ResourceSlice and a ResourceClaim, and run the scheduler's allocator on them."""
     devices = [
         {
             "name": name,
@@ -62,6 +66,10 @@ def simulate(requests: list[int], gpus: _Gpus, in_use: set[str], same_switch: bo
 def _case(
     requests: list[int], gpus: list[tuple[int, int]], in_use: str = "", same: bool = False
 ) -> dict[str, Any]:
+    """Return the arguments for one test case.
+
+    `gpus` has a (memory, switch) pair for each GPU, and `in_use` is a space-separated list of GPU names.
+    """
     named = {f"d{n}": {"memory": memory, "switch": switch} for n, (memory, switch) in enumerate(gpus)}
     return {"requests": requests, "gpus": named, "in_use": set(in_use.split()), "same_switch": same}
 
@@ -76,6 +84,7 @@ def _random_case(random: Random) -> dict[str, Any]:
 def _first_valid(
     choices: Iterator[tuple[str, ...]], requests: list[int], gpus: _Gpus, in_use: set[str], same_switch: bool
 ) -> list[str] | None:
+    """Return the first of `choices` that satisfies the claim, or None. Each choice names one GPU per request."""
     for names in choices:
         fits = all(gpus[name]["memory"] >= size for name, size in zip(names, requests, strict=True))
         together = len({gpus[name]["switch"] for name in names}) == 1

@@ -1,4 +1,4 @@
-"""Allocate a claim in lab 15's cluster, and record which rule, if any, eliminated each device."""
+"""Allocate a ResourceClaim in lab 15's cluster, and record which rule, if any, eliminated each device."""
 
 from dataclasses import dataclass
 
@@ -28,10 +28,10 @@ _CLASS, FREE, CONSTRAINT = (
 
 @dataclass(frozen=True)
 class Route:
-    """One device's way through the rules.
+    """How far one device got through the rules.
 
-    `stopped_by` is the rule that it failed, or None if it passed them all. `given_back` is true if the allocator picked
-    the device and then backtracked.
+    `stopped_by` is the rule that it failed, or None if it passed them all. `note` is the result in a few words, for the
+    diagram. `given_back` is true if the allocator picked the device and then backtracked.
     """
 
     node: str
@@ -61,9 +61,9 @@ def narrow(
 ) -> Narrowing:
     """Schedule a pod whose claim asks for `count` GPUs with at least `memory` GiB, and trace each device.
 
-    If `busy` is true, the pod `trainer` already holds one of the GPUs.
+    `same_switch` requires the GPUs to share a PCIe switch. If `busy` is true, the pod `trainer` already holds one GPU.
     """
-    selectors = {}  # each selector, in the claim's order, and the property that it reads
+    selectors = {}  # Maps each selector, in the claim's order, to a format string for the property it tests.
     if memory:
         selectors[Rule("Selector", f"memory ≥ {memory}Gi")] = "{0.memory}Gi"
     if model:
@@ -102,7 +102,10 @@ def narrow(
 def _route(
     search: Search, fits: bool, device: PoolDevice, selectors: dict[Rule, str], taken: list[tuple[str, str]]
 ) -> Route:
-    """Find the first rule that a device fails, after the search of its node has finished."""
+    """Find the first rule that a device fails, after the allocator has searched its node.
+
+    `fits` is whether that node can satisfy the claim, and `taken` lists the devices that the claim finally got.
+    """
     node, name, wanted = device.id.pool, device.id.device, search.chosen[0]
     gpu, in_use = gpu_of(node, name), device.id in search.in_use
     mismatch = find_selector_mismatch(wanted, device)
