@@ -25,8 +25,8 @@ def with_address(readme: str, address: str) -> str:
 
 def with_install_url(text: str, address: str) -> str:
     """Return the page for plugin authors, with its CI recipe changed to install from this address."""
-    text, found = re.subn(r'"git\+https://github\.com/[^"\s]+"', f'"git+{address}"', text)
-    if not found:
+    text, replacements = re.subn(r'"git\+https://github\.com/[^"\s]+"', f'"git+{address}"', text)
+    if not replacements:
         raise ValueError(
             'labs/docs/plugin-authors.md needs a "git+https://github.com/..." URL in its CI recipe'
         )
@@ -40,11 +40,11 @@ def main(argv: Sequence[str] | None = None) -> int:
         description="Set the repository's address, and update the badges, links and commands that use it.",
     )
     parser.add_argument("address", help="https://github.com/OWNER/NAME")
-    given = parser.parse_args(argv).address
-    match = _ADDRESS.fullmatch(given)
+    address = parser.parse_args(argv).address
+    match = _ADDRESS.fullmatch(address)
     if not match or match[1] == OWNER_PLACEHOLDER or not match[2].strip("."):
         parser.error(
-            f"expected https://github.com/OWNER/NAME with your own owner and name, but got {given!r}"
+            f"expected https://github.com/OWNER/NAME with your own owner and name, but got {address!r}"
         )
     if is_installed():
         parser.error("this command edits the repository's files, so run it in a copy of the repository")
@@ -60,18 +60,18 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _updated_files(address: str) -> dict[Path, str]:
     """Return the new text of each file without writing it, so that an error leaves all files unchanged."""
-    project, readme, labs = ROOT / "pyproject.toml", ROOT / "README.md", ROOT / "labs" / "README.md"
-    authors = ROOT / "labs" / "docs" / "plugin-authors.md"
-    settings, found = re.subn(
-        r'(?m)^Repository = ".*"', f'Repository = "{address}"', project.read_text("utf-8")
+    pyproject, readme, course_page = ROOT / "pyproject.toml", ROOT / "README.md", ROOT / "labs" / "README.md"
+    authors_page = ROOT / "labs" / "docs" / "plugin-authors.md"
+    settings, replacements = re.subn(
+        r'(?m)^Repository = ".*"', f'Repository = "{address}"', pyproject.read_text("utf-8")
     )
-    if not found:
+    if not replacements:
         raise ValueError('pyproject.toml needs the line Repository = "" under [project.urls]')
     return {
-        project: settings,
+        pyproject: settings,
         readme: with_address(readme.read_text("utf-8"), address),
-        labs: with_lab_tables(labs.read_text("utf-8"), course(labs.parent), address),
-        authors: with_install_url(authors.read_text("utf-8"), address),
+        course_page: with_lab_tables(course_page.read_text("utf-8"), course(course_page.parent), address),
+        authors_page: with_install_url(authors_page.read_text("utf-8"), address),
     }
 
 

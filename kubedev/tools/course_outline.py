@@ -73,14 +73,21 @@ def read_outline(name: str, notebook: NotebookNode) -> Outline:
     title = re.search(r"^# +(.+)", intro, re.M)
     match notebook.metadata.get("kubedev", {}):
         case dict(metadata):
-            facts = {"minutes": 0, "prerequisites": [], "summary": ""} | metadata | _parse_time_line(intro)
+            fields = {"minutes": 0, "prerequisites": [], "summary": ""} | metadata | _parse_time_line(intro)
         case _:
-            facts = {}
-    match facts:
-        case {"minutes": int(minutes), "prerequisites": list(labs), "summary": str(summary)} if minutes >= 0:
+            fields = {}
+    match fields:
+        case {"minutes": int(minutes), "prerequisites": list(prerequisites), "summary": str(summary)} if (
+            minutes >= 0
+        ):
             sections = _sections(notebook, minutes)
             return Outline(
-                name, title[1].strip() if title else name, minutes, tuple(map(str, labs)), summary, sections
+                name,
+                title[1].strip() if title else name,
+                minutes,
+                tuple(map(str, prerequisites)),
+                summary,
+                sections,
             )
     raise BadNotebookError(
         f'{name} has invalid "kubedev" metadata: expected something like '
@@ -99,21 +106,23 @@ def _sections(notebook: NotebookNode, minutes: int) -> tuple[Section, ...]:
 
     The estimates are scaled so that the required sections add up to the lab's stated `minutes`.
     """
-    efforts: dict[str, float] = {}
+    estimates: dict[str, float] = {}
     first_cells: dict[str, str] = {}
-    title, main_path, optional = FIRST_SECTION_TITLE, 0.0, False
+    title, required_minutes, is_optional = FIRST_SECTION_TITLE, 0.0, False
     for cell in notebook.cells:
         if cell.cell_type == "markdown" and (heading := re.search(r"^## +(.+)", cell.source, re.M)):
             title = heading[1].strip()
-        optional = optional or title.startswith(OPTIONAL_SECTION_TITLE)
+        is_optional = is_optional or title.startswith(OPTIONAL_SECTION_TITLE)
         first_cells.setdefault(title, cell.get("id", ""))
-        efforts[title] = efforts.get(title, 0) + _effort(cell)
-        main_path += 0 if optional else _effort(cell)
-    scale = minutes / main_path if minutes and main_path else 1
-    return tuple(Section(title, first_cells[title], effort * scale) for title, effort in efforts.items())
+        estimates[title] = estimates.get(title, 0) + _estimate_minutes(cell)
+        required_minutes += 0 if is_optional else _estimate_minutes(cell)
+    scale = minutes / required_minutes if minutes and required_minutes else 1
+    return tuple(
+        Section(title, first_cells[title], estimate * scale) for title, estimate in estimates.items()
+    )
 
 
-def _effort(cell: NotebookNode) -> float:
+def _estimate_minutes(cell: NotebookNode) -> float:
     """Estimate the minutes that a cell takes. Speaker notes count as 0, because they are only for instructors."""
     if cell.cell_type == "markdown":
         return 0 if is_note(cell) else len(cell.source.split()) / _WORDS_PER_MINUTE

@@ -20,7 +20,7 @@ __all__ = ["labs_table", "main", "plans", "with_lab_tables", "with_plans", "writ
 
 SHORTEST_PATH = ("00", "03", "04", "09")
 """The labs for a half-day course: the overview, device lists, device allocation and the scheduler."""
-DAY = ("00", "01", "02", "03", "04", "05", "06", "09")
+FULL_DAY_LABS = ("00", "01", "02", "03", "04", "05", "06", "09")
 """The labs for a one-day course."""
 TOPICS = {
     "plugin": ("00", "02", "03", "04", "14"),
@@ -29,9 +29,9 @@ TOPICS = {
     "failures": ("00", "03", "08", "12"),
 }
 """The labs to teach for a course on a single topic."""
-BREAK = QUESTIONS = 20
+BREAK_MINUTES = QUESTION_MINUTES = 20
 """The minutes for a session's break, and for questions at its end."""
-WEEKS = 5
+WEEK_COUNT = 5
 BEGIN, END = "<!-- kubedev course --write -->", "<!-- end -->"
 _COLUMNS = ("lab", "minutes", "prerequisites", "summary")
 
@@ -60,22 +60,26 @@ def main(argv: Sequence[str] | None = None) -> int:
         except (OSError, ValueError) as error:
             parser.error(describe_error(error))
         return 0
-    chosen = next((lab for lab in labs if lab.name == name), None)
-    if name and chosen is None:
+    selected_lab = next((lab for lab in labs if lab.name == name), None)
+    if name and selected_lab is None:
         parser.error(ui_text("course.not-a-lab", lab=options.lab))
     console = Console(highlight=False, markup=False)
-    for part in [_sections(chosen)] if chosen else _course(labs):
+    for part in [_sections_table(selected_lab)] if selected_lab else _course_overview(labs):
         console.print(part)
     return 0
 
 
 def plans(labs: Sequence[Outline]) -> dict[str, list[list[Outline]]]:
     """Return the sessions of each plan. "half" (a day) has one session, "day" has two, and "weeks" has five."""
-    half, day = ([lab for lab in labs if lab.number in numbers] for numbers in (SHORTEST_PATH, DAY))
-    return {"half": [half], "day": _split(day, 2), "weeks": _split(labs, WEEKS)}
+    half, day = ([lab for lab in labs if lab.number in numbers] for numbers in (SHORTEST_PATH, FULL_DAY_LABS))
+    return {
+        "half": [half],
+        "day": _split_into_sessions(day, 2),
+        "weeks": _split_into_sessions(labs, WEEK_COUNT),
+    }
 
 
-def _split(labs: Sequence[Outline], count: int) -> list[list[Outline]]:
+def _split_into_sessions(labs: Sequence[Outline], count: int) -> list[list[Outline]]:
     """Split the labs, in order, into sessions of about equal length."""
     total = sum(lab.minutes for lab in labs) or 1
     sessions: list[list[Outline]] = [[] for _ in range(count)]
@@ -91,7 +95,7 @@ def _row_cells(lab: Outline) -> list[str]:
     return [str(lab.minutes), ", ".join(lab.prerequisites) or ui_text("course.none"), lab.summary]
 
 
-def _parts(labs: Sequence[Outline]) -> list[tuple[str, list[Outline]]]:
+def _group_by_part(labs: Sequence[Outline]) -> list[tuple[str, list[Outline]]]:
     """Group the labs by the part of the course that they belong to."""
     return [(part, list(members)) for part, members in groupby(labs, lambda lab: lab.part)]
 
@@ -100,28 +104,28 @@ def _star(lab: Outline) -> str:
     return " ★" if lab.number in SHORTEST_PATH else ""
 
 
-def _shortest_path(labs: Sequence[Outline]) -> str:
+def _star_legend(labs: Sequence[Outline]) -> str:
     """Return the sentence that explains the star next to some labs."""
-    marked = [lab for lab in labs if _star(lab)]
+    starred = [lab for lab in labs if _star(lab)]
     return ui_text(
         "course.shortest-path",
-        labs=", ".join(lab.number for lab in marked),
-        minutes=sum(lab.minutes for lab in marked),
+        labs=", ".join(lab.number for lab in starred),
+        minutes=sum(lab.minutes for lab in starred),
         total=sum(lab.minutes for lab in labs),
     )
 
 
-def _course(labs: Sequence[Outline]) -> Iterator[Table | str]:
+def _course_overview(labs: Sequence[Outline]) -> Iterator[Table | str]:
     table = Table(box=None)
     for column in _COLUMNS:
         table.add_column(ui_text(f"course.{column}"), justify="right" if column == "minutes" else "left")
-    for part, members in _parts(labs):
+    for part, members in _group_by_part(labs):
         table.add_row(part, style="bold")
         for lab in members:
             table.add_row(f"{lab.title}{_star(lab)}", *_row_cells(lab))
         table.add_row()
     yield table
-    yield _shortest_path(labs)
+    yield _star_legend(labs)
     for name, sessions in plans(labs).items():
         yield f"\n{ui_text(f'course.plan.{name}')}"
         yield from (f"  {line}" for line in _session_lines(sessions))
@@ -137,7 +141,7 @@ def _session_lines(sessions: Sequence[Sequence[Outline]]) -> Iterator[str]:
         yield f"{number}. {line}" if len(sessions) > 1 else line
 
 
-def _sections(lab: Outline) -> Table:
+def _sections_table(lab: Outline) -> Table:
     table = Table(title=lab.title, title_justify="left", box=None)
     table.add_column(ui_text("course.section"))
     table.add_column(ui_text("course.minutes"), justify="right")
@@ -164,16 +168,16 @@ def write_pages(folder: Path, labs: Sequence[Outline], address: str) -> None:
 
 def with_lab_tables(page: str, labs: Sequence[Outline], address: str) -> str:
     """Return labs/README.md with new text between its markers: a table and an image for each part of the course."""
-    blocks = [_shortest_path(labs)]
-    for part, members in _parts(labs):
+    blocks = [_star_legend(labs)]
+    for part, members in _group_by_part(labs):
         first = members[0]
         alt = ui_text("course.cover", lab=first.number)
         cover = f'<img src="img/{first.number}.svg" width="640" alt="{alt}">'
         blocks += [f"### {part}", labs_table(members, address, marked=True), cover]
-    return _between_markers(page, blocks, "README.md")
+    return _replace_between_markers(page, blocks, "README.md")
 
 
-def _between_markers(page: str, blocks: Sequence[str], name: str) -> str:
+def _replace_between_markers(page: str, blocks: Sequence[str], name: str) -> str:
     head, _, rest = page.partition(BEGIN)
     _, end, tail = rest.partition(END)
     if not end:
@@ -187,16 +191,16 @@ def with_plans(page: str, labs: Sequence[Outline]) -> str:
     for name, sessions in plans(labs).items():
         parts.append(f"**{ui_text(f'course.plan.{name}')}**")
         parts.append(_timetable(sessions[0]) if name == "half" else "\n".join(_session_lines(sessions)))
-    parts += [f"**{ui_text('course.plan.topics')}**", _topics(labs)]
-    return _between_markers(page, parts, "teaching.md")
+    parts += [f"**{ui_text('course.plan.topics')}**", _topics_table(labs)]
+    return _replace_between_markers(page, parts, "teaching.md")
 
 
-def _topics(labs: Sequence[Outline]) -> str:
+def _topics_table(labs: Sequence[Outline]) -> str:
     rows = [[ui_text(f"course.{column}") for column in ("topic", "labs", "minutes")]]
     for topic, numbers in TOPICS.items():
         minutes = sum(lab.minutes for lab in labs if lab.number in numbers)
         rows.append([ui_text(f"course.topic.{topic}"), ", ".join(numbers), str(minutes)])
-    return _table(rows)
+    return _markdown_table(rows)
 
 
 def labs_table(labs: Sequence[Outline], address: str = "", *, marked: bool = False) -> str:
@@ -211,22 +215,22 @@ def labs_table(labs: Sequence[Outline], address: str = "", *, marked: bool = Fal
     ]
     if address:
         badges = (ui_text("course.badge"), *(badge(address, lab.name) for lab in labs))
-        rows = [[*row, last] for row, last in zip(rows, badges, strict=True)]
-    return _table(rows)
+        rows = [[*row, badge_cell] for row, badge_cell in zip(rows, badges, strict=True)]
+    return _markdown_table(rows)
 
 
 def _timetable(labs: Sequence[Outline]) -> str:
     """Return the schedule of one session, with a break in the middle and questions at the end."""
     slots = [(lab.minutes, lab.title) for lab in labs]
-    slots.insert((len(slots) + 1) // 2, (BREAK, ui_text("course.break")))
-    slots.append((QUESTIONS, ui_text("course.questions")))
+    slots.insert((len(slots) + 1) // 2, (BREAK_MINUTES, ui_text("course.break")))
+    slots.append((QUESTION_MINUTES, ui_text("course.questions")))
     rows, start = [[ui_text(f"course.{column}") for column in ("start", "minutes", "topic")]], 0
     for minutes, topic in slots:
         rows.append([f"{start // 60}:{start % 60:02}", str(minutes), topic])
         start += minutes
-    return _table(rows)
+    return _markdown_table(rows)
 
 
-def _table(rows: Sequence[Sequence[str]]) -> str:
+def _markdown_table(rows: Sequence[Sequence[str]]) -> str:
     head, *body = ([cell.replace("|", r"\|") for cell in row] for row in rows)
     return "\n".join(f"| {' | '.join(row)} |" for row in (head, ["---"] * len(head), *body))

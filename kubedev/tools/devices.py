@@ -22,7 +22,7 @@ from kubedev.kubelet.cpu.cpuset import format_cpus
 from kubedev.wire.rpc.pod_resources import UNDECODABLE, ask_pod_resources
 from kubedev.wire.socket_dir import SocketDirectoryError, require_unix_sockets
 
-__all__ = ["ask", "by_numa_node", "main", "table"]
+__all__ = ["by_numa_node", "format_table", "main", "query_kubelet"]
 
 DEFAULT_SOCKET = "/var/lib/kubelet/pod-resources/kubelet.sock"
 
@@ -42,7 +42,7 @@ class KubeletQueryError(Exception):
     """The kubelet can't be queried. The message says why and what to do about it."""
 
 
-def ask(socket: str) -> tuple[ListPodResourcesResponse, AllocatableResourcesResponse | None]:
+def query_kubelet(socket: str) -> tuple[ListPodResourcesResponse, AllocatableResourcesResponse | None]:
     """Return the pods' resources and the node's allocatable resources.
 
     The second value is None if the kubelet doesn't support GetAllocatableResources. Raises KubeletQueryError, or
@@ -62,16 +62,16 @@ def ask(socket: str) -> tuple[ListPodResourcesResponse, AllocatableResourcesResp
         raise KubeletQueryError(f"{path} is {kind}, not a socket. {SOCKET_HINT}")
     listed, allocatable = ask_pod_resources(path, ListPodResourcesRequest(), AllocatableResourcesRequest())
     if isinstance(listed, RpcError):
-        raise KubeletQueryError(_explain(path, "List", listed))
+        raise KubeletQueryError(_describe_rpc_error(path, "List", listed))
     if isinstance(allocatable, RpcError):
         # Unknown and Unimplemented come from kubelets that have this call turned off or are too old for it.
         if allocatable.code not in ("Unknown", "Unimplemented"):
-            raise KubeletQueryError(_explain(path, "GetAllocatableResources", allocatable))
+            raise KubeletQueryError(_describe_rpc_error(path, "GetAllocatableResources", allocatable))
         return listed, None
     return listed, allocatable
 
 
-def _explain(path: str, method: str, error: RpcError) -> str:
+def _describe_rpc_error(path: str, method: str, error: RpcError) -> str:
     """Return the error message for a failed call, with advice that fits its cause."""
     if error.message.startswith(UNDECODABLE):
         return (
@@ -85,8 +85,8 @@ def _explain(path: str, method: str, error: RpcError) -> str:
     return f"the {method} call to {path} failed: {error}"
 
 
-def by_numa_node(listed: ListPodResourcesResponse, there_is: AllocatableResourcesResponse | None) -> Row:
-    """Combine the responses of List (`listed`) and GetAllocatableResources (`there_is`) into the data for `--json`.
+def by_numa_node(listed: ListPodResourcesResponse, allocatable: AllocatableResourcesResponse | None) -> Row:
+    """Combine the responses of List and GetAllocatableResources into the data for `--json`.
 
     `numa_nodes` lists each NUMA node's devices and memory, with the containers that hold them. Devices without
     topology information are under a node whose ID is null. A device's `allocatable` is true if the kubelet lists it as
@@ -98,23 +98,23 @@ def by_numa_node(listed: ListPodResourcesResponse, there_is: AllocatableResource
     devices: dict[tuple[int | None, str, str], Row] = {}
     memory: dict[tuple[tuple[int, ...], str], Row] = {}
     cpus: list[Row] = []
-    default_allocatable = None if there_is is None else False
-    for device in there_is.devices if there_is else ():
-        for key in _keys(device):
+    default_allocatable = None if allocatable is None else False
+    for device in allocatable.devices if allocatable else ():
+        for key in _device_keys(device):
             devices[key] = {"allocatable": True, "holders": []}
-    for block in there_is.memory if there_is else ():
+    for block in allocatable.memory if allocatable else ():
         memory[block.numa_nodes, block.memory_type] = {"allocatable": block.size, "holders": []}
     for pod in listed.pod_resources:
         for container in pod.containers:
             holder_ref = {"namespace": pod.namespace, "pod": pod.name, "container": container.name}
             for device in container.devices:
-                for key in _keys(device):
-                    found = devices.setdefault(key, {"allocatable": default_allocatable, "holders": []})
-                    found["holders"].append(holder_ref)
+                for key in _device_keys(device):
+                    entry = devices.setdefault(key, {"allocatable": default_allocatable, "holders": []})
+                    entry["holders"].append(holder_ref)
             for block in container.memory:
-                key_ = block.numa_nodes, block.memory_type
-                found = memory.setdefault(key_, {"allocatable": None, "holders": []})
-                found["holders"].append({**holder_ref, "size": block.size})
+                memory_key = block.numa_nodes, block.memory_type
+                entry = memory.setdefault(memory_key, {"allocatable": None, "holders": []})
+                entry["holders"].append({**holder_ref, "size": block.size})
             if container.cpu_ids:
                 cpus.append({**holder_ref, "cpus": format_cpus(frozenset(container.cpu_ids))})
     nodes = sorted(
@@ -129,7 +129,7 @@ def by_numa_node(listed: ListPodResourcesResponse, there_is: AllocatableResource
                 "devices": [
                     {"resource": resource, "id": id_, **row}
                     for (device_node, resource, id_), row in sorted(
-                        devices.items(), key=lambda item: _order(*item[0])
+                        devices.items(), key=lambda item: _device_sort_key(*item[0])
                     )
                     if device_node == node
                 ],
@@ -142,7 +142,7 @@ def by_numa_node(listed: ListPodResourcesResponse, there_is: AllocatableResource
             for node in nodes
         ],
         "cpus": {
-            "allocatable": format_cpus(frozenset(there_is.cpu_ids)) if there_is else None,
+            "allocatable": format_cpus(frozenset(allocatable.cpu_ids)) if allocatable else None,
             "holders": cpus,
         },
         **({"claims": claims} if claims else {}),
@@ -173,46 +173,49 @@ def _claims(listed: ListPodResourcesResponse) -> list[Row]:
     return [row for _, row in sorted(claims.items())]
 
 
-def _keys(device: Any) -> Iterator[tuple[int | None, str, str]]:
+def _device_keys(device: Any) -> Iterator[tuple[int | None, str, str]]:
     """Yield (NUMA node, resource, device ID) for each device in an entry, once for each of its NUMA nodes."""
     for node in device.numa_nodes or (None,):
         for id_ in device.device_ids:
             yield node, device.resource_name, id_
 
 
-def _order(node: int | None, resource: str, id_: str) -> tuple[str, int, str]:
+def _device_sort_key(node: int | None, resource: str, id_: str) -> tuple[str, int, str]:
     """Return a sort key that puts d2 before d10."""
     return resource, len(id_), id_
 
 
-def table(found: Row) -> str:
+def format_table(report: Row) -> str:
     """Format the result of `by_numa_node` as a table."""
     lines = []
-    for node in found["numa_nodes"]:
+    for node in report["numa_nodes"]:
         lines.append("No NUMA node" if node["id"] is None else f"NUMA node {node['id']}")
-        rows = [(d["resource"], d["id"], _holders(d["holders"], d["allocatable"])) for d in node["devices"]]
+        rows = [
+            (d["resource"], d["id"], _format_holders(d["holders"], d["allocatable"])) for d in node["devices"]
+        ]
         for block in node["memory"]:
             shared = "" if len(block["numa_nodes"]) == 1 else f" with {_other_nodes_text(block, node['id'])}"
-            total = "" if block["allocatable"] is None else f" of {_size(block['allocatable'])}"
-            taken = _size(sum(holder["size"] for holder in block["holders"]))
-            rows.append((block["type"] + shared, f"{taken}{total}", _holders(block["holders"], True)))
-        lines += _aligned(rows)
-    for claim in found.get("claims", ()):
+            total = "" if block["allocatable"] is None else f" of {_format_size(block['allocatable'])}"
+            used = _format_size(sum(holder["size"] for holder in block["holders"]))
+            rows.append((block["type"] + shared, f"{used}{total}", _format_holders(block["holders"], True)))
+        lines += _align_columns(rows)
+    for claim in report.get("claims", ()):
         lines.append(f"ResourceClaim {claim['namespace']}/{claim['name']}")
-        holders = _holders(claim["holders"], True)
-        lines += _aligned(
-            [(name, holders) for name in map(_claimed_device, claim["devices"])] or [("no devices", holders)]
+        holders = _format_holders(claim["holders"], True)
+        lines += _align_columns(
+            [(name, holders) for name in map(_claimed_device_name, claim["devices"])]
+            or [("no devices", holders)]
         )
-    cpus = found["cpus"]
+    cpus = report["cpus"]
     if cpus["allocatable"] or cpus["holders"]:
         lines.append("CPUs")
-        lines += _aligned([(holder["cpus"], _name(holder)) for holder in cpus["holders"]])
+        lines += _align_columns([(holder["cpus"], _holder_name(holder)) for holder in cpus["holders"]])
         if cpus["allocatable"] is not None:
             lines.append(f"  allocatable (free or in use): {cpus['allocatable']}")
     return "\n".join(lines or [NO_RESOURCES_MESSAGE])
 
 
-def _claimed_device(device: Row) -> str:
+def _claimed_device_name(device: Row) -> str:
     """Return `driver/pool/device`, or the CDI device names if the kubelet doesn't report the device's name."""
     if not device["device"]:
         return ", ".join(device["cdi_devices"]) or "unnamed device"
@@ -223,18 +226,18 @@ def _other_nodes_text(block: Row, node: int) -> str:
     return "NUMA " + ", ".join(str(other) for other in block["numa_nodes"] if other != node)
 
 
-def _holders(holders: Iterable[Row], allocatable: bool | None) -> str:
-    names = ", ".join(map(_name, holders))
+def _format_holders(holders: Iterable[Row], allocatable: bool | None) -> str:
+    names = ", ".join(map(_holder_name, holders))
     if allocatable is False:
         return f"{names} (unhealthy or no longer listed)"
     return names or "free"
 
 
-def _name(holder: Row) -> str:
+def _holder_name(holder: Row) -> str:
     return f"{holder['namespace']}/{holder['pod']}/{holder['container']}"
 
 
-def _size(size: int) -> str:
+def _format_size(size: int) -> str:
     """Format a number of bytes with the largest binary unit that divides it, such as `512Mi`."""
     for unit, name in ((1 << 40, "Ti"), (1 << 30, "Gi"), (1 << 20, "Mi"), (1 << 10, "Ki")):
         if size and size % unit == 0:
@@ -242,7 +245,7 @@ def _size(size: int) -> str:
     return str(size)
 
 
-def _aligned(rows: Sequence[tuple[str, ...]]) -> list[str]:
+def _align_columns(rows: Sequence[tuple[str, ...]]) -> list[str]:
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     return [
         "  " + "  ".join(cell.ljust(w) for cell, w in zip(row, widths, strict=True)).rstrip() for row in rows
@@ -265,10 +268,10 @@ def main(argv: Sequence[str] | None = None) -> int:
     options = parser.parse_args(argv)
     try:
         require_unix_sockets()
-        found = by_numa_node(*ask(options.socket))
+        report = by_numa_node(*query_kubelet(options.socket))
     except (KubeletQueryError, SocketDirectoryError) as error:
         return report_error("kubedev devices", str(error))
-    print(json_line(found, indent=2) if options.json else escape_control_chars(table(found)))
+    print(json_line(report, indent=2) if options.json else escape_control_chars(format_table(report)))
     return 0
 
 

@@ -18,20 +18,20 @@ from typing import Any
 from urllib.parse import quote
 
 from kubedev.console import END_SIGNALS, Parser, describe_error, escape_control_chars
-from kubedev.tools.jupyter.kernels import end_at_signals, private_folder, transport
-from kubedev.tools.lab_copies import FOLDER, own_labs, student_labs
+from kubedev.tools.jupyter.kernels import exit_on_signals, private_folder, transport
+from kubedev.tools.lab_copies import prepare_student_copy, prepare_work_folder
 from kubedev.tools.notebooks import BadNotebookError, UnknownLabError, find, require_file, section_cell
 from kubedev.views.texts import ui_text
 
-__all__ = ["FOLDER", "main", "own_labs", "student_labs"]
+__all__ = ["main"]
 
-STUDENT = Path("kubedev-student")
-_SETTINGS = Path(__file__).with_name("jupyter")
+DEFAULT_STUDENT_FOLDER = Path("kubedev-student")
+_SETTINGS_DIR = Path(__file__).with_name("jupyter")
 
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Serve a lab until the user stops it. Exit with 2 if the lab is unknown, or 130 if interrupted during startup."""
-    end_at_signals()  # Applies until the server is ready to handle signals.
+    exit_on_signals()  # Applies until the server is ready to handle signals.
     parser = Parser("kubedev lab", description="Open a lab in JupyterLab. Press Ctrl-C to stop the server.")
     parser.add_argument(
         "lab",
@@ -43,10 +43,10 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser.add_argument(
         "--student",
         nargs="?",
-        const=STUDENT,
+        const=DEFAULT_STUDENT_FOLDER,
         type=Path,
         metavar="DIR",
-        help=f"work in DIR, on a copy without instructor notes and solutions (default: {STUDENT})",
+        help=f"work in DIR, on a copy without instructor notes and solutions (default: {DEFAULT_STUDENT_FOLDER})",
     )
     parser.add_argument(
         "--copy-only", action="store_true", help="create or update the copy of the labs, and exit"
@@ -62,26 +62,26 @@ def main(argv: Sequence[str] | None = None) -> int:
     )
     options = parser.parse_args(argv)
     try:
-        labs = own_labs() if options.student is None else student_labs(options.student)
+        labs_dir = prepare_work_folder() if options.student is None else prepare_student_copy(options.student)
         if options.copy_only:
             return 0
-        lab, _, where = options.lab.partition("#")
-        notebook = require_file(find(lab, labs), lab, labs)
-        cell = _start_cell(notebook, where)
+        lab, _, section = options.lab.partition("#")
+        notebook = require_file(find(lab, labs_dir), lab, labs_dir)
+        cell = _start_cell(notebook, section)
     except (UnknownLabError, BadNotebookError, OSError) as error:
         parser.error(describe_error(error))
-    _serve(notebook, cell, options.port, browser=not options.no_browser and _has_browser())
+    _serve(notebook, cell, options.port, open_browser=not options.no_browser and _has_browser())
     print(ui_text("lab.stopped"))
     return 0
 
 
-def _start_cell(notebook: Path, where: str) -> str:
+def _start_cell(notebook: Path, section: str) -> str:
     """Return the ID of the cell to open at, or "" for the top.
 
     An unknown section only prints a warning, because an old link may name a section that no longer exists.
     """
     try:
-        return section_cell(notebook, where) if where else ""
+        return section_cell(notebook, section) if section else ""
     except UnknownLabError as error:
         print(ui_text("lab.no-section", problem=escape_control_chars(str(error))))
         return ""
@@ -101,38 +101,40 @@ def _has_browser() -> bool:
 
 def _export_settings() -> dict[str, object]:
     """Return the server's command-line settings that keep diagrams interactive in exported HTML."""
-    settings = json.loads((_SETTINGS / "exported.json").read_text("utf-8"))
+    settings = json.loads((_SETTINGS_DIR / "exported.json").read_text("utf-8"))
     return {f"{name}.{trait}": value for name, traits in settings.items() for trait, value in traits.items()}
 
 
-def _hide_jupyterlite(_handler: object, page: dict[str, Any]) -> dict[str, Any]:
+def _hide_jupyterlite(_handler: object, page_config: dict[str, Any]) -> dict[str, Any]:
     """Remove the JupyterLite extensions from JupyterLab's page config.
 
     They are installed for `kubedev site`, and they don't work with a regular Jupyter server.
     """
-    extensions = page["federated_extensions"]
+    extensions = page_config["federated_extensions"]
     remaining = [extension for extension in extensions if not extension["name"].startswith("@jupyterlite/")]
-    return {**page, "federated_extensions": remaining}
+    return {**page_config, "federated_extensions": remaining}
 
 
-def _serve(notebook: Path, cell: str, port: int, *, browser: bool) -> None:
+def _serve(notebook: Path, cell: str, port: int, *, open_browser: bool) -> None:
     """Run JupyterLab until a signal stops it. The notebook opens at the cell with the ID `cell`, or at the top."""
     print(ui_text("lab.starting"), flush=True)
     from jupyterlab.commands import get_user_settings_dir  # This import takes seconds.
 
     user_settings = get_user_settings_dir()  # The user's theme and keyboard shortcuts.
     _add_scripts_to_path()
-    with private_folder() as private:
+    with private_folder() as private_dir:
         from jupyterlab.labapp import LabApp
         from jupyterlab_server.workspaces_handler import WorkspacesManager
 
-        workspaces, settings_dir = private / "workspaces", private / "settings"
+        workspaces, settings_dir = private_dir / "workspaces", private_dir / "settings"
         settings_dir.mkdir()
-        shutil.copyfile(_SETTINGS / "overrides.json", settings_dir / "overrides.json")
+        shutil.copyfile(_SETTINGS_DIR / "overrides.json", settings_dir / "overrides.json")
         startup = Path(os.environ["IPYTHONDIR"], "profile_default", "startup")
         startup.mkdir(parents=True)
-        shutil.copyfile(_SETTINGS / "kernel_startup.py", startup / "50-kubedev.py")
-        WorkspacesManager(str(workspaces)).save("default", (_SETTINGS / "workspace.json").read_text("utf-8"))
+        shutil.copyfile(_SETTINGS_DIR / "kernel_startup.py", startup / "50-kubedev.py")
+        WorkspacesManager(str(workspaces)).save(
+            "default", (_SETTINGS_DIR / "workspace.json").read_text("utf-8")
+        )
         token, page = secrets.token_hex(24), f"/lab/tree/{quote(notebook.name)}"
         url_fragment = f"#cell-id={quote(cell)}" if cell else ""
         settings = {
@@ -145,7 +147,7 @@ def _serve(notebook: Path, cell: str, port: int, *, browser: bool) -> None:
             "ServerApp.port": port,
             "ServerApp.port_retries": 50,
             "ServerApp.allow_root": True,  # Containers often run as root.
-            "ServerApp.open_browser": browser,
+            "ServerApp.open_browser": open_browser,
             "Application.log_level": "WARN",
             "KernelManager.transport": transport(),
             "LanguageServerManager.autodetect": False,  # Detection runs npm, which writes to the user's home.
@@ -174,15 +176,15 @@ def _serve(notebook: Path, cell: str, port: int, *, browser: bool) -> None:
         server.web_app.settings["page_config_hook"] = _hide_jupyterlite
 
         def stop(*_: object) -> None:
-            end_at_signals(ui_text("lab.stopped"))  # A second signal exits immediately.
+            exit_on_signals(ui_text("lab.stopped"))  # A second signal exits immediately.
             server.stop(from_signal=True)
 
         for number in END_SIGNALS:
             signal.signal(number, stop)
 
-        def ready() -> None:
+        def print_url() -> None:
             url = f"{server.connection_url.rstrip('/')}{page}?token={token}{url_fragment}"
             print(ui_text("lab.open", lab=notebook.stem, folder=notebook.parent, url=url), flush=True)
 
-        server.io_loop.add_callback(ready)  # By then, the server is listening and knows its port.
+        server.io_loop.add_callback(print_url)  # By then, the server is listening and knows its port.
         server.start()

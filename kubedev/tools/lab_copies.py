@@ -33,22 +33,22 @@ from kubedev.tools.originals import keep_originals
 from kubedev.views.texts import ui_text
 
 __all__ = [
-    "FOLDER",
-    "RECORD",
-    "Update",
+    "FINGERPRINTS_FILE",
+    "WORK_FOLDER",
+    "UpdateResult",
     "fingerprint",
-    "own_labs",
-    "student_labs",
+    "prepare_student_copy",
+    "prepare_work_folder",
     "update_copy",
     "work_folder",
 ]
 
-FOLDER = Path("kubedev-labs")
-FOR_INSTRUCTORS = ("answers", "teaching.md", ".*")
+WORK_FOLDER = Path("kubedev-labs")
+INSTRUCTOR_ONLY_PATTERNS = ("answers", "teaching.md", ".*")
 """Patterns for the files and folders that a student copy leaves out."""
-RECORD = ".kubedev-copies.json"
+FINGERPRINTS_FILE = ".kubedev-copies.json"
 """The file that records the fingerprint of each file at the time it was copied."""
-RELEASED = Path(__file__).parents[1] / "compat" / "released_labs.json"
+RELEASED_FINGERPRINTS_FILE = Path(__file__).parents[1] / "compat" / "released_labs.json"
 """The fingerprints of the labs in earlier releases, which didn't record what they had copied.
 
 Each file is listed both with and without instructor notes.
@@ -56,7 +56,7 @@ Each file is listed both with and without instructor notes.
 
 
 @dataclass
-class Update:
+class UpdateResult:
     """The result of `update_copy`: how many files were added, which were replaced, and which were kept.
 
     A file is kept if a newer version exists but the user has edited the old one.
@@ -69,30 +69,32 @@ class Update:
 
 def work_folder() -> Path:
     """Return the folder that the user works in: `labs/` in a checkout, and otherwise `kubedev-labs/`."""
-    return FOLDER.resolve() if is_installed() else packaged_labs_dir()
+    return WORK_FOLDER.resolve() if is_installed() else packaged_labs_dir()
 
 
-def own_labs(*, upgrade: bool = True) -> Path:
+def prepare_work_folder(*, upgrade: bool = True) -> Path:
     """Return the folder that the user works in. If kubedev is installed from a wheel, copy the labs into it first.
 
     With `upgrade=False`, only missing files are copied.
     """
     folder = work_folder()
     if is_installed():
-        _report(update_copy(packaged_labs_dir(), folder, upgrade=upgrade), folder)
+        _print_update(update_copy(packaged_labs_dir(), folder, upgrade=upgrade), folder)
     else:
         keep_originals(folder.parent)
     return folder
 
 
-def student_labs(folder: Path) -> Path:
+def prepare_student_copy(folder: Path) -> Path:
     """Create or update a student copy. It has no instructor notes, and its exercises don't reveal solutions."""
     folder = folder.resolve()
     if folder.is_relative_to(packaged_labs_dir()):
         raise OSError(ui_text("lab.student-in-source", folder=folder))
     with tempfile.TemporaryDirectory(prefix="kubedev-") as temp_dir:
         without_notes = Path(temp_dir) / "labs"
-        shutil.copytree(packaged_labs_dir(), without_notes, ignore=shutil.ignore_patterns(*FOR_INSTRUCTORS))
+        shutil.copytree(
+            packaged_labs_dir(), without_notes, ignore=shutil.ignore_patterns(*INSTRUCTOR_ONLY_PATTERNS)
+        )
         for notebook in all_labs(without_notes):
             text = original(packaged_labs_dir() / notebook.name)
             if text is None:
@@ -103,38 +105,38 @@ def student_labs(folder: Path) -> Path:
         update = update_copy(without_notes, folder)
     if not (folder / STUDENT_MARKER).exists():
         (folder / STUDENT_MARKER).touch()
-    _report(update, folder)
+    _print_update(update, folder)
     return folder
 
 
-def update_copy(source: Path, target: Path, *, upgrade: bool = True) -> Update:
+def update_copy(source: Path, target: Path, *, upgrade: bool = True) -> UpdateResult:
     """Copy the files that `target` lacks, and replace outdated ones that the user hasn't edited.
 
     Nothing is deleted, because an edited notebook may still use a file that `source` no longer has.
     """
-    update = Update(added=copy_missing(source, target))
-    released: dict[str, list[str]] = json.loads(read_file(RELEASED))
-    before = _read_record(target)
-    record = dict(before)
+    update = UpdateResult(added=copy_missing(source, target))
+    released: dict[str, list[str]] = json.loads(read_file(RELEASED_FINGERPRINTS_FILE))
+    saved_fingerprints = _read_fingerprints(target)
+    fingerprints = dict(saved_fingerprints)
     for file in visible_files(source):
         name, copy = file.as_posix(), target / file
-        new, current = fingerprint(source / file), fingerprint(copy)
-        copied_from = [record[name]] if name in record else released.get(name, [])
-        if current == new:
-            record[name] = new
+        source_hash, copy_hash = fingerprint(source / file), fingerprint(copy)
+        original_hashes = [fingerprints[name]] if name in fingerprints else released.get(name, [])
+        if copy_hash == source_hash:
+            fingerprints[name] = source_hash
         elif not upgrade or copy.is_symlink():
             continue
-        elif current in (*copied_from, *released.get(name, [])):
+        elif copy_hash in (*original_hashes, *released.get(name, [])):
             with atomic_write(copy) as temp_file:
                 shutil.copyfile(source / file, temp_file)
-            record[name] = new
+            fingerprints[name] = source_hash
             update.replaced.append(name)
-        elif new not in copied_from:
+        elif source_hash not in original_hashes:
             update.kept.append(name)
-    if record != before:
-        # Ignore a read-only folder. Without the record, a later upgrade just replaces fewer files.
-        with suppress(OSError), atomic_write(target / RECORD) as temp_file:
-            temp_file.write_text(json.dumps(record, indent=1, sort_keys=True), "utf-8")
+    if fingerprints != saved_fingerprints:
+        # Ignore a read-only folder. Without the fingerprints, a later upgrade just replaces fewer files.
+        with suppress(OSError), atomic_write(target / FINGERPRINTS_FILE) as temp_file:
+            temp_file.write_text(json.dumps(fingerprints, indent=1, sort_keys=True), "utf-8")
     return update
 
 
@@ -171,23 +173,25 @@ def _authored_content(cell: nbformat.NotebookNode) -> list[object]:
     ]
 
 
-def _read_record(folder: Path) -> dict[str, str]:
+def _read_fingerprints(folder: Path) -> dict[str, str]:
     try:
-        return {name: value for name, value in json.loads(read_file(folder / RECORD)).items() if value}
+        return {
+            name: value for name, value in json.loads(read_file(folder / FINGERPRINTS_FILE)).items() if value
+        }
     except (OSError, ValueError, AttributeError):
         return {}
 
 
-def _report(update: Update, folder: Path) -> None:
-    where = escape_control_chars(str(folder))
+def _print_update(update: UpdateResult, folder: Path) -> None:
+    folder_name = escape_control_chars(str(folder))
     if update.added:
-        print(ui_text("lab.copied", files=_files(update.added), folder=where))
+        print(ui_text("lab.copied", files=_format_file_count(update.added), folder=folder_name))
     if update.replaced:
-        print(ui_text("lab.replaced", files=_files(len(update.replaced)), folder=where))
+        print(ui_text("lab.replaced", files=_format_file_count(len(update.replaced)), folder=folder_name))
     if update.kept:
         names = "".join(f"\n  {name}" for name in update.kept)
-        print(ui_text("lab.kept", folder=where, names=names, example=Path(update.kept[0]).name))
+        print(ui_text("lab.kept", folder=folder_name, names=names, example=Path(update.kept[0]).name))
 
 
-def _files(count: int) -> str:
+def _format_file_count(count: int) -> str:
     return "1 file" if count == 1 else f"{count} files"

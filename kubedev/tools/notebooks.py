@@ -99,17 +99,17 @@ def find(lab: str, folder: Path) -> Path:
         number, _, title = notebook.stem.partition("-")
         if wanted in (number, title, notebook.stem):
             return notebook
-    raise _unknown(lab, folder)
+    raise _unknown_lab_error(lab, folder)
 
 
 def require_file(notebook: Path, lab: str, folder: Path) -> Path:
     """Return `notebook` if it is a regular file. Otherwise, raise UnknownLabError as `find(lab, folder)` does."""
     if not notebook.is_file():
-        raise _unknown(lab, folder)
+        raise _unknown_lab_error(lab, folder)
     return notebook
 
 
-def _unknown(lab: str, folder: Path) -> UnknownLabError:
+def _unknown_lab_error(lab: str, folder: Path) -> UnknownLabError:
     names = ", ".join(notebook.stem for notebook in all_labs(folder)) or "none"
     return UnknownLabError(
         f"no lab {lab!r}: expected a number such as 00, a name, or a notebook's path. Labs in {folder}: {names}"
@@ -122,13 +122,15 @@ def section_cell(notebook: Path, where: str) -> str:
     Raises UnknownLabError with a list of the notebook's sections if nothing matches.
     """
     cells = read_notebook(notebook).cells
-    texts = [cell for cell in cells if cell.cell_type == "markdown"]
+    markdown_cells = [cell for cell in cells if cell.cell_type == "markdown"]
     headings = {
-        slug(title): cell.id for cell in texts for title in re.findall(r"^##+ +(.+)", cell.source, re.M)
+        slug(title): cell.id
+        for cell in markdown_cells
+        for title in re.findall(r"^##+ +(.+)", cell.source, re.M)
     }
-    for found in [cell.id for cell in cells if cell.id == where] + [headings.get(slug(where), "")]:
-        if found:
-            return str(found)
+    for cell_id in [cell.id for cell in cells if cell.id == where] + [headings.get(slug(where), "")]:
+        if cell_id:
+            return str(cell_id)
     raise UnknownLabError(
         f"{notebook.stem} has no section {where!r} (its sections: {', '.join(headings) or 'none'})"
     )

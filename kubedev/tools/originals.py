@@ -24,8 +24,8 @@ def keep_originals(root: Path) -> Path:
         return folder
     for lab in (root / "labs").glob("[0-9][0-9]-*.ipynb"):
         with suppress(OSError):  # a read-only download still works, except for `kubedev reset`
-            unpacked = (root / "pyproject.toml").stat().st_mtime
-            if lab.stat().st_mtime <= unpacked + _UNPACKING_SECONDS and not (folder / lab.name).exists():
+            unpacked_at = (root / "pyproject.toml").stat().st_mtime
+            if lab.stat().st_mtime <= unpacked_at + _UNPACKING_SECONDS and not (folder / lab.name).exists():
                 folder.mkdir(exist_ok=True)
                 shutil.copyfile(lab, folder / f"{lab.name}.part").replace(folder / lab.name)
     return folder

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 __all__ = ["main"]
 
 KUBELET_SOCKET_PATH = "/var/lib/kubelet/device-plugins/kubelet.sock"
-COMMANDS = "It reads these commands from standard input: unhealthy ID, healthy ID, set COUNT, stop"
+COMMANDS_HELP = "It reads these commands from standard input: unhealthy ID, healthy ID, set COUNT, stop"
 MAX_QUEUED_COMMANDS = 100
 """How many commands can be queued before the plugin stops reading stdin."""
 
@@ -80,7 +80,7 @@ def _parser() -> Parser:
     parser = Parser(
         "kubedev plugin",
         description=f"Run a device plugin that works with any kubelet. "
-        f"Each of its devices is backed by /dev/null. {COMMANDS}.",
+        f"Each of its devices is backed by /dev/null. {COMMANDS_HELP}.",
     )
     parser.add_argument(
         "file",
@@ -110,7 +110,7 @@ def _from_file(location: str) -> Plugin:
 
     A plugin class is defined in the file, has a `resource` attribute, and isn't the base of another candidate.
     """
-    path, _, wanted = location.partition(":")
+    path, _, class_name = location.partition(":")
     try:
         namespace = runpy.run_path(path)
     except Exception as error:
@@ -118,7 +118,7 @@ def _from_file(location: str) -> Plugin:
     classes = {
         name: value
         for name, value in namespace.items()
-        if isinstance(value, type) and value.__module__ == namespace["__name__"] and wanted in ("", name)
+        if isinstance(value, type) and value.__module__ == namespace["__name__"] and class_name in ("", name)
     }
     base_classes = {base for cls in classes.values() for base in cls.__mro__[1:]}
     plugins = [cls for cls in classes.values() if getattr(cls, "resource", "") and cls not in base_classes]

@@ -13,9 +13,9 @@ from kubedev.lab.progress_file import FILE, PROGRESS
 from kubedev.tools.lab_copies import work_folder
 from kubedev.views.texts import ui_text
 
-__all__ = ["main", "summary"]
+__all__ = ["count_results", "main"]
 
-Count = Counter[str]
+Counts = Counter[str]
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -34,7 +34,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     options = parser.parse_args(argv)
     folders = options.folders or [work_folder()]
     progress_by_folder = {
-        str(folder): progress for folder in folders if (progress := _read(folder)) is not None
+        str(folder): progress for folder in folders if (progress := _read_progress(folder)) is not None
     }
     for folder in folders:
         if str(folder) not in progress_by_folder:
@@ -46,7 +46,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     return 0 if progress_by_folder else 1
 
 
-def summary(progress: Mapping[str, bool]) -> dict[str, Count]:
+def count_results(progress: Mapping[str, bool]) -> dict[str, Counts]:
     """Count the results of each lab, and return the counts by lab number.
 
     Each lab has four counts. "prediction" is the number of questions answered, and "check" is the number of exercises
@@ -55,14 +55,14 @@ def summary(progress: Mapping[str, bool]) -> dict[str, Count]:
     The keys of `progress` look like `04:ask:NAME` for a question and `04:NAME-check` for an exercise. Earlier
     releases wrote `04-NAME` and `04-CELL-check`, which count as well.
     """
-    labs: dict[str, Count] = {}
+    labs: dict[str, Counts] = {}
     for key, is_correct in sorted(progress.items()):
         kind = "check" if key.endswith("-check") else "prediction"
         labs.setdefault(key[:2], Counter()).update({kind: 1, f"{kind} good": int(is_correct)})
     return labs
 
 
-def _read(folder: Path) -> dict[str, bool] | None:
+def _read_progress(folder: Path) -> dict[str, bool] | None:
     try:
         saved = json.loads(read_file(folder / FILE))
         return {str(key): bool(is_correct) for key, is_correct in saved.get(PROGRESS, {}).items()}
@@ -70,29 +70,29 @@ def _read(folder: Path) -> dict[str, bool] | None:
         return None
 
 
-def _table(first: str) -> Table:
-    table = Table(ui_text(first), box=None)
+def _new_table(first_column_key: str) -> Table:
+    table = Table(ui_text(first_column_key), box=None)
     for column in ("predictions", "checks"):
         table.add_column(ui_text(f"progress.{column}"), justify="right")
     return table
 
 
-def _row(table: Table, name: str, count: Count) -> None:
+def _add_row(table: Table, name: str, count: Counts) -> None:
     table.add_row(
         escape_control_chars(name), *(f"{count[f'{k} good']} of {count[k]}" for k in ("prediction", "check"))
     )
 
 
 def _labs_table(progress: Mapping[str, bool]) -> Table:
-    table = _table("progress.lab")
-    for lab, count in summary(progress).items():
-        _row(table, lab, count)
+    table = _new_table("progress.lab")
+    for lab, count in count_results(progress).items():
+        _add_row(table, lab, count)
     return table
 
 
 def _class_table(progress_by_folder: Mapping[str, Mapping[str, bool]]) -> Table:
     """Return a table with the totals of each student in a class. Each student has one folder."""
-    table = _table("progress.folder")
+    table = _new_table("progress.folder")
     for folder, progress in progress_by_folder.items():
-        _row(table, folder, sum(summary(progress).values(), Counter()))
+        _add_row(table, folder, sum(count_results(progress).values(), Counter()))
     return table

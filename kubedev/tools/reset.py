@@ -7,11 +7,11 @@ from pathlib import Path
 
 from kubedev.console import Parser, describe_error, read_file
 from kubedev.lab.progress_file import FILE, PROGRESS
-from kubedev.tools.lab_copies import own_labs
+from kubedev.tools.lab_copies import prepare_work_folder
 from kubedev.tools.notebooks import UnknownLabError, all_labs, atomic_write, find, original
 from kubedev.views.texts import ui_text
 
-__all__ = ["forget", "main"]
+__all__ = ["delete_answers", "main"]
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -21,7 +21,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser.add_argument("--yes", action="store_true", help="don't ask for confirmation")
     options = parser.parse_args(argv)
     try:
-        folder = own_labs(upgrade=False)
+        folder = prepare_work_folder(upgrade=False)
         notebooks = [find(lab, folder) for lab in options.labs] or all_labs(folder)
         texts = {notebook: original(notebook) for notebook in notebooks}
         if unavailable := [notebook.name for notebook, text in texts.items() if text is None]:
@@ -33,8 +33,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         for notebook, text in texts.items():
             with atomic_write(notebook) as temp_file:
                 temp_file.write_text(text or "", "utf-8")
-        own_labs(upgrade=False)  # Record that these copies now match the current version.
-        forget(folder / FILE, [notebook.name[:2] for notebook in notebooks])
+        prepare_work_folder(upgrade=False)  # Record that these copies now match the current version.
+        delete_answers(folder / FILE, [notebook.name[:2] for notebook in notebooks])
     except (UnknownLabError, OSError) as error:
         parser.error(describe_error(error))
     print(ui_text("reset.done", count=len(notebooks)))
@@ -49,7 +49,7 @@ def _confirm(question: str) -> bool:
     return input(question).strip().lower() in ("y", "yes")
 
 
-def forget(file: Path, labs: Sequence[str]) -> None:
+def delete_answers(file: Path, labs: Sequence[str]) -> None:
     """Delete the saved answers and progress of some labs from `file`. `labs` has their two-digit numbers."""
     try:
         saved = json.loads(read_file(file))

@@ -21,7 +21,7 @@ from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, T
 from kubedev.console import Parser, describe_error, escape_control_chars
 from kubedev.tools.jupyter.kernels import (
     KERNEL_START_LOCK,
-    end_at_signals,
+    exit_on_signals,
     kernel_settings,
     private_folder,
     private_variables,
@@ -36,9 +36,11 @@ from kubedev.tools.notebooks import (
 )
 from kubedev.views.texts import ui_text
 
-__all__ = ["CELL_SECONDS", "Outcome", "execute", "main", "own_kernel"]
+__all__ = ["CELL_TIMEOUT_SECONDS", "Outcome", "execute", "main", "new_kernel"]
 
-CELL_SECONDS = 120  # No cell waits for input or sleeps for minutes, so a cell that takes longer is stuck.
+CELL_TIMEOUT_SECONDS = (
+    120  # No cell waits for input or sleeps for minutes, so a cell that takes longer is stuck.
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +55,7 @@ class Outcome:
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run the given labs, or all labs. The exit status is 1 if one fails, 2 if one is unknown, or 130 on Ctrl-C."""
-    end_at_signals(ui_text("run.stopped"))
+    exit_on_signals(ui_text("run.stopped"))
     parser = Parser(
         "kubedev run",
         description="Run labs without a browser and report any that fail. The notebooks aren't modified.",
@@ -79,7 +81,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     failed = False
     with Progress(*columns, console=console, transient=True, disable=not console.is_terminal) as progress:
         for outcome in _run_all(notebooks, options.jobs, progress):
-            console.print(_line(outcome))
+            console.print(_format_outcome(outcome))
             failed |= bool(outcome.error)
     return int(failed)
 
@@ -110,7 +112,7 @@ def _run_one(notebook: Path, progress: Progress) -> Outcome:
 def execute(
     notebook: Path,
     on_cell: Callable[[int, int], None] = lambda cell, cells: None,
-    timeout: float = CELL_SECONDS,
+    timeout: float = CELL_TIMEOUT_SECONDS,
 ) -> Outcome:
     """Run a notebook until its first failing cell, and then shut down its kernel.
 
@@ -123,7 +125,7 @@ def execute(
 
 
 @contextmanager
-def own_kernel(
+def new_kernel(
     document: NotebookNode, folder: Path, timeout: float, **environment: str
 ) -> Iterator[NotebookClient]:
     """Run a new kernel for a notebook during the `with` block. `folder` is the kernel's working directory.
@@ -133,7 +135,7 @@ def own_kernel(
     """
     with ExitStack() as cleanup:
         with KERNEL_START_LOCK:
-            private = cleanup.enter_context(private_folder(here=current_thread() is main_thread()))
+            private = cleanup.enter_context(private_folder(set_environment=current_thread() is main_thread()))
             client = NotebookClient(document, timeout=timeout, config=kernel_settings(private))
             variables = {**os.environ, **private_variables(private), **environment}
             client.km = client.create_kernel_manager()
@@ -147,7 +149,7 @@ def _first_failure(notebook: Path, on_cell: Callable[[int, int], None], timeout:
     cell_id = ""
     try:
         document = read_notebook(notebook)
-        with own_kernel(document, notebook.parent, timeout) as client:
+        with new_kernel(document, notebook.parent, timeout) as client:
             for index, cell in enumerate(document.cells):
                 on_cell(index, len(document.cells))
                 cell_id = cell.get("id", str(index))
@@ -165,7 +167,7 @@ def _first_failure(notebook: Path, on_cell: Callable[[int, int], None], timeout:
     return "", ""
 
 
-def _line(outcome: Outcome) -> str:
+def _format_outcome(outcome: Outcome) -> str:
     if not outcome.error:
         return ui_text("run.ok", lab=escape(escape_control_chars(outcome.lab)), seconds=outcome.seconds)
     where = ui_text("run.cell", cell=escape(escape_control_chars(outcome.cell))) if outcome.cell else ""

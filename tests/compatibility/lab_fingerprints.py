@@ -28,4 +28,4 @@ def released_fingerprints():
 
 if __name__ == "__main__":
     lines = [f" {json.dumps(name)}: {json.dumps(hashes)}" for name, hashes in released_fingerprints().items()]
-    lab_copies.RELEASED.write_text("{\n" + ",\n".join(lines) + "\n}\n", "utf-8")
+    lab_copies.RELEASED_FINGERPRINTS_FILE.write_text("{\n" + ",\n".join(lines) + "\n}\n", "utf-8")

@@ -14,7 +14,7 @@ import pytest
 
 from kubedev.compat import exercises
 from kubedev.lab import manifests
-from kubedev.tools.lab import student_labs
+from kubedev.tools.lab_copies import prepare_student_copy
 from tests.compatibility.releases import RELEASED, each_release
 from tests.conftest import ROOT
 
@@ -97,5 +97,5 @@ def test_an_instructors_own_answers_come_first(tmp_path):
 def test_student_copies_still_hide_the_answers(tmp_path):
     for_instructors = shutil.ignore_patterns("answers", "teaching.md")
     released_copy = shutil.copytree(LATEST, tmp_path / "released", ignore=for_instructors)
-    for folder in (released_copy, student_labs(tmp_path / "today")):
+    for folder in (released_copy, prepare_student_copy(tmp_path / "today")):
         assert exercises.answer("00-exercise-check", folder / "answers") == "", folder.name

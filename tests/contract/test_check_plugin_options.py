@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 import pytest
 
 from kubedev.tools.check_plugin.directories import temporary_directories
-from kubedev.tools.check_plugin.namespace import isolated, namespace_problem
+from kubedev.tools.check_plugin.namespace import isolate_command, namespace_problem
 from tests.conftest import ROOT
 
 CHECK = (
@@ -123,7 +123,7 @@ def test_isolate_runs_a_plugin_with_a_hard_coded_directory(folder, plugin):
 
 
 def test_isolation_keeps_the_rest_of_var_lib_visible(namespace_folder):
-    listed = subprocess.check_output(isolated(namespace_folder, ["ls", "-A", "/var/lib"]), text=True)
+    listed = subprocess.check_output(isolate_command(namespace_folder, ["ls", "-A", "/var/lib"]), text=True)
     assert set(listed.splitlines()) == {*os.listdir("/var/lib"), "kubelet"}
 
 
@@ -131,7 +131,7 @@ def test_isolate_explains_missing_user_namespaces(namespace_folder, tmp_path):
     # This limit belongs to the throwaway namespace that the shell runs in.
     script = 'echo 0 > /proc/sys/user/max_user_namespaces || exit 77; exec "$@"'
     command = ["sh", "-c", script, "sh", *CHECK, "--isolate", "--", "touch", str(tmp_path / "started")]
-    ran = subprocess.run(isolated(namespace_folder, command), capture_output=True, text=True, cwd=ROOT)
+    ran = subprocess.run(isolate_command(namespace_folder, command), capture_output=True, text=True, cwd=ROOT)
     if ran.returncode == 77:
         pytest.skip("/proc/sys is read-only")
     assert ran.returncode == 2

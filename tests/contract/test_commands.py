@@ -570,7 +570,7 @@ def spawn_another_then_kill(pid):
         late.append(int(child.stdout.readline()))
     kill(pid)
 kernels._kill = spawn_another_then_kill
-kernels.end_descendants()
+kernels.kill_descendants()
 stat = Path(f"/proc/{late[0]}/stat")
 print(stat.read_text().rpartition(")")[2].split()[0] if stat.exists() else "gone")
 """

@@ -26,7 +26,7 @@ from kubedev.core.plugin import Plugin, make_devices
 from kubedev.tools.kubelet.command import main
 from kubedev.tools.kubelet.json_lines import device_lines
 from kubedev.tools.kubelet.runner import USAGE, CommandError, KubeletTool, parse_requests
-from kubedev.tools.kubelet.terminal_view import edit_line, view
+from kubedev.tools.kubelet.terminal_view import edit_line, render_screen
 from kubedev.wire.processes.plugin_process import PluginProcess
 from kubedev.wire.processes.plugin_thread import PluginThread
 from kubedev.wire.socket_dir import CHECKPOINT
@@ -252,7 +252,7 @@ def test_live_view_shows_resources_pods_and_events(directory: Path) -> None:
         tool._handle_next_item()
     tool.post("why p1")
     tool._handle_next_item()
-    screen = view(tool.state, lines, "allo", 40)
+    screen = render_screen(tool.state, lines, "allo", 40)
     plugin.stop()
     tool.post("quit")
     tool.run()
@@ -364,7 +364,7 @@ def test_allocated_device_is_still_shown_after_the_plugin_drops_it(directory: Pa
     assert line["plugin"] == "absent"
     assert line["devices"] == [{**held, "id": "d0"}, held]
     console = Console(width=100, record=True, file=open(os.devnull, "w"))  # noqa: SIM115
-    console.print(view(tool.state, lines, "", 40))
+    console.print(render_screen(tool.state, lines, "", 40))
     assert "? d0(h) ? d1(h)" in console.export_text()
     shut_down(tool, plugin)
 
@@ -446,7 +446,7 @@ def test_control_characters_are_escaped_in_the_output(directory: Path) -> None:
     assert not re.search("[\x00-\x09\x0b-\x1f\x7f-\x9f]", text)
     assert [json.loads(line) for line in text.splitlines()] == lines
     console = Console(width=100, record=True, file=open(os.devnull, "w"))  # noqa: SIM115
-    console.print(view(tool.state, lines, "", 40))
+    console.print(render_screen(tool.state, lines, "", 40))
     assert r"a\x1b[31mb\x9bc" in console.export_text()
 
 

@@ -12,27 +12,34 @@ from pathlib import Path
 from kubedev.console import ShutdownHandler, describe_error, is_terminal, report_error
 from kubedev.deviceplugin.checks import DUTIES, Observations, judged
 from kubedev.tools.check_plugin.directories import (
-    REAL_REGISTRY,
-    REAL_SOCKETS,
+    REAL_REGISTRY_DIR,
+    REAL_SOCKET_DIR,
     Directories,
     existing_directories,
     temporary_directories,
 )
-from kubedev.tools.check_plugin.namespace import isolated, namespace_problem
+from kubedev.tools.check_plugin.namespace import isolate_command, namespace_problem
 from kubedev.tools.check_plugin.observer import CannotRunError, StoppedError
 from kubedev.tools.check_plugin.options import NAME, limits_from, parse_options
-from kubedev.tools.check_plugin.report import Table, allow, as_json, as_junit, exit_status, why_incomplete
-from kubedev.tools.check_plugin.stages import USE_ISOLATE, PluginCheck
+from kubedev.tools.check_plugin.report import (
+    ResultTable,
+    allow_failures,
+    as_json,
+    as_junit,
+    exit_status,
+    why_incomplete,
+)
+from kubedev.tools.check_plugin.stages import ISOLATE_HINT, PluginCheck
 from kubedev.wire.socket_dir import KUBELET_SOCKET, SocketDirectoryError, require_unix_sockets
 
 __all__ = ["fill_placeholders", "main"]
 
 _PLACEHOLDER = re.compile(r"\{(dir|socket|registry)\}")
-_NO_DIRECTORY = (
-    f"the command doesn't tell the plugin where our kubelet is, so it would use {REAL_SOCKETS}. {USE_ISOLATE} "
+_NO_DIRECTORY_MESSAGE = (
+    f"the command doesn't tell the plugin where our kubelet is, so it would use {REAL_SOCKET_DIR}. {ISOLATE_HINT} "
     "If the plugin has an option for the path, pass {dir} or {socket} instead."
 )
-_NO_NAMESPACE = (
+_NO_NAMESPACE_MESSAGE = (
     "--isolate couldn't create a user and mount namespace ({problem}). On Ubuntu, allow that with "
     "`sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0`. In a container, the security profile must allow it. "
     "If the plugin has an option for its socket directory, pass {{dir}} instead of using --isolate."
@@ -47,13 +54,15 @@ def main(argv: Sequence[str] | None = None) -> int:
         require_unix_sockets()
         _require_writable(options.junit)
         if options.running:
-            return _check(options, shutdown, existing_directories(options.running, options.registry), [])
+            return _run_checks(options, shutdown, existing_directories(options.running, options.registry), [])
         _require_program(options.command[0])
         if not options.isolate and not any(map(_PLACEHOLDER.search, options.command)):
             # The plugin wouldn't know our directory. Don't start it, because it could register with a real kubelet.
-            return _report(options, Observations(options.resource, started=True, untestable=_NO_DIRECTORY))
+            return _write_reports(
+                options, Observations(options.resource, started=True, untestable=_NO_DIRECTORY_MESSAGE)
+            )
         with temporary_directories() as directories:
-            return _check(options, shutdown, directories, _plugin_command(options, directories))
+            return _run_checks(options, shutdown, directories, _plugin_command(options, directories))
     except (SocketDirectoryError, CannotRunError) as error:
         return report_error(NAME, str(error), 2)
     except OSError as error:
@@ -72,8 +81,10 @@ def _plugin_command(options: argparse.Namespace, directories: Directories) -> li
     if not options.isolate:
         return fill_placeholders(options.command, directories.sockets, directories.registry)
     if problem := namespace_problem(directories.folder):
-        raise CannotRunError(_NO_NAMESPACE.format(problem=problem))
-    return isolated(directories.folder, fill_placeholders(options.command, REAL_SOCKETS, REAL_REGISTRY))
+        raise CannotRunError(_NO_NAMESPACE_MESSAGE.format(problem=problem))
+    return isolate_command(
+        directories.folder, fill_placeholders(options.command, REAL_SOCKET_DIR, REAL_REGISTRY_DIR)
+    )
 
 
 def _require_program(name: str) -> None:
@@ -94,15 +105,15 @@ def _require_writable(file: str | None) -> None:
             path.unlink()
 
 
-def _check(
+def _run_checks(
     options: argparse.Namespace, shutdown: ShutdownHandler, directories: Directories, command: list[str]
 ) -> int:
     """Run all checks, print the results as they come in, and return the exit status."""
-    table = None if options.json else Table(options.resource, is_terminal(1), lambda: shutdown.asked)
+    table = None if options.json else ResultTable(options.resource, is_terminal(1), lambda: shutdown.asked)
 
     def on_stage(stage: str, observed: Observations) -> None:
         if table:
-            table.add(allow(judged(DUTIES, observed, stage), options.allow))
+            table.add(allow_failures(judged(DUTIES, observed, stage), options.allow))
 
     on_progress = table.show_progress if table else lambda _: None
     check = PluginCheck(options.resource, directories, command, limits_from(options), on_stage, on_progress)
@@ -112,17 +123,17 @@ def _check(
     finally:
         if table:
             table.clear()
-    return _report(options, observed, check.output(), table)
+    return _write_reports(options, observed, check.output(), table)
 
 
-def _report(
+def _write_reports(
     options: argparse.Namespace,
     observed: Observations,
     output: Sequence[str] = (),
-    table: Table | None = None,
+    table: ResultTable | None = None,
 ) -> int:
     """Write the reports that the options ask for, and return the exit status."""
-    verdicts, incomplete = allow(judged(DUTIES, observed), options.allow), why_incomplete(observed)
+    verdicts, incomplete = allow_failures(judged(DUTIES, observed), options.allow), why_incomplete(observed)
     if options.junit:
         Path(options.junit).write_text(as_junit(options.resource, verdicts, incomplete), encoding="utf-8")
     if table:

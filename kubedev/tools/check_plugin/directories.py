@@ -10,10 +10,16 @@ from kubedev.tools.check_plugin.namespace import KUBELET_ROOT, MOUNTS
 from kubedev.wire.socket_dir import SocketDirectoryError, check_directory, private_directory
 from kubedev.wire.temp_dirs import remove_folder
 
-__all__ = ["REAL_REGISTRY", "REAL_SOCKETS", "Directories", "existing_directories", "temporary_directories"]
+__all__ = [
+    "REAL_REGISTRY_DIR",
+    "REAL_SOCKET_DIR",
+    "Directories",
+    "existing_directories",
+    "temporary_directories",
+]
 
-REAL_SOCKETS = f"{KUBELET_ROOT}/device-plugins"
-REAL_REGISTRY = f"{KUBELET_ROOT}/plugins_registry"
+REAL_SOCKET_DIR = f"{KUBELET_ROOT}/device-plugins"
+REAL_REGISTRY_DIR = f"{KUBELET_ROOT}/plugins_registry"
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +50,7 @@ def temporary_directories() -> Iterator[Directories]:
     The path of a socket is limited to about 100 bytes. These directories never have longer paths than a real
     kubelet's, so every socket name that works with a real kubelet also works here.
     """
-    max_length = len(REAL_SOCKETS) - len("/d")
+    max_length = len(REAL_SOCKET_DIR) - len("/d")
     with ExitStack() as cleanup:
         folder = short_path = private_directory(max_length=max_length)
         cleanup.callback(remove_folder, folder)
@@ -59,8 +65,10 @@ def temporary_directories() -> Iterator[Directories]:
         for name in MOUNTS.values():
             os.mkdir(os.path.join(folder, name), 0o750)
         # Some plugins look for the registry next to the socket directory.
-        os.symlink(MOUNTS[REAL_REGISTRY], os.path.join(folder, os.path.basename(REAL_REGISTRY)))
-        sockets, registry = (os.path.join(short_path, MOUNTS[path]) for path in (REAL_SOCKETS, REAL_REGISTRY))
+        os.symlink(MOUNTS[REAL_REGISTRY_DIR], os.path.join(folder, os.path.basename(REAL_REGISTRY_DIR)))
+        sockets, registry = (
+            os.path.join(short_path, MOUNTS[path]) for path in (REAL_SOCKET_DIR, REAL_REGISTRY_DIR)
+        )
         yield Directories(sockets, registry, folder)
 
 

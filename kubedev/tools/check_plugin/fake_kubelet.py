@@ -32,8 +32,8 @@ from kubedev.wire.socket_dir import is_live, remove_sockets
 from kubedev.wire.transport import Reply
 
 __all__ = [
-    "CheckKubelet",
     "Event",
+    "FakeKubelet",
     "InvalidText",
     "ListReceived",
     "RegisterReceived",
@@ -106,7 +106,7 @@ class InvalidText:
 Event = RegisterReceived | ListReceived | StreamEnded | SocketRemoved | WatcherFailed | InvalidText
 
 
-class CheckKubelet:
+class FakeKubelet:
     """Serves kubelet.sock and watches plugins_registry. Each event is passed to `post`, on a background thread."""
 
     def __init__(self, directories: Directories, post: Callable[[Event], None], call_timeout: float) -> None:
@@ -120,7 +120,7 @@ class CheckKubelet:
         self._inflows: list[Inflow] = []
         self._lock = threading.Lock()
         self._silent = False
-        self.answering = 0
+        self.pending_registrations = 0
         """The number of registrations in progress."""
 
     def start(self, renamed: bool = False, silent: bool = False) -> None:
@@ -175,7 +175,7 @@ class CheckKubelet:
         if self._server is not None:
             self._server.abandon()
 
-    def follow(self, client: PluginClient, stream: int) -> None:
+    def watch_devices(self, client: PluginClient, stream: int) -> None:
         """Call ListAndWatch, and post an event for each device list and for the end of the stream.
 
         The events carry the number `stream`, which tells them apart from those of other streams.
@@ -209,23 +209,23 @@ class CheckKubelet:
 
     def _on_register(self, request: RegisterRequest, reply: Reply, watcher: bool = False) -> None:
         with self._lock:
-            self.answering += 1
+            self.pending_registrations += 1
         try:
-            self._answer(request, reply, watcher)
+            self._handle_registration(request, reply, watcher)
         finally:
             with self._lock:
-                self.answering -= 1
+                self.pending_registrations -= 1
 
-    def _answer(self, request: RegisterRequest, reply: Reply, watcher: bool) -> None:
-        arrived = time.monotonic()
+    def _handle_registration(self, request: RegisterRequest, reply: Reply, watcher: bool) -> None:
+        arrived_at = time.monotonic()
         serving = is_live(self.socket_of(request))
         if self._silent:
-            self._post(RegisterReceived(request, arrived, serving, answered=False))
+            self._post(RegisterReceived(request, arrived_at, serving, answered=False))
             return
         clients: list[PluginClient] = []
         options: list[DevicePluginOptions] = []
 
-        def answer(call: Call) -> Answer:
+        def call_plugin(call: Call) -> Answer:
             if isinstance(call.request, Dial):
                 clients.append(PluginClient(call.socket))
                 with self._lock:
@@ -235,29 +235,29 @@ class CheckKubelet:
                 options.append(response)
             return response
 
-        _, error = run_to_completion(register(DeviceManagerState(), request, self.directory, 1), answer)
+        _, error = run_to_completion(register(DeviceManagerState(), request, self.directory, 1), call_plugin)
         if error is not None and clients:
             clients[-1].close()
         reply(error)
         client = clients[-1] if clients and error is None else None
         plugin_options = options[-1] if options else None
         self._post(
-            RegisterReceived(request, arrived, serving, error, plugin_options, client, watcher=watcher)
+            RegisterReceived(request, arrived_at, serving, error, plugin_options, client, watcher=watcher)
         )
 
 
-def _publish_by_link(hidden: str, path: str) -> None:
+def _publish_by_link(temp_path: str, path: str) -> None:
     """Publish the socket with a hard link, which a file watcher sees as a creation."""
-    remove_sockets(os.path.dirname(path), hidden)
+    remove_sockets(os.path.dirname(path), temp_path)
     try:
-        os.link(hidden, path)
+        os.link(temp_path, path)
     except OSError:  # The file system has no hard links.
-        os.rename(hidden, path)
+        os.rename(temp_path, path)
     else:
-        os.unlink(hidden)
+        os.unlink(temp_path)
 
 
-def _publish_by_rename(hidden: str, path: str) -> None:
+def _publish_by_rename(temp_path: str, path: str) -> None:
     """Publish the socket by renaming it, which a file watcher sees as a move."""
-    remove_sockets(os.path.dirname(path), hidden)
-    os.rename(hidden, path)
+    remove_sockets(os.path.dirname(path), temp_path)
+    os.rename(temp_path, path)

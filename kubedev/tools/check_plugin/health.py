@@ -2,18 +2,18 @@
 
 from kubedev.api.messages import HEALTHY
 from kubedev.deviceplugin.checks.observations import HealthChange
-from kubedev.tools.check_plugin.observer import CannotRunError, WatchedPlugin
+from kubedev.tools.check_plugin.observer import CannotRunError, PluginObserver
 from kubedev.tools.check_plugin.supervisor import Supervisor
 
 __all__ = ["HealthStage"]
 
 
-class HealthStage(WatchedPlugin):
+class HealthStage(PluginObserver):
     """The part of `PluginCheck` that runs --health-command and --recover-command."""
 
-    def _change_health(self, health_command: str, recover_command: str) -> None:
+    def _test_health(self, health_command: str, recover_command: str) -> None:
         """Run the user's commands, and record how the device list reacts to each."""
-        if not self._open_stream or self._exited():
+        if not self._open_stream or self._has_exited():
             return
         if not self._wait(lambda: bool(self._healthy_devices()), self._limits.list).came:
             return
@@ -35,7 +35,7 @@ class HealthStage(WatchedPlugin):
             return (), ()
 
         self._run_command("--health-command", health_command, healthy_ids[0])
-        waited = self._wait(lambda: any(failed_devices()) or self._exited(), self._limits.health)
+        waited = self._wait(lambda: any(failed_devices()) or self._has_exited(), self._limits.health)
         changed, removed = failed_devices()
         self._record(health_changes=HealthChange(False, waited.seconds, changed, removed))
         if not recover_command:
@@ -47,7 +47,7 @@ class HealthStage(WatchedPlugin):
         # Always run the recovery command, because the device may have failed even if the plugin didn't report it.
         self._run_command("--recover-command", recover_command, healthy_ids[0])
         if changed or removed:
-            waited = self._wait(lambda: bool(recovered_devices()) or self._exited(), self._limits.health)
+            waited = self._wait(lambda: bool(recovered_devices()) or self._has_exited(), self._limits.health)
             self._record(health_changes=HealthChange(True, waited.seconds, recovered_devices()))
 
     def _run_command(self, option: str, command: str, device: str) -> None:

@@ -12,7 +12,7 @@ import sys
 from collections.abc import Sequence
 from contextlib import suppress
 
-__all__ = ["KUBELET_ROOT", "MOUNTS", "isolated", "namespace_problem"]
+__all__ = ["KUBELET_ROOT", "MOUNTS", "isolate_command", "namespace_problem"]
 
 KUBELET_ROOT = "/var/lib/kubelet"
 MOUNTS = {KUBELET_ROOT: "k", f"{KUBELET_ROOT}/device-plugins": "d", f"{KUBELET_ROOT}/plugins_registry": "r"}
@@ -26,7 +26,7 @@ CLONE_NEWNS, CLONE_NEWUSER = 0x20000, 0x10000000
 MS_BIND, MS_REC, MS_PRIVATE = 0x1000, 0x4000, 0x40000
 
 
-def isolated(folder: str, command: Sequence[str]) -> list[str]:
+def isolate_command(folder: str, command: Sequence[str]) -> list[str]:
     """Wrap `command` so that it runs in the namespace. The wrapper uses exec, so the process ID stays the same."""
     return [sys.executable, "-I", "-S", __file__, folder, *command]
 
@@ -35,7 +35,9 @@ def namespace_problem(folder: str) -> str:
     """Set up the namespace once as a test. Return why that failed, or "" if it worked."""
     if sys.platform != "linux":
         return "only Linux has user namespaces"
-    result = subprocess.run(isolated(folder, ()), stdin=subprocess.DEVNULL, capture_output=True, check=False)
+    result = subprocess.run(
+        isolate_command(folder, ()), stdin=subprocess.DEVNULL, capture_output=True, check=False
+    )
     if result.returncode == 0:
         return ""
     return result.stderr.decode(errors="replace").strip() or f"exit status {result.returncode}"
@@ -67,10 +69,10 @@ def _make_parent_writable() -> None:
     The other entries of /var/lib are then mounted again on top of the tmpfs, because the plugin's own files may be
     in one of them, such as /var/lib/jenkins.
     """
-    parent, hidden = os.path.split(KUBELET_ROOT)
+    parent, kubelet_dir_name = os.path.split(KUBELET_ROOT)
     descriptor = os.open(parent, os.O_RDONLY | os.O_DIRECTORY)
     _mount("tmpfs", parent, 0, b"tmpfs")
-    for name in set(os.listdir(descriptor)) - {hidden}:
+    for name in set(os.listdir(descriptor)) - {kubelet_dir_name}:
         source, target = f"/proc/self/fd/{descriptor}/{name}", os.path.join(parent, name)
         with suppress(OSError):
             if os.path.islink(source):

@@ -29,7 +29,7 @@ from kubedev.deviceplugin.checks.observations import (
 )
 from kubedev.tools.check_plugin.directories import Directories
 from kubedev.tools.check_plugin.fake_kubelet import (
-    CheckKubelet,
+    FakeKubelet,
     InvalidText,
     ListReceived,
     RegisterReceived,
@@ -40,7 +40,7 @@ from kubedev.tools.check_plugin.fake_kubelet import (
 from kubedev.tools.check_plugin.supervisor import Supervisor
 from kubedev.wire.rpc.client import PluginClient
 
-__all__ = ["CannotRunError", "StoppedError", "WatchedPlugin"]
+__all__ = ["CannotRunError", "PluginObserver", "StoppedError"]
 
 MAX_LISTS = 1000  # After this many lists or errors are stored, each new one overwrites the newest.
 MAX_RESTARTS = 5  # How many times a plugin that keeps exiting is restarted during one wait.
@@ -54,7 +54,7 @@ class StoppedError(Exception):
     """The run was interrupted by a signal."""
 
 
-class WatchedPlugin:
+class PluginObserver:
     """A plugin under test, together with the fake kubelet that it talks to.
 
     `command` starts the plugin. If it is empty, the plugin must already be running. `on_stage` is called after each
@@ -74,20 +74,20 @@ class WatchedPlugin:
         self._limits, self._on_stage, self._on_progress = limits, on_stage, on_progress
         self._directories = directories
         self._events: SimpleQueue[Any] = SimpleQueue()
-        self._kubelet = CheckKubelet(directories, self._events.put, limits.call)
+        self._kubelet = FakeKubelet(directories, self._events.put, limits.call)
         self._command = command
         self._supervisor = (
             Supervisor(command, directories.folder, lambda *event: self._events.put(event))
             if command
             else None
         )
-        self._stage, self._stage_began = "start", 0.0
+        self._stage, self._stage_started_at = "start", 0.0
         self._client: PluginClient | None = None
         self._options = DevicePluginOptions()
         self._socket = ""
         # Streams and processes are numbered from 1. `_open_stream` is 0 after we have closed the stream.
         self._stream_count, self._open_stream, self._stream_opened_at = 0, 0, 0.0
-        self._stream_process = 0
+        self._stream_process_number = 0
         self._process_count = 0
         self._running = self._terminating = False
 
@@ -111,7 +111,7 @@ class WatchedPlugin:
             self._process_count += 1
             self._supervisor.start()
 
-    def _exited(self) -> bool:
+    def _has_exited(self) -> bool:
         """Return whether we started the plugin and it has exited."""
         return self._supervisor is not None and not self._running
 
@@ -126,7 +126,7 @@ class WatchedPlugin:
         return tuple(device for device in self._devices() if device.health == HEALTHY)
 
     def _enter_stage(self, stage: str) -> None:
-        self._stage, self._stage_began = stage, time.monotonic()
+        self._stage, self._stage_started_at = stage, time.monotonic()
 
     def _record(self, **values: Any) -> None:
         """Append each keyword argument's value to the field of the same name in `self.observed`."""
@@ -135,7 +135,7 @@ class WatchedPlugin:
         }
         self.observed = replace(self.observed, **extended)
 
-    def _check_text(self, call: str, message: object) -> None:
+    def _check_utf8(self, call: str, message: object) -> None:
         """Record any invalid UTF-8 in a message that is about to be discarded.
 
         The UTF-8 check only sees the messages that are stored in `self.observed`, so it would miss this one.
@@ -161,7 +161,7 @@ class WatchedPlugin:
                 return Waited("", time.monotonic() - began, until())
             if (
                 restart
-                and self._exited()
+                and self._has_exited()
                 and restarts < MAX_RESTARTS
                 and time.monotonic() >= began + restarts
             ):
@@ -172,8 +172,8 @@ class WatchedPlugin:
 
     def _handle_events(self, seconds: float) -> None:
         """Handle events for this many seconds, and then those that are still queued."""
-        until = time.monotonic() + seconds
-        while (remaining := until - time.monotonic()) > 0:
+        deadline = time.monotonic() + seconds
+        while (remaining := deadline - time.monotonic()) > 0:
             self._handle_event(remaining)
         for _ in range(self._events.qsize()):
             self._handle_event(0)
@@ -208,18 +208,18 @@ class WatchedPlugin:
     def _on_list(self, event: ListReceived) -> None:
         if event.stream and event.stream == self._stream_count and not self._terminating:
             for dropped in self.observed.listed[MAX_LISTS - 1 :]:
-                self._check_text("ListAndWatch", ListAndWatchResponse(dropped.devices))
+                self._check_utf8("ListAndWatch", ListAndWatchResponse(dropped.devices))
             self.observed = replace(self.observed, listed=self.observed.listed[: MAX_LISTS - 1])
             seconds = event.time - self._stream_opened_at
             self._record(
                 listed=Listed(event.devices, event.stream, seconds, self._stage, self._process_count)
             )
         else:
-            self._check_text("ListAndWatch", ListAndWatchResponse(event.devices))
+            self._check_utf8("ListAndWatch", ListAndWatchResponse(event.devices))
         event.inflow.handled()
 
     def _on_stream_end(self, stream: int, error: str) -> None:
-        alive = not self._exited() and self._process_count == self._stream_process
+        alive = not self._has_exited() and self._process_count == self._stream_process_number
         if stream and stream == self._open_stream and alive and not self._terminating:
             self._record(stream_ends=StreamEnd(error, self._stage, stream))
 
@@ -233,14 +233,14 @@ class WatchedPlugin:
                 event.answered,
                 self._stage,
                 self._process_count,
-                event.time - self._stage_began,
+                event.time - self._stage_started_at,
                 event.watcher,
             )
         )
         if event.client is None:
             return
         if event.request.resource_name != self.observed.resource:
-            self._kubelet.follow(event.client, 0)
+            self._kubelet.watch_devices(event.client, 0)
             return
         ends = (
             replace(end, again=end.again or self._is_reaction_to(end)) for end in self.observed.stream_ends
@@ -250,13 +250,15 @@ class WatchedPlugin:
         self._socket = self._kubelet.socket_of(event.request)
         self._stream_count += 1
         self._open_stream, self._stream_opened_at = self._stream_count, time.monotonic()
-        self._stream_process = self._process_count
-        self._kubelet.follow(event.client, self._stream_count)
+        self._stream_process_number = self._process_count
+        self._kubelet.watch_devices(event.client, self._stream_count)
 
     def _is_reaction_to(self, end: StreamEnd) -> bool:
         """Return whether the plugin is registering because this stream ended, and not because of a later stage."""
-        undisturbed = ("start", "calls", *INVALID_ALLOCATE_LABELS)
-        return end.stage == self._stage or (end.stage in undisturbed and self._stage in undisturbed)
+        stages_without_restarts = ("start", "calls", *INVALID_ALLOCATE_LABELS)
+        return end.stage == self._stage or (
+            end.stage in stages_without_restarts and self._stage in stages_without_restarts
+        )
 
     def _on_exit(self, code: int) -> None:
         self._running = False

@@ -15,7 +15,7 @@ __all__ = ["NAME", "limits_from", "parse_options"]
 NAME = "kubedev check-plugin"
 MIN_ALLOCATIONS = 5
 MAX_TIMEOUT = 86_400
-_CHECKS = [duty.key for duty in DUTIES]
+_CHECK_IDS = [duty.key for duty in DUTIES]
 
 _DESCRIPTION = """\
 Test a device plugin, written in any language, without a cluster. This command
@@ -38,7 +38,7 @@ exit status:
   2  the plugin couldn't be tested, for example because it has no healthy device
 
 checks:
-{textwrap.fill(", ".join(_CHECKS), 80, initial_indent="  ", subsequent_indent="  ", break_on_hyphens=False)}"""
+{textwrap.fill(", ".join(_CHECK_IDS), 80, initial_indent="  ", subsequent_indent="  ", break_on_hyphens=False)}"""
 
 
 def parse_options(arguments: Sequence[str]) -> argparse.Namespace:
@@ -94,7 +94,7 @@ def _parser() -> Parser:
     add(
         "--allow",
         metavar="CHECK",
-        type=_check_ids,
+        type=_parse_check_ids,
         action="extend",
         default=[],
         help="accept a failure of this check (repeat the option, or separate checks with commas)",
@@ -102,25 +102,25 @@ def _parser() -> Parser:
     add(
         "--health-command",
         metavar="COMMAND",
-        type=_shell_command,
+        type=_parse_shell_command,
         help="a shell command that makes a device fail; $DEVICE_ID is the ID of a healthy one",
     )
     add(
         "--recover-command",
         metavar="COMMAND",
-        type=_shell_command,
+        type=_parse_shell_command,
         help="a shell command that undoes the failure",
     )
     add(
         "--timeout",
         metavar="SECONDS",
-        type=_seconds,
+        type=_parse_seconds,
         help="how long to wait for each reaction of the plugin (default: up to 30, depending on the check)",
     )
     add(
         "--allocations",
         metavar="N",
-        type=_allocations,
+        type=_parse_allocations,
         help=f"how many Allocate calls the memory check makes, or 0 to skip it (default: {LIMITS.allocations})",
     )
     add("--json", action="store_true", help="print a JSON report instead of the table")
@@ -128,21 +128,21 @@ def _parser() -> Parser:
     return parser
 
 
-def _check_ids(text: str) -> list[str]:
+def _parse_check_ids(text: str) -> list[str]:
     ids = [id_.strip() for id_ in text.split(",")]
     for id_ in ids:
-        if id_ not in _CHECKS:
-            raise argparse.ArgumentTypeError(f"unknown check {id_!r} (choose from {', '.join(_CHECKS)})")
+        if id_ not in _CHECK_IDS:
+            raise argparse.ArgumentTypeError(f"unknown check {id_!r} (choose from {', '.join(_CHECK_IDS)})")
     return ids
 
 
-def _shell_command(text: str) -> str:
+def _parse_shell_command(text: str) -> str:
     if not text.strip():
         raise argparse.ArgumentTypeError("the command is empty")
     return text
 
 
-def _seconds(text: str) -> float:
+def _parse_seconds(text: str) -> float:
     try:
         seconds = float(text)
     except ValueError:
@@ -154,7 +154,7 @@ def _seconds(text: str) -> float:
     return seconds
 
 
-def _allocations(text: str) -> int:
+def _parse_allocations(text: str) -> int:
     if not (text.isascii() and text.isdecimal()) or 0 < int(text) < MIN_ALLOCATIONS:
         raise argparse.ArgumentTypeError(f"expected 0 or at least {MIN_ALLOCATIONS}, but got {text!r}")
     return int(text)

@@ -16,7 +16,7 @@ from kubedev import KUBERNETES_VERSION
 from kubedev.console import escape_control_chars, json_line, write
 from kubedev.deviceplugin.checks import Observations, Outcome, Verdict
 
-__all__ = ["Table", "allow", "as_json", "as_junit", "exit_status", "outcome", "why_incomplete"]
+__all__ = ["ResultTable", "allow_failures", "as_json", "as_junit", "exit_status", "outcome", "why_incomplete"]
 
 _LABELS = {"ok": "passed", "broken": "failed"}
 _STYLES = {
@@ -29,11 +29,11 @@ _STYLES = {
 }
 """The symbol and the ANSI color of each label."""
 
-_NOT_XML = re.compile("[\ufffe\uffff]")
+_INVALID_XML_CHARS = re.compile("[\ufffe\uffff]")
 KEY_WIDTH = 17
 
 
-def allow(verdicts: Sequence[Verdict], keys: Collection[str]) -> list[Verdict]:
+def allow_failures(verdicts: Sequence[Verdict], keys: Collection[str]) -> list[Verdict]:
     """Return the verdicts, with each failure changed to a warning if its check's ID is in `keys` (`--allow`)."""
     return [
         replace(verdict, outcome="warning", allowed=True)
@@ -43,11 +43,11 @@ def allow(verdicts: Sequence[Verdict], keys: Collection[str]) -> list[Verdict]:
     ]
 
 
-def why_incomplete(seen: Observations) -> str:
+def why_incomplete(observed: Observations) -> str:
     """Return "" if the run tested enough for the plugin to pass. Otherwise, return the reason why it didn't."""
-    if seen.untestable or seen.allocated():
-        return seen.untestable
-    if seen.listed and not seen.calls_labeled("one"):
+    if observed.untestable or observed.allocated():
+        return observed.untestable
+    if observed.listed and not observed.calls_labeled("one"):
         return (
             "the plugin listed no healthy device, so Allocate wasn't tested. Give it a real or fake device."
         )
@@ -100,36 +100,36 @@ def as_junit(resource: str, verdicts: Sequence[Verdict], incomplete: str = "") -
     An incomplete run is reported as an error in the `allocate-one` check, so that CI doesn't show the suite as passed.
     """
     suite = ElementTree.Element(
-        "testsuite", name=_xml(f"kubedev check-plugin {resource}"), tests=str(len(verdicts))
+        "testsuite", name=_xml_safe(f"kubedev check-plugin {resource}"), tests=str(len(verdicts))
     )
     untested = outcome(verdicts, incomplete) == "not tested"
     for verdict in verdicts:
         case = ElementTree.SubElement(suite, "testcase", classname="check-plugin", name=verdict.duty.key)
         if untested and verdict.duty.key == "allocate-one":
-            ElementTree.SubElement(case, "error", message=_xml(incomplete))
+            ElementTree.SubElement(case, "error", message=_xml_safe(incomplete))
         elif verdict.outcome == "broken":
-            text = _xml(f"{verdict.duty.asks}\n{verdict.duty.source}\n{verdict.duty.advice}")
-            ElementTree.SubElement(case, "failure", message=_xml(verdict.seen)).text = text
+            text = _xml_safe(f"{verdict.duty.asks}\n{verdict.duty.source}\n{verdict.duty.advice}")
+            ElementTree.SubElement(case, "failure", message=_xml_safe(verdict.seen)).text = text
         elif verdict.allowed or verdict.outcome in ("not applicable", "not tested"):
-            ElementTree.SubElement(case, "skipped", message=_xml(f"{_label(verdict)}: {verdict.seen}"))
+            ElementTree.SubElement(case, "skipped", message=_xml_safe(f"{_label(verdict)}: {verdict.seen}"))
         else:
-            ElementTree.SubElement(case, "system-out").text = _xml(f"{verdict.outcome}: {verdict.seen}")
+            ElementTree.SubElement(case, "system-out").text = _xml_safe(f"{verdict.outcome}: {verdict.seen}")
     for attribute, tag in (("failures", "failure"), ("errors", "error"), ("skipped", "skipped")):
         suite.set(attribute, str(len(suite.findall(f"testcase/{tag}"))))
     ElementTree.indent(suite)
     return f'<?xml version="1.0" encoding="UTF-8"?>\n{ElementTree.tostring(suite, encoding="unicode")}\n'
 
 
-def _xml(text: str) -> str:
+def _xml_safe(text: str) -> str:
     """Replace the characters that XML can't contain."""
-    return _NOT_XML.sub("\ufffd", escape_control_chars(text))
+    return _INVALID_XML_CHARS.sub("\ufffd", escape_control_chars(text))
 
 
 def _label(verdict: Verdict) -> str:
     return "allowed" if verdict.allowed else _LABELS.get(verdict.outcome, verdict.outcome)
 
 
-class Table:
+class ResultTable:
     """Prints each result as soon as it is known.
 
     If `terminal` is true, it also uses colors and shows the current step. `stopping` returns True once the user has

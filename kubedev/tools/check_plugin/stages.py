@@ -2,7 +2,7 @@
 
 Each stage does something to the plugin and records how it reacts. The checks in `kubedev.deviceplugin.checks` then
 examine those observations, and `observations.py` in that package lists the stage names. The helpers for waiting and
-recording are inherited from `observer.WatchedPlugin`.
+recording are inherited from `observer.PluginObserver`.
 
 Each `_test_*` method runs one stage and returns whether the plugin can be tested further.
 """
@@ -31,9 +31,9 @@ from kubedev.tools.check_plugin.process_memory import listener_pid, resident_byt
 from kubedev.wire.rpc.client import PluginClient
 from kubedev.wire.socket_dir import KUBELET_SOCKET, is_live, is_socket
 
-__all__ = ["USE_ISOLATE", "PluginCheck"]
+__all__ = ["ISOLATE_HINT", "PluginCheck"]
 
-USE_ISOLATE = "Add --isolate to give the plugin a private directory at that path."
+ISOLATE_HINT = "Add --isolate to give the plugin a private directory at that path."
 CALLS_PER_BATCH = 50  # The memory check pauses to handle events after every batch of calls.
 CONNECTION_LOST_CODES = ("Unavailable", "Canceled")
 NOT_CONNECTED = RpcError("Unavailable", "the plugin is not connected")
@@ -57,7 +57,7 @@ class PluginCheck(HealthStage):
             if self._supervisor and not self.observed.accepted_registration():
                 self._supervisor.close()  # This waits for the rest of the plugin's output.
                 if not isolated:
-                    self._detect_fixed_directory()
+                    self._detect_hard_coded_directory()
             self._on_stage("start", self.observed)
             usable = self._run_stage("calls", self._test_calls, usable)
             survived_restart = self._run_stage("restart", self._test_kubelet_restart, usable)
@@ -69,7 +69,7 @@ class PluginCheck(HealthStage):
             self._run_stage("end", self._test_shutdown, usable)
             # The health stage comes last because the devices may never recover.
             if usable and health_command:
-                self._change_health(health_command, recover_command)
+                self._test_health(health_command, recover_command)
         finally:
             if self._supervisor:
                 self._supervisor.close()
@@ -77,44 +77,44 @@ class PluginCheck(HealthStage):
         self._on_stage("whole", self.observed)
         return self.observed
 
-    def _run_stage(self, name: str, stage: Callable[[], bool], possible: bool) -> bool:
+    def _run_stage(self, name: str, stage: Callable[[], bool], can_run: bool) -> bool:
         """Run a stage if `possible` is true, and return whether the plugin is in a state to be tested further."""
         self._enter_stage(name)
-        result = possible and stage()
+        result = can_run and stage()
         self._on_stage(name, self.observed)
         return result
 
-    def _detect_fixed_directory(self) -> None:
+    def _detect_hard_coded_directory(self) -> None:
         """Mark the run as untestable, rather than failed, if the plugin has /var/lib/kubelet hard-coded."""
         sources = (*self.output(), *self.observed.watcher_errors)
         unreachable = all(
             (attempt.error or "").startswith(DIAL_ERROR) for attempt in self.observed.registered
         )
         if unreachable and any(KUBELET_ROOT in line for line in sources):
-            reason = f"the plugin seems to use {KUBELET_ROOT} instead of our directory. {USE_ISOLATE}"
+            reason = f"the plugin seems to use {KUBELET_ROOT} instead of our directory. {ISOLATE_HINT}"
             self.observed = replace(self.observed, registered=(), untestable=reason)
 
     def _test_startup(self) -> bool:
         self._on_progress("waiting for the plugin to register")
         self._kubelet.start()
         self._start_plugin()
-        self._wait(lambda: self._tried_to_register() or self._exited(), self._limits.register)
+        self._wait(lambda: self._tried_to_register() or self._has_exited(), self._limits.register)
         self._finish_registrations()
         if self._tried_to_register() and not self.observed.accepted_registration():
             self._wait(
-                lambda: self.observed.accepted_registration() is not None or self._exited(),
+                lambda: self.observed.accepted_registration() is not None or self._has_exited(),
                 self._limits.renamed,
             )
         if not self.observed.accepted_registration():
             return False
         self._on_progress("waiting for the device list")
         self._wait(
-            lambda: bool(self.observed.listed or self.observed.stream_ends) or self._exited(),
+            lambda: bool(self.observed.listed or self.observed.stream_ends) or self._has_exited(),
             self._limits.list,
         )
         if self.observed.listed and not self._healthy_devices():
-            self._wait(lambda: bool(self._healthy_devices()) or self._exited(), self._limits.list / 4)
-        return bool(self.observed.listed) and not self._exited()
+            self._wait(lambda: bool(self._healthy_devices()) or self._has_exited(), self._limits.list / 4)
+        return bool(self.observed.listed) and not self._has_exited()
 
     def _tried_to_register(self) -> bool:
         rejected = any("validation failed" in error for error in self.observed.watcher_errors)
@@ -127,25 +127,25 @@ class PluginCheck(HealthStage):
                 self.observed.resource, self._socket, self._healthy_devices(), self._options, self._limits
             )
         )
-        unanswered = any_timed_out(self.observed.asked)
-        fast = any(asked.seconds <= self._limits.slow_allocate for asked in self.observed.asked)
+        timed_out = any_timed_out(self.observed.asked)
+        is_fast = any(asked.seconds <= self._limits.slow_allocate for asked in self.observed.asked)
         if (
             self.observed.allocated()
-            and fast
+            and is_fast
             and self._healthy_devices()
-            and not unanswered
-            and not self._exited()
+            and not timed_out
+            and not self._has_exited()
         ):
             self._on_progress(f"measuring memory use over {self._limits.allocations:,} allocations")
-            self._allocate_many()
+            self._measure_memory()
         self._handle_events(0)
-        if self._exited():
+        if self._has_exited():
             return False
-        if not unanswered:
+        if not timed_out:
             self._on_progress("sending invalid requests")
             self._make_calls(odd_questions(self.observed.resource, self._socket, self._limits))
             self._handle_events(0.2)
-            if self._exited():
+            if self._has_exited():
                 self._wait_for_registration(self._limits.register)
         if self.observed.stream_ends:  # Give the plugin time to register again by itself.
             self._wait(lambda: all(end.again for end in self.observed.stream_ends), self._limits.renamed)
@@ -155,7 +155,7 @@ class PluginCheck(HealthStage):
         had_healthy = bool(self._healthy_devices())
         self._enter_stage("own socket")
         if not self.observed.uses_only_plugin_watcher():
-            self._remove_own_socket()
+            self._remove_plugin_socket()
         self._enter_stage("restart")
         self._on_progress("restarting the kubelet")
         self._crash_kubelet()
@@ -164,17 +164,17 @@ class PluginCheck(HealthStage):
         waited = self._wait_for_registration(self._limits.restart)
         self._record(waited=replace(waited, what="restart"))
         if waited.came:
-            self._after_restart(had_healthy)
+            self._allocate_after_restart(had_healthy)
         return waited.came
 
-    def _after_restart(self, had_healthy: bool) -> None:
+    def _allocate_after_restart(self, had_healthy: bool) -> None:
         """Wait for healthy devices if there were any before the restart, and allocate one."""
         if had_healthy and not self._healthy_devices():
             healthy = self._wait(lambda: bool(self._healthy_devices()), self._limits.restart)
             self._record(waited=replace(healthy, what="healthy again"))
         if (devices := self._healthy_devices()) and not any_timed_out(self.observed.asked):
             self._call_with_retry((self._allocate_call("after restart", devices[0].id),))
-            if self._exited() and self._wait_for_registration(self._limits.restart).came:
+            if self._has_exited() and self._wait_for_registration(self._limits.restart).came:
                 self._call_with_retry((self._allocate_call("after restart", devices[0].id),))
 
     def _test_unresponsive_kubelet(self) -> bool:
@@ -222,28 +222,30 @@ class PluginCheck(HealthStage):
         self._record(waited=replace(waited, what="end"))
         self._supervisor.signal(signal.SIGKILL)
         self._wait(lambda: not self._running, max(self._limits.end, 30))
-        self.observed = replace(self.observed, left=tuple(sorted(self._sockets())))
+        self.observed = replace(self.observed, left=tuple(sorted(self._plugin_sockets())))
         self._enter_stage("again")
         self._on_progress("restarting the plugin")
         self._terminating = False
         self._start_plugin()
-        attempts, streams = len(self.observed.registration_attempts()), self._stream_count
+        attempts_before, streams_before = len(self.observed.registration_attempts()), self._stream_count
         registration_wait = self._wait(
-            lambda: len(self.observed.registration_attempts()) > attempts or self._exited(),
+            lambda: len(self.observed.registration_attempts()) > attempts_before or self._has_exited(),
             self._limits.register,
         )
         self._finish_registrations()
         if (
-            len(self.observed.registration_attempts()) > attempts
+            len(self.observed.registration_attempts()) > attempts_before
         ):  # If the kubelet rejected the plugin, give it time to retry.
-            self._wait(lambda: self._stream_count > streams or self._exited(), self._limits.renamed)
-        accepted = self._stream_count > streams
+            self._wait(
+                lambda: self._stream_count > streams_before or self._has_exited(), self._limits.renamed
+            )
+        accepted = self._stream_count > streams_before
         self._record(waited=replace(registration_wait, what="again", came=accepted))
         if accepted:
-            self._wait(lambda: self._has_list() or self._exited(), self._limits.list)
+            self._wait(lambda: self._has_list() or self._has_exited(), self._limits.list)
         return True
 
-    def _allocate_many(self) -> None:
+    def _measure_memory(self) -> None:
         """Call Allocate many times, and measure the plugin's memory at five points along the way."""
         pid = listener_pid(self._socket)
         ids = [device.id for device in self._healthy_devices()]
@@ -253,10 +255,10 @@ class PluginCheck(HealthStage):
             answer = client.call(ask.call) if client else NOT_CONNECTED
             if isinstance(answer, RpcError):
                 self._handle_events(0.2)
-                if self._client is client and not self._exited():
+                if self._client is client and not self._has_exited():
                     self._record(asked=Asked("many", ask.call, answer))
                 return
-            self._check_text("Allocate", answer)
+            self._check_utf8("Allocate", answer)
             if call_count % CALLS_PER_BATCH == 0:
                 self._handle_events(0)
             if (
@@ -266,7 +268,7 @@ class PluginCheck(HealthStage):
             ):
                 self._record(memory=MemorySize(call_count, size))
 
-    def _remove_own_socket(self) -> None:
+    def _remove_plugin_socket(self) -> None:
         """Delete the plugin's socket, and record whether the plugin recreates it, registers again or exits."""
         if not is_socket(self._socket):
             return
@@ -279,7 +281,7 @@ class PluginCheck(HealthStage):
             with suppress(OSError):
                 if os.lstat(self._socket).st_ino != inode and is_live(self._socket):
                     return True
-            return self._stream_count > streams_before or self._exited()
+            return self._stream_count > streams_before or self._has_exited()
 
         waited = self._wait(noticed, self._limits.own_socket, poll=0.1)
         self._record(waited=replace(waited, what="own socket"))
@@ -292,7 +294,9 @@ class PluginCheck(HealthStage):
 
     def _finish_registrations(self) -> None:
         """Wait for the registrations in progress, because the kubelet may still be connecting to the plugin."""
-        self._wait(lambda: not self._kubelet.answering, DIAL_TIMEOUT + self._limits.call, poll=0.05)
+        self._wait(
+            lambda: not self._kubelet.pending_registrations, DIAL_TIMEOUT + self._limits.call, poll=0.05
+        )
         self._handle_events(0)
 
     def _wait_for_registration(self, seconds: float) -> Waited:
@@ -322,11 +326,11 @@ class PluginCheck(HealthStage):
             while True:
                 if self._stage in INVALID_ALLOCATE_LABELS or batch[0].why in INVALID_ALLOCATE_LABELS:
                     self._enter_stage(batch[0].why)
-                    if self._exited():
+                    if self._has_exited():
                         self._wait_for_registration(self._limits.register)
                 answers = self._call_with_retry(batch)
                 if (
-                    any(_is_lost(answer) for answer in answers)
+                    any(_lost_connection(answer) for answer in answers)
                     and batch[0].why not in INVALID_ALLOCATE_LABELS
                 ):
                     return
@@ -335,19 +339,19 @@ class PluginCheck(HealthStage):
     def _call_with_retry(self, batch: tuple[Ask, ...]) -> tuple[Asked, ...]:
         """Make a batch of calls concurrently. Retry once if the plugin drops the connection and registers again."""
         for _ in range(2):
-            client, streams = self._client, self._stream_count
+            client, streams_before = self._client, self._stream_count
             answers = self._send(client, batch)
-            lost = any(_is_lost(answer) for answer in answers)
+            lost = any(_lost_connection(answer) for answer in answers)
             reconnect_timeout = 2.0 if self._stage != "restart" else self._limits.renamed
-            if not lost or self._exited():
+            if not lost or self._has_exited():
                 break
             self._wait(
-                lambda before=streams: self._stream_count > before or self._exited(),  # type: ignore[misc]
+                lambda before=streams_before: self._stream_count > before or self._has_exited(),  # type: ignore[misc]
                 reconnect_timeout,
             )
-            if self._stream_count == streams:
+            if self._stream_count == streams_before:
                 break
-        if not (self._exited() and batch[0].why in INVALID_ALLOCATE_LABELS):
+        if not (self._has_exited() and batch[0].why in INVALID_ALLOCATE_LABELS):
             self.observed = replace(self.observed, asked=self.observed.asked + answers)
         return answers
 
@@ -358,16 +362,16 @@ class PluginCheck(HealthStage):
         for number, ask in enumerate(batch):
             began = time.monotonic()
 
-            def answered(answer: Answer, number: int = number, ask: Ask = ask, began: float = began) -> None:
+            def on_answer(answer: Answer, number: int = number, ask: Ask = ask, began: float = began) -> None:
                 results[number] = Asked(ask.why, ask.call, answer, time.monotonic() - began)
                 self._events.put(())
 
-            client.ask(ask.call, answered)
-        longest = max(ask.call.timeout or self._limits.call for ask in batch)
-        self._wait(lambda: len(results) == len(batch), longest + 2)
+            client.ask(ask.call, on_answer)
+        longest_timeout = max(ask.call.timeout or self._limits.call for ask in batch)
+        self._wait(lambda: len(results) == len(batch), longest_timeout + 2)
         return tuple(results[number] for number in sorted(results))
 
-    def _sockets(self) -> list[str]:
+    def _plugin_sockets(self) -> list[str]:
         """Return the names of the plugin's sockets in the socket directory and in plugins_registry."""
         return [
             name
@@ -377,6 +381,6 @@ class PluginCheck(HealthStage):
         ]
 
 
-def _is_lost(asked: Asked) -> bool:
+def _lost_connection(asked: Asked) -> bool:
     """Return whether a call failed because the connection was lost."""
     return isinstance(asked.answer, RpcError) and asked.answer.code in CONNECTION_LOST_CODES

@@ -20,7 +20,7 @@ from contextlib import suppress
 
 __all__ = ["Supervisor", "adopt_orphans", "descendants"]
 
-SUBREAPER = 36  # man 2 prctl: PR_SET_CHILD_SUBREAPER
+PR_SET_CHILD_SUBREAPER = 36  # See `man 2 prctl`.
 MAX_OUTPUT_LINES = 200
 
 OnEvent = Callable[[str, int | str], None]
@@ -121,7 +121,7 @@ class _Program:
                 *lines, partial_line = (partial_line + data).split(b"\n")
                 for line in lines:
                     self._execute(line.decode())
-        self._end_program()
+        self._kill_program()
         shutil.rmtree(self._folder, ignore_errors=True)
 
     def _execute(self, line: str) -> None:
@@ -140,12 +140,12 @@ class _Program:
                 os.kill(self._pid, int(line.split()[1]))
 
     def _reap(self) -> None:
-        for pid, status in _wait_for_exited():
+        for pid, status in _reap_children():
             if pid == self._pid:
-                self._end_program()  # As in a container, the other processes die with the main one.
+                self._kill_program()  # As in a container, the other processes die with the main one.
                 _report("ended", os.waitstatus_to_exitcode(status))
 
-    def _end_program(self) -> None:
+    def _kill_program(self) -> None:
         """Kill the program and everything that it started."""
         group, self._pid = self._pid, None
         _kill_descendants()
@@ -160,7 +160,7 @@ def _report(event: str, value: int | str) -> None:
         os.write(1, json.dumps([event, value]).encode() + b"\n")
 
 
-def _wait_for_exited() -> list[tuple[int, int]]:
+def _reap_children() -> list[tuple[int, int]]:
     """Reap the children that have exited, without blocking. Return the process ID and wait status of each."""
     exited = []
     with suppress(ChildProcessError):
@@ -174,7 +174,7 @@ def adopt_orphans() -> None:
     with suppress(Exception):
         import ctypes
 
-        ctypes.CDLL(None).prctl(SUBREAPER, 1, 0, 0, 0)
+        ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 
 
 def _kill_descendants() -> None:
@@ -184,7 +184,7 @@ def _kill_descendants() -> None:
         for pid in alive:
             with suppress(OSError):
                 os.kill(pid, signal.SIGKILL)
-        _wait_for_exited()
+        _reap_children()
         if not alive:
             return
         time.sleep(0.01)

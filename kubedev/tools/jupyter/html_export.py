@@ -13,8 +13,8 @@ from kubedev.views.widgets.stage import recording
 
 __all__ = ["Recordings"]
 
-_VIEW = "application/vnd.jupyter.widget-view+json"
-_STATE = "application/vnd.jupyter.widget-state+json"
+_WIDGET_VIEW_MIME = "application/vnd.jupyter.widget-view+json"
+_WIDGET_STATE_MIME = "application/vnd.jupyter.widget-state+json"
 
 
 class Recordings(Preprocessor):
@@ -22,10 +22,10 @@ class Recordings(Preprocessor):
 
     def preprocess(self, nb: Any, resources: Any) -> tuple[Any, Any]:
         """Modify the notebook in place, and return it."""
-        models = nb.metadata.get("widgets", {}).get(_STATE, {}).get("state", {})
+        models = nb.metadata.get("widgets", {}).get(_WIDGET_STATE_MIME, {}).get("state", {})
         for data in (o.get("data", {}) for cell in nb.cells for o in cell.get("outputs", ())):
-            if _VIEW in data and "text/html" in data:
-                view = data.pop(_VIEW)
+            if _WIDGET_VIEW_MIME in data and "text/html" in data:
+                view = data.pop(_WIDGET_VIEW_MIME)
                 saved_state = models.get(view["model_id"], {}).get("state", {}).get("whole", {})
                 if "steps" in saved_state:
                     data["text/html"] = recording(data["text/html"], saved_state)

@@ -23,15 +23,15 @@ from kubedev.wire.temp_dirs import owned_folder, remove_folder, sweep
 
 __all__ = [
     "KERNEL_START_LOCK",
-    "end_at_signals",
-    "end_descendants",
+    "exit_on_signals",
     "kernel_settings",
+    "kill_descendants",
     "private_folder",
     "private_variables",
     "transport",
 ]
 
-_MAX_TEMP_PATH = 14
+_MAX_TEMP_PATH_BYTES = 14
 """The maximum length of the system temp folder's path, in bytes. If the path is longer, /tmp is used instead.
 
 macOS allows 103 bytes for the path of a socket, and a kernel's socket adds 86 to the temp folder's path.
@@ -57,35 +57,35 @@ def transport() -> str:
 
 
 @contextmanager
-def private_folder(*, here: bool = True) -> Iterator[Path]:
+def private_folder(*, set_environment: bool = True) -> Iterator[Path]:
     """Yield a temporary folder for Jupyter's files that other users can't access, and delete it afterward.
 
     Inside the block, environment variables point Jupyter and IPython to this folder, so that they don't write to
     the user's home. The path is short, because kernels create their sockets in it.
 
-    Outside the main thread, pass `here=False` to leave this process's environment unchanged, and pass
+    Outside the main thread, pass `set_environment=False` to leave this process's environment unchanged, and pass
     `private_variables(folder)` to the kernel instead.
     """
     folder = Path(owned_folder(_temp_root()))
-    before = dict(os.environ)
-    variables = private_variables(folder) if here else {}
+    saved_environment = dict(os.environ)
+    variables = private_variables(folder) if set_environment else {}
     os.environ.update(variables)
     try:
         yield folder
     finally:
         for name in variables:
             os.environ.pop(name, None)
-            if name in before:
-                os.environ[name] = before[name]
+            if name in saved_environment:
+                os.environ[name] = saved_environment[name]
         remove_folder(str(folder))
 
 
 def private_variables(folder: Path) -> dict[str, str]:
     """Return the environment variables that make Jupyter and IPython write to `folder`."""
-    return {name: str(folder / path) for name, path in _FOLDERS.items()}
+    return {name: str(folder / path) for name, path in _SUBFOLDER_BY_VARIABLE.items()}
 
 
-_FOLDERS = {
+_SUBFOLDER_BY_VARIABLE = {
     "JUPYTER_RUNTIME_DIR": "",
     "JUPYTER_DATA_DIR": "data",
     "JUPYTER_CONFIG_DIR": "config",
@@ -95,37 +95,37 @@ _FOLDERS = {
 
 def _temp_root() -> str:
     base = tempfile.gettempdir()
-    too_long = have_unix_sockets() and len(os.fsencode(base)) > _MAX_TEMP_PATH
+    too_long = have_unix_sockets() and len(os.fsencode(base)) > _MAX_TEMP_PATH_BYTES
     return "/tmp" if too_long and os.path.isdir("/tmp") else base
 
 
-def end_at_signals(said: str = "") -> None:
+def exit_on_signals(message: str = "") -> None:
     """Install a signal handler that kills all kernels, deletes their folders and exits with status 130.
 
-    `said` is a message to print first. The handler exits directly instead of raising an exception, because Jupyter's
+    `message` is a message to print first. The handler exits directly instead of raising an exception, because Jupyter's
     threads and event loops might catch the exception.
     """
 
-    def end(*_: object) -> None:
+    def clean_up_and_exit(*_: object) -> None:
         for number in END_SIGNALS:
             signal.signal(number, signal.SIG_IGN)
         KERNEL_START_LOCK.acquire(timeout=5)
-        end_descendants()
+        kill_descendants()
         for temp_file in list(TEMP_FILES):
             with suppress(OSError):
                 temp_file.unlink(missing_ok=True)
         for base in {_temp_root(), tempfile.gettempdir()}:
             sweep(base, own=True)
         with suppress(OSError):
-            shown = f"\r\x1b[2K\x1b[?25h{said}" if is_terminal(1) else said
-            os.write(1, f"{shown}\n".encode() if said else b"")
+            text = f"\r\x1b[2K\x1b[?25h{message}" if is_terminal(1) else message
+            os.write(1, f"{text}\n".encode() if message else b"")
         os._exit(130)
 
     for number in END_SIGNALS:
-        signal.signal(number, end)
+        signal.signal(number, clean_up_and_exit)
 
 
-def end_descendants() -> None:
+def kill_descendants() -> None:
     """Kill this process's children. Their descendants get 3 seconds to exit before they are killed too.
 
     A kernel may start a new process just as it is killed. To find that one too, this process first becomes the
@@ -148,11 +148,11 @@ def end_descendants() -> None:
 
 def _running_descendants() -> list[int]:
     """Return the descendants that are still running, and reap the children that have exited."""
-    found = descendants()
-    for pid in found:
+    processes = descendants()
+    for pid in processes:
         with suppress(OSError):
             os.waitpid(pid, os.WNOHANG)
-    return [pid for pid, (_, running) in found.items() if running]
+    return [pid for pid, (_, running) in processes.items() if running]
 
 
 def _kill(pid: int) -> None:

@@ -64,13 +64,13 @@ def main(argv: Sequence[str] | None = None) -> int:
 
             run_on_terminal(options.dir, configuration, options.pod_resources, options.plugins_registry)
         else:
-            _run_with_lines(options.dir, configuration, options.pod_resources, options.plugins_registry)
+            _run_with_json_output(options.dir, configuration, options.pod_resources, options.plugins_registry)
     except (SocketDirectoryError, KubeletConfigurationError) as error:
         return report_error("kubedev kubelet", str(error))
     return 0
 
 
-def _run_with_lines(
+def _run_with_json_output(
     directory: str,
     configuration: KubeletConfiguration,
     pod_resources: str | None,
@@ -86,11 +86,11 @@ def _run_with_lines(
     tool = KubeletTool(directory, 0, print_line, pod_resources, configuration.config, plugins_registry)
     shutdown.of(tool.end, tool.abandon)
 
-    def read() -> None:
+    def read_commands() -> None:
         for line in read_lines(0):
             tool.post(line)
 
-    threading.Thread(target=read, daemon=True).start()
+    threading.Thread(target=read_commands, daemon=True).start()
     tool.run()
 
 

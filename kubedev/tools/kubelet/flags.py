@@ -29,7 +29,7 @@ DEFAULT_MAX_NUMA_NODES = 8
 MAX_NUMA_NODES_OPTION = "max-allowable-numa-nodes"
 
 # The kubelet flags that each set one string field of KubeletConfig.
-FLAGS: Mapping[str, str] = {
+STRING_FLAGS: Mapping[str, str] = {
     "--topology-manager-policy": "topology_manager_policy",
     "--topology-manager-scope": "topology_manager_scope",
     "--cpu-manager-policy": "cpu_manager_policy",
@@ -60,7 +60,7 @@ def add_flags(parser: argparse.ArgumentParser) -> None:
         help=f"behave like the kubelet of this version: {', '.join(VERSIONS)} (default: {DEFAULT_VERSION})",
     )
     group = parser.add_argument_group("kubelet flags (these override --config)")
-    for flag in FLAGS:
+    for flag in STRING_FLAGS:
         group.add_argument(flag, metavar="NAME")
     group.add_argument(
         "--reserved-cpus", metavar="CPUS", help="the CPUs to reserve for the system, such as 0-1"
@@ -79,11 +79,11 @@ def configuration_from_flags(options: argparse.Namespace) -> KubeletConfiguratio
             text = read_file(options.config)
         except (OSError, UnicodeDecodeError) as error:
             raise KubeletConfigurationError(
-                f"--config: can't read the file: {_problem(options.config, error)}"
+                f"--config: can't read the file: {_describe_read_error(options.config, error)}"
             ) from None
         configuration = load_kubelet_configuration(text, options.config, configuration.config)
     overrides: dict[str, Any] = {}
-    for field in FLAGS.values():
+    for field in STRING_FLAGS.values():
         value = getattr(options, field)
         if value is not None:
             overrides[field] = value
@@ -106,7 +106,7 @@ def configuration_from_flags(options: argparse.Namespace) -> KubeletConfiguratio
     return replace(configuration, config=config, notes=(*configuration.notes, *filter(None, [topology_note])))
 
 
-def _problem(path: str, error: OSError | UnicodeDecodeError) -> str:
+def _describe_read_error(path: str, error: OSError | UnicodeDecodeError) -> str:
     return describe_error(error) if isinstance(error, OSError) else f"{path} {describe_error(error)}"
 
 

@@ -50,14 +50,14 @@ def event_line(state: KubeletState, event: KubeletEvent) -> Line | None:
         case ListReceived(client, devices):
             line: Line = {
                 "event": "list",
-                "resource": _resource(state, client),
+                "resource": _resource_of_client(state, client),
                 "devices": len(devices),
                 "healthy": sum(device.health == HEALTHY for device in devices),
             }
             not_utf8 = sum(not _is_utf8(device.id) for device in devices)
             return {**line, "not_utf8": not_utf8} if not_utf8 else line
         case StreamEnded(client, error):
-            resource = _resource(state, client)
+            resource = _resource_of_client(state, client)
             return {"event": "stream ended", "resource": resource, "error": error} if resource else None
         case Answered(call_id, answer) if call_id in state.talks:
             call = state.talks[call_id].call
@@ -133,15 +133,17 @@ def device_lines(state: KubeletState) -> list[Line]:
     for resource in sorted(listed_resources | {resource for resource, _ in allocated}):
         devices_by_id = manager.all_devices.get(resource, {})
         ids = [id_ for id_ in devices_by_id if condition_of(manager, resource, id_) != "not listed"]
-        ids += _sorted({id_ for r, id_ in allocated if r == resource}.difference(ids))
-        devices = [_device(manager, resource, id_, holdings.get((resource, id_)), allocated) for id_ in ids]
+        ids += _sort_device_ids({id_ for r, id_ in allocated if r == resource}.difference(ids))
+        devices = [
+            _device_json(manager, resource, id_, holdings.get((resource, id_)), allocated) for id_ in ids
+        ]
         endpoint = manager.endpoint(resource)
         plugin = endpoint.phase if endpoint else "absent"
         lines.append({"event": "devices", "resource": resource, "plugin": plugin, "devices": devices})
     return lines
 
 
-def _device(
+def _device_json(
     manager: DeviceManagerState,
     resource: str,
     id_: str,
@@ -181,8 +183,8 @@ def why_line(record: PodRecord) -> Line:
         "phase": api_phase(record),
         "reason": record.reason,
         "message": record.message,
-        "affinity": [_affinity(alignment) for alignment in (topology.alignments if topology else ())],
-        "devices": [_decision(decision) for decision in decisions],
+        "affinity": [_affinity_json(alignment) for alignment in (topology.alignments if topology else ())],
+        "devices": [_decision_json(decision) for decision in decisions],
         "insufficient": [
             {"resource": shortage.resource_name, "requested": shortage.requested, "used": shortage.used}
             for shortage in (admission.insufficient if admission else ())
@@ -190,7 +192,7 @@ def why_line(record: PodRecord) -> Line:
     }
 
 
-def _affinity(alignment: Alignment) -> Line:
+def _affinity_json(alignment: Alignment) -> Line:
     decision = alignment.decision
     mask = decision.hint.numa_node_affinity
     return {
@@ -201,14 +203,19 @@ def _affinity(alignment: Alignment) -> Line:
     }
 
 
-def _decision(decision: DevicesToAllocate) -> Line:
+def _decision_json(decision: DevicesToAllocate) -> Line:
     return {
         "resource": decision.request.resource,
         "required": decision.request.required,
-        "taken": _sorted(decision.devices or ()),
+        "taken": _sort_device_ids(decision.devices or ()),
         "error": decision.error,
         "steps": [
-            {"rule": s.rule, "why": s.why, "offered": _sorted(s.offered), "taken": _sorted(s.taken)}
+            {
+                "rule": s.rule,
+                "why": s.why,
+                "offered": _sort_device_ids(s.offered),
+                "taken": _sort_device_ids(s.taken),
+            }
             for s in decision.steps
         ],
     }
@@ -219,17 +226,19 @@ def _is_utf8(text: str) -> bool:
     return not any("\ud800" <= char <= "\udfff" for char in text)
 
 
-def _resource(state: KubeletState, client: int) -> str:
+def _resource_of_client(state: KubeletState, client: int) -> str:
     endpoint = state.devices.connections.get(client)
     return endpoint.resource if endpoint else ""
 
 
 def _devices_of_pod(manager: DeviceManagerState, pod_uid: str) -> dict[str, list[str]]:
     containers = manager.pod_devices.get(pod_uid, {}).values()
-    return {r: _sorted(info.devices) for resources in containers for r, info in sorted(resources.items())}
+    return {
+        r: _sort_device_ids(info.devices) for resources in containers for r, info in sorted(resources.items())
+    }
 
 
-def _sorted(ids: Iterable[str]) -> list[str]:
+def _sort_device_ids(ids: Iterable[str]) -> list[str]:
     """Sort device IDs so that d2 comes before d10."""
     return sorted(ids, key=lambda id_: (len(id_), id_))
 

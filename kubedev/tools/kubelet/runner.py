@@ -72,7 +72,7 @@ NODE_CAPACITY = {
 """These amounts are huge, so that only devices limit which pods are admitted."""
 
 PrintLine = Callable[[Line], None]
-Work = KubeletEvent | str | Callable[[], None] | None
+QueueItem = KubeletEvent | str | Callable[[], None] | None
 """An item in the loop's queue: an event, a command, a function to call, or None to exit."""
 
 
@@ -83,7 +83,7 @@ class CommandError(ValueError):
 class KubeletTool:
     """A standalone kubelet with a single loop that applies all events and commands.
 
-    `numa` is the number of NUMA nodes, or 0 to use `config` as it is. `say` is called with each line of output.
+    `numa` is the number of NUMA nodes, or 0 to use `config` as it is. `print_line` gets each line of output.
     Raises SocketDirectoryError if the directory can't be used.
     """
 
@@ -91,16 +91,16 @@ class KubeletTool:
         self,
         directory: str,
         numa: int,
-        say: PrintLine,
+        print_line: PrintLine,
         pod_resources: str | None = None,
         config: KubeletConfig | None = None,
         plugins_registry: str | None = None,
     ) -> None:
         self.directory = os.path.abspath(directory)
-        self._print = say
-        self._inbox: SimpleQueue[Work] = SimpleQueue()
+        self._print = print_line
+        self._inbox: SimpleQueue[QueueItem] = SimpleQueue()
         self._free_slots = threading.Semaphore(MAX_QUEUED_COMMANDS)
-        self._ended = False
+        self._should_exit = False
         self._skipped_seconds = 0.0
         node = Node("node", capacity=NODE_CAPACITY, allocatable=NODE_CAPACITY)
         self.state = new_kubelet(node, self.directory, with_numa_nodes(config or KubeletConfig(), numa))
@@ -123,7 +123,7 @@ class KubeletTool:
                     f"socket {path} for a plugin. Choose a separate directory."
                 )
         transport = GrpcTransport(self.directory, api_socket)
-        self._wire = KubeletWire(transport, self._inbox.put, self.directory, count(1), self._note)
+        self._wire = KubeletWire(transport, self._inbox.put, self.directory, count(1), self._post_note)
         self._watcher = PluginWatcher(
             registry, self._on_plugin, self._on_plugin_removed, self._on_watcher_error
         )
@@ -131,7 +131,7 @@ class KubeletTool:
         try:
             self._watcher.start()
             self._print({"event": "listening", **sockets})
-            self._start(reboot=True)
+            self._start_from_checkpoint(reboot=True)
             self._apply(SourcesReady())
         except BaseException:
             self._close()
@@ -153,7 +153,7 @@ class KubeletTool:
 
     def end(self) -> None:
         """Stop the loop without running the queued commands. Safe to call from any thread or a signal handler."""
-        self._ended = True
+        self._should_exit = True
         self._inbox.put(None)
 
     def abandon(self) -> None:
@@ -177,10 +177,10 @@ class KubeletTool:
     def _handle_next_item(self) -> bool:
         """Handle one item from the queue, and return False if the loop should exit."""
         try:
-            item: Work = self._inbox.get(timeout=NODE_STATUS_PERIOD)
+            item: QueueItem = self._inbox.get(timeout=NODE_STATUS_PERIOD)
         except Empty:
             item = NodeStatusDue()
-        if self._ended or item is None:
+        if self._should_exit or item is None:
             return False
         if callable(item):
             item()
@@ -194,7 +194,7 @@ class KubeletTool:
         if words == ["quit"]:
             return False
         try:
-            self._command(words)
+            self._run_command(words)
         except CommandError as error:
             self._print({"event": "error", "error": str(error)})
         return True
@@ -223,7 +223,7 @@ class KubeletTool:
 
     # These methods are called from other threads, so they only queue work for the loop.
 
-    def _note(self, note: str) -> None:
+    def _post_note(self, note: str) -> None:
         self._inbox.put(partial(self._print, {"event": "note", "note": note}))
 
     def _on_plugin(self, info: PluginInfo, reply: Callable[[str | None], None]) -> None:
@@ -241,7 +241,7 @@ class KubeletTool:
 
     # The checkpoint file
 
-    def _start(self, reboot: bool) -> None:
+    def _start_from_checkpoint(self, reboot: bool) -> None:
         """Restore the state from the checkpoint. If `reboot` is false, the containers are still running."""
         self._checkpoint_on_disk, self._last_checkpoint = self._read_checkpoint(), None
         self._apply(KubeletRestarted(self._checkpoint_on_disk, reboot))
@@ -276,7 +276,7 @@ class KubeletTool:
 
     # Commands
 
-    def _command(self, words: list[str]) -> None:
+    def _run_command(self, words: list[str]) -> None:
         match words:
             case ["allocate", name, requests]:
                 self._allocate(name, requests)
@@ -329,7 +329,7 @@ class KubeletTool:
         self._watcher.stop()
         self._wire.restart()
         self._print({"event": "restarted"})
-        self._start(reboot=False)
+        self._start_from_checkpoint(reboot=False)
         for pod in pods:
             self._apply(PodBound(pod))
         self._apply(SourcesReady())

@@ -20,7 +20,7 @@ from kubedev.kubelet.pods import api_phase
 from kubedev.tools.kubelet.json_lines import Line, capacity_line, device_lines
 from kubedev.tools.kubelet.runner import KubeletTool
 
-__all__ = ["edit_line", "run_on_terminal", "view"]
+__all__ = ["edit_line", "render_screen", "run_on_terminal"]
 
 RESTORE_SCREEN = b"\x1b[?1049l\x1b[?25h"  # Leaves the alternate screen and shows the cursor again.
 MAX_DEVICES_SHOWN = 64  # The limit per resource, because thousands of devices wouldn't fit.
@@ -46,28 +46,28 @@ def run_on_terminal(
 
     shutdown.of(tool.end, clean_up)
     console = Console()
-    line = [""]
+    typed_text = [""]
 
-    def read() -> None:
-        for text, complete in edit_line(keys(0)):
-            line[0] = "" if complete else text
-            if complete and text.split() == ["quit"]:
+    def read_commands() -> None:
+        for text, submitted in edit_line(read_keys(0)):
+            typed_text[0] = "" if submitted else text
+            if submitted and text.split() == ["quit"]:
                 tool.end()
-            elif complete:
+            elif submitted:
                 tool.post(text)
         tool.end()  # The terminal was closed.
 
     def render() -> RenderableType:
-        return view(tool.state, list(log), line[0], console.height)
+        return render_screen(tool.state, list(log), typed_text[0], console.height)
 
     with cbreak_mode(0), Live(console=console, screen=True, get_renderable=render):
-        threading.Thread(target=read, daemon=True).start()
+        threading.Thread(target=read_commands, daemon=True).start()
         tool.run()
 
 
-def view(state: KubeletState, log: Sequence[Line], command: str, height: int) -> RenderableType:
+def render_screen(state: KubeletState, log: Sequence[Line], command: str, height: int) -> RenderableType:
     """Render the whole screen for a terminal that is `height` lines tall."""
-    tables = [_resources(state), _pods(state)]
+    tables = [_resources_table(state), _pods_table(state)]
     rows = sum(table.row_count for table in tables)
     log_height = max(height - rows - 12, 3)
     lines = [text for line in log[-log_height:] for text in _log_lines(line)]
@@ -76,7 +76,7 @@ def view(state: KubeletState, log: Sequence[Line], command: str, height: int) ->
     return Group(*tables, Text("Events", style="bold"), events, Text(), prompt)
 
 
-def _resources(state: KubeletState) -> Table:
+def _resources_table(state: KubeletState) -> Table:
     table = Table(
         "Resource", "Plugin", "Capacity", "Allocatable", "Devices", title="kubedev kubelet", expand=True
     )
@@ -88,19 +88,19 @@ def _resources(state: KubeletState) -> Table:
             line["plugin"],
             str(counts["capacity"].get(resource, "-")),
             str(counts["allocatable"].get(resource, "-")),
-            _devices(line["devices"]),
+            _devices_cell(line["devices"]),
         )
     return table
 
 
-MARKS = {"Unhealthy": ("✕", "red"), "not listed": ("?", "yellow")}
+HEALTH_SYMBOLS = {"Unhealthy": ("✕", "red"), "not listed": ("?", "yellow")}
 """The symbol and the color for each health value other than Healthy."""
 
 
-def _devices(devices: Sequence[Line]) -> Text:
+def _devices_cell(devices: Sequence[Line]) -> Text:
     text = Text()
     for device in devices[:MAX_DEVICES_SHOWN]:
-        mark, style = MARKS.get(device["health"], ("■" if device["pod"] else "□", ""))
+        mark, style = HEALTH_SYMBOLS.get(device["health"], ("■" if device["pod"] else "□", ""))
         holder = device["pod"] or ("allocated, no pod" if "note" in device else "")
         text.append(
             escape_control_chars(f"{mark} {device['id'][:20]}{f'({holder})' if holder else ''} "), style
@@ -110,7 +110,7 @@ def _devices(devices: Sequence[Line]) -> Text:
     return text
 
 
-def _pods(state: KubeletState) -> Table:
+def _pods_table(state: KubeletState) -> Table:
     table = Table("Pod", "Phase", "Message", expand=True)
     for uid, record in state.pods.items():
         message = " ".join(filter(None, (record.reason, record.message)))
@@ -124,33 +124,33 @@ def _log_lines(line: Line) -> Iterator[str]:
         name: value for name, value in line.items() if line["event"] != "why" or isinstance(value, str)
     }
     event = inline_fields.pop("event")
-    yield f"{event}: {', '.join(f'{name}={_short(value)}' for name, value in inline_fields.items())}"
+    yield f"{event}: {', '.join(f'{name}={_format_value(value)}' for name, value in inline_fields.items())}"
     if line["event"] == "why":
         for affinity in line["affinity"]:
-            yield f"  affinity: {', '.join(f'{name}={_short(value)}' for name, value in affinity.items())}"
+            yield f"  affinity: {', '.join(f'{name}={_format_value(value)}' for name, value in affinity.items())}"
         for decision in line["devices"]:
             yield f"  {decision['resource']}: {decision['required']} required"
             for step in decision["steps"]:
                 yield f"    {step['rule']}: {' '.join(step['taken']) or 'none'} taken. {step['why']}"
 
 
-def _short(value: object) -> str:
+def _format_value(value: object) -> str:
     return escape_control_chars(value) if isinstance(value, str) else json_line(value)
 
 
-def keys(descriptor: int) -> Iterator[str]:
+def read_keys(descriptor: int) -> Iterator[str]:
     """Yield keyboard input as it arrives."""
     while data := os.read(descriptor, 64):
         yield data.decode(errors="ignore")
 
 
-def edit_line(parts: Iterator[str]) -> Iterator[tuple[str, bool]]:
+def edit_line(chunks: Iterator[str]) -> Iterator[tuple[str, bool]]:
     """Apply keystrokes to the command line. After each key, yield the line's text and whether it was submitted.
 
     Enter submits the line, and Backspace and Ctrl-U edit it. Ctrl-D on an empty line submits `quit`.
     """
     line = ""
-    for key in (key for part in parts for key in part):
+    for key in (key for chunk in chunks for key in chunk):
         if key in "\r\n" or (key == "\x04" and not line):  # Ctrl-D
             yield "quit" if key == "\x04" else line, True
             line = ""

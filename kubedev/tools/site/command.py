@@ -14,8 +14,8 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from kubedev.console import Parser, describe_error
-from kubedev.tools.jupyter.kernels import end_at_signals, private_folder
-from kubedev.tools.lab_copies import student_labs
+from kubedev.tools.jupyter.kernels import exit_on_signals, private_folder
+from kubedev.tools.lab_copies import prepare_student_copy
 from kubedev.tools.notebooks import BadNotebookError, UnknownLabError, all_labs, find, packaged_labs_dir
 from kubedev.tools.site.errors import INSTALL, SiteError
 from kubedev.tools.site.lite import BrowserLab
@@ -38,7 +38,7 @@ _EXPECTED_ERRORS = (
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Build the site. The exit status is 2 if it can't be built."""
-    end_at_signals()
+    exit_on_signals()
     parser = Parser("kubedev site", description="Build the course as a static website.")
     parser.add_argument(
         "labs",
@@ -125,5 +125,5 @@ def _copy_labs(folder: Path, *, student: bool) -> Path:
     """Copy the labs, so that running them leaves nothing behind in the originals."""
     if student:
         with redirect_stdout(io.StringIO()):  # Hide the message about the temporary folder.
-            return student_labs(folder)
+            return prepare_student_copy(folder)
     return shutil.copytree(packaged_labs_dir(), folder, ignore=shutil.ignore_patterns(".*", "__pycache__"))

@@ -22,8 +22,8 @@ from rich.markup import escape
 from kubedev.console import Parser, describe_error, escape_control_chars
 from kubedev.lab.slide_capture import MIME
 from kubedev.tools.course_outline import read_outline
-from kubedev.tools.jupyter.kernels import end_at_signals
-from kubedev.tools.lab_copies import own_labs
+from kubedev.tools.jupyter.kernels import exit_on_signals
+from kubedev.tools.lab_copies import prepare_work_folder
 from kubedev.tools.notebooks import (
     BadNotebookError,
     UnknownLabError,
@@ -36,7 +36,7 @@ from kubedev.tools.notebooks import (
     parse_notebook,
     read_notebook,
 )
-from kubedev.tools.run import CELL_SECONDS, own_kernel
+from kubedev.tools.run import CELL_TIMEOUT_SECONDS, new_kernel
 from kubedev.tools.slides.deck import Code, deck_html
 from kubedev.tools.slides.handout import BROWSERS, browser, print_pdf
 from kubedev.tools.slides.images import save_figures
@@ -109,7 +109,7 @@ def _parser() -> Parser:
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Build the slides of the given labs, or of all labs. The exit status is 1 if a lab fails, or 2 for bad usage."""
-    end_at_signals(ui_text("slides.stopped"))
+    exit_on_signals(ui_text("slides.stopped"))
     parser = _parser()
     args = parser.parse_args(argv)
     if args.full and (args.pptx or args.figures):
@@ -118,7 +118,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         parser.error("--pptx needs python-pptx. Install it with `pip install python-pptx`")
     if (args.pdf or args.pptx or args.figures == "png") and not browser():
         parser.error(ui_text("slides.no_browser", names=", ".join(BROWSERS)))
-    folder = own_labs(upgrade=False) if args.mine else packaged_labs_dir()
+    folder = prepare_work_folder(upgrade=False) if args.mine else packaged_labs_dir()
     try:
         labs = [(find(lab, folder), args.mine or _is_path(lab)) for lab in args.labs]
         labs = labs or [(notebook, args.mine) for notebook in all_labs(folder)]
@@ -261,7 +261,7 @@ def record(notebook: Path, document: NotebookNode | None = None) -> tuple[Notebo
     """
     document = document or read_notebook(notebook)
     plotly = {"PLOTLY_RENDERER": "plotly_mimetype"}  # Output charts as JSON.
-    with own_kernel(document, notebook.parent, CELL_SECONDS, **plotly) as client:
+    with new_kernel(document, notebook.parent, CELL_TIMEOUT_SECONDS, **plotly) as client:
         _run(client, BEGIN)
         for index, cell in enumerate(document.cells):
             _execute(client, cell, index)
@@ -276,7 +276,7 @@ def _execute(client: NotebookClient, cell: NotebookNode, index: int) -> None:
     except CellExecutionError as error:
         raise BrokenLabError(f"{where}{error.ename}: {error.evalue}") from error
     except CellTimeoutError as error:
-        raise BrokenLabError(where + ui_text("run.timeout", seconds=CELL_SECONDS)) from error
+        raise BrokenLabError(where + ui_text("run.timeout", seconds=CELL_TIMEOUT_SECONDS)) from error
     except DeadKernelError as error:
         raise BrokenLabError(where + ui_text("run.died")) from error
 

@@ -17,7 +17,7 @@ from kubedev.api.messages import (
 )
 from kubedev.deviceplugin.checks import DUTIES, Limits, Listed, Registered, judged
 from kubedev.deviceplugin.checks.observations import HealthChange
-from kubedev.tools.check_plugin.report import allow, as_junit, exit_status, why_incomplete
+from kubedev.tools.check_plugin.report import allow_failures, as_junit, exit_status, why_incomplete
 from tests.unit.deviceplugin.test_checks import observed, problems
 
 BAD = b"caf\xe9".decode(errors="surrogateescape")
@@ -87,7 +87,7 @@ def test_a_failure_exits_with_1_and_allowing_it_without_any_allocation_exits_wit
     seen = observed(lambda call: RpcError("Internal", "no driver"))
     verdicts = judged(DUTIES, seen)
     assert exit_status(verdicts, why_incomplete(seen)) == 1
-    assert exit_status(allow(verdicts, [duty.key for duty in DUTIES]), why_incomplete(seen)) == 2
+    assert exit_status(allow_failures(verdicts, [duty.key for duty in DUTIES]), why_incomplete(seen)) == 2
 
 
 def test_allocating_a_device_that_was_never_listed_does_not_count():
@@ -97,7 +97,7 @@ def test_allocating_a_device_that_was_never_listed_does_not_count():
 
 
 def test_junit_says_why_each_check_was_skipped():
-    verdicts = allow(judged(DUTIES, replace(observed(), invalid_text="bad")), ["utf-8"])
+    verdicts = allow_failures(judged(DUTIES, replace(observed(), invalid_text="bad")), ["utf-8"])
     suite = ElementTree.fromstring(as_junit("example.com/gpu", verdicts))
     reasons = {
         case.get("name"): skip.get("message").split(":")[0] for case in suite for skip in case.iter("skipped")

@@ -90,7 +90,7 @@ def test_the_command_groups_the_labs_into_parts(capsys, monkeypatch) -> None:
 
 def test_no_plan_has_a_lab_without_its_prerequisites() -> None:
     needs = {lab.number: set(lab.prerequisites) for lab in course(LABS)}
-    for plan in (course_page.SHORTEST_PATH, course_page.DAY, *course_page.TOPICS.values()):
+    for plan in (course_page.SHORTEST_PATH, course_page.FULL_DAY_LABS, *course_page.TOPICS.values()):
         assert all(needs[number] <= set(plan[:index]) for index, number in enumerate(plan)), plan
 
 
@@ -141,7 +141,7 @@ def test_answers_from_earlier_releases_count_next_to_new_ones(tmp_path, monkeypa
     assert progress.main([]) == 0
     rows = [" ".join(line.split()) for line in capsys.readouterr().out.splitlines()[1:]]
     assert rows == ["00 1 of 2 1 of 1", "04 0 of 0 0 of 1"]
-    reset.forget(progress_file.FILE, ["00"])
+    reset.delete_answers(progress_file.FILE, ["00"])
     assert json.loads(progress_file.FILE.read_text()) == {"progress": {"04-exercise-1-check": False}}
 
 
@@ -192,7 +192,7 @@ def test_reset_restores_a_lab_and_clears_its_answers(
         (tmp_path / name).write_text("done")
     answers = {"00-x": {"a": 1}, "01-y": {"a": 1}, "progress": {"00-x": True, "01-y": False}}
     (tmp_path / progress_file.FILE).write_text(json.dumps(answers))
-    monkeypatch.setattr(reset, "own_labs", lambda upgrade: tmp_path)
+    monkeypatch.setattr(reset, "prepare_work_folder", lambda upgrade: tmp_path)
     monkeypatch.setattr(reset, "original", lambda notebook: original)
     monkeypatch.setattr("sys.stdin", open("/dev/null"))  # noqa: SIM115
     assert reset.main(["00"]) == 1

@@ -201,7 +201,7 @@ def test_bad_arguments_start_nothing(
 
 
 def test_source_checkout_uses_its_own_labs_folder() -> None:
-    assert launch.own_labs() == ROOT / "labs"
+    assert launch.prepare_work_folder() == ROOT / "labs"
 
 
 def test_error_names_a_folder_that_cannot_be_created(

@@ -11,7 +11,13 @@ import pytest
 
 from kubedev.lab.teaching.lesson import STUDENT_MARKER
 from kubedev.tools import lab_copies, notebooks, reset
-from kubedev.tools.lab_copies import RECORD, Update, own_labs, student_labs, update_copy
+from kubedev.tools.lab_copies import (
+    FINGERPRINTS_FILE,
+    UpdateResult,
+    prepare_student_copy,
+    prepare_work_folder,
+    update_copy,
+)
 from kubedev.tools.notebooks import all_labs, is_note, read_notebook
 from tests.compatibility.lab_fingerprints import released_fingerprints
 from tests.compatibility.releases import RELEASED, each_release
@@ -70,7 +76,7 @@ def packaged(tmp_path, monkeypatch):
 
 @pytest.fixture(params=["own", "student"])
 def open_labs(request, packaged, tmp_path):
-    return own_labs if request.param == "own" else lambda: student_labs(tmp_path / "class")
+    return prepare_work_folder if request.param == "own" else lambda: prepare_student_copy(tmp_path / "class")
 
 
 def test_an_upgrade_replaces_what_was_only_run_and_keeps_what_was_edited(packaged, open_labs, capsys):
@@ -97,7 +103,7 @@ def test_an_upgrade_replaces_what_was_only_run_and_keeps_what_was_edited(package
 
 
 def test_changing_a_slide_type_counts_as_editing(packaged):
-    folder = own_labs()
+    folder = prepare_work_folder()
     notebook = read_notebook(folder / FIRST)
     notebook.cells[0].metadata["slideshow"] = {"slide_type": "skip"}
     nbformat.write(notebook, folder / FIRST)
@@ -121,7 +127,7 @@ def test_a_student_copy_made_by_a_release_is_recognized(packaged, tmp_path):
     old.cells = [cell for cell in old.cells if not is_note(cell)]
     (tmp_path / "class").mkdir()
     nbformat.write(old, tmp_path / "class" / FIRST)
-    assert sources(student_labs(tmp_path / "class") / FIRST) == ["v1"]
+    assert sources(prepare_student_copy(tmp_path / "class") / FIRST) == ["v1"]
     assert (tmp_path / "class" / STUDENT_MARKER).exists()
 
 
@@ -132,15 +138,15 @@ def test_the_stored_fingerprints_match_the_frozen_releases():
 @pytest.mark.parametrize("record", ["", "[]", "{", json.dumps({FIRST: ""}), json.dumps({FIRST: ["x"]})])
 @pytest.mark.parametrize("content", [b"", b"half a noteb", b"\xff\xfe"])
 def test_a_damaged_notebook_or_record_never_costs_a_file(packaged, record, content):
-    folder = own_labs()
-    (folder / RECORD).write_text(record)
+    folder = prepare_work_folder()
+    (folder / FINGERPRINTS_FILE).write_text(record)
     (folder / FIRST).write_bytes(content)
-    assert update_copy(packaged, folder) == Update(kept=[FIRST])
+    assert update_copy(packaged, folder) == UpdateResult(kept=[FIRST])
     assert (folder / FIRST).read_bytes() == content
 
 
 def test_reset_only_touches_the_named_lab_and_counts_as_a_fresh_copy(packaged):
-    folder = own_labs()
+    folder = prepare_work_folder()
     edit(folder / FIRST)
     release(packaged, "v2")
     assert reset.main(["00", "--yes"]) == 0
@@ -150,7 +156,7 @@ def test_reset_only_touches_the_named_lab_and_counts_as_a_fresh_copy(packaged):
 
 
 def test_a_student_copy_of_the_course_has_no_instructor_material(tmp_path):
-    folder = student_labs(tmp_path / "class")
+    folder = prepare_student_copy(tmp_path / "class")
     assert [lab.name for lab in all_labs(folder)] == [
         lab.name for lab in all_labs(notebooks.packaged_labs_dir())
     ]
@@ -177,11 +183,11 @@ def download(tmp_path, monkeypatch):
 
 def test_reset_and_student_copies_use_the_originals_of_a_download(download, tmp_path, capsys):
     unedited = (download / FIRST).read_bytes()
-    own_labs()
+    prepare_work_folder()
     edit(download / FIRST)
     (download.parent / "pyproject.toml").touch()
-    own_labs()
-    assert sources(student_labs(tmp_path / "class") / FIRST) == ["v1"]
+    prepare_work_folder()
+    assert sources(prepare_student_copy(tmp_path / "class") / FIRST) == ["v1"]
     assert capsys.readouterr().err == ""
     assert reset.main(["00", "--yes"]) == 0
     assert (download / FIRST).read_bytes() == unedited
@@ -224,7 +230,7 @@ def test_a_lab_that_was_edited_before_kubedev_saw_it_is_not_taken_for_the_origin
     download, tmp_path, capsys
 ):
     mine = edit(download / FIRST)
-    student_labs(tmp_path / "class")
+    prepare_student_copy(tmp_path / "class")
     warning = capsys.readouterr().err
     assert (FIRST in warning, SECOND in warning) == (True, False)
     with pytest.raises(SystemExit, match="2"):
@@ -234,6 +240,6 @@ def test_a_lab_that_was_edited_before_kubedev_saw_it_is_not_taken_for_the_origin
 
 def test_a_student_copy_cannot_replace_the_original_labs(packaged):
     with pytest.raises(OSError, match="another folder"):
-        student_labs(packaged)
+        prepare_student_copy(packaged)
     assert sources(packaged / FIRST) == ["v1", "note"]
     assert not (packaged / STUDENT_MARKER).exists()

@@ -33,13 +33,13 @@ sys.platform = "win32"
 
 LAB_08 = """
 from kubedev import Cluster
-from kubedev.tools.jupyter.kernels import end_descendants, private_folder, transport
+from kubedev.tools.jupyter.kernels import kill_descendants, private_folder, transport
 import kubedev.tools.lab, kubedev.tools.reset, kubedev.tools.run
 
 with private_folder() as first, private_folder():
     assert first.is_dir()
 assert not first.exists()
-end_descendants()
+kill_descendants()
 with Cluster(nodes=1) as cluster:
     cluster.start_plugin("example.com/gpu", devices=2)
     cluster.apply('''{apiVersion: v1, kind: Pod, metadata: {name: trainer}, spec: {restartPolicy: Never,

@@ -65,7 +65,7 @@ def test_empty_path_is_not_treated_as_the_current_directory(
 def test_unreadable_notebook_does_not_stop_the_others(
     special_file: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(run, "end_at_signals", lambda text: None)
+    monkeypatch.setattr(run, "exit_on_signals", lambda text: None)
     bad = tmp_path / "bad.ipynb"
     bad.write_bytes(b"\xff")
     assert run.main([str(special_file), str(bad)]) == 1

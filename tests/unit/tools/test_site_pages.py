@@ -11,7 +11,7 @@ from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_outp
 from kubedev.course import load_lesson
 from kubedev.lab import Lesson, Options, Selection, Slider, Stepper
 from kubedev.tools.course_outline import course, read_outline
-from kubedev.tools.lab_copies import student_labs
+from kubedev.tools.lab_copies import prepare_student_copy
 from kubedev.tools.notebooks import all_labs, is_note, packaged_labs_dir, read_notebook
 from kubedev.tools.site.errors import SiteError
 from kubedev.tools.site.pages.article import Article
@@ -174,7 +174,7 @@ def test_a_lab_that_fails_stops_the_build(tmp_path: Path) -> None:
 @pytest.mark.slow
 def test_a_student_site_has_no_solutions_or_notes(tmp_path: Path) -> None:
     lab = all_labs(packaged_labs_dir())[0]
-    folder = student_labs(tmp_path / "labs")
+    folder = prepare_student_copy(tmp_path / "labs")
     site = build_pages(folder, [lab.stem], tmp_path / "scratch", student=True, on_lab=print)
     article = (site / "labs" / f"{lab.stem}.html").read_text("utf-8")
     deck = (site / "slides" / f"{lab.stem}.html").read_text("utf-8")
