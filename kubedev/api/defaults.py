@@ -1,9 +1,9 @@
 """The defaults that the API server fills in: requests, rounding, host ports, and priority.
 
-Only the defaults that affect devices and scheduling are here. A `gates` argument is the set of features that are on
-in the cluster (see `api.versions`).
+Only the defaults that affect devices and scheduling are here. Each `gates` argument is the set of features that are
+turned on in the cluster (see `api.versions`).
 
-Go: `pkg/apis/core/v1/defaults.go`, `plugin/pkg/admission/priority/admission.go`.
+Go source: `pkg/apis/core/v1/defaults.go`, `plugin/pkg/admission/priority/admission.go`.
 """
 
 from collections.abc import Collection, Iterable, Mapping
@@ -44,11 +44,11 @@ SYSTEM_PRIORITY_CLASSES = (
 
 
 class AdmissionError(ValueError):
-    """A pod that the API server's admission would reject. The message is Kubernetes' own."""
+    """Raised for a pod that the API server's admission plugins would reject. The message is Kubernetes' own."""
 
 
 class PriorityError(AdmissionError):
-    """A pod that names an unknown PriorityClass, or sets a priority that its class doesn't have."""
+    """Raised for a pod that names an unknown PriorityClass, or whose priority settings disagree with its class."""
 
 
 def default_pod(pod: Pod, gates: Collection[str] = ()) -> Pod:
@@ -73,11 +73,13 @@ def default_pod(pod: Pod, gates: Collection[str] = ()) -> Pod:
 
 
 def apply_gates(pod: Pod, gates: Collection[str]) -> Pod:
-    """Set `pod.gates` to the features that the pod uses and that are on in the cluster.
+    """Record in `pod.gates` which optional features the pod uses, counting only those that are on in the cluster.
 
-    These features are pod-level resources, in-place resize, and the host ports of sidecars. Other code ignores them
-    unless they are in `pod.gates`. This function also fills in the defaults that depend on a gate. Most pods use none
-    of these features, and are returned unchanged.
+    The optional features are pod-level resources, in-place resize, and host ports on sidecars. The rest of kubedev
+    ignores a feature unless it is in `pod.gates`.
+
+    This function also fills in the defaults that depend on a gate. Most pods use none of these features, and are
+    returned unchanged.
     """
     spread = pod.topology_spread_constraints
     if (
@@ -105,13 +107,16 @@ def apply_gates(pod: Pod, gates: Collection[str]) -> Pod:
 
 
 def merge_label_keys(constraint: TopologySpreadConstraint, labels: Labels) -> TopologySpreadConstraint:
-    """Add the pod's values of `matchLabelKeys` to a constraint's selector. Go: `mutateTopologySpreadConstraints`."""
+    """Add a requirement to a constraint's selector for each of the pod's labels that `matchLabelKeys` names.
+
+    Go: `mutateTopologySpreadConstraints`.
+    """
     selector = constraint.label_selector
     if selector is None:
         return constraint
     existing_keys = {
         expression.key for expression in selector.match_expressions
-    }  # an API server may have merged them already
+    }  # An API server may have added these keys already.
     keys = [key for key in constraint.match_label_keys if key in labels and key not in existing_keys]
     expressions = (
         *selector.match_expressions,
@@ -186,7 +191,10 @@ def is_stored(manifest: Manifest) -> bool:
 
 
 def default_node(node: Node) -> Node:
-    """Fill in a node's defaults. If allocatable is missing, it equals the capacity, but an empty one stays empty."""
+    """Fill in a node's defaults, and round its quantities.
+
+    If `status.allocatable` is missing, it defaults to the capacity. If it is present but empty, it stays empty.
+    """
     has_allocatable = (node.manifest.get("status") or {}).get("allocatable") is not None or bool(
         node.allocatable
     )
@@ -195,7 +203,7 @@ def default_node(node: Node) -> Node:
 
 
 def default_namespace(namespace: Namespace) -> Namespace:
-    """Add the label that holds a namespace's name."""
+    """Add the label `kubernetes.io/metadata.name`, which holds the namespace's name."""
     return replace(namespace, labels={**namespace.labels, "kubernetes.io/metadata.name": namespace.name})
 
 
@@ -205,10 +213,10 @@ def round_up_list(quantities: ResourceList) -> ResourceList:
 
 
 def resolve_priority(pod: Pod, classes: Iterable[PriorityClass]) -> Pod:
-    """Set a pod's priority from its PriorityClass. Raises PriorityError.
+    """Set a pod's priority from its PriorityClass. Raises PriorityError if the class is unknown or contradicts the pod.
 
-    A pod that names no class gets the global default class, or priority 0 if there is none. If several classes are the
-    global default, the lowest one wins. The two system classes always exist.
+    A pod that names no class gets the global default class, or priority 0 if there is none. If several classes are
+    marked as the global default, the one with the lowest value wins. The two system classes always exist.
     """
     by_name = {priority_class.name: priority_class for priority_class in (*SYSTEM_PRIORITY_CLASSES, *classes)}
     if pod.priority_class_name:

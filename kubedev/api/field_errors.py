@@ -26,7 +26,10 @@ __all__ = [
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """An invalid field. It prints as the API server prints it, without kubedev's `advice` on how to fix it."""
+    """A validation error for one field.
+
+    `str()` gives the API server's exact message. `advice` is kubedev's suggestion for fixing it, and isn't included.
+    """
 
     field: str
     message: str
@@ -91,7 +94,7 @@ def too_many(field: str, number: int, limit: int) -> Problem:
 
 
 def go_value(value: object) -> str:
-    """Format a value as Go does. Strings are quoted, and labels look like `map[string]string{"a":"b"}`."""
+    """Format a value as Go does. Strings are quoted, and maps look like `map[string]string{"a":"b"}`."""
     if isinstance(value, str):
         return quote(value)
     if isinstance(value, Mapping):

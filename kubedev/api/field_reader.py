@@ -25,9 +25,11 @@ class FieldError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class Fields:
-    """A JSON object and its path in the manifest.
+    """A reader for the fields of one JSON object.
 
-    As in Kubernetes, a missing field and a null field both read as the empty value of their type. The methods raise
+    `path` is the object's position in the manifest, such as `spec.affinity`.
+
+    As in Kubernetes, a field that is missing or null reads as the empty value of its type. The methods raise
     FieldError if a value has the wrong type.
     """
 

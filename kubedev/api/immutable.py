@@ -1,7 +1,7 @@
 """Helpers that make cheap modified copies of immutable state, by sharing everything that didn't change.
 
-`replace` works like `dataclasses.replace`, but is about six times as fast. `SharedMap` is an immutable mapping. If it
-holds 50,000 pods, changing one of them copies only a few hundred references.
+`replace` works like `dataclasses.replace`, but is about six times as fast. `SharedMap` is an immutable mapping that
+is cheap to update. Changing one pod in a map of 50,000 copies only a few hundred references.
 """
 
 from collections.abc import Callable, ItemsView, Iterator, Mapping, ValuesView
@@ -29,9 +29,11 @@ else:
 def _replacer_of(cls: type) -> Callable[[type, Any, dict[str, Any]], Any]:
     """Generate the function that implements `replace` for one dataclass.
 
-    The function takes the class, an instance, and a dict of changes, from which it removes the ones that it used.
-    It has separate code for each field, because that is faster than a loop. If the class has slots and its constructor
-    doesn't check or compute anything, the function skips the constructor and sets the slots directly.
+    The generated function takes the class, an instance, and a dict of changes. It pops each change that it applies,
+    so any that remain are unknown fields.
+
+    It has a separate expression for each field, because that is faster than a loop. If the class has slots and its
+    constructor doesn't check or compute anything, it skips the constructor and sets the slots directly.
     """
     if any(field.kw_only for field in fields(cls)):
         raise TypeError(f"{cls.__name__} has keyword-only fields, so use dataclasses.replace for it")
@@ -85,8 +87,9 @@ class SharedMap(Mapping[K, V], Generic[K, V]):
     Like a dict, it keeps insertion order and equals any mapping with the same items.
 
     Each item gets a sequence number when it is added, and `_numbers` is a hash table from keys to those numbers.
-    The items are stored in chunks of `_size` consecutive numbers. A change copies one chunk and the table of chunks,
-    so `_size` is about the square root of the number of items.
+    The items are stored in `_chunks`, where each chunk covers `_size` consecutive numbers. A change copies one
+    chunk and the table of chunks. Those two are smallest when `_size` is about the square root of the number of
+    items.
     """
 
     __slots__ = ("_chunks", "_length", "_next", "_numbers", "_size")

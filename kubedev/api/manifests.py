@@ -1,7 +1,7 @@
 """Load manifests as the API server would: parse them, fill in defaults, validate them, and expand workloads into pods.
 
-Objects of kinds that kubedev doesn't model are skipped, and listed in the result. If kubectl would reject any object,
-the whole file is rejected, so nothing is half loaded.
+If kubedev doesn't model an object's kind, the object is skipped and listed in `Manifests.skipped`. If kubectl would
+reject any object, the whole file is rejected, so nothing is half loaded.
 
 Admission needs the cluster's other objects, so it is a separate step in `api.validators.admission`.
 """
@@ -44,9 +44,9 @@ TEMPLATE = re.compile(r"\{\{.{0,200}?\}\}")
 
 
 class ManifestError(ValueError):
-    """A manifest that kubectl would reject. The message uses kubectl's words where it has any.
+    """Raised for a manifest that kubectl would reject. Where possible, the message is the one that kubectl prints.
 
-    `document` counts from 1, and is 0 if the problem concerns the whole file.
+    `document` is the number of the YAML document, counting from 1. It is 0 if the problem concerns the whole file.
     """
 
     def __init__(self, source: str, document: int, problem: str) -> None:
@@ -135,7 +135,11 @@ def load(
 
 @dataclass(frozen=True, slots=True)
 class _Location:
-    """Where an object is in the input."""
+    """An object's position in the input.
+
+    `source` is the file name and `text` is the file's content. `path` is the position within the document, such as
+    `items[2]`.
+    """
 
     source: str
     text: str
@@ -172,7 +176,7 @@ class Loader:
         readers: Functions that parse configuration files, as for `load`.
         gates: The features that are on, as for `load`.
         what_if: Whether the objects are only used to predict where pods would run. If so, suspended workloads are
-            treated as resumed, and an object is left out if its controller is also in the input.
+            treated as resumed. An object whose controller is also in the input is left out, to avoid counting it twice.
         namespace: The namespace for objects that don't name one.
     """
 
@@ -216,7 +220,10 @@ class Loader:
             raise ManifestError(source, 0, "the YAML is nested too deeply to be a manifest") from None
 
     def finish(self) -> Manifests:
-        """Return everything that was loaded. The notes are in `remarks`. Raises ManifestError."""
+        """Return everything that was loaded, or raise ManifestError.
+
+        Notes go to `remarks`, and aren't in the result.
+        """
         present = {*self._loaded, *(_key_of(values) for _, values in self._controlled)}
         for location, values in self._controlled:
             if _controller_of(values) in present:
@@ -230,7 +237,10 @@ class Loader:
         return Manifests(tuple(self._objects()), tuple(self._skipped), (), tuple(self._configurations))
 
     def _objects(self) -> Iterator[Object]:
-        """Yield the objects. Two workloads of different kinds can share a name, so their pods may need new ones."""
+        """Yield the objects, renaming a workload's pod if its name is taken.
+
+        That can happen because workloads of different kinds can share a name.
+        """
         taken = {(namespace, name) for kind, namespace, name in self._loaded if kind == "Pod"}
         for (kind, _, _), (_, objects) in self._loaded.items():
             for obj in objects:
@@ -245,7 +255,7 @@ class Loader:
                 yield obj
 
     def _add_object(self, location: _Location, values: Values) -> None:
-        # A prediction is still useful if the cluster would want another apiVersion, so skip that check.
+        # A prediction is useful even if the cluster doesn't serve this apiVersion, so skip that check.
         object_type = known_type(values, self._dra_enabled, None if self._what_if else self._gates)
         version, kind = values["apiVersion"], values["kind"]
         where, what = f"{location.source}, document {location.document.number}", f"{kind} {name_of(values)}"
@@ -321,7 +331,7 @@ def _key_of(values: Values, object_type: type[Object] | None = None) -> Key:
 
 
 def _controller_of(values: Values) -> Key | None:
-    """Return the controller of a pod or workload."""
+    """Return the key of the object that controls a pod or workload, or None if it has no controller."""
     if values.get("kind") not in ("Pod", "ReplicaSet", "StatefulSet", "Job"):
         return None
     owners = Fields.of(values).child("metadata").children("ownerReferences")
@@ -345,7 +355,7 @@ def _list_problems(error: RefusedError, line: Callable[[str], int]) -> str:
 
 
 def _template_hint(text: str) -> str:
-    """Say what to do if the text is a Helm template."""
+    """Return advice for a text that looks like an unrendered Helm template, or "" for any other text."""
     if match := TEMPLATE.search(text):
         line = text.count("\n", 0, match.start()) + 1
         return f"\n  line {line} holds a template, {match[0]}. Render the chart first, with `helm template CHART`."

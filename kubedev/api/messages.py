@@ -1,7 +1,7 @@
 """The messages of the v1beta1 device plugin API, and the kubelet's calls to a plugin, as immutable values.
 
-The names and fields follow `k8s.io/kubelet/pkg/apis/deviceplugin/v1beta1/api.proto`. Only the `wire` package
-converts them to protobuf. Maps are stored as tuples of pairs, so that every message is hashable and ordered.
+The names and fields follow `k8s.io/kubelet/pkg/apis/deviceplugin/v1beta1/api.proto`. Only `kubedev.wire` converts
+the messages to protobuf. Maps are stored as tuples of pairs, so that messages are hashable and keep their order.
 """
 
 from collections.abc import Callable, Generator
@@ -103,7 +103,10 @@ class Mount:
 
 @dataclass(frozen=True, slots=True)
 class DeviceSpec:
-    """A host device node to create in the container. `permissions` combines the cgroup letters r, w, and m."""
+    """A device node on the host to make available in the container.
+
+    `permissions` is any combination of r (read), w (write) and m (mknod).
+    """
 
     container_path: str = ""
     host_path: str = ""
@@ -167,7 +170,10 @@ class PreStartContainerRequest:
 
 @dataclass(frozen=True, slots=True)
 class Dial:
-    """A placeholder request for connecting to a plugin's socket. It isn't in the real API. Its answer is Empty."""
+    """A placeholder request that means "connect to the plugin's socket". It isn't part of the real API.
+
+    The response is `Empty` if the connection succeeds.
+    """
 
 
 Request = Dial | Empty | PreferredAllocationRequest | AllocateRequest | PreStartContainerRequest
@@ -204,17 +210,17 @@ class Call:
 S = TypeVar("S")
 R = TypeVar("R")
 
-# A generator that calls plugins without doing any I/O itself. It yields (state, call) and is sent (state, answer),
-# because other events can change the state during the call. It returns (state, result). The same answers always
-# produce the same run.
+# A generator that calls plugins without doing any I/O itself. For each call, it yields (state, call), and its caller
+# sends back (state, response). The state is passed both ways because other events can change it during the call. At
+# the end, the generator returns (state, result). The same responses always produce the same run.
 Conversation = Generator[tuple[S, Call], tuple[S, Answer], tuple[S, R]]
 
 
 def run_to_completion(conversation: Conversation[S, R], answer: Callable[[Call], Answer]) -> tuple[S, R]:
     """Run a conversation with device plugins to its end, with no other events between the calls.
 
-    A conversation is a generator that yields the calls that the kubelet would make instead of doing any I/O. This
-    function answers each call, so you can run the kubelet's logic without a cluster or sockets.
+    A conversation is a generator that does no I/O. Instead, it yields each call that the kubelet would make. This
+    function supplies the responses, so you can run the kubelet's logic without a cluster or sockets.
 
     Args:
         conversation: A generator that yields `(state, call)`, is sent `(state, answer)`, and returns

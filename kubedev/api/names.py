@@ -1,7 +1,8 @@
 """Classify resource names, and validate names and labels with Kubernetes' own error messages.
 
-A resource name can be native, extended, or scalar. This decides whether a device plugin can register it, and whether
-the scheduler counts it.
+A native resource, such as `cpu`, belongs to Kubernetes. An extended resource, such as `example.com/gpu`, is one
+that a device plugin can register. A scalar resource is one that the scheduler counts by name, which includes
+extended resources and huge pages.
 
 Go source: `pkg/apis/core/v1/helper/helpers.go`, `k8s.io/apimachinery/pkg/util/validation`.
 """
@@ -77,8 +78,8 @@ def is_prefixed_native_resource(name: str) -> bool:
 def is_extended_resource_name(name: str) -> bool:
     """Return whether a name is an extended resource such as `example.com/gpu`, which a device plugin can register.
 
-    The name must not be native. It must also be a qualified name after a ResourceQuota adds the prefix `requests.`,
-    so the domain can have up to 244 characters, and the part after the slash up to 63.
+    The name must not be native. A ResourceQuota refers to it as `requests.NAME`, which must be a valid qualified
+    name too. That limits the domain to 244 characters, and the part after the slash to 63.
     """
     if is_native_resource(name) or name.startswith(QUOTA_PREFIX):
         return False
@@ -136,12 +137,12 @@ def qualified_name_problems(value: str) -> list[str]:
 
 
 def dns_label_problems(value: str) -> list[str]:
-    """List the reasons why a string isn't a DNS label, as a container name must be. Go: `IsDNS1123Label`."""
+    """List the reasons why a string isn't a DNS label, the format of container names. Go: `IsDNS1123Label`."""
     return text_problems(value, LABEL, MAX_LABEL, LABEL_ERROR)
 
 
 def dns_subdomain_problems(value: str) -> list[str]:
-    """List the reasons why a string isn't a DNS subdomain, as a pod name must be. Go: `IsDNS1123Subdomain`."""
+    """List the reasons why a string isn't a DNS subdomain, the format of pod names. Go: `IsDNS1123Subdomain`."""
     return text_problems(value, SUBDOMAIN, MAX_SUBDOMAIN, SUBDOMAIN_ERROR)
 
 
@@ -151,7 +152,7 @@ def label_value_problems(value: str) -> list[str]:
 
 
 def text_problems(value: str, pattern: str, max_length: int, mismatch_message: str) -> list[str]:
-    """Check a string's length in bytes, and that it matches a pattern."""
+    """Return a message if a string has more than `max_length` bytes, and another if it doesn't match `pattern`."""
     problems = []
     if len(value.encode()) > max_length:
         problems.append(f"must be no more than {max_length} characters")

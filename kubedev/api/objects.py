@@ -44,7 +44,7 @@ DEFAULT_SCHEDULER = "default-scheduler"
 
 @dataclass(frozen=True, slots=True)
 class ContainerPort:
-    """A container's port. If `host_port` is 0, it doesn't use a port on the node."""
+    """A container's port. A `host_port` of 0 means that no port on the node is used."""
 
     container_port: int = 0
     host_port: int = 0
@@ -167,10 +167,10 @@ class Pod:
     `resource_claim_statuses` maps each name in `resource_claims` to the claim that was created for it, or to None
     if no claim is needed.
 
-    An empty `node_selector` is different from None, because the NodeAffinity plugin only skips the latter.
+    An empty `node_selector` isn't the same as None. The scheduler's NodeAffinity plugin skips the pod only for None.
 
-    `resources`, `resize`, and the host ports of sidecars count only if their feature is in `gates`, which
-    `defaults.apply_gates` sets.
+    `gates` holds the optional features that this pod uses and its cluster supports (see `defaults.apply_gates`).
+    `resources`, `resize`, and the host ports of sidecars are ignored unless their feature is in `gates`.
     """
 
     name: str

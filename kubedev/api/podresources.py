@@ -49,7 +49,7 @@ class ContainerMemory:
 
 @dataclass(frozen=True, slots=True)
 class ClaimResource:
-    """A device that was allocated to a ResourceClaim, with its CDI names."""
+    """A device that was allocated to a ResourceClaim, with its Container Device Interface (CDI) names."""
 
     driver_name: str
     pool_name: str

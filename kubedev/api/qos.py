@@ -57,8 +57,8 @@ def get_pod_qos(pod: Pod) -> QOSDecision:
     and memory requests and limits. Devices don't affect it.
 
     Args:
-        pod: A pod that has its defaults, such as one from `load`. This function doesn't copy limits to missing
-            requests.
+        pod: A pod whose defaults have been applied, such as one from `load`. This function doesn't fill in a missing
+            request from the limit.
 
     Returns:
         A `QOSDecision`, whose `qos_class` is "Guaranteed", "Burstable", or "BestEffort". Its `rule` and `because`

@@ -32,9 +32,12 @@ __all__ = ["MILLI", "NANO", "Format", "Quantity", "QuantityError"]
 
 NANO, MILLI = -9, -3
 MAX_LENGTH = 10_000
-"""The most digits that a quantity can have when written out. This is kubedev's limit. Go just gets very slow."""
+"""The maximum number of digits in a quantity, written out in full. Go has no limit, and just gets very slow."""
 CHECKED_SHIFTS = (1, 2, 3, 6, 9)
-"""The powers of ten for which an overflow wraps around. For all others, Go's `positiveScaleInt64` returns 0."""
+"""The exponents n for which multiplying by 10^n wraps around on overflow.
+
+For others, Go's `positiveScaleInt64` gives 0.
+"""
 
 QUANTITY = re.compile(r"([+-]?)0*([0-9]*)(?:\.([0-9]*))?([eEinumkKMGTP]*[-+]?[0-9]*)", re.ASCII)
 WRONG_FORMAT = "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
@@ -143,7 +146,10 @@ class Quantity:
 
     @classmethod
     def from_json(cls, value: object) -> Self:
-        """Convert a JSON or YAML value: a string, a number, or None for zero. Raises QuantityError for the rest."""
+        """Convert a JSON or YAML string or number to a quantity.
+
+        None is zero, and any other type raises QuantityError.
+        """
         if value is None:
             return cls()
         if isinstance(value, bool) or not isinstance(value, str | int | float):
@@ -252,6 +258,7 @@ class Quantity:
         return f"{text}{DECIMAL_NAMES.get(exponent, '')}"  # Go drops exponents larger than E
 
     def _is_binary(self) -> bool:
+        """Return whether a binary suffix can be used, which requires a whole number with a magnitude of 1024 or more."""
         small = Quantity(-1024) < self < Quantity(1024)
         whole = self.exponent >= 0 or self.mantissa % power_of_ten(-self.exponent) == 0
         return whole and not small
@@ -340,7 +347,10 @@ def interpret_suffix(suffix: str) -> tuple[int, Format]:
 
 
 def scale_of(exponent: int, places: int, format: Format) -> int:
-    """Return the power of ten of the last digit. As in Go it is an int32, so below -2^31 it wraps around."""
+    """Return the power of ten of a number's last digit. `places` is the number of digits after the decimal point.
+
+    As in Go, the result is an int32, so it wraps around below -2^31.
+    """
     return wrap((0 if format is Format.BINARY_SI else exponent) - places, 32)
 
 

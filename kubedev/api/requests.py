@@ -1,10 +1,12 @@
-"""Compute a pod's total request, which the scheduler and the kubelet use to decide whether it fits.
+"""Compute a pod's total request, which the scheduler and the kubelet use to decide whether the pod fits.
 
 Init containers run one at a time before the app containers, so only their peak counts. Sidecars are init
 containers that keep running, so each one counts from the moment it starts.
 
 Two things can change that total in newer versions. A pod-level request replaces the containers' total, and a
 container that is being resized counts with the larger of its old and new request.
+
+A "resource list" is Kubernetes' term for a mapping from resource names to quantities.
 
 Go source: `k8s.io/component-helpers/resource/helpers.go: PodRequests` and `pkg/scheduler/framework/types.go:
 Resource, calculateResource`.
@@ -99,11 +101,11 @@ def pod_requests(pod: Pod) -> ResourceList:
 def pod_arithmetic(pod: Pod, non_missing: ResourceList | None = None) -> PodArithmetic:
     """Compute a pod's total request, and show how each container contributes to it. Go: `PodRequests`.
 
-    For each resource, the total is the larger of two amounts, plus the pod's overhead. One is the sum of the app
-    containers and sidecars, and the other is the peak while the init containers run.
+    For each resource, the total is the larger of two amounts: the sum of the app containers and sidecars, and the peak
+    while the init containers run. The pod's overhead is then added.
 
     Args:
-        pod: A pod that has its defaults, such as one from `load`.
+        pod: A pod whose defaults have been applied, such as one from `load`.
         non_missing: The amounts to assume for resources that a container doesn't request. Scoring uses this.
 
     Returns:
@@ -136,6 +138,7 @@ def _gated_arithmetic(
     resources_key: IdentityKey[PodLevelResources | None],
     resize_key: IdentityKey[Resize | None],
 ) -> PodArithmetic:
+    """Compute a pod's request, taking pod-level resources and an in-place resize into account."""
     if (resize := resize_key.value) is not None:
         containers_key = IdentityKey(tuple(_resized(container, resize) for container in containers_key.value))
         init_containers_key = IdentityKey(
@@ -221,10 +224,10 @@ def max_lists(left: ResourceList, right: ResourceList) -> ResourceList:
 
 @dataclass(frozen=True, slots=True)
 class Resource:
-    """A resource list as integers: millicores, bytes and counts. They overflow like Go's int64.
+    """A resource list converted to integers: millicores, bytes and counts. They overflow like Go's int64.
 
-    A scalar resource set to 0 is different from a missing one, because Kubernetes then no longer treats the pod
-    as requesting nothing.
+    `scalar_resources` holds devices, huge pages and the like. An entry of 0 isn't the same as no entry, because
+    Kubernetes treats a pod as requesting nothing only if it has no entries.
     """
 
     milli_cpu: int = 0
@@ -351,8 +354,8 @@ def _requests_and_scoring_defaults(
 def compute_pod_resource_request(pod: Pod, switches: Collection[str] = ()) -> Resource:
     """Return the request that the scheduler checks against a node, with scalar resources sorted by name.
 
-    No amount is below 0. In v1.32, a huge quantity overflows int64, so the pod appears to fit
-    (kubernetes/kubernetes#128684). The switch "128684" fixes that.
+    Negative amounts become 0. In v1.32, a huge quantity overflows int64, so the pod appears to fit
+    (kubernetes/kubernetes#128684). Pass `FIX_QUANTITY_OVERFLOW` in `switches` to prevent that.
     """
     if pod.resize is not None:  # a resize only matters for a pod that is already on a node
         pod = replace(pod, resize=None)

@@ -1,7 +1,7 @@
 """The types for label selectors, node and pod affinity, taints, tolerations, and topology spread constraints.
 
-This module only holds the data. `api.matching` and the scheduler's plugins do the matching. Reading checks each
-field's type and nothing else, so an unknown operator is kept for the matching code to deal with.
+This module only holds the data. `api.matching` and the scheduler's plugins do the matching. The `read` methods check
+only each field's type, so an unknown operator is accepted here and dealt with during matching.
 
 Go source: `k8s.io/api/core/v1/types.go` and `k8s.io/apimachinery/pkg/apis/meta/v1/types.go`.
 """
@@ -126,7 +126,10 @@ class NodeAffinity:
 
 @dataclass(frozen=True, slots=True)
 class PodAffinityTerm:
-    """A term that selects pods by namespace and labels. Nodes with the same `topology_key` value form a domain."""
+    """A term that selects pods by namespace and labels.
+
+    `topology_key` is a node label. Nodes with the same value for it, such as the same zone, count as one location.
+    """
 
     topology_key: str
     label_selector: LabelSelector | None = None
@@ -230,7 +233,10 @@ class Toleration:
 
 @dataclass(frozen=True, slots=True)
 class TopologySpreadConstraint:
-    """A limit (`max_skew`) on how unevenly matching pods can be spread across the domains of `topology_key`."""
+    """A limit (`max_skew`) on how unevenly matching pods can be spread across domains, such as zones.
+
+    A domain is a group of nodes that have the same value for the label `topology_key`.
+    """
 
     max_skew: int
     topology_key: str

@@ -1,8 +1,8 @@
 """Switches that turn on a feature gate, or the fix for a known Kubernetes bug.
 
-Without a switch, kubedev behaves like the chosen Kubernetes version, bugs included. The switch for a bug fix is named
-after the number of its Kubernetes issue, so that you can look it up. The other switches are named after feature gates.
-`versions.py` lists the features that newer versions turn on by default.
+With no switches on, kubedev behaves like the chosen Kubernetes version, bugs included. Each switch is a string. For
+a bug fix, it is the number of the Kubernetes issue, such as "130145", so that you can look it up. For a feature
+gate, it is the gate's name. `versions.py` lists the features that newer versions turn on by default.
 
 One difference from Kubernetes has no switch. kubedev rejects a quantity with more than 10,000 digits when written
 out (`quantity.MAX_LENGTH`), because such a number takes minutes to process and could hang the program.
@@ -37,7 +37,10 @@ CLAIMS_GATE = DYNAMIC_RESOURCE_ALLOCATION
 
 @dataclass(frozen=True, slots=True)
 class Switch:
-    """A switch. `default` describes what Kubernetes v1.32.10 does, and `on` describes what changes with the switch."""
+    """The documentation of one switch.
+
+    `default` says what Kubernetes v1.32.10 does, and `on` says what the switch changes.
+    """
 
     name: str
     title: str

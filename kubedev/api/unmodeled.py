@@ -1,7 +1,8 @@
-"""Find the fields of a pod or node that could affect scheduling, but that the chosen version's rules ignore.
+"""Find the fields of a pod or node that could affect scheduling, but that kubedev's simulation ignores.
 
-A cluster can be newer than kubedev, or have extra feature gates on. An answer about such an object is a guess, so
-the tools name the field and mark the answer as uncertain.
+A real cluster can be newer than the version that kubedev simulates, or have extra feature gates on. If an object
+uses such a field, kubedev can only guess what happens to it. The tools therefore name the field and mark their
+answer as uncertain.
 """
 
 import re
@@ -24,8 +25,8 @@ __all__ = ["UnmodeledField", "unmodeled_fields"]
 
 UNKNOWN = f"is unknown to kubedev, whose newest rules are those of Kubernetes {NEWEST_VERSION}"
 
-# Newer fields that don't affect scheduling. A node's declared features matter only to the pods that need one of
-# them, and `_needs_declared_features` reports those pods.
+# Unknown fields that don't affect scheduling: everything outside spec and status, and a few newer fields. A node's
+# `declaredFeatures` only matter to pods that need such a feature, and `_needs_declared_features` reports those pods.
 HARMLESS = re.compile(
     r"(?!spec\.|status\.).*|spec\.hostnameOverride|status\.declaredFeatures|spec\.\w+\[\d+\]\.restartPolicyRules"
 )
@@ -74,7 +75,10 @@ VOLUME_FIELDS = frozenset(
 
 @dataclass(frozen=True, slots=True)
 class UnmodeledField:
-    """A field that kubedev ignores, such as `spec.workloadRef`. `reason` is a phrase such as "is unknown"."""
+    """A field that kubedev ignores, such as `spec.workloadRef`.
+
+    `reason` continues a sentence that starts with the path.
+    """
 
     path: str
     reason: str

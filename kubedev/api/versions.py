@@ -1,13 +1,14 @@
 """The Kubernetes versions that kubedev models, and every difference between them.
 
-Code never compares versions. A version is a set of names, `Version.gates`, and code asks for the one it needs:
+kubedev never compares version numbers. Instead, each version has a set of named features, `Version.gates`, and code
+checks for the feature that it needs:
 
     gates = find_version("1.34").gates
     if POD_LEVEL_RESOURCES in gates: ...
     reason = message(VOLUME_NODE_CONFLICT, gates)
 
-A name is either a Kubernetes feature gate or our name for a change that has no gate. An empty set means 1.32, so
-every `gates` and `switches` argument in kubedev accepts these sets. To add a version, add a row to `_RELEASES`.
+Each name is either a Kubernetes feature gate, or our own name for a change that has no gate. The set for 1.32 is
+empty. You can pass such a set as any `gates` or `switches` argument. To add a version, add a row to `_RELEASES`.
 """
 
 import re
@@ -54,7 +55,7 @@ READ_WRITE_ONCE_POD_CONFLICT = "ReadWriteOncePodMessage"
 UNTOLERATED_TAINT = "UntoleratedTaintMessage"  # 134740
 VOLUME_NODE_CONFLICT = "VolumeNodeConflictMessage"  # 129887
 
-# Each row has a version, the patch release that we model, and what is new since the row before.
+# Each row has a minor version, the patch release that we model, and the features added since the previous row.
 _RELEASES: tuple[tuple[str, str, set[str]], ...] = (
     ("1.32", "v1.32.10", set()),
     (
@@ -149,7 +150,7 @@ _VERSION = re.compile(r"v?([0-9]{1,4})\.([0-9]{1,4})(?:\.[0-9]+)?(?:[-+][0-9A-Za
 
 
 def parse_version(text: str) -> tuple[int, int] | None:
-    """Return the major and minor number of "1.34", "v1.34.3-eks-113cf36" or the like. Otherwise return None."""
+    """Return (major, minor) for a string such as "1.34" or "v1.34.3-eks-113cf36", or None if it isn't a version."""
     match = _VERSION.fullmatch(text.strip())
     return (int(match[1]), int(match[2])) if match else None
 
@@ -201,6 +202,6 @@ def message(name: str, gates: Collection[str] = (), **values: str) -> str:
 
 
 def resource_api_versions(gates: Collection[str]) -> tuple[str, ...]:
-    """Return the versions of resource.k8s.io that an API server with DRA can serve, the preferred one first."""
+    """Return the API versions of resource.k8s.io (Dynamic Resource Allocation) that can be served, the preferred one first."""
     newer = (("v1", DRA_V1), ("v1beta2", DRA_V1BETA2))
     return (*(name for name, gate in newer if gate in gates), "v1beta1")

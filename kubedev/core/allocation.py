@@ -67,9 +67,9 @@ class Affinity:
 def filter_by_affinity(devices: Mapping[str, Device], available: Ids, affinity: int | None) -> Affinity:
     """Split a resource's available devices according to the topology manager's choice of NUMA nodes.
 
-    `affinity` is a bit mask of NUMA nodes, so 0b101 means nodes 0 and 2. A device is `aligned` if any of its NUMA nodes
-    is in the mask, and `unaligned` if none of them is. It goes in `no_affinity` if the plugin reported no NUMA nodes for
-    it, or if there is no mask.
+    `affinity` is a bit mask of NUMA nodes, so 0b101 means nodes 0 and 2. A device is `aligned` if any of its NUMA
+    nodes is in the mask, and `unaligned` if none of them is. It goes in `no_affinity` if the plugin reported no
+    NUMA nodes for it, or if there is no mask.
 
     Go: `manager.go: filterByAffinity`.
     """
@@ -239,7 +239,8 @@ def devices_to_allocate(
 ) -> Conversation[DeviceManagerState, DevicesToAllocate]:
     """Choose a container's devices of one resource.
 
-    `reusable` holds the devices of the pod's earlier init containers, and `affinity` is the topology manager's NUMA mask.
+    `reusable` holds the devices of the pod's earlier init containers, and `affinity` is the topology manager's NUMA
+    mask.
 
     The chosen devices are only reserved, in `state.allocated_devices`. They are recorded as the container's later, once
     the plugin's Allocate call has succeeded.

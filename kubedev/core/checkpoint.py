@@ -233,8 +233,8 @@ _NO_FILE = {"Data": {"PodDeviceEntries": [], "RegisteredDevices": {}}, "Checksum
 def unmarshal_checkpoint(source: str) -> CheckpointData | None:
     """Parse a checkpoint file as leniently as Go does. Return None if the checksum doesn't match.
 
-    If `PodDeviceEntries` or `RegisteredDevices` is missing, it is read as empty rather than null. Raises JSONError if the
-    file isn't valid JSON or has the wrong structure.
+    If `PodDeviceEntries` or `RegisteredDevices` is missing, it is read as empty rather than null. Raises JSONError
+    if the file isn't valid JSON or has the wrong structure.
 
     Go: `checkpoint.go: UnmarshalCheckpoint, VerifyChecksum`.
     """

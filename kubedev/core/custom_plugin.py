@@ -182,11 +182,17 @@ class OwnPlugin:
 
 
 class _ReadError(Exception):
-    """The user's method returned an invalid value. The converters below raise it with a description of what they expected."""
+    """The user's method returned an invalid value.
+
+    The converters below raise it with a description of what they expected.
+    """
 
 
 def _read(value: Any, where: str, convert: Callable[[Any], T]) -> T:
-    """Convert a method's return value. If it is invalid, raise an error that names the method and the likely mistake."""
+    """Convert a method's return value.
+
+    If it is invalid, raise an error that names the method and the likely mistake.
+    """
     try:
         return convert(value)
     except _ReadError as error:
@@ -234,7 +240,10 @@ def _container(value: Any) -> ContainerAllocateResponse:
 def _message(
     value: Any, kind: type[T], convert: Mapping[str, Callable[[Any], Any]], required_key: str = ""
 ) -> T:
-    """Convert a dict to a message, using the converter that `convert` has for each key. A message is returned as it is."""
+    """Convert a dict to a message, using the converter that `convert` has for each key.
+
+    A message is returned as it is.
+    """
     if isinstance(value, kind):
         return value
     if (

@@ -290,8 +290,8 @@ def restart(
     Each resource in the file starts with no devices. Its plugin counts as stopped until it registers again, and the
     five-minute grace period starts at `now`.
 
-    If the file can't be parsed, the device manager starts empty and the state's `read_error` says why. The file itself is
-    left alone until the next write.
+    If the file can't be parsed, the device manager starts empty and the state's `read_error` says why. The file
+    itself is left alone until the next write.
 
     Go: `manager.go: Start`.
     """

@@ -60,8 +60,9 @@ def pods_to_update(state: DeviceManagerState, resource: str, devices: Sequence[D
     Call this before applying the list. The result is always empty unless the ResourceHealthStatus feature gate
     is on.
 
-    A device that wasn't in the previous list counts as changed, because a pod may still hold it from earlier. Kubernetes
-    looks up the device's pod by ID alone, ignoring the resource, and takes an arbitrary match. We take the smallest UID.
+    A device that wasn't in the previous list counts as changed, because a pod may still hold it from earlier.
+    Kubernetes looks up the device's pod by ID alone, ignoring the resource, and takes an arbitrary match. We take
+    the smallest UID.
 
     Go: part of `manager.go: genericDeviceUpdateCallback`.
     """

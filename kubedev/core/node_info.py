@@ -63,7 +63,10 @@ class PodInfo:
 
 
 def pod_info(pod: Pod) -> PodInfo:
-    """Return a pod's PodInfo. It is cached, because the kubelet needs one for every pod each time it admits a new pod."""
+    """Return a pod's PodInfo.
+
+    It is cached, because the kubelet needs one for every pod each time it admits a new pod.
+    """
     return _pod_info(IdentityKey(pod))
 
 

@@ -24,7 +24,8 @@ __all__ = ["Conflict", "DeviceRunContainerOptions", "device_run_container_option
 class Conflict:
     """Two different values for the same key, such as one environment variable that two plugins set.
 
-    The container gets the value `kept`. The value `dropped` is ignored, and `resource` is the resource that it came from.
+    The container gets the value `kept`. The value `dropped` is ignored, and `resource` is the resource that it came
+    from.
     """
 
     kind: str

@@ -134,7 +134,9 @@ def from_label_selector(selector: LabelSelector | None) -> Selector:
 def new_requirement(key: str, operator: str, values: tuple[str, ...], path: str = "") -> Requirement:
     """Validate a key and its values, and return the requirement. The caller must have checked the operator.
 
-    Raises SelectorError with one message for each problem. Each message starts with the field's path below `path`.
+    Raises SelectorError with one message for each problem. `path` is the requirement's position in the manifest,
+    and is used as the prefix of those messages.
+
     Go: `k8s.io/apimachinery/pkg/labels/selector.go: NewRequirement`.
     """
     prefix = f"{path}." if path else ""

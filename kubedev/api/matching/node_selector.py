@@ -74,7 +74,10 @@ class RequiredNodeAffinity:
 
 
 def required_node_affinity(pod: Pod) -> RequiredNodeAffinity:
-    """Parse a pod's requirements for its node. An invalid term matches no node instead of raising an error."""
+    """Parse a pod's nodeSelector and required node affinity.
+
+    An invalid term doesn't raise, and just matches no node.
+    """
     affinity = pod.affinity.node_affinity if pod.affinity else None
     required = affinity.required if affinity else None
     return RequiredNodeAffinity(

@@ -44,7 +44,8 @@ class AffinityTerm:
     def matches(self, pod: Pod, namespace_labels: Mapping[str, str] | None = None) -> bool:
         """Return whether the term selects a pod.
 
-        `namespace_labels` are the labels of the pod's namespace. They aren't needed after `with_namespaces`.
+        `namespace_labels` are the labels of the pod's namespace. You can omit them for a term that
+        `with_namespaces` returned.
         """
         if pod.namespace in self.namespaces or self.namespace_selector.matches(namespace_labels or {}):
             return self.selector.matches(pod.labels)
@@ -65,7 +66,7 @@ class AffinityTerm:
 
 @dataclass(frozen=True, slots=True)
 class AffinityTerms:
-    """All of a pod's terms. If a group has an invalid term, the whole group is empty and `errors` says why."""
+    """All of a pod's terms, in four lists. If one term is invalid, its whole list is empty and `errors` says why."""
 
     required_affinity: tuple[AffinityTerm, ...] = ()
     required_anti_affinity: tuple[AffinityTerm, ...] = ()
@@ -79,7 +80,10 @@ class AffinityTerms:
         return join_errors(self.errors)
 
     def with_namespaces(self, namespaces: NamespaceLabels) -> "AffinityTerms":
-        """Resolve every term's namespace selector, as the scheduler does for the incoming pod before matching."""
+        """Resolve every term's namespace selector to names.
+
+        The scheduler does this for the pod that it is scheduling.
+        """
 
         if self is NO_TERMS:
             return self
