@@ -50,7 +50,10 @@ def admit(state: KubeletState, pod: Pod) -> Conversation[KubeletState, Admission
 
 
 def check_predicates(state: KubeletState, pod: Pod, others: Sequence[Pod]) -> Admission:
-    """Run the scheduler's checks against the pods already admitted. A critical pod may preempt some of them."""
+    """Repeat the scheduler's checks for a new pod.
+
+    `others` holds the pods that are already admitted. A critical pod may preempt some of them.
+    """
     scalars = Resource.of(state.node.allocatable).scalar_resources
     allocatable = update_plugin_resources(state.devices, pod.uid, scalars)
     result = admit_by_predicates(state.node, pod, others, allocatable, state.config.all_switches)

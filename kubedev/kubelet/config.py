@@ -66,8 +66,8 @@ class KubeletConfig:
     If `eviction_hard` is None, the kubelet's default thresholds apply. As in the real kubelet,
     `reserved_system_cpus` overrides the CPU amounts in `kube_reserved` and `system_reserved`.
 
-    `version` is the Kubernetes version, which decides the feature gates that are on by default. `feature_gates`
-    holds only the gates that were set explicitly. `switches` turns on optional behaviors, such as fixes for
+    `version` is the Kubernetes version, which determines which feature gates are on by default. `feature_gates`
+    holds only the gates that were set explicitly. `switches` holds kubedev's own feature flags, such as fixes for
     Kubernetes bugs. They are listed in `api/switches.py`.
     """
 
@@ -114,7 +114,7 @@ class KubeletConfig:
 
     @property
     def gates(self) -> dict[str, bool]:
-        """The features that the version turns on, overridden by `feature_gates`."""
+        """Whether each feature gate is on: the version's defaults, overridden by `feature_gates`."""
         return {**dict.fromkeys(find_version(self.version).gates, True), **dict(self.feature_gates)}
 
     def node_allocatable(self) -> NodeAllocatableConfig:
@@ -215,7 +215,7 @@ class KubeletConfig:
 
 
 # The gates that `featureGates` can enable in versions where they are off by default.
-# It can also disable any gate that is on by default.
+# That setting can also disable any gate that is on by default.
 FEATURE_SWITCHES = frozenset(
     {CLAIMS_GATE, DRA_ADMIN_ACCESS, DRA_PRIORITIZED_LIST, POD_RESOURCES_GET, "ResourceHealthStatus"}
 )

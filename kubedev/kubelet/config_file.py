@@ -1,7 +1,7 @@
 """Conversion between KubeletConfiguration files (kubelet.config.k8s.io/v1beta1) and `KubeletConfig`.
 
 Fields that kubedev doesn't simulate are ignored and listed in a note. A value that would stop a real kubelet
-from starting raises an error, with the kubelet's own message if it has one.
+from starting raises an error. The error uses the kubelet's own message wherever there is one.
 
 Source: `k8s.io/kubelet/config/v1beta1/types.go`, `pkg/kubelet/apis/config/v1beta1/defaults.go`,
 `pkg/kubelet/apis/config/validation`.
@@ -192,7 +192,7 @@ GATES = frozenset(
     }
 )
 
-# Valid fields that kubedev doesn't simulate.
+# Fields that a real kubelet accepts but kubedev doesn't simulate.
 _IGNORED_FIELDS = """
 enableServer staticPodPath podLogsDir syncFrequency fileCheckFrequency httpCheckFrequency staticPodURL
 staticPodURLHeader address port readOnlyPort tlsCertFile tlsPrivateKeyFile tlsCipherSuites tlsMinVersion
@@ -220,6 +220,7 @@ IGNORED_FIELDS = frozenset(_IGNORED_FIELDS.split())
 # Checks
 
 
+# For each field that has a fixed set of values: what error messages call the value, and the valid choices.
 POLICIES = {
     "topologyManagerPolicy": ("policy", (NONE, BEST_EFFORT, RESTRICTED, SINGLE_NUMA_NODE)),
     "topologyManagerScope": ("scope", ("container", "pod")),

@@ -1,7 +1,7 @@
 """The kubelet's part of Dynamic Resource Allocation (DRA), which passes claimed devices to containers.
 
-The DRA driver is simulated by a plain function instead of a gRPC service. Its result can be computed again at
-any time, so there is no checkpoint to keep across restarts.
+The DRA driver is simulated by a plain function instead of a gRPC service. The kubelet can call that function again
+at any time, so it doesn't need a checkpoint to survive a restart.
 
 A container's *run options* are the environment variables, mounts, and devices that the runtime starts it with.
 
@@ -57,7 +57,8 @@ def _ready_devices(
 ) -> tuple[DeviceResult, ...]:
     """Return the devices allocated to one of the pod's claims.
 
-    Raises ValueError unless the claim is allocated, it is reserved for the pod, and its drivers have registered.
+    Raises ValueError if the claim isn't allocated, isn't reserved for the pod, or needs a driver that hasn't
+    registered.
     """
     pod_claim = next(entry for entry in pod.resource_claims if entry.name == name)
     claim_name = pod_claim.resource_claim_name or pod.resource_claim_statuses.get(name)

@@ -3,7 +3,7 @@
 `step` in `kubelet.py` takes an event and returns *effects*, which are requests such as "start this container". Its
 caller carries out the effects, over gRPC or in memory, and passes the results back as new events.
 
-A field named `client` is the ID of one connection to a device plugin.
+A field named `client` is the ID of one connection to a device plugin. Events are defined first, then effects.
 """
 
 from dataclasses import dataclass
@@ -84,9 +84,9 @@ class StreamEnded:
 
 @dataclass(frozen=True, slots=True)
 class StreamDiscarded:
-    """The caller stopped reading the stream of a connection that a newer one replaced. No `StreamEnded` will follow.
+    """A newer connection replaced `client`, so the caller stopped reading its stream. No `StreamEnded` will follow.
 
-    A real kubelet has no such event. Unlike `StreamEnded`, it doesn't disconnect the resource's current plugin.
+    A real kubelet has no such event. Unlike `StreamEnded`, this event doesn't disconnect the resource's current plugin.
     """
 
     client: int
@@ -165,8 +165,9 @@ class NodeUpdated:
 class KubeletRestarted:
     """The kubelet restarted. Its checkpoints survive, and so do running containers unless `reboot` is set.
 
-    Its pods are then delivered again as `PodBound` events, followed by `SourcesReady`. `config` is the new
-    configuration, or None to keep the current one.
+    Its pods are then delivered again as `PodBound` events, followed by `SourcesReady`. `checkpoint` is the content
+    of the device manager's checkpoint file, or None if the file is missing. `config` is the new configuration, or
+    None to keep the current one.
     """
 
     checkpoint: str | None
@@ -176,7 +177,10 @@ class KubeletRestarted:
 
 @dataclass(frozen=True, slots=True)
 class SourcesReady:
-    """Every pod source has delivered its pods since startup, so it is safe to drop the records of missing pods."""
+    """Every pod source, such as the API server, has delivered its pods since the kubelet started.
+
+    Any pod that hasn't arrived by now no longer exists, so the kubelet can safely forget it.
+    """
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,7 @@ DEPRECATED_LABELS = {
     "topology.kubernetes.io/zone": "failure-domain.beta.kubernetes.io/zone",
     "topology.kubernetes.io/region": "failure-domain.beta.kubernetes.io/region",
 }
-"""The deprecated name of each label that has one. The last three are set only if the node gives a value."""
+"""Maps a label to its deprecated name. The last three have no default, so a node gets them only if it sets a value."""
 DEFAULT_LABELS = {"kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64"}
 HEALTHY = (
     ("MemoryPressure", "False", "KubeletHasSufficientMemory", "kubelet has sufficient memory available"),

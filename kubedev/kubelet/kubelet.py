@@ -135,6 +135,7 @@ def step(state: KubeletState, event: KubeletEvent, now: float) -> Stepped:
 
 
 def _chain(state: KubeletState, now: float, *steps: Any) -> Stepped:
+    """Run several steps in order, and collect their effects."""
     effects: Effects = ()
     for next_step in steps:
         state, new_effects = next_step(state, now)
@@ -194,7 +195,7 @@ def _replay(state: KubeletState, pending: PendingConversation, now: float) -> St
         new_state, result = done.value
         return _handle_result(new_state, pending, result, now)
     call_id = new_state.next_call
-    # Drop other conversations from the saved states, or each would refer to earlier states in an ever-growing chain.
+    # Remove other conversations from the saved states. They hold even older states, so the chain would keep growing.
     answers = tuple((replace(saved_state, talks={}), answer) for saved_state, answer in pending.answers)
     pending = replace(
         pending, call_id=call_id, call=call, begun=replace(pending.begun, talks={}), answers=answers
@@ -340,7 +341,7 @@ def _finish_start(state: KubeletState, uid: str, container: str, result: Any, no
 
 
 def _retry_containers(state: KubeletState, now: float, reason: str = "") -> Stepped:
-    """Retry the containers that failed to start or are in backoff. Pass `reason` to filter by status reason."""
+    """Retry containers that failed to start or are in backoff. If `reason` is set, only in pods with that reason."""
     effects: Effects = ()
     for uid, record in state.pods.items():
         is_waiting = bool(record.waiting_for or record.reason) and reason in ("", record.reason)

@@ -26,9 +26,13 @@ __all__ = ["Effects", "KubeletState", "PendingConversation", "Stepped", "Topic",
 
 Effects = tuple[Effect, ...]
 Stepped = tuple["KubeletState", Effects]
+"""The result of handling an event: the new state, and the effects to carry out."""
 
 Topic = PluginRegistering | PodBound | tuple[str, str]
-"""Why the kubelet is calling a plugin: to register it, to admit a pod, or to start a (pod UID, container name)."""
+"""Why the kubelet is calling a plugin: to register it, to admit a pod, or to start a container.
+
+A container is given as (pod UID, container name).
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +56,9 @@ class KubeletState:
 
     Attributes:
         node: The kubelet's copy of its Node object.
+        socket_dir: The directory that holds the sockets of the kubelet and its device plugins.
+        devices, cpus, memory: The states of the device manager, the CPU Manager, and the Memory Manager.
+        affinities: The NUMA nodes that the Topology Manager chose for each container.
         drivers: The names of the registered DRA drivers.
         pods: The pod records by UID, in order of arrival.
         found: The pods found in the container runtime after a restart. They are kept until the API server has
@@ -60,6 +67,7 @@ class KubeletState:
         making_room: The UID of the critical pod, if any, whose admission is waiting for preempted pods to terminate.
         look: The result of the eviction manager's latest check, including its state.
         talks: The pending conversations, by the ID of the call that each is waiting on.
+        next_call, next_client: The IDs to give to the next plugin call and the next plugin connection.
     """
 
     node: Node
@@ -123,12 +131,13 @@ def _active(records_key: IdentityKey[Mapping[str, PodRecord]]) -> tuple[Pod, ...
 def new_kubelet(node: Node, socket_dir: str, config: KubeletConfig | None = None) -> KubeletState:
     """Create a kubelet that is starting for the first time, with no plugins or pods.
 
-    If a real kubelet wouldn't start with this configuration, raises a ValueError with the kubelet's message. The
-    subclass is TopologyManagerError, CPUManagerError, MemoryManagerError, PolicyOptionError, or SettingsError.
+    Raises an error with the kubelet's message if a real kubelet wouldn't start with this configuration. The error
+    is one of these subclasses of ValueError: TopologyManagerError, CPUManagerError, MemoryManagerError,
+    PolicyOptionError, or SettingsError.
     """
     config = config or KubeletConfig()
     devices = DeviceManagerState(switches=config.all_switches)
-    config.eviction()
+    config.eviction()  # raises if the eviction settings are invalid
     config.check_reservations(node)
     node = config.with_reservations(node)
     return KubeletState(node, socket_dir, config, devices, config.cpus(), config.memory(), config.topology())

@@ -1,4 +1,6 @@
-"""The device counts that the kubelet writes to its node's status, and kubelet restarts.
+"""Writing device counts to the node's status, and restarting the kubelet.
+
+Both return the new state and a tuple of *effects*, which are requests for the caller to carry out (see `events.py`).
 
 Source: `pkg/kubelet/nodestatus/setters.go: MachineInfo`, `pkg/kubelet/kubelet_node_status.go`.
 """
@@ -73,12 +75,13 @@ def restart(
 ) -> Stepped:
     """Restart the kubelet, restoring its state from its checkpoint files and the container runtime.
 
-    All plugin connections are closed, and unanswered calls to plugins are abandoned. Plugins and pods return as new
-    events.
+    All plugin connections are closed, and unanswered calls to plugins are abandoned. Plugins then register again
+    and pods are delivered again, in later events.
 
-    If a new `config` is given, the CPU and Memory Manager checkpoints are deleted first, as the kubelet's error
-    message advises. A checkpoint that still has assignments is kept. If it conflicts with the new configuration,
-    this function raises ValueError with the kubelet's message.
+    If a new `config` is given, the CPU Manager's and Memory Manager's checkpoints are deleted first, as an
+    administrator must do when changing a policy. The exception is a checkpoint that still assigns CPUs or memory to
+    a container. If such a checkpoint conflicts with the new configuration, this function raises ValueError with the
+    kubelet's message.
     """
     cpus_file: str | None = state.cpus.checkpoint
     memory_file: str | None = state.memory.checkpoint

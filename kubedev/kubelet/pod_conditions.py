@@ -77,7 +77,8 @@ def _containers_ready(record: PodRecord) -> Condition:
 def _ready(record: PodRecord, containers_ready: Condition) -> Condition:
     """Return the Ready condition. Go: `GeneratePodReadyCondition`.
 
-    Readiness gates never pass, because nothing in kubedev sets their conditions."""
+    Readiness gates never pass, because nothing in kubedev sets their conditions.
+    """
     if containers_ready.status != "True":
         return condition("Ready", "False", containers_ready.reason, containers_ready.message)
     missing = [

@@ -123,7 +123,10 @@ def _claims(state: "KubeletState", pod: Pod, container: Container) -> Iterator[D
 
 
 def _devices(resources: Mapping[str, Mapping[str, Device]]) -> tuple[ContainerDevices, ...]:
-    """Return one entry per device and NUMA node. As in Go, a device with an empty list of NUMA nodes is omitted.
+    """Return one entry for each NUMA node of each device.
+
+    A device without topology information gets a single entry. As in Go, a device whose topology lists no NUMA nodes
+    gets none.
 
     Source: `container_manager.go: containerDevicesFromResourceDeviceInstances`.
     """

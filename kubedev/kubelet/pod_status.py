@@ -1,6 +1,7 @@
 """Pod status updates, and the termination of evicted pods.
 
-The kubelet reports an evicted pod as Failed only after its containers have exited.
+The kubelet reports an evicted pod as Failed only after its containers have exited. A function that returns
+`Stepped` returns the new state and the requests for its caller to carry out (see `events.py`).
 
 Source: `pkg/kubelet/status/status_manager.go: mergePodStatus`, `pkg/kubelet/pod_workers.go: killPodNow`.
 """
@@ -65,7 +66,7 @@ def evict(state: KubeletState, kills: Iterable[Kill]) -> Stepped:
     effects: Effects = ()
     for kill in kills:
         before = state.pods.get(kill.uid)
-        # the pod isn't running, or is already terminating
+        # Skip a pod that isn't running or is already terminating.
         if before is None or before.phase not in ("Starting", "Running"):
             continue
         record = transition(before, "evicted", kill.reason, kill.message)

@@ -2,6 +2,9 @@
 
 Only the parts that affect devices are simulated. Images, sandboxes, and probes are left out.
 
+`Phase` is the kubelet's internal stage for a pod, which is more detailed than `pod.status.phase`. `api_phase`
+converts one to the other.
+
 Source: `pkg/kubelet/pod_workers.go`, `pkg/kubelet/kuberuntime/kuberuntime_manager.go: computePodActions,
 doBackOff`, `pkg/kubelet/kubelet_pods.go: getPhase`.
 """
@@ -60,17 +63,18 @@ POD_PHASES: Mapping[tuple[Phase, str], Phase] = {
     ("Failed", "deleted"): "Terminating",
 }
 
-INITIAL_BACK_OFF = 10.0
-MAX_BACK_OFF = 300.0
+INITIAL_BACK_OFF = 10.0  # seconds
+MAX_BACK_OFF = 300.0  # seconds
 REBOOT_EXIT_CODE = 255  # containerd's exit code for a container that was running during a reboot
 
 
 @dataclass(frozen=True, slots=True)
 class Admission:
-    """The result of pod admission. `reason` and `message` go into the pod's status, and are empty if it was admitted.
+    """The result of pod admission. `reason` and `message` go into a rejected pod's status, and are otherwise empty.
 
-    `topology` records each container's hint merge and allocations. `insufficient` lists the resources that the node
-    lacks. `preemption` lists the pods that must be evicted to make room for a critical pod.
+    `topology` records how the Topology Manager chose each container's NUMA nodes, and what it allocated.
+    `insufficient` lists the resources that the node lacks. `preemption` lists the pods that must be evicted to make
+    room for a critical pod.
     """
 
     admit: bool
@@ -166,7 +170,7 @@ def api_phase(record: PodRecord) -> str:
 
 
 def transition(record: PodRecord, what: str, reason: str = "", message: str = "") -> PodRecord:
-    """Move a pod to its next phase. `what` is a trigger in POD_PHASES, and an invalid one raises KeyError."""
+    """Move a pod to its next phase. Raises KeyError if POD_PHASES doesn't allow this trigger in the current phase."""
     return replace(record, phase=POD_PHASES[record.phase, what], reason=reason, message=message)
 
 

@@ -33,9 +33,9 @@ OS_LABEL, OUR_OS = "kubernetes.io/os", "linux"
 
 @dataclass(frozen=True, slots=True)
 class PredicateAdmission:
-    """The result of the predicates. `reason` and `message` go into the pod's status, and are empty if it was admitted.
+    """The result of the predicates. `reason` and `message` go into a rejected pod's status, and are otherwise empty.
 
-    `insufficient` lists the resources that the node lacks. A critical pod can be admitted despite them, in which
+    `insufficient` lists the resources that the node lacks. A critical pod can be admitted anyway, in which
     case `preemption` lists the pods to evict.
     """
 
@@ -55,8 +55,11 @@ def admit_by_predicates(
 ) -> PredicateAdmission:
     """Check whether the pod fits on the node alongside the other pods, and report the first failure.
 
-    `scalars` overrides the node's allocatable scalar resources. The caller raises them to cover the devices that
-    the pod already holds. A request for an extended resource that the node doesn't list is ignored, because the
+    `scalars` overrides the node's allocatable amounts of scalar resources, such as devices and huge pages. The
+    caller increases these amounts to cover the devices that the pod already holds. `switches` names the enabled
+    feature flags.
+
+    A request for an extended resource that the node doesn't list is ignored, because the
     kubelet assumes that it is a cluster-level resource managed elsewhere.
     """
     if pod.labels.get(OS_LABEL, OUR_OS) != OUR_OS:

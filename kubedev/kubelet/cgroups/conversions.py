@@ -43,8 +43,8 @@ HUGE_PAGE_SIZES: Mapping[str, int] = {"1GB": 1 << 30, "2MB": 2 << 20}
 class ResourceConfig:
     """The settings that the kubelet applies to a cgroup. None leaves a setting unchanged.
 
-    Times are in microseconds. `memory` is in bytes and can be negative. `hugepages` maps each page size to its limit,
-    both in bytes. `unified` maps the names of additional cgroup v2 files to their contents.
+    Times are in microseconds. `memory` is in bytes and can be negative. `hugepages` maps each page size in bytes to
+    its limit in bytes. `unified` maps the names of additional cgroup v2 files to their contents.
     """
 
     cpu_shares: int | None = None
@@ -73,6 +73,7 @@ def milli_cpu_to_quota(milli_cpu: int, period: int) -> int:
 
 def cpu_shares_to_weight(shares: int) -> int:
     """Convert CPU shares to the cgroup v2 cpu.weight, which ranges from 1 to 10000. Go: `getCPUWeight`."""
+    # This maps the range 2..262144 linearly onto 1..10000.
     return 10_000 if shares >= MAX_SHARES else 1 + (shares - MIN_SHARES) * 9999 // 262142
 
 
@@ -99,7 +100,7 @@ def huge_page_unit_size(size: int) -> str | None:
 
 
 def huge_page_limits(quantities: ResourceList) -> dict[int, int]:
-    """Return the limit for each page size, both in bytes. Resources with the same page size are added together.
+    """Map each page size in bytes to its limit in bytes. Resources with the same page size are added together.
 
     Go: `HugePageLimits`.
     """

@@ -1,7 +1,8 @@
 """Node allocatable, which is the machine's capacity minus the kubelet's reservations.
 
-There are two versions of it. The one in node.status subtracts systemReserved, kubeReserved, and the hard eviction
-thresholds. The one that limits the kubepods cgroup doesn't subtract the eviction thresholds.
+The kubelet computes it in two ways. For node.status, it subtracts systemReserved, kubeReserved, and the hard
+eviction thresholds. For the limits of the kubepods cgroup, which contains all pods, it subtracts only the first
+two.
 
 Go source: `pkg/kubelet/cm/node_container_manager_linux.go`, `pkg/kubelet/nodestatus/setters.go: MachineInfo`,
 `pkg/kubelet/cadvisor/util.go`.
@@ -84,7 +85,7 @@ class Reservation:
 
     @property
     def total(self) -> Quantity:
-        """The sum of the three amounts, in the format of the first nonzero one."""
+        """The sum of the three amounts. It has the format (binary or decimal suffixes) of the first nonzero one."""
         return ZERO + self.system + self.kube + self.eviction
 
 
@@ -113,7 +114,7 @@ def internal_capacity(machine: Machine) -> dict[str, Quantity]:
 def node_allocatable_reservation(
     capacity: ResourceList, config: NodeAllocatableConfig
 ) -> dict[str, Reservation]:
-    """Return the reservation for each resource that has a nonzero one. Go: `GetNodeAllocatableReservation`.
+    """Return the nonzero reservations, by resource. Go: `GetNodeAllocatableReservation`.
 
     The only eviction thresholds that count are memory.available and nodefs.available.
     """
@@ -180,7 +181,7 @@ def _go_fields(quantity: Quantity) -> str:
 
 
 def cgroup_limits(machine: Machine, config: NodeAllocatableConfig) -> dict[str, ResourceConfig | None]:
-    """Return the limits of the kubepods, system-reserved, and kube-reserved cgroups. None means unchanged."""
+    """Return the limits of the kubepods, system-reserved, and kube-reserved cgroups, or None for no change."""
     capacity: Mapping[str, Quantity] = internal_capacity(machine)
     if ENFORCE_PODS in config.enforce:
         capacity = node_allocatable_absolute(capacity, config)

@@ -76,7 +76,7 @@ def _supported(quantities: ResourceList) -> ResourceList:
 
 
 def _unclaimed_memory_share(pod: Pod, requests: ResourceList) -> int:
-    """Return each container's share of the pod-level memory request that no container requests, in bytes."""
+    """Subtract the containers' memory requests from the pod-level one, and return each container's share, in bytes."""
     if not requests.get(MEMORY):
         return 0
     container_total = (

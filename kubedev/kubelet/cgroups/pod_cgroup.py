@@ -67,7 +67,8 @@ class CgroupSettings:
 class LinuxContainerResources:
     """The resource settings that the kubelet sends to the container runtime. 0 means not set.
 
-    Times are in microseconds, and memory is in bytes. `hugepages` is keyed by page size, such as `2MB`.
+    Times are in microseconds, and memory is in bytes. `hugepages` is keyed by page size, such as `2MB`. `unified`
+    maps the names of additional cgroup v2 files to their contents.
     """
 
     cpu_shares: int = 0
@@ -87,9 +88,9 @@ class LinuxContainerResources:
 
 
 def _counted_limits(pod: Pod) -> tuple[ResourceList, tuple[ResourceList, ...]]:
-    """Return the pod's total limits, and the limits that count for each container.
+    """Return the pod's total limits, and the effective limits of each container.
 
-    For an init container, these include the limits of the sidecars that start before it.
+    An init container's effective limits include those of the sidecars that start before it.
     """
     limits: ResourceList = {}
     for container in pod.containers:
@@ -209,7 +210,7 @@ def _container_huge_pages(limits: ResourceList) -> dict[str, int]:
 
 
 def _memory_qos(container: Container, settings: CgroupSettings) -> dict[str, str]:
-    """Return memory.min, which is the request, and memory.high, above which the kernel throttles the container."""
+    """Return the MemoryQoS files: memory.min (the request) and memory.high (the point where throttling begins)."""
     request, limit = (
         amounts.get(MEMORY, NOTHING).value() for amounts in (container.requests, container.limits)
     )

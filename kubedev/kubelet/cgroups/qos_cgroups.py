@@ -36,9 +36,10 @@ __all__ = [
 ]
 
 CgroupName = tuple[str, ...]
+"""A cgroup's name as path components, such as ("kubepods", "burstable"). It is the same for both drivers."""
 
 SUFFIX, POD_PREFIX = ".slice", "pod"
-UNBOUNDED = 1 << 62
+UNBOUNDED = 1 << 62  # a huge page limit so large that it never applies
 
 
 def new_cgroup_name(base: CgroupName, *components: str) -> CgroupName:
@@ -54,7 +55,7 @@ def new_cgroup_name(base: CgroupName, *components: str) -> CgroupName:
 
 @dataclass(frozen=True, slots=True)
 class CgroupTree:
-    """The layout of a node's cgroups. `root` is their parent path, and `driver` is `systemd` or `cgroupfs`."""
+    """The layout of a node's cgroups. `root` is the parent of kubepods, and `driver` is `systemd` or `cgroupfs`."""
 
     root: str = "/"
     driver: str = "systemd"
@@ -77,7 +78,8 @@ class CgroupTree:
     def path(self, name: CgroupName) -> str:
         """Return a cgroup's path under /sys/fs/cgroup.
 
-        With systemd, each level repeats the names of its parents, and `-` becomes `_`.
+        With systemd, each level repeats the names of its parents, as in /kubepods.slice/kubepods-burstable.slice. A
+        `-` within a name becomes `_`.
         """
         if self.driver != "systemd":
             return "/" + "/".join(filter(None, name))

@@ -27,9 +27,9 @@ __all__ = ["Cgroup", "cgroups_of_node"]
 class Cgroup:
     """One cgroup in the tree. `kind` is `node`, the name of a QoS class, `pod`, or `container`.
 
-    A container has its pod's `path`, because the runtime chooses the last path component. `oom_score_adj` isn't a
-    cgroup file, but a property of the container's processes. Huge page files are omitted unless the pod requests
-    huge pages.
+    A container has its pod's `path`, because the runtime chooses the last path component. `files` maps each file
+    name to its content. `oom_score_adj` is separate, because it is a property of the container's processes and not
+    a cgroup file. Huge page files are omitted unless the pod requests huge pages.
     """
 
     kind: str

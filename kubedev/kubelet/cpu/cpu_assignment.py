@@ -1,9 +1,9 @@
 """Choose a container's exclusive CPUs, packed as close together as possible.
 
-The algorithm takes the largest free units that fit into the request. It starts with whole sockets and NUMA
-nodes, and ends with whole cores and then single CPUs. With the prefer-align-cpus-by-uncorecache option, it takes
-whole uncore (last-level) caches before cores. Among units of the same kind, it starts with the one that has the
-fewest free CPUs, so that large free units stay intact.
+A *unit* is a socket, a NUMA node, a cache, or a core. The algorithm takes the largest free units that fit into the
+request: first whole sockets and NUMA nodes, then whole cores, and finally single CPUs. With the
+prefer-align-cpus-by-uncorecache option, it takes whole uncore (last-level) caches before cores. Among units of the
+same kind, it starts with the one that has the fewest free CPUs, so that large free units stay intact.
 
 The alternative, which takes the same number of CPUs from each NUMA node, is in `cpu_distribution`.
 
@@ -26,7 +26,7 @@ Strategy = Literal["packed", "spread"]
 
 @dataclass(frozen=True, slots=True)
 class CPUStep:
-    """CPUs that were taken in one step, such as a whole socket, a whole core or a single CPU."""
+    """The CPUs that were taken in one step. For example, `what="core", id=3` means all CPUs of core 3."""
 
     what: Level | Literal["cpu", "part of uncore_cache"]
     id: int
@@ -54,6 +54,7 @@ class Accumulator:
         self.needed = count
         self.strategy = strategy
         self.steps: list[CPUStep] = []
+        # True if NUMA nodes contain sockets, and False if sockets contain several NUMA nodes.
         self.numa_first = topology.num_sockets >= topology.num_numa_nodes
 
     @property

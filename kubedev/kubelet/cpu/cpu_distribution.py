@@ -62,8 +62,8 @@ def _sizes(accumulator: Accumulator, group_size: int) -> Iterable[int]:
 class _Share:
     """A plan for an even split.
 
-    Every node in `nodes` supplies the same number of CPUs, `per_node`. The nodes in `remainder_nodes` together
-    supply the CPUs that are still missing after that, whose number is `remainder`.
+    Each node in `nodes` supplies `per_node` CPUs. That leaves `remainder` CPUs, which come from `remainder_nodes`.
+    For example, 7 CPUs on two nodes give 3 per node and a remainder of 1.
     """
 
     nodes: Sequence[int]
@@ -75,7 +75,8 @@ class _Share:
 def _best_share(free: Mapping[int, int], size: int, count: int, group_size: int) -> _Share | None:
     """Find the most balanced way to split the request over NUMA nodes, or return None if there is none.
 
-    `size` is the number of nodes to use. `free` has each node's number of free CPUs, in the order to try the nodes.
+    `size` is the number of nodes to use. `free` maps each node to its number of free CPUs. The nodes are tried in
+    that mapping's order.
     """
     per_node = count // size // group_size * group_size
     remainder = count - per_node * size
@@ -129,7 +130,7 @@ def _without_remainder(
 ) -> dict[int, int] | None:
     """Return the free CPU counts after taking the remainder round-robin from `subset`, or None if it has too few.
 
-    Go loops forever if the subset has enough CPUs but not enough whole groups.
+    The result is also None if the subset has enough CPUs but not enough whole groups. Go loops forever in that case.
     """
     if sum(free_after[node] // group_size for node in subset) * group_size < remainder:
         return None

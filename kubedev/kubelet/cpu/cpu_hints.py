@@ -81,7 +81,7 @@ def _with_sockets(policy: StaticPolicy, hints: WideHints) -> WideHints:
 
 
 def _prefer_whole_sockets(policy: StaticPolicy, hints: ResourceHints) -> ResourceHints:
-    """Apply align-by-socket, which also prefers any hint that spans the minimum number of sockets for the request.
+    """Apply the align-by-socket option, under which a hint is also preferred if it spans as few sockets as possible.
 
     Source: `policy_static.go: isHintSocketAligned`.
     """

@@ -54,7 +54,8 @@ class CPUManagerState:
     """The CPU manager's immutable state. If `policy` is None, no CPUs are ever assigned.
 
     `default` holds the shared CPUs, and `assignments` holds each container's exclusive CPUs. `cpus_to_reuse`
-    holds, by pod UID, the init containers' CPUs that later containers can reuse.
+    holds, by pod UID, the init containers' CPUs that later containers can reuse. `switches` names the enabled
+    feature flags.
     """
 
     policy: StaticPolicy | None = None
@@ -100,7 +101,7 @@ def start(
     `checkpoint` is the content of the state file, or None if there is no file. Raises CPUManagerError unless
     the file matches the current policy, the machine's CPUs and the reserved CPUs.
 
-    `by_runtime_id` holds the containers that the runtime knows, by container ID. It is needed to read files
+    `by_runtime_id` maps the runtime's container IDs to (pod UID, container name). It is needed to read files
     written before Kubernetes 1.18.
 
     Go: `cpu_manager.go: Start` and `policy_static.go: validateState`.
@@ -157,8 +158,9 @@ def _validate_reserved(policy: StaticPolicy, default: CPUSet) -> None:
 class CPUDecision:
     """The CPUs that a container got, and why. `cpus` is None if it got no exclusive CPUs.
 
-    The reason `kept` means that the container already had its CPUs. `aligned` holds the CPUs taken from the NUMA
-    nodes in `mask`, and `remaining` holds those taken afterward from any node.
+    The reason `kept` means that the container already had its CPUs. `mask` is the bit mask of the NUMA nodes that
+    the topology manager chose. `aligned` holds the CPUs taken from those nodes, and `remaining` holds those taken
+    afterward from any node.
     """
 
     pod_uid: str

@@ -65,7 +65,8 @@ def new_policy(
     Raises CPUManagerError if the kubelet wouldn't start.
 
     `reservation` is the amount of CPU reserved for the system and Kubernetes, or None if there is none. The static
-    policy requires a reservation, and rounds it up to whole CPUs. `reserved` optionally says which CPUs to reserve.
+    policy requires a reservation, and rounds it up to whole CPUs. If `reserved` isn't empty, it says which CPUs to
+    reserve.
 
     Source: `cpu_manager.go: NewManager`.
     """
@@ -100,8 +101,9 @@ def new_static_policy(
 ) -> StaticPolicy:
     """Create the static policy. Raises CPUManagerError or PolicyOptionError if the kubelet wouldn't start.
 
-    `num_reserved` is the number of CPUs to reserve, and `reserved` says which ones. If `reserved` is empty, they are
-    chosen the same way as a container's CPUs. `topology_policy` is the name of the Topology Manager's policy.
+    `num_reserved` is the number of CPUs to reserve, and `reserved` says which ones. If `reserved` is empty, the
+    policy chooses them the same way that it chooses a container's CPUs. `topology_policy` is the name of the
+    Topology Manager's policy.
 
     Source: `policy_static.go: NewStaticPolicy`, `policy_options.go: ValidateStaticPolicyOptions`.
     """

@@ -48,7 +48,7 @@ def _json(value: Mapping[str, Any] | str) -> str:
     return f"{{{','.join(f'{json_quote(key)}:{_json(value[key])}' for key in sorted(value))}}}"
 
 
-# The checksum. It covers the data as Go's spew library prints it, which includes the Go type of the entries.
+# The checksum. Kubernetes prints the data with Go's spew library and hashes that text, Go type names included.
 
 _V2_ENTRIES_TYPE = "map[string]map[string]string"
 _V1_ENTRIES_TYPE = "map[string]string"
@@ -122,7 +122,7 @@ def _restore(
 def _migrate_entries(
     entries: Mapping[str, str], containers_by_id: Mapping[str, tuple[str, str]]
 ) -> dict[str, dict[str, str]]:
-    """Regroup entries that are keyed by container ID by pod and name. Go: `migrateV1CheckpointToV2Checkpoint`."""
+    """Convert the entries' keys from container IDs to pod UIDs and names. Go: `migrateV1CheckpointToV2Checkpoint`."""
     pods: dict[str, dict[str, str]] = {}
     for container_id, cpus in sorted(entries.items()):
         if container_id not in containers_by_id:
@@ -147,6 +147,7 @@ def _parse_and_verify(source: str, entries: Reader, go_type: str) -> dict[str, A
 
 
 def _text_in_map(value: Any, over: Any, where: str) -> Any:
+    """Read a string in a map. Go starts each map entry from the empty string, so the previous value is ignored."""
     return text(value, "", where)
 
 

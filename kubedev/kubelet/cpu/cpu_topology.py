@@ -50,7 +50,7 @@ class CPUDetails:
         return frozenset(getattr(info, level) for info in self.infos.values())
 
     def ids_in(self, level: Level, outer: Level, *outer_ids: int) -> frozenset[int]:
-        """Like `ids`, but only within some other units. `ids_in("core", "socket", 0)` returns the cores of socket 0."""
+        """Like `ids`, but limited to part of the machine. `ids_in("core", "socket", 0)` returns socket 0's cores."""
         infos = self.infos.values()
         return frozenset(getattr(info, level) for info in infos if getattr(info, outer) in outer_ids)
 

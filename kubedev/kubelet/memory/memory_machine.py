@@ -59,7 +59,7 @@ def free_on(machine: MachineState, mask: int, resource: str) -> int:
 
 
 def violates_groups(machine: MachineState, nodes: tuple[int, ...]) -> bool:
-    """Return whether grouping these nodes would include one that is already in use, alone or in another group.
+    """Return whether these nodes can't form a group, because one of them is in use alone or in a different group.
 
     Source: `policy_static.go: isAffinityViolatingNUMAAllocations`.
     """

@@ -1,8 +1,9 @@
 """The Memory Manager's Static policy, which pins the memory of each container in a Guaranteed pod to NUMA nodes.
 
 A container's regular memory and huge pages all come from the same node or group of nodes. Groups never overlap.
-While a node supplies a container on its own, it can't join a group. While it is in a group, it can only be used
-as part of that group. As a result, a pod can be rejected even though the machine has enough free memory.
+While a node is the only source of some container's memory, it can't join a group. While it is in a group, it can
+only be used as part of that group. As a result, a pod can be rejected even though the machine has enough free
+memory.
 
 Source: `pkg/kubelet/cm/memorymanager/{memory_manager,policy_static}.go`.
 """
@@ -98,8 +99,9 @@ def start(
 ) -> MemoryManagerState:
     """Restore the Memory Manager's state when the kubelet starts.
 
-    `checkpoint` is the content of the state file, or None if there is no file. The machine state is recomputed from
-    the saved assignments. Raises MemoryManagerError if it differs from the saved machine state.
+    `checkpoint` is the content of the state file, or None if there is no file. Each NUMA node's free memory and
+    group are recomputed from the saved assignments. Raises MemoryManagerError if the result differs from what the
+    file says.
 
     Source: `memory_manager.go: Start`, `policy_static.go: validateState`.
     """
@@ -236,7 +238,8 @@ def _with_reusable(
 ) -> MemoryManagerState:
     """Update the pod's reusable memory after assigning blocks to a container.
 
-    An init container offers its memory for reuse. An app container or a sidecar uses some up, because it keeps running.
+    An init container offers its memory for reuse. An app container or a sidecar keeps running, so its memory stops
+    being reusable.
 
     Source: `policy_static.go: updatePodReusableMemory`.
     """

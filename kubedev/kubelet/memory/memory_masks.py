@@ -1,8 +1,9 @@
 """Find the sets of NUMA nodes (masks) that can supply a container's memory, and choose the best one.
 
-All the memory types that a container requests share the same hints. A mask becomes a hint if its nodes have enough
-of every type and it doesn't conflict with an existing *group*, which is a set of nodes that together supply another
-container's memory.
+A mask is stored as the bits of an int, and a *hint* is a mask that can satisfy a request. All the memory types that
+a container requests (regular memory and huge pages) share the same hints. A mask becomes a hint if its nodes have
+enough of every type and it doesn't conflict with an existing *group*, which is a set of nodes that together supply
+another container's memory.
 
 Source: `pkg/kubelet/cm/memorymanager/policy_static.go: calculateHints, regenerateHints, findBestHint`.
 """
@@ -155,8 +156,8 @@ def check_types(machine: MachineState, requested: Mapping[str, int]) -> None:
 def cuts_a_group(machine: MachineState, mask: int) -> bool:
     """Return whether a mask conflicts with the existing groups.
 
-    A single node conflicts if it is part of a group. Several nodes conflict if one of them is already in use,
-    unless they are exactly that node's group.
+    A mask with a single node conflicts if that node is part of a group. A mask with several nodes conflicts if one
+    of them is already in use, unless the mask is exactly that node's group.
     """
     nodes = nodes_of(mask)
     if len(nodes) == 1:

@@ -41,12 +41,15 @@ MEMORY_MANAGER_STATE_PATH = "/var/lib/kubelet/memory_manager_state"
 
 
 class MemoryManagerError(ValueError):
-    """An error that stops the kubelet from starting or fails an allocation, with Kubernetes' message if it has one."""
+    """An error that stops the kubelet from starting or fails an allocation. It uses Kubernetes' message, if any."""
 
 
 @dataclass(frozen=True, slots=True)
 class MemoryTable:
-    """The bytes of one memory type on one NUMA node. `free` is the unassigned part of `allocatable`."""
+    """The bytes of one memory type on one NUMA node.
+
+    `allocatable` is divided into `reserved`, which is assigned to containers, and `free`.
+    """
 
     total: int
     system_reserved: int
@@ -60,8 +63,8 @@ class NUMANodeState:
     """The memory of one NUMA node by type (such as `memory` or `hugepages-2Mi`), and the group that it belongs to.
 
     A group is a set of nodes that together supply a container's memory. `cells` lists the nodes in the group,
-    including this one. A node that isn't in a group lists only itself. Each block counts as one assignment, so a
-    container with two memory types counts twice.
+    including this one. A node that isn't in a group lists only itself. In `number_of_assignments`, each `Block`
+    counts as one, so a container with two memory types counts twice.
     """
 
     number_of_assignments: int
@@ -160,7 +163,7 @@ def _numbers_json(numbers: list[int]) -> str:
     return f"[{','.join(map(str, numbers))}]"
 
 
-# The checksum. It covers the data as Go's spew library prints it.
+# The checksum. Kubernetes prints the data with Go's spew library and hashes that text.
 
 
 def _checksum(policy: str, nodes: Document | None, entries: Document | None) -> int:

@@ -1,6 +1,7 @@
-"""Critical pods, which the kubelet admits even under pressure and never evicts to relieve it.
+"""Critical pods, which get special treatment from the kubelet.
 
-The kubelet also preempts other pods to make room for them.
+When the node is low on resources, the kubelet still admits critical pods and never evicts them. If a critical pod
+doesn't fit, the kubelet preempts other pods to make room for it.
 
 Go source: `pkg/kubelet/types/pod_update.go`.
 """

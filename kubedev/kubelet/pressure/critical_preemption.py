@@ -4,8 +4,9 @@ The kubelet spares the higher QoS classes as far as it can. It first picks the G
 be evicted even if all lower-class pods were gone. It then does the same for Burstable pods, and covers the rest
 with BestEffort pods.
 
-Within a class, it repeatedly picks the pod whose requests come closest to covering the shortfall (see
-`distance_of`). Ties go to the smaller memory request, then the smaller CPU request, then the later pod.
+The *shortfall* is the amount of each resource that still has to be freed. Within a class, the kubelet repeatedly
+picks the pod whose requests come closest to covering it (see `distance_of`). Ties go to the smaller memory request,
+then the smaller CPU request, then the pod that is later in the list.
 
 Go source: `pkg/kubelet/preemption/preemption.go`.
 """
@@ -64,8 +65,8 @@ class PreemptionChoice:
 class Preemption:
     """The result of choosing victims.
 
-    `victims` is in eviction order, and `choices` is in the order they were made. `error` is set if no set of pods
-    would free enough resources.
+    `victims` lists the pods in eviction order, and `choices` lists them in the order they were chosen. `error` is
+    set if no set of pods would free enough resources.
     """
 
     victims: tuple[Pod, ...] = ()
@@ -99,9 +100,9 @@ class FailureHandling:
 def handle_admission_failure(
     pod: Pod, reasons: Sequence[InsufficientResource | PredicateFailure], pods: Iterable[Pod]
 ) -> FailureHandling:
-    """Preempt other pods if the pod is critical and only lacks resources. Otherwise, return the failures.
+    """Choose pods to preempt if `pod` is critical and failed only for lack of resources. Otherwise, return failures.
 
-    The kubelet then admits the pod without checking again that it fits, even if an eviction fails.
+    After a preemption, the kubelet admits the pod without checking again that it fits, even if an eviction fails.
     """
     if not is_critical_pod(pod):
         return FailureHandling(tuple(reasons))

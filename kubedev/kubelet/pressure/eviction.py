@@ -1,7 +1,10 @@
 """The eviction manager, which evicts pods when the node runs low on memory, disk space or process IDs.
 
 Every ten seconds, it compares the node's statistics with the eviction thresholds, updates the node conditions,
-and evicts at most one pod to relieve the pressure. `synchronize` runs one such check, and returns the new state
+and evicts at most one pod to relieve the pressure. A *signal* is one statistic, such as memory.available, and a
+threshold is *met* when its signal falls below it.
+
+`synchronize` runs one such check, and returns the new state
 along with every decision it made. All times are in seconds on the same clock.
 
 Go source: `pkg/kubelet/eviction/eviction_manager.go`.
@@ -39,7 +42,7 @@ IMMEDIATE = 1  # the grace period for an immediate eviction, in seconds
 CONTAINERS, IMAGES = "containers", "images"
 
 Reclaim = Callable[[tuple[str, ...]], Summary | None]
-"""Runs garbage collectors (`containers`, `images`) and returns fresh statistics, or None if unavailable."""
+"""A function that runs the named garbage collectors and returns fresh statistics, or None if there are none."""
 
 
 class Outcome(StrEnum):
@@ -81,12 +84,12 @@ class EvictionConfig:
 class EvictionState:
     """The state that the eviction manager keeps between checks.
 
-    - `thresholds` holds the configured thresholds, plus those for containerfs once the file system layout is
-      known.
+    - `thresholds` holds the configured thresholds. The first check adds those for containerfs and sets `started`.
     - `conditions` holds the conditions shown in node.status, and `observed_at` says when each was last
       observed.
     - `first_observed` holds the time at which each threshold started to be met.
     - `met` holds the thresholds that have been met for their whole grace period.
+    - `observations` holds the values of the signals at the previous check.
     """
 
     thresholds: tuple[t.Threshold, ...] = ()
@@ -100,11 +103,11 @@ class EvictionState:
 
 @dataclass(frozen=True, slots=True)
 class EvictionRound:
-    """The decisions from one eviction check. `state` is the state after the check.
+    """The decisions from one eviction check. `at` is the time of the check, and `state` is the state after it.
 
     - `observations` holds the values of the eviction signals.
-    - `crossed` holds the thresholds that are met now, ignoring grace periods, plus earlier ones whose signal hasn't
-      recovered by the minimum reclaim (evictionMinimumReclaim) yet.
+    - `crossed` holds the thresholds that are met now, ignoring grace periods. A threshold that was met earlier
+      stays in this list until its signal is at least evictionMinimumReclaim above it.
     - `acting` holds the thresholds that can trigger an eviction, in priority order. `threshold` is the one that
       was acted on.
     - `reclaimed` names the garbage collectors that ran.

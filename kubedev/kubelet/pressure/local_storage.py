@@ -1,4 +1,4 @@
-"""Local storage limits. The kubelet evicts every pod that exceeds one, without ranking the pods.
+"""Local storage limits. The kubelet evicts every pod that exceeds one of its limits, so no ranking is needed.
 
 Go source: `pkg/kubelet/eviction/eviction_manager.go: localStorageEviction`.
 """

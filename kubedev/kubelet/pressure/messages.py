@@ -32,8 +32,8 @@ class EvictionEvent:
 class Kill:
     """A request to kill a pod and mark it as Failed with this reason and message.
 
-    If `grace_seconds` is None, the pod's own grace period applies. `disruption_target` is the message of its
-    DisruptionTarget condition (with the reason TerminationByKubelet), or is empty if the pod doesn't get one.
+    If `grace_seconds` is None, the pod's own grace period applies. If `disruption_target` isn't empty, the pod also
+    gets a DisruptionTarget condition with that message and the reason TerminationByKubelet.
     """
 
     uid: str
@@ -45,7 +45,7 @@ class Kill:
 
 @dataclass(frozen=True, slots=True)
 class EvictionMessage:
-    """The message of an eviction and the annotations of its event."""
+    """The status message for an evicted pod, and the annotations for its Evicted event."""
 
     message: str
     annotations: Mapping[str, str] = field(default_factory=dict)
@@ -60,8 +60,8 @@ def eviction_message(
 ) -> EvictionMessage:
     """Build the eviction message, which names the threshold and the containers that use more than they requested.
 
-    A missing request counts as 0. For disk space, a container is listed only if the usage of both its writable layer
-    and its logs is known. No containers are listed for inodes or process IDs.
+    A missing request counts as 0. For disk space, a container is listed only if the statistics cover both its
+    writable layer and its logs. No containers are listed for inodes or process IDs.
     """
     message = f"The node was low on resource: {resource}. "
     for threshold in thresholds:

@@ -33,8 +33,7 @@ def run_eviction_check(state: KubeletState, event: StatsCollected, now: float) -
 
     Returns the new state and the effects, which are requests for the caller to carry out, such as stopping a container.
 
-    The check is skipped while the pods that the previous check evicted are terminating, but for no longer than
-    POD_CLEANUP_TIMEOUT.
+    After an eviction, checks are skipped until the evicted pods have terminated or POD_CLEANUP_TIMEOUT has passed.
     """
     last = state.look
     if (

@@ -31,7 +31,7 @@ BILLION = 10**9
 
 @dataclass(frozen=True, slots=True)
 class RankBy:
-    """The resource to rank pods by. For disk resources, `measured` lists the kinds of data that count."""
+    """The resource to rank pods by. For disk resources, `measured` lists what counts, such as logs or volumes."""
 
     resource: str
     measured: tuple[str, ...] = ()
@@ -41,8 +41,9 @@ class RankBy:
 class Ranked:
     """A pod with the values that determine its place in the eviction order.
 
-    `usage` is in bytes or is a count, and is None if the pod has no statistics. `over` is usage minus request,
-    in billionths, because a request can be a fraction of a byte. Process counts have no request to subtract.
+    `usage` is in bytes or is a count, and is None if the pod has no statistics. `over_request` says whether the
+    usage exceeds the request, and `over` says by how much. `over` is in billionths, because a request can be a
+    fraction of a byte. Pods can't request process IDs, so for those `over` is the whole count.
     """
 
     pod: Pod

@@ -1,6 +1,7 @@
 """Parsing of the eviction and reservation settings, with the kubelet's own error messages.
 
-If several entries of a setting are invalid, Go reports an arbitrary one. kubedev reports the first by name.
+If several entries of a setting are invalid, Go reports an arbitrary one. kubedev reports the first in alphabetical
+order.
 
 Go source: `pkg/kubelet/eviction/helpers.go: ParseThresholdConfig`, `pkg/kubelet/eviction/defaults_linux.go`,
 `cmd/kubelet/app/server.go: parseResourceList`.

@@ -29,6 +29,7 @@ __all__ = [
     "request_quantity",
 ]
 
+# The kinds of data that a pod keeps on disk. ROOT is a container's writable layer.
 ROOT, LOGS, LOCAL_VOLUMES, IMAGES = "root", "logs", "localVolumeSource", "images"
 
 
@@ -52,7 +53,7 @@ class ContainerStats:
 
 @dataclass(frozen=True, slots=True)
 class PodStats:
-    """A pod's resource usage. `volumes` holds (name, usage) pairs, and `ephemeral_storage` is its total local usage."""
+    """A pod's resource usage. `volumes` holds (name, usage) pairs. `ephemeral_storage` is the pod's total disk use."""
 
     uid: str
     memory: int | None = None
@@ -92,7 +93,9 @@ class PidStats:
 class Summary:
     """The statistics for one eviction check. `time` is when they were collected, in seconds.
 
-    `pods_memory` describes the kubepods cgroup, which contains all pods.
+    `memory` describes the whole machine, and `pods_memory` describes the kubepods cgroup, which contains all pods.
+    `nodefs` is the node's root filesystem, `imagefs` holds images, and `containerfs` holds containers' writable
+    layers.
     """
 
     time: float | None = None

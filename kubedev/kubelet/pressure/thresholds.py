@@ -1,6 +1,7 @@
 """Eviction thresholds, and the functions that track which ones are met and for how long.
 
-All times are in seconds on the same clock.
+A *signal* is one statistic of the node, such as memory.available. A threshold is *met* when its signal falls below
+it. All times are in seconds on the same clock.
 
 Go source: `pkg/kubelet/eviction/helpers.go`, `pkg/kubelet/eviction/api/types.go`.
 """
@@ -69,7 +70,10 @@ SIGNALS: Mapping[str, Signal] = {
 
 @dataclass(frozen=True, slots=True)
 class ThresholdValue:
-    """An absolute quantity or, if `quantity` is None, a fraction of the capacity (a float32 in Go)."""
+    """An absolute quantity, such as 100Mi, or a fraction of the capacity.
+
+    `percentage` applies only if `quantity` is None. Despite its name, it ranges from 0 to 1. It is a float32 in Go.
+    """
 
     quantity: Quantity | None = None
     percentage: float = 0.0
@@ -85,6 +89,8 @@ class ThresholdValue:
 @dataclass(frozen=True, slots=True)
 class Threshold:
     """A rule that triggers eviction when a signal stays below `value` for `grace_period` seconds.
+
+    Once it has triggered, the signal must rise `min_reclaim` above `value` before eviction stops.
 
     `origin` is the threshold's position in the configuration, which distinguishes equal thresholds. When a
     threshold is copied for another signal, the copy has the same origin.
@@ -104,7 +110,10 @@ class Threshold:
 
     @property
     def key(self) -> tuple[object, ...]:
-        """The threshold's identity as a Go map key. Go compares quantities by pointer, which `origin` imitates."""
+        """A key that is equal for two thresholds whenever Go would treat them as the same map key.
+
+        Go compares quantities by pointer, so `origin` stands in for the pointer. A NaN percentage equals nothing.
+        """
         has_quantities = self.value.quantity is not None or self.min_reclaim is not None
         share = self.value.percentage
         never_equal = object() if share != share else share
@@ -128,6 +137,7 @@ class Observation:
 
 Observations = Mapping[str, Observation]
 FirstObserved = tuple[tuple[Threshold, float], ...]
+"""Thresholds, each paired with the time at which it started to be met."""
 
 
 def elapsed(now: float, at: float) -> int:
@@ -213,7 +223,7 @@ def node_conditions(thresholds: Iterable[Threshold]) -> tuple[str, ...]:
 
 
 def add_conditions(conditions: Iterable[str], last: Mapping[str, float], now: float) -> dict[str, float]:
-    """Update the time at which each condition was last observed. Go: `nodeConditionsLastObservedAt`."""
+    """Return when each condition was last observed, given those observed now. Go: `nodeConditionsLastObservedAt`."""
     return {**last, **dict.fromkeys(conditions, now)}
 
 
@@ -226,8 +236,8 @@ def by_eviction_priority(thresholds: Iterable[Threshold]) -> tuple[Threshold, ..
     """Sort thresholds so that memory comes first, and signals without a resource come last.
 
     Go's comparison says that a memory threshold is less than any threshold, even another memory one, so the result
-    depends on the sorting algorithm. This function uses insertion sort, as Go does for short lists, which reverses
-    the order of the memory thresholds.
+    depends on the sorting algorithm. Like Go for short lists, this function uses insertion sort. As a result, the
+    memory thresholds end up in reverse order.
     """
     ordered: list[Threshold] = []
     for threshold in thresholds:
@@ -253,8 +263,9 @@ def with_container_fs(
 ) -> tuple[tuple[Threshold, ...], str | None]:
     """Add the containerfs thresholds, which are copies of the nodefs or imagefs ones.
 
-    They copy imagefs if images and containers share a dedicated filesystem. They copy nodefs if there is only one
-    filesystem, or if only images have their own (`split_fs`).
+    If images and containers share a dedicated filesystem (`image_fs`), the imagefs thresholds are copied. If there
+    is only one filesystem, or if only images are on the dedicated one (`split_fs`), the nodefs thresholds are
+    copied.
 
     Returns the thresholds and an error message, which is None unless containerfs thresholds were configured
     explicitly. Go: `UpdateContainerFsThresholds`.

@@ -90,9 +90,11 @@ def _bits(nodes: Sequence[int]) -> list[int]:
 def superset_sums(values: list[int]) -> list[int]:
     """For each mask, sum the values of all masks that contain it. Both lists have 2^n entries, indexed by mask.
 
-    Each round handles one node. It adds the value of every mask that has the node to the value of the same mask without
-    it. A round also rotates the index bits by one, so they are back in their original order after n rounds. This takes
-    n * 2^n steps.
+    With two nodes, for example, [a, b, c, d] becomes [a + b + c + d, b + d, c + d, d].
+
+    There is one round per node. It adds the value of each mask that contains the node to the value of the same mask
+    without that node. Each round also rotates the index bits by one, so they are back in their original order after
+    n rounds. The total is n * 2^n steps.
     """
     for _ in range(len(values).bit_length() - 1):
         without, containing = values[0::2], values[1::2]

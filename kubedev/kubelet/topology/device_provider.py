@@ -1,7 +1,8 @@
 """The device manager's topology hints.
 
 A hint is a set of NUMA nodes that could satisfy a request. This module collects a pod's requests and devices, and
-`hints.device_hints` computes the hints from them.
+`hints.device_hints` computes the hints from them. The `count` parameter chooses between two implementations that
+give the same result (see `hints.Counting`).
 
 Source: `pkg/kubelet/cm/devicemanager/topology_hints.go: GetTopologyHints, GetPodTopologyHints`.
 """
@@ -54,7 +55,8 @@ def get_pod_topology_hints(
 ) -> Answer:
     """Return the new state and the hints for a whole pod.
 
-    The devices that its containers already hold are counted together, and none are treated as reusable.
+    If its containers already hold devices, these are counted together. Unlike a container's hints, a pod's hints
+    don't include devices that can be reused from init containers.
     """
     state = update_allocated_devices(state, active_pods)
     hints = {}

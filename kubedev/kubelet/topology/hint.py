@@ -7,7 +7,10 @@ __all__ = ["TopologyHint"]
 
 @dataclass(frozen=True, slots=True)
 class TopologyHint:
-    """A mask of NUMA nodes that can satisfy a request, and whether it is preferred. A mask of None means any node."""
+    """A set of NUMA nodes that can satisfy a request, and whether that set is preferred.
+
+    `numa_node_affinity` is a bit mask, so 0b101 means nodes 0 and 2. None means that any node is acceptable.
+    """
 
     numa_node_affinity: int | None
     preferred: bool

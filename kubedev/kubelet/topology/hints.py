@@ -67,8 +67,9 @@ def hint_count(hints: Hints) -> int | None:
 class MaskCounts:
     """The number of devices or CPUs in one mask. A device counts if any of its NUMA nodes is in the mask.
 
-    `all` includes unhealthy and allocated devices. `left_out` counts the reusable devices that are outside the
-    mask.
+    `all` includes unhealthy and allocated devices, and `available` counts only free ones. A device is *reusable* if
+    an earlier init container of the same pod had it. `reusable` counts those inside the mask, and `left_out` counts
+    those outside it.
     """
 
     mask: int
@@ -99,6 +100,14 @@ class ResourceHints:
 
     `masks` holds the verdict on each mask, and `min_affinity_size` is the smallest number of NUMA nodes that
     could ever satisfy the request. Both are only set if `reason` is `counted` or `already allocated`.
+
+    The values of `reason` are:
+
+    - `no topology`: No device reports a NUMA node, so the resource has no preference.
+    - `already allocated`: The hints describe what the container already holds.
+    - `allocated in another number`: The container holds a different number than it requests, so there are no hints.
+    - `too few`: The whole machine has too few free devices, so there are no hints.
+    - `counted`: The hints come from counting the free devices or CPUs in each mask.
     """
 
     resource: str

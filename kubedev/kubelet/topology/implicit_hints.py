@@ -5,7 +5,7 @@ Kubernetes would try them all, so its first admission would never finish. But th
 simple: its nodes must have enough of the resource. Adding nodes to such a mask gives another hint. So we store the
 rule, which lets us count the hints and find the first few without trying every mask.
 
-Go has no counterpart, because it tries all masks (`bitmask.go: IterateBitMasks`).
+Kubernetes has no counterpart to this module, because it tries all masks (`bitmask.go: IterateBitMasks`).
 """
 
 from collections.abc import Iterator, Sequence
@@ -23,7 +23,7 @@ __all__ = ["MAX_EXPLICIT_HINTS", "Cover", "WideHints", "holds", "masks_of_size",
 # The number of hints per resource to list explicitly. The rest are only counted.
 MAX_EXPLICIT_HINTS = 64
 
-# Counting gives up after this many states, which happens when the nodes all have different amounts.
+# `_count` gives up after caching this many partial results, which happens when the nodes all have different amounts.
 MAX_STATES = 50_000
 
 _SLOT = 72  # the bits reserved for counting the masks of one size (each count is below 2^64)
@@ -34,8 +34,8 @@ _SLOT_MASK = (1 << _SLOT) - 1
 class Cover:
     """A requirement that a mask's nodes have enough of a resource. `need` is the minimum amount.
 
-    `amounts` holds (mask of nodes, amount) pairs. An amount that is attached to several nodes counts once if any of
-    those nodes is included.
+    `amounts` holds (mask of nodes, amount) pairs. For example, (0b10, 4) means that node 1 has 4 devices. An amount
+    that is attached to several nodes counts once if any of those nodes is included.
     """
 
     amounts: tuple[tuple[int, int], ...]
@@ -55,8 +55,9 @@ def holds(covers: Sequence[Cover], mask: int) -> bool:
 class WideHints:
     """One resource's hints, described by a rule instead of a list.
 
-    `within` is the mask of the nodes that the rule may use. Its subsets that satisfy all `covers` are called the
-    *family*. The hints are the masks in the family, plus the individual masks that are listed in `also`.
+    `nodes` lists all of the machine's NUMA nodes, and `within` is the mask of those that the rule may use. The
+    subsets of `within` that satisfy all `covers` are called the *family*. The hints are the masks in the family,
+    plus the individual masks that are listed in `also`.
 
     A hint is preferred if its number of nodes equals `min_affinity_size`. With the align-by-socket option,
     `sockets` holds the mask of each socket. A hint is then also preferred if the number of sockets that it spans
@@ -91,7 +92,7 @@ class WideHints:
 
     @property
     def first(self) -> tuple[TopologyHint, ...]:
-        """The first 64 hints or fewer, smallest masks first."""
+        """Up to 64 hints, starting with the smallest masks."""
         return tuple(map(self.hint, _first(self)))
 
     @property
@@ -138,7 +139,7 @@ class WideHints:
 
 @lru_cache(maxsize=256)
 def _first(hints: WideHints) -> tuple[int, ...]:
-    sizes = range(1, len(hints.nodes) + 1)  # the search rules out sizes that are too small immediately
+    sizes = range(1, len(hints.nodes) + 1)  # the search quickly rules out sizes that are too small
     return tuple(islice((mask for size in sizes for mask in hints.of_size(size)), MAX_EXPLICIT_HINTS))
 
 
@@ -198,7 +199,11 @@ class _TooManyStatesError(Exception):
 
 @lru_cache(maxsize=256)
 def _count(hints: WideHints) -> int | None:
-    """Count the hints by dynamic programming over the nodes, merging partial masks that still need the same amounts."""
+    """Count the hints by dynamic programming, or return None if that would take too long.
+
+    The count goes through the nodes one at a time. Partial masks that still need the same amounts can be completed
+    in the same number of ways, so that number is computed only once.
+    """
     nodes = [node for node in hints.nodes if hints.within >> node & 1]
     suffix_masks = [mask_of(nodes[i:]) for i in range(len(nodes) + 1)]
     memo: dict[tuple[int, tuple[tuple[int, int], ...]], int] = {}
@@ -243,6 +248,7 @@ def _count(hints: WideHints) -> int | None:
 
 
 def _count_node(cover: Cover, state: tuple[int, int], node: int) -> tuple[int, int]:
+    """Return a cover's state (see `count_choices`) after adding a node to the mask."""
     need, counted = state
     for index, (nodes, amount) in enumerate(cover.amounts):
         if nodes >> node & 1 and not counted >> index & 1:

@@ -1,10 +1,12 @@
 """The conditions that a mask must meet in `mask_search`.
 
 The search starts with all nodes and drops them one at a time. After each drop, it checks whether the conditions
-can still be met. `SatisfiesCovers` is used to find preferred merge results, and `IsIntersection` to find the others.
+can still be met. When topology hints are merged, `SatisfiesCovers` finds the preferred results, and
+`IsIntersection` finds the non-preferred ones.
 
-A *mask* is a set of NUMA nodes, stored as the bits of an int. A *cover* requires a mask's nodes to have enough of
-one resource. A *family* is the set of all masks that satisfy one resource's covers (see `implicit_hints`).
+A *mask* is a set of NUMA nodes, stored as the bits of an int. A *cover* is a requirement that a mask's nodes have
+enough of one resource, such as at least 4 GPUs. A *family* is the set of all masks that satisfy one resource's
+covers (see `implicit_hints`).
 """
 
 from collections.abc import Iterable
@@ -19,7 +21,7 @@ from kubedev.kubelet.topology.implicit_hints import Cover, WideHints, holds
 
 __all__ = ["MAX_BRANCHES", "Conditions", "IsIntersection", "SatisfiesCovers", "SearchTooLongError"]
 
-# The search gives up after this many branches, which take about a second.
+# The search gives up after this many branches (about a second).
 MAX_BRANCHES = 4_000
 
 S = TypeVar("S")
@@ -37,7 +39,11 @@ class SearchTooLongError(ValueError):
 
 
 class Conditions(Protocol[S]):
-    """The conditions on a mask. Except for `accepts`, they must still hold when nodes are added to the mask."""
+    """The conditions on a mask. `S` is the type of the state that they keep during the search.
+
+    If a mask meets the conditions, any larger mask that contains it must meet them too. A condition that doesn't
+    have this property belongs in `accepts`.
+    """
 
     def start(self) -> S | None:
         """Return the state before any node is dropped, or None if the conditions can never be met."""
@@ -48,7 +54,7 @@ class Conditions(Protocol[S]):
         ...
 
     def can_drop(self, state: S, rest: int, count: int) -> bool:
-        """Return whether it might be possible to drop this many more nodes. `rest` is the mask of undecided nodes.
+        """Return whether it might be possible to drop `count` of the undecided nodes, whose mask is `rest`.
 
         The check is optimistic, so only False is certain.
         """
@@ -67,7 +73,8 @@ class Conditions(Protocol[S]):
 class SatisfiesCovers:
     """The condition that the mask satisfies all `covers`. The search state is the mask of nodes not yet dropped.
 
-    Each entry of `sockets` is (the mask of each socket, the number of sockets that the mask must span).
+    `nodes` is the mask of the nodes to choose from. Each entry of `sockets` is one more condition, given as a pair:
+    the NUMA node masks of the machine's sockets, and the number of those sockets that the result must span.
     """
 
     nodes: int
@@ -108,7 +115,7 @@ class SatisfiesCovers:
 
 
 def _contribution(cover: Cover, node: int) -> tuple[int, tuple[int, ...]]:
-    """Return the amount attached to this node alone, and the indexes of the amounts that it shares with others."""
+    """Return the amount that belongs only to this node, and the indexes of the `cover.amounts` that it shares."""
     exclusive = sum(amount for nodes, amount in cover.amounts if nodes == 1 << node)
     shared = tuple(p for p, (ns, _) in enumerate(cover.amounts) if ns >> node & 1 and ns != 1 << node)
     return exclusive, shared
@@ -151,12 +158,18 @@ class IsIntersection:
 
     @staticmethod
     def _surplus(family: WideHints, dropped: int) -> float:
-        """Return a family's relative surplus after dropping the nodes in `dropped`. It is negative for a shortfall."""
+        """Return how much a family has to spare after dropping these nodes, as a fraction of what it needs.
+
+        The result is negative if the family no longer has enough.
+        """
         kept_nodes = family.within & ~dropped
         return min((cover.on(kept_nodes) - cover.need) / (cover.need + 1) for cover in family.covers)
 
     def _reassign(self, nodes: tuple[int, ...]) -> DroppedNodes | None:
-        """Assign each of these nodes to a family that can drop it, by backtracking from the most costly nodes."""
+        """Assign each node to a family that can drop it. Uses backtracking, and starts with the costliest nodes.
+
+        A node's cost is the smallest amount that any family would lose by dropping it.
+        """
         tries = 0
 
         def cost(node: int) -> int:

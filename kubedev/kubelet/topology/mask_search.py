@@ -1,11 +1,12 @@
-"""A branch-and-bound search for the best mask of a given size, used by `merge_by_search`.
+"""A branch-and-bound search for the best set of NUMA nodes of a given size, used by `merge_by_search`.
 
 A *mask* is a set of NUMA nodes, stored as the bits of an int. The search visits nodes from the highest ID to the
 lowest, and tries dropping each node before keeping it. It therefore finds masks in ascending order, and the first
 one that meets the conditions is the lowest.
 
-It prunes a branch if the conditions can no longer be met, or if the branch's nodes can't be closer together than
-those of the best mask so far. Among interchangeable nodes, it keeps only the lowest ones.
+It prunes a branch if the conditions can no longer be met, or if the branch can't lead to a smaller total distance
+between nodes than the best mask so far. If several nodes are interchangeable, it always uses those with the lowest
+IDs, because other choices would be no better.
 """
 
 from collections.abc import Mapping, Sequence
@@ -21,6 +22,7 @@ __all__ = ["Distances", "SearchResult", "best_mask"]
 S = TypeVar("S")
 
 Distances = Mapping[int, Sequence[int]] | None
+"""The distances between NUMA nodes as `distances[a][b]`, or None if distance doesn't matter."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +55,7 @@ class _Search(Generic[S]):
         self.suffix_masks = [mask_of(self.order[index:]) for index in range(len(self.order) + 1)]
         self.lower_equivalents = self._find_lower_equivalents()
         self.branches = 0
-        self.best: tuple[int, int] | None = None
+        self.best: tuple[int, int] | None = None  # (total distance, mask)
         self.cheapest = {node: self._cheapest(node) for node in self.order} if distances else {}
 
     def run(self) -> SearchResult | None:
@@ -78,7 +80,7 @@ class _Search(Generic[S]):
         return [0, *accumulate(sorted(self._distance(node, other) for other in self.order if other != node))]
 
     def _find_lower_equivalents(self) -> dict[int, int]:
-        """Map each node to the mask of lower, interchangeable nodes.
+        """Map each node to the mask of the nodes that are interchangeable with it and have lower IDs.
 
         The search keeps a node only if it also keeps all of those lower nodes.
         """
@@ -117,6 +119,10 @@ class _Search(Generic[S]):
         return cost + -(-sum(doubled_costs[:to_keep]) // 2)
 
     def _walk(self, index: int, chosen: int, cost: int, state: S) -> None:
+        """Decide whether to keep `self.order[index]`, and continue with the next node.
+
+        `chosen` is the mask of the nodes kept so far, and `cost` is the total distance between them.
+        """
         to_keep = self.size - chosen.bit_count()
         if to_keep == 0:
             self._finish_mask(index, chosen, cost, state)

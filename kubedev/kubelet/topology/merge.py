@@ -1,13 +1,14 @@
 """Merge the topology hints of all resources into one NUMA affinity for a container or pod.
 
-A hint has a *mask*, which is a set of NUMA nodes. A *permutation* is a choice of one hint for each resource. It
-merges to the NUMA nodes that all of its masks have in common. The merged hint is preferred only if every hint in
-the permutation is preferred and all masks are equal. The best merged hint wins.
+A hint has a *mask*, which is a set of NUMA nodes. A *permutation* is a choice of one hint for each resource.
+Merging it keeps the NUMA nodes that all of its masks have in common, so {0, 1} and {1, 2} merge to {1}. The merged
+hint is preferred only if every hint in the permutation is preferred and all masks are equal. The best merged hint
+wins.
 
 Kubernetes tries every permutation, which can be very slow. On 8 NUMA nodes, a resource has up to 255 hints, so
-four resources give 4.2 billion permutations. But on n NUMA nodes, they merge to at most 2^n different masks,
-and the number of permutations behind each mask can be computed without listing them. `merge_by_permutation`
-follows Kubernetes, `merge_at_once` uses this shortcut, and both give the same result.
+four resources give 4.2 billion permutations. But on n NUMA nodes, there are only 2^n possible results, and we can
+compute how many permutations give each result without listing them. `merge_by_permutation` follows Kubernetes,
+`merge_at_once` uses this shortcut, and both give the same result.
 
 Go source: `pkg/kubelet/cm/topologymanager/policy.go` and `numa_info.go`.
 """
@@ -50,7 +51,7 @@ __all__ = [
     "permutations",
 ]
 
-# `permutations` raises an error if a resource has more hints than this, the number of masks on 16 NUMA nodes.
+# The number of masks on 16 NUMA nodes. `permutations` raises an error if a resource has more hints than this.
 MAX_LISTED_HINTS = 1 << MAX_NUMA_NODES
 
 # One hint provider's hints, by resource. None or an empty mapping means that it has no preference.
@@ -86,7 +87,9 @@ class NUMAInfo:
 
 @dataclass(frozen=True, slots=True)
 class FilteredHints:
-    """One resource's hints, ready to merge. `resource` is None if the provider returned no resources.
+    """One resource's hints, ready to merge.
+
+    `provider` is the index of the manager that supplied the hints. `resource` is None if it reported no resources.
 
     If `reason` is `no preference` or `cannot be satisfied`, there is a single hint that allows any NUMA node. That
     hint is preferred in the first case, and not preferred in the second.
@@ -141,7 +144,7 @@ class Candidate:
     rank: Rank
 
     def loses_by(self, other: "Candidate") -> str | None:
-        """Return the name of the Rank field on which this candidate loses to `other`, or None if it doesn't."""
+        """Return the name of the Rank field on which this candidate loses to `other`, or None if it wins or ties."""
         pairs = zip(Rank._fields, self.rank, other.rank, strict=True)
         first = next(
             (
@@ -156,12 +159,15 @@ class Candidate:
 
 @dataclass(frozen=True, slots=True)
 class Merge:
-    """The result of a merge, with the number of preferred and non-preferred permutations behind each mask.
+    """The result of a merge. `hint` is the winner.
+
+    `preferred` and `not_preferred` map each merged mask to the number of permutations that produce it.
+    `best_non_preferred_affinity_count` is the target number of nodes for a non-preferred hint (see `Rank`).
 
     An empty mask can't win. If all merged masks are empty, the result is a non-preferred hint for all NUMA
     nodes.
 
-    `searched` is true if there were too many masks to count, so only the winner was searched for. Kubernetes
+    `searched` is true if there were too many masks to count, so kubedev only searched for the winner. Kubernetes
     would never finish such a merge. `proven` is false if the search couldn't confirm that the winner has the
     closest nodes, which can happen with very many nodes at different distances.
     """
@@ -204,6 +210,7 @@ class Merge:
 
 
 Merger = Callable[[Sequence[FilteredHints], NUMAInfo, bool], Merge]
+"""A merge function, such as `merge_at_once`. The bool says whether to prefer the closest NUMA nodes."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,15 +1,15 @@
 """The hint merge for machines with too many NUMA nodes to list all masks. It finds the same winner by searching.
 
-A resource's hints consist of explicitly listed masks and a *family* of masks described by a rule (see `WideHints`).
-A mask is a set of NUMA nodes. If you add nodes to a mask in the family, the result is still in the family, as long
-as the rule may use those nodes. That makes a search possible:
+A *mask* is a set of NUMA nodes. A resource's hints consist of explicitly listed masks and a *family* of masks
+described by a rule, such as "has at least 4 GPUs" (see `WideHints`). If you add nodes to a mask in the family, the
+result is still in the family, as long as the rule may use those nodes. That makes a search possible:
 
 - A preferred result is a single mask that is a preferred hint for every resource.
 - Any other result is the intersection of one mask from each resource, so each node that it lacks must be dropped
   by at least one resource. Adding nodes to such a result gives another valid result. The winner therefore has as
   many nodes as the most demanding resource needs, unless the listed hints rule that out or no result is that small.
 
-Go has no counterpart, because it tries all permutations (`policy.go: HintMerger.Merge`).
+Kubernetes has no counterpart to this module, because it tries all permutations (`policy.go: HintMerger.Merge`).
 """
 
 from collections.abc import Iterator, Sequence
@@ -46,7 +46,7 @@ class Resource:
         return TopologyHint(None, True) in self.listed
 
     def prefers(self, mask: int) -> bool:
-        """Return whether the mask is a preferred hint, which is always true if the resource has no preference."""
+        """Return whether the mask is a preferred hint. A resource that has no preference accepts every mask."""
         return (
             self.goes_anywhere
             or TopologyHint(mask, True) in self.listed

@@ -79,7 +79,9 @@ _TOPOLOGY: Mapping[str, Stage] = {
 class TopologyPolicyOptions:
     """The Topology Manager's options.
 
-    The first prefers NUMA nodes that are close together. The second limits the number of NUMA nodes in the machine.
+    Attributes:
+        prefer_closest_numa_nodes: Prefer NUMA nodes that are close together.
+        max_allowable_numa_nodes: The kubelet won't start on a machine that has more NUMA nodes than this.
     """
 
     prefer_closest_numa_nodes: bool = False
@@ -148,6 +150,7 @@ _STATIC: Mapping[str, Stage] = {
     "prefer-align-cpus-by-uncorecache": "Alpha",
 }
 
+# Options that later Kubernetes versions promoted, as (the version's feature flag, option, new stage).
 _PROMOTIONS: tuple[tuple[str, str, Stage], ...] = (
     (FULL_CORES_OPTION_STABLE, "full-pcpus-only", "stable"),
     (NUMA_SPREAD_OPTION_BETA, "distribute-cpus-across-numa", "Beta"),
@@ -155,6 +158,7 @@ _PROMOTIONS: tuple[tuple[str, str, Stage], ...] = (
     (UNCORE_CACHE_OPTION_BETA, "prefer-align-cpus-by-uncorecache", "Beta"),
 )
 
+# Pairs of options that can't both be on.
 _EXCLUSIVE = (
     ("full-pcpus-only", "distribute-cpus-across-cores"),
     ("distribute-cpus-across-numa", "distribute-cpus-across-cores"),

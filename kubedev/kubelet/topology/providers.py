@@ -1,6 +1,6 @@
 """Adapters that let the Topology Manager use the device, CPU, and memory managers as hint providers.
 
-Each adapter passes one part of the kubelet's state to its manager, and stores the updated part.
+Each adapter takes its manager's state out of the kubelet's state, calls the manager, and puts the new state back.
 
 A *hint provider* reports which NUMA nodes could satisfy a request, and later allocates the resource. Allocation is
 a *conversation*, which is a generator that yields calls to device plugins and receives their answers.

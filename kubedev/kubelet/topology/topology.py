@@ -91,7 +91,7 @@ class TopologyManager:
         Raises TopologyManagerError or PolicyOptionError if the settings are invalid.
 
         Kubernetes can be configured to start with more than 16 NUMA nodes, but its first admission would never
-        finish. Ours does finish, and `remark` points out the difference.
+        finish. kubedev's admission does finish, and the `remark` property warns about the difference.
 
         Go: `topology_manager.go: NewManager`.
         """
@@ -113,7 +113,7 @@ class TopologyManager:
 
     @property
     def remark(self) -> str:
-        """A warning if the machine has too many NUMA nodes for Kubernetes to finish a merge, or else ""."""
+        """A warning if the machine has too many NUMA nodes for Kubernetes to finish a merge. Otherwise, it is empty."""
         count = len(self.numa.nodes)
         if self.policy == NONE or count <= MAX_NUMA_NODES:
             return ""
@@ -194,7 +194,7 @@ class AffinityStore:
         return AffinityStore({**self.hints, (pod_uid, container): hint})
 
     def remove_container(self, pod_uid: str, container: str) -> "AffinityStore":
-        """Return a copy without the entry of a container that was permanently removed."""
+        """Return a copy without this container's affinity. Call it when the container is permanently removed."""
         return AffinityStore({key: h for key, h in self.hints.items() if key != (pod_uid, container)})
 
 
@@ -270,7 +270,10 @@ class HintProvider(Protocol[S]):
 
 @dataclass(frozen=True, slots=True)
 class Alignment:
-    """One merge during admission, with each provider's hints. `container` is None for the whole pod."""
+    """One merge during admission. `container` is None if the merge is for the whole pod.
+
+    `answers` pairs each provider's name with its hints, by resource.
+    """
 
     container: str | None
     answers: tuple[tuple[str, Mapping[str, ResourceHints]], ...]
@@ -291,8 +294,7 @@ def admit(
 ) -> Conversation[S, TopologyAdmission]:
     """Admit a pod by choosing its affinity and having every provider allocate, starting with init containers.
 
-    If the pod is rejected, the resources that were already allocated stay allocated until it is no longer
-    active.
+    If the pod is rejected, the resources that were already allocated stay allocated until the pod is no longer active.
 
     Go: `scope_container.go, scope_pod.go, scope_none.go: Admit`.
     """
