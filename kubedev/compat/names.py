@@ -444,6 +444,13 @@ RENAMED: dict[str, dict[str, str]] = {
     "kubedev.tools.check_plugin.report": {"Table": "ResultTable"},
     "kubedev.tools.reset": {"forget": "delete_answers"},
     "kubedev.tools.progress": {"summary": "count_results", "Count": "Counts"},
+    "kubedev.tools.slides.command": {
+        "BEGIN": "CAPTURE_SETUP_CODE",
+        "WIDGET": "WIDGET_MIME",
+        "make": "build_deck",
+    },
+    "kubedev.tools.slides.deck": {"Code": "CodeMode"},
+    "kubedev.tools.slides.handout": {"browser": "find_browser"},
     "kubedev.tools.repository": {"NOBODY": "OWNER_PLACEHOLDER", "page": "github_pages_link"},
     "kubedev.tools.plugin": {"COMMANDS": "COMMANDS_HELP", "AHEAD": "MAX_QUEUED_COMMANDS"},
     "kubedev.tools.devices": {
@@ -458,7 +465,15 @@ RENAMED: dict[str, dict[str, str]] = {
         "STARTING": "KERNEL_START_LOCK",
         "TIME_TO_END": "SHUTDOWN_SECONDS",
     },
-    "kubedev.tools.site.pyodide": {"LATER": "DEFERRED_PACKAGES"},
+    "kubedev.tools.site.pyodide": {
+        "FOLDER": "PYODIDE_URL",
+        "ENTRY": "ENTRY_FILE",
+        "LOCK": "LOCK_FILE",
+        "CORE": "CORE_FILES",
+        "STARTUP": "STARTUP_SCRIPT",
+        "settings": "kernel_settings",
+        "LATER": "DEFERRED_PACKAGES",
+    },
     "kubedev.tools.site.precompile": {
         "AT_THE_START": "STARTUP_MODULES",
         "FIRST_CELLS": "FULLY_COMPILED_PACKAGES",

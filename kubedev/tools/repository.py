@@ -43,7 +43,6 @@ def github_pages_link(address: str) -> str:
     """Return the Markdown link to the repository's site on GitHub Pages."""
     owner, _, name = address.removeprefix("https://github.com/").partition("/")
     host = f"{owner.lower()}.github.io"
-    path = (
-        "" if name.lower() == host else f"{name}/"
-    )  # a repository named after the host is served at its root
+    # A repository called OWNER.github.io is served at the root of that host.
+    path = "" if name.lower() == host else f"{name}/"
     return f"[Read and run the labs in your browser](https://{host}/{path})"

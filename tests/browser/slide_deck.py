@@ -7,7 +7,7 @@ from typing import Any, Literal
 import nbformat
 from playwright.sync_api import Browser, BrowserContext, Page
 
-from kubedev.tools.slides.command import make
+from kubedev.tools.slides.command import build_deck
 
 SIZES = [(1280, 720), (1920, 1080)]
 
@@ -80,7 +80,7 @@ def notebook(*cells: str) -> Any:
 def small_deck(folder: Path, *cells: str, full: bool = False) -> Path:
     path = folder / "small.ipynb"
     nbformat.write(notebook(*cells), path)
-    return make(path, folder, full=full)
+    return build_deck(path, folder, full=full)
 
 
 # Finds print problems: misplaced pages, overflowing content, and diagrams that aren't at their last step.

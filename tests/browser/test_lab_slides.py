@@ -11,7 +11,7 @@ from PIL import Image
 from pptx import Presentation
 from pptx.enum.shapes import MSO_SHAPE_TYPE
 
-from kubedev.tools.slides.command import main, make
+from kubedev.tools.slides.command import build_deck, main
 from kubedev.tools.slides.handout import print_pdf
 from tests.browser.looks import CHECK, PALE
 from tests.browser.slide_deck import ON_PAPER, SIZES, Slides, notebook, small_deck, window
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.timeout(900)
 
 @pytest.fixture(scope="module")
 def deck_of(tmp_path_factory):
-    return cache(lambda lab: make(lab, tmp_path_factory.mktemp("slides"), mine=True))
+    return cache(lambda lab: build_deck(lab, tmp_path_factory.mktemp("slides"), mine=True))
 
 
 @pytest.fixture

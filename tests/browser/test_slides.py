@@ -8,7 +8,7 @@ from nbclient import NotebookClient
 from nbconvert import HTMLExporter
 from playwright.sync_api import Browser, expect
 
-from kubedev.tools.slides.command import make
+from kubedev.tools.slides.command import build_deck
 from tests.browser.looks import CHECK, FINE, PALE
 from tests.browser.slide_deck import ON_PAPER, SIZES, Slides, notebook, small_deck, window
 from tests.compatibility.old_labs.exercises import FROZEN
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.timeout(900)
 @pytest.fixture(scope="module")
 def deck(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The slides of the released lab 00, which has several live diagrams."""
-    return make(FROZEN / "00-one-pod-one-gpu.ipynb", tmp_path_factory.mktemp("slides"), mine=True)
+    return build_deck(FROZEN / "00-one-pod-one-gpu.ipynb", tmp_path_factory.mktemp("slides"), mine=True)
 
 
 def test_slides_of_a_released_lab_fit_a_large_screen(chromium: Browser, deck: Path) -> None:

@@ -78,7 +78,7 @@ class PluginCheck(HealthStage):
         return self.observed
 
     def _run_stage(self, name: str, stage: Callable[[], bool], can_run: bool) -> bool:
-        """Run a stage if `possible` is true, and return whether the plugin is in a state to be tested further."""
+        """Run a stage if `can_run` is true, and return whether the plugin can be tested further."""
         self._enter_stage(name)
         result = can_run and stage()
         self._on_stage(name, self.observed)
@@ -233,9 +233,8 @@ class PluginCheck(HealthStage):
             self._limits.register,
         )
         self._finish_registrations()
-        if (
-            len(self.observed.registration_attempts()) > attempts_before
-        ):  # If the kubelet rejected the plugin, give it time to retry.
+        if len(self.observed.registration_attempts()) > attempts_before:
+            # If the kubelet rejected the plugin, give it time to retry.
             self._wait(
                 lambda: self._stream_count > streams_before or self._has_exited(), self._limits.renamed
             )

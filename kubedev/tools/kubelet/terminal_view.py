@@ -69,7 +69,7 @@ def render_screen(state: KubeletState, log: Sequence[Line], command: str, height
     """Render the whole screen for a terminal that is `height` lines tall."""
     tables = [_resources_table(state), _pods_table(state)]
     rows = sum(table.row_count for table in tables)
-    log_height = max(height - rows - 12, 3)
+    log_height = max(height - rows - 12, 3)  # Borders, headings and the prompt take up about 12 lines.
     lines = [text for line in log[-log_height:] for text in _log_lines(line)]
     events = Text("\n".join(lines[-log_height:]), no_wrap=True, overflow="ellipsis")
     prompt = Text(f"> {command}_", style="bold")
@@ -157,7 +157,7 @@ def edit_line(chunks: Iterator[str]) -> Iterator[tuple[str, bool]]:
             continue
         if key in "\x7f\b":
             line = line[:-1]
-        elif key == "\x15":
+        elif key == "\x15":  # Ctrl-U
             line = ""
         elif key.isprintable():
             line += key

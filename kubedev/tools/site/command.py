@@ -17,7 +17,7 @@ from kubedev.console import Parser, describe_error
 from kubedev.tools.jupyter.kernels import exit_on_signals, private_folder
 from kubedev.tools.lab_copies import prepare_student_copy
 from kubedev.tools.notebooks import BadNotebookError, UnknownLabError, all_labs, find, packaged_labs_dir
-from kubedev.tools.site.errors import INSTALL, SiteError
+from kubedev.tools.site.errors import INSTALL_HINT, SiteError
 from kubedev.tools.site.lite import BrowserLab
 from kubedev.tools.site.pages.generator import build_pages
 from kubedev.tools.site.pyodide import NotPyodideError
@@ -98,7 +98,7 @@ def build(
     if out.exists() and (not out.is_dir() or any(out.iterdir())):
         raise SiteError(f"{out}: the output folder must be new or empty. Remove it or choose another one")
     if not all(map(find_spec, ("jupyterlite_core", "mkdocs", "material"))):
-        raise MissingPackageError(f"the packages that build the site are not installed. {INSTALL}")
+        raise MissingPackageError(f"the packages that build the site are not installed. {INSTALL_HINT}")
     names = _lab_names(labs)
     with tempfile.TemporaryDirectory(prefix="kubedev-") as temp_dir:
         scratch = Path(temp_dir)
@@ -112,13 +112,13 @@ def build(
         shutil.copytree(scratch / "site", out, dirs_exist_ok=True, ignore=shutil.ignore_patterns("*.map"))
 
 
-def _lab_names(wanted: Sequence[str]) -> list[str]:
+def _lab_names(requested: Sequence[str]) -> list[str]:
     """Return the names of the requested labs in reading order, or of all labs if none are given."""
     course = [path.resolve() for path in all_labs(packaged_labs_dir())]
-    found = {find(lab, packaged_labs_dir()).resolve() for lab in wanted}
-    for path in found.difference(course):
+    requested_paths = {find(lab, packaged_labs_dir()).resolve() for lab in requested}
+    for path in requested_paths.difference(course):
         raise SiteError(f"{path} isn't one of the course's labs in {packaged_labs_dir()}")
-    return [path.stem for path in course if path in found or not wanted]
+    return [path.stem for path in course if path in requested_paths or not requested]
 
 
 def _copy_labs(folder: Path, *, student: bool) -> Path:

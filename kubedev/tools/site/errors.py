@@ -1,8 +1,8 @@
 """The error that stops a build of the site."""
 
-__all__ = ["INSTALL", "SiteError"]
+__all__ = ["INSTALL_HINT", "SiteError"]
 
-INSTALL = "In a copy of the repository, run: pip install '.[site]'"
+INSTALL_HINT = "In a copy of the repository, run: pip install '.[site]'"
 
 
 class SiteError(Exception):

@@ -49,8 +49,8 @@ class LazyPackageFinder:
             raise ModuleNotFoundError(
                 f"couldn't download {package['file_name']} (HTTP status {request.status})", name=name
             )
-        site = next(entry for entry in sys.path if entry.endswith("site-packages"))
-        zipfile.ZipFile(io.BytesIO(request.response.to_bytes())).extractall(site)
+        site_packages = next(entry for entry in sys.path if entry.endswith("site-packages"))
+        zipfile.ZipFile(io.BytesIO(request.response.to_bytes())).extractall(site_packages)
         return True
 
 
@@ -59,4 +59,4 @@ nbformat = sys.modules["nbformat"] = types.ModuleType("nbformat")
 nbformat.__version__ = "5.10.0"  # type: ignore[attr-defined]
 sys.meta_path.append(LazyPackageFinder())
 # Search the notebook's folder (the empty entry) last, because each lookup there is a slow browser request.
-sys.path.sort(key=lambda place: not place)
+sys.path.sort(key=lambda folder: not folder)

@@ -16,8 +16,15 @@ from kubedev.lab.teaching.lesson import STUDENT_VARIABLE
 from kubedev.tools.course_outline import course
 from kubedev.tools.course_page import labs_table
 from kubedev.tools.notebooks import all_labs, read_notebook
-from kubedev.tools.site.errors import INSTALL, SiteError
-from kubedev.tools.site.pyodide import copy_core, fetch_lock, precompile, python_version, settings, write_lock
+from kubedev.tools.site.errors import INSTALL_HINT, SiteError
+from kubedev.tools.site.pyodide import (
+    copy_core,
+    fetch_lock,
+    kernel_settings,
+    precompile,
+    python_version,
+    write_lock,
+)
 from kubedev.tools.site.wheels import (
     KUBEDEV_DISTRIBUTION,
     MissingPackageError,
@@ -28,11 +35,11 @@ from kubedev.tools.site.wheels import (
 )
 from kubedev.views.texts import ui_text
 
-__all__ = ["EXTENSIONS", "KERNEL", "BrowserLab"]
+__all__ = ["EXTENSIONS", "KERNEL_PLUGIN_ID", "BrowserLab"]
 
 _HERE = Path(__file__).parent
-_SETTINGS = _HERE.with_name("jupyter")
-KERNEL = "@jupyterlite/pyodide-kernel-extension:kernel"
+_SETTINGS_DIR = _HERE.with_name("jupyter")
+KERNEL_PLUGIN_ID = "@jupyterlite/pyodide-kernel-extension:kernel"
 EXTENSIONS = (
     "@jupyterlite/pyodide-kernel-extension",
     "@jupyter-widgets/jupyterlab-manager",
@@ -49,27 +56,29 @@ class BrowserLab:
     """
 
     def __init__(self, scratch: Path, pyodide: Path | None) -> None:
-        self._scratch, self._bundled = scratch, pyodide is not None
-        self._target = scratch / "files" / "static" / "pyodide"
+        self._scratch, self._bundles_pyodide = scratch, pyodide is not None
+        self._pyodide_dir = scratch / "files" / "static" / "pyodide"
         self._micropip = (
-            copy_core(pyodide, self._target) if pyodide else fetch_lock(_default_lock_url(), self._target)
+            copy_core(pyodide, self._pyodide_dir)
+            if pyodide
+            else fetch_lock(_default_lock_url(), self._pyodide_dir)
         )
 
     def build(self, labs: Path, out: Path, node: str | None, *, student: bool) -> None:
         """Write JupyterLite and the labs to `out`. If `node` is the path of Node.js, also precompile Python modules."""
-        python = python_version(self._target)
-        wheels = [self._micropip, *_wheels(self._target, python)]
-        write_lock(self._target, wheels)
-        if self._bundled and node:
-            precompile(self._target, wheels, node)
+        python = python_version(self._pyodide_dir)
+        wheels = [self._micropip, *_collect_wheels(self._pyodide_dir, python)]
+        write_lock(self._pyodide_dir, wheels)
+        if self._bundles_pyodide and node:
+            precompile(self._pyodide_dir, wheels, node)
         # A hidden file normally marks a student copy. Web hosts often skip those, so use an environment variable.
-        kernel = settings(
-            wheels, python, own=self._bundled, variables={STUDENT_VARIABLE: "1"} if student else {}
+        kernel = kernel_settings(
+            wheels, python, own=self._bundles_pyodide, variables={STUDENT_VARIABLE: "1"} if student else {}
         )
         _run_jupyterlite(labs, self._scratch, out, kernel)
         shutil.copytree(self._scratch / "files", out, dirs_exist_ok=True)
         _explain_stale_widgets(out / "lab" / "index.html")
-        _open_paths_last(out / "lab" / "index.html")
+        _add_open_path_script(out / "lab" / "index.html")
         labels = {name: ui_text(f"site.reset.{name}") for name in ("title", "what", "press", "done", "labs")}
         page = (_HERE / "reset.html").read_text("utf-8")
         (out / "reset.html").write_text(page.format_map({n: escape(w) for n, w in labels.items()}), "utf-8")
@@ -85,7 +94,7 @@ def _explain_stale_widgets(page: Path) -> None:
     page.write_text(page.read_text("utf-8").replace("</head>", f"{style}</head>"), "utf-8")
 
 
-def _open_paths_last(page: Path) -> None:
+def _add_open_path_script(page: Path) -> None:
     """Add open_path.js, which opens the notebook named in the URL after the window layout has been restored."""
     script = f"<script>{(_HERE / 'open_path.js').read_text('utf-8')}</script>"
     page.write_text(page.read_text("utf-8").replace("<head>", f"<head>{script}", 1), "utf-8")
@@ -98,9 +107,9 @@ def _default_lock_url() -> str:
     return str(PYODIDE_LOCK_DEFAULT_URL)
 
 
-def _wheels(target: Path, python: str) -> list[Wheel]:
+def _collect_wheels(target: Path, python: str) -> list[Wheel]:
     """Put the kernel's wheels and the wheels that kubedev needs into the folder `target`."""
-    kernel_wheels = sorted(_extension(EXTENSIONS[0]).glob("static/pypi/*.whl"))
+    kernel_wheels = sorted(_extension_dir(EXTENSIONS[0]).glob("static/pypi/*.whl"))
     wheels = {wheel.name: wheel for wheel in map(from_file, kernel_wheels)}  # the newest version wins
     for path in kernel_wheels:
         shutil.copyfile(path, target / path.name)
@@ -111,12 +120,12 @@ def _wheels(target: Path, python: str) -> list[Wheel]:
     return list(wheels.values())
 
 
-def _extension(name: str) -> Path:
+def _extension_dir(name: str) -> Path:
     for prefix in dict.fromkeys((sys.prefix, sys.base_prefix)):
         folder = Path(prefix) / "share" / "jupyter" / "labextensions" / name
         if folder.is_dir():
             return folder
-    raise MissingPackageError(f"the JupyterLab extension {name} is not installed. {INSTALL}")
+    raise MissingPackageError(f"the JupyterLab extension {name} is not installed. {INSTALL_HINT}")
 
 
 def _run_jupyterlite(labs: Path, lite: Path, out: Path, kernel: dict[str, object]) -> None:
@@ -132,19 +141,19 @@ def _run_jupyterlite(labs: Path, lite: Path, out: Path, kernel: dict[str, object
             "no_unused_shared_packages": True,
             "no_sourcemaps": True,
             "ignore_sys_prefix": ["federated_extensions"],
-            "federated_extensions": [str(_extension(name)) for name in EXTENSIONS],
+            "federated_extensions": [str(_extension_dir(name)) for name in EXTENSIONS],
             "workspaces": [str(workspace)],
         }
     }
     (lite / "jupyter_lite_config.json").write_text(json.dumps(config))
-    overrides = json.loads((_SETTINGS / "overrides.json").read_text("utf-8"))
+    overrides = json.loads((_SETTINGS_DIR / "overrides.json").read_text("utf-8"))
     del overrides["@jupyter-widgets/jupyterlab-manager:plugin"]  # Saved widgets can't be shown here.
     page = {
         "jupyter-lite-schema-version": 0,
         "jupyter-config-data": {
             "appName": "kubedev",
             "exposeAppInBrowser": True,  # for open_path.js
-            "litePluginSettings": {KERNEL: kernel},
+            "litePluginSettings": {KERNEL_PLUGIN_ID: kernel},
             "disabledExtensions": [],
             "settingsOverrides": overrides,
         },
@@ -178,11 +187,11 @@ def _copy_linked_sources(text: str, folder: Path) -> None:
             shutil.copyfile(source, folder / name)
 
 
-def _workspace(first: str) -> dict[str, Any]:
+def _workspace(notebook_name: str) -> dict[str, Any]:
     """Return the window layout of `kubedev lab`, with one notebook open."""
-    layout: dict[str, Any] = json.loads((_SETTINGS / "workspace.json").read_text("utf-8"))
-    tab = f"notebook:{first}"
+    layout: dict[str, Any] = json.loads((_SETTINGS_DIR / "workspace.json").read_text("utf-8"))
+    tab = f"notebook:{notebook_name}"
     dock = {"type": "tab-area", "currentIndex": 0, "widgets": [tab]}
     layout["data"]["layout-restorer:data"]["main"] = {"dock": dock, "current": tab}
-    layout["data"][tab] = {"data": {"path": first, "factory": "Notebook"}}
+    layout["data"][tab] = {"data": {"path": notebook_name, "factory": "Notebook"}}
     return layout

@@ -24,27 +24,27 @@ def precompile_startup_modules(folder: str) -> None:
     for name in STARTUP_MODULES:
         import_module(name)
     imported_files = {str(getattr(module, "__file__", "")) for module in list(sys.modules.values())}
-    library = next(path_entry for path_entry in sys.path if path_entry.endswith(".zip"))
-    packages = Path(__file__).parents[3]
+    stdlib_zip = next(path_entry for path_entry in sys.path if path_entry.endswith(".zip"))
+    site_packages = Path(__file__).parents[3]
     for path in (Path(folder, "python_stdlib.zip"), *Path(folder).glob("*.whl")):
-        unpacked = path.suffix == ".whl"
+        is_wheel = path.suffix == ".whl"
         with zipfile.ZipFile(path, "a") as archive:
             for name in archive.namelist():
-                file = f"{packages if unpacked else library}/{name}"
+                file = f"{site_packages if is_wheel else stdlib_zip}/{name}"
                 if name.endswith(".py") and (
                     file in imported_files or name.startswith(FULLY_COMPILED_PACKAGES)
                 ):
-                    entry = zipfile.ZipInfo(cache_from_source(name) if unpacked else f"{name}c")
-                    archive.writestr(entry, _compiled(archive.read(name), file), zipfile.ZIP_DEFLATED)
+                    entry = zipfile.ZipInfo(cache_from_source(name) if is_wheel else f"{name}c")
+                    archive.writestr(entry, _compile(archive.read(name), file), zipfile.ZIP_DEFLATED)
 
 
-def _compiled(source: bytes, file: str) -> bytes:
+def _compile(source: bytes, file: str) -> bytes:
     """Compile to a .pyc file that Python uses without checking the source.
 
     A normal .pyc would be invalid, because unpacking the archive changes the source's timestamp.
     """
     with tempfile.TemporaryDirectory() as temp_dir:
-        source_file, pyc_file = Path(temp_dir, "given"), Path(temp_dir, "made")
+        source_file, pyc_file = Path(temp_dir, "module.py"), Path(temp_dir, "module.pyc")
         source_file.write_bytes(source)
         mode = py_compile.PycInvalidationMode.UNCHECKED_HASH
         py_compile.compile(str(source_file), str(pyc_file), file, doraise=True, invalidation_mode=mode)

@@ -11,25 +11,25 @@ from pathlib import Path
 from kubedev.tools.site.wheels import Wheel, from_file
 
 __all__ = [
-    "CORE",
+    "CORE_FILES",
     "DEFERRED_PACKAGES",
-    "LOCK",
+    "LOCK_FILE",
     "NotPyodideError",
     "copy_core",
     "fetch_lock",
+    "kernel_settings",
     "precompile",
     "python_version",
-    "settings",
     "write_lock",
 ]
 
-FOLDER = "./static/pyodide"
-ENTRY, LOCK = "pyodide.mjs", "pyodide-lock.json"
-CORE = (ENTRY, "pyodide.asm.mjs", "pyodide.asm.wasm", "python_stdlib.zip", LOCK)
+PYODIDE_URL = "./static/pyodide"
+ENTRY_FILE, LOCK_FILE = "pyodide.mjs", "pyodide-lock.json"
+CORE_FILES = (ENTRY_FILE, "pyodide.asm.mjs", "pyodide.asm.wasm", "python_stdlib.zip", LOCK_FILE)
 DEFERRED_PACKAGES = ("networkx", "plotly", "narwhals", "protobuf")
 """Packages that are downloaded on first import instead of at startup, because no lab's first diagram needs them."""
 
-STARTUP = "/lib/python{python}/site-packages/kubedev/tools/site/startup.py"
+STARTUP_SCRIPT = "/lib/python{python}/site-packages/kubedev/tools/site/startup.py"
 
 
 class NotPyodideError(Exception):
@@ -38,7 +38,7 @@ class NotPyodideError(Exception):
 
 def copy_core(source: Path, target: Path) -> Wheel:
     """Copy Pyodide's core files, and return its micropip wheel. Raises NotPyodideError if a file is missing."""
-    missing = [name for name in CORE if not (source / name).is_file()]
+    missing = [name for name in CORE_FILES if not (source / name).is_file()]
     missing += [] if list(source.glob("micropip-*.whl")) else ["micropip-*.whl"]
     if missing:
         raise NotPyodideError(
@@ -47,7 +47,7 @@ def copy_core(source: Path, target: Path) -> Wheel:
         )
     target.mkdir(parents=True, exist_ok=True)
     micropip = next(source.glob("micropip-*.whl")).name
-    for name in (*CORE, micropip):
+    for name in (*CORE_FILES, micropip):
         shutil.copyfile(source / name, target / name)
     return from_file(target / micropip)
 
@@ -63,7 +63,7 @@ def fetch_lock(address: str, target: Path) -> Wheel:
             "To build offline, pass a local copy of Pyodide with --pyodide DIR"
         ) from None
     target.mkdir(parents=True, exist_ok=True)
-    (target / LOCK).write_text(json.dumps(lock), "utf-8")
+    (target / LOCK_FILE).write_text(json.dumps(lock), "utf-8")
     entry = lock["packages"]["micropip"]
     file = f"{address.rpartition('/')[0]}/{entry['file_name']}"
     return Wheel("micropip", entry["version"], file, entry["sha256"], (), ("micropip",))
@@ -71,16 +71,16 @@ def fetch_lock(address: str, target: Path) -> Wheel:
 
 def python_version(source: Path) -> str:
     """Return the Python version of the Pyodide in a folder, such as `3.14`."""
-    info = json.loads((source / LOCK).read_text("utf-8"))["info"]
+    info = json.loads((source / LOCK_FILE).read_text("utf-8"))["info"]
     return ".".join(info["python"].split(".")[:2])
 
 
 def write_lock(target: Path, wheels: Sequence[Wheel]) -> None:
     """Make the lock file list only these wheels, because Pyodide would try to download any other package in it."""
-    lock = json.loads((target / LOCK).read_text("utf-8"))
+    lock = json.loads((target / LOCK_FILE).read_text("utf-8"))
     available = {wheel.name for wheel in wheels}
-    lock["packages"] = {wheel.name: _entry(wheel, available) for wheel in wheels}
-    (target / LOCK).write_text(json.dumps(lock, indent=1), "utf-8")
+    lock["packages"] = {wheel.name: _lock_entry(wheel, available) for wheel in wheels}
+    (target / LOCK_FILE).write_text(json.dumps(lock, indent=1), "utf-8")
 
 
 def precompile(target: Path, wheels: Sequence[Wheel], node: str) -> None:
@@ -99,7 +99,7 @@ def _startup_packages(wheels: Sequence[Wheel]) -> list[str]:
     return [wheel.name for wheel in wheels if wheel.name not in DEFERRED_PACKAGES]
 
 
-def _entry(wheel: Wheel, available: set[str]) -> dict[str, object]:
+def _lock_entry(wheel: Wheel, available: set[str]) -> dict[str, object]:
     """Return a wheel's lock file entry.
 
     Pyodide loads a package's dependencies along with it, so a package that loads at startup must not list any
@@ -123,7 +123,7 @@ def _entry(wheel: Wheel, available: set[str]) -> dict[str, object]:
     }
 
 
-def settings(
+def kernel_settings(
     wheels: Sequence[Wheel], python: str, *, own: bool, variables: Mapping[str, str] | None = None
 ) -> dict[str, object]:
     """Return the kernel's settings.
@@ -131,14 +131,14 @@ def settings(
     If `own` is true, the kernel uses the site's copy of Pyodide. `variables` are added to its environment.
     """
     return {
-        **({"pyodideUrl": f"{FOLDER}/{ENTRY}"} if own else {}),
+        **({"pyodideUrl": f"{PYODIDE_URL}/{ENTRY_FILE}"} if own else {}),
         "disablePyPIFallback": True,
         "loadPyodideOptions": {
-            "lockFileURL": f"{FOLDER}/{LOCK}",
+            "lockFileURL": f"{PYODIDE_URL}/{LOCK_FILE}",
             "packages": _startup_packages(wheels),
             "env": {
                 "HOME": "/home/pyodide",
-                "PYTHONSTARTUP": STARTUP.format(python=python),
+                "PYTHONSTARTUP": STARTUP_SCRIPT.format(python=python),
                 **(variables or {}),
             },
         },

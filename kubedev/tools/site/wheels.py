@@ -17,7 +17,7 @@ from packaging.utils import canonicalize_name
 
 from kubedev import __version__
 from kubedev.tools.notebooks import is_installed, packaged_labs_dir
-from kubedev.tools.site.errors import INSTALL
+from kubedev.tools.site.errors import INSTALL_HINT
 
 __all__ = [
     "KUBEDEV_DISTRIBUTION",
@@ -30,8 +30,13 @@ __all__ = [
 
 KUBEDEV_DISTRIBUTION = "kubedev-lab"
 _PACKAGE = Path(__file__).resolve().parents[2]
-_BROWSER = {"sys_platform": "emscripten", "platform_system": "Emscripten", "os_name": "posix", "extra": ""}
-_COMPILED = {".so", ".pyd", ".pyc"}
+_BROWSER_MARKERS = {
+    "sys_platform": "emscripten",
+    "platform_system": "Emscripten",
+    "os_name": "posix",
+    "extra": "",
+}
+_COMPILED_SUFFIXES = {".so", ".pyd", ".pyc"}
 _UNUSED_STUBS = ("jedi/third_party/django-stubs/", "jedi/third_party/typeshed/stubs/")
 """About 5,000 type stub files that we leave out, because they are for packages that the browser doesn't have."""
 _EPOCH = (1980, 1, 1, 0, 0, 0)
@@ -60,15 +65,15 @@ def resolve_dependencies(roots: Iterable[str], python: str, without: Iterable[st
     `python` is the browser's Python version. Packages in `without` are already available, so they and their
     dependencies are skipped. Raises MissingPackageError if a package isn't installed.
     """
-    found, known = [], set(without)
+    resolved, known = [], set(without)
     queue = [name for name in roots if name not in known]
     while queue:
         name = queue.pop(0)
         if name not in known:
             known.add(name)
-            found.append(name)
+            resolved.append(name)
             queue += _dependencies(_distribution(name), python)
-    return found
+    return resolved
 
 
 def build_wheel(name: str, folder: Path, python: str) -> Wheel:
@@ -76,16 +81,16 @@ def build_wheel(name: str, folder: Path, python: str) -> Wheel:
     package = _distribution(name)
     version = __version__ if name == KUBEDEV_DISTRIBUTION else package.version
     stem = f"{name.replace('-', '_')}-{version}"
-    info = f"{stem}.dist-info"
+    dist_info = f"{stem}.dist-info"
     path = folder / f"{stem}-py3-none-any.whl"
     modules: dict[str, None] = {}
     with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as wheel:
         for archive_path, source in sorted(_files(name, package)):
             modules[PurePosixPath(archive_path).parts[0].removesuffix(".py")] = None
             _write(wheel, archive_path, source.read_bytes())
-        _write(wheel, f"{info}/METADATA", (package.read_text("METADATA") or "").encode())
-        _write(wheel, f"{info}/WHEEL", b"Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n")
-        _write(wheel, f"{info}/RECORD", b"")
+        _write(wheel, f"{dist_info}/METADATA", (package.read_text("METADATA") or "").encode())
+        _write(wheel, f"{dist_info}/WHEEL", b"Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n")
+        _write(wheel, f"{dist_info}/RECORD", b"")
     return Wheel(
         name, version, path.name, _sha256(path), tuple(_dependencies(package, python)), tuple(modules)
     )
@@ -106,12 +111,12 @@ def _distribution(name: str) -> Distribution:
     try:
         return distribution(name)
     except PackageNotFoundError:
-        raise MissingPackageError(f"the package {name} is not installed. {INSTALL}") from None
+        raise MissingPackageError(f"the package {name} is not installed. {INSTALL_HINT}") from None
 
 
 def _dependencies(package: Distribution, python: str) -> Iterator[str]:
     versions = {"python_version": python, "python_full_version": f"{python}.0"}
-    environment: dict[str, str | Set[str]] = {**default_environment(), **_BROWSER, **versions}  # type: ignore[dict-item]
+    environment: dict[str, str | Set[str]] = {**default_environment(), **_BROWSER_MARKERS, **versions}  # type: ignore[dict-item]
     for line in package.requires or ():
         requirement = Requirement(line)
         if requirement.marker is None or requirement.marker.evaluate(environment):
@@ -128,7 +133,7 @@ def _files(name: str, package: Distribution) -> Iterator[tuple[str, Path]]:
     for file in package.files or ():
         parts = file.parts
         is_metadata_or_script = parts[0] == ".." or parts[0].endswith((".dist-info", ".pth"))
-        left_out = file.suffix in _COMPILED or {"tests", "__pycache__"} & set(parts)
+        left_out = file.suffix in _COMPILED_SUFFIXES or {"tests", "__pycache__"} & set(parts)
         if not (is_metadata_or_script or left_out or str(file).startswith(_UNUSED_STUBS)):
             yield str(file), Path(str(package.locate_file(file)))
 

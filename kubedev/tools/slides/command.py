@@ -37,19 +37,19 @@ from kubedev.tools.notebooks import (
     read_notebook,
 )
 from kubedev.tools.run import CELL_TIMEOUT_SECONDS, new_kernel
-from kubedev.tools.slides.deck import Code, deck_html
-from kubedev.tools.slides.handout import BROWSERS, browser, print_pdf
+from kubedev.tools.slides.deck import CodeMode, deck_html
+from kubedev.tools.slides.handout import BROWSERS, find_browser, print_pdf
 from kubedev.tools.slides.images import save_figures
-from kubedev.tools.slides.sections import UnknownSectionError, pick, split_sections
-from kubedev.tools.slides.talk import Talk, is_talk, plan_talk
+from kubedev.tools.slides.sections import UnknownSectionError, select_section_numbers, split_sections
+from kubedev.tools.slides.talk import Talk, can_be_talk, plan_talk
 from kubedev.tools.slides.talk_html import talk_html
 from kubedev.views.texts import ui_text
 
-__all__ = ["BrokenLabError", "Options", "main", "make", "record", "slides_html"]
+__all__ = ["BrokenLabError", "Options", "build_deck", "main", "record", "slides_html"]
 
-WIDGET = "application/vnd.jupyter.widget-view+json"
-BEGIN = """from kubedev.views import style as _style
-_style.WIDTH = 720  # before any picture is known: drawn for slides, which show them 1240 wide
+WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
+CAPTURE_SETUP_CODE = """from kubedev.views import style as _style
+_style.WIDTH = 720  # Set this before anything is drawn. Slides scale the diagrams up to 1240 px.
 from kubedev.lab import slide_capture as _slide_capture
 _slide_capture.begin()"""
 
@@ -70,7 +70,7 @@ class Options:
         notes: Whether to include speaker notes.
     """
 
-    code: Code = "read"
+    code: CodeMode = "read"
     sections: str | None = None
     deeper: bool = False
     full: bool = False
@@ -89,9 +89,9 @@ def _parser() -> Parser:
     add("--pdf", action="store_true", help="also write a PDF with one page per slide (needs Chromium)")
     add("--pptx", action="store_true", help="also write a PowerPoint file (needs Chromium and python-pptx)")
     add("--figures", choices=("svg", "png"), help="also save every diagram at every step")
-    code = parser.add_mutually_exclusive_group().add_argument
-    code("--code", action="store_const", const="all", default="read", help="show every code cell")
-    code("--no-code", action="store_const", const="none", dest="code", help="show no code at all")
+    add_code_option = parser.add_mutually_exclusive_group().add_argument
+    add_code_option("--code", action="store_const", const="all", default="read", help="show every code cell")
+    add_code_option("--no-code", action="store_const", const="none", dest="code", help="show no code at all")
     add(
         "--mine",
         action="store_true",
@@ -116,7 +116,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         parser.error("--pptx and --figures work only for talks, so leave out --full")
     if args.pptx and not find_spec("pptx"):
         parser.error("--pptx needs python-pptx. Install it with `pip install python-pptx`")
-    if (args.pdf or args.pptx or args.figures == "png") and not browser():
+    if (args.pdf or args.pptx or args.figures == "png") and not find_browser():
         parser.error(ui_text("slides.no_browser", names=", ".join(BROWSERS)))
     folder = prepare_work_folder(upgrade=False) if args.mine else packaged_labs_dir()
     try:
@@ -129,7 +129,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if not labs:
         parser.error(ui_text("slides.none", folder=folder))
     console = Console(highlight=False, soft_wrap=True)
-    return max([_make_one(notebook, args, console, mine=mine) for notebook, mine in labs])
+    return max([_process_lab(notebook, args, console, mine=mine) for notebook, mine in labs])
 
 
 def _is_path(lab: str) -> bool:
@@ -140,17 +140,17 @@ def _escaped(text: object) -> str:
     return escape(escape_control_chars(str(text)))
 
 
-def _make_one(notebook: Path, args: argparse.Namespace, console: Console, *, mine: bool) -> int:
+def _process_lab(notebook: Path, args: argparse.Namespace, console: Console, *, mine: bool) -> int:
     """Build one lab's deck or list its sections, print the result, and return the exit status."""
     lab = _escaped(notebook.stem)
     try:
-        document = _read(notebook, mine=mine)
+        document = _read_lab(notebook, mine=mine)
         if args.list:
             headings = [f"{s.number:3}  {s.heading}" for s in split_sections(document) if s.level == 2]
             console.print(lab, *map(_escaped, headings), sep="\n")
             return 0
         with console.status(lab):
-            for line in _build(notebook, document, args):
+            for line in _write_outputs(notebook, document, args):
                 console.print(line)
     except (
         BrokenLabError,
@@ -167,7 +167,7 @@ def _make_one(notebook: Path, args: argparse.Namespace, console: Console, *, min
     return 0
 
 
-def _build(notebook: Path, document: NotebookNode, args: argparse.Namespace) -> Iterator[str]:
+def _write_outputs(notebook: Path, document: NotebookNode, args: argparse.Namespace) -> Iterator[str]:
     """Write the files that the arguments ask for, and yield a line about each."""
 
     def describe_file(file: Path) -> str:
@@ -176,13 +176,13 @@ def _build(notebook: Path, document: NotebookNode, args: argparse.Namespace) -> 
     options = Options(args.code, args.sections, args.deeper, args.full, args.notes)
     _selected_sections(document, options)  # report a wrong section before running the lab
     document, pictures = record(notebook, document)
-    if (args.pptx or args.figures) and not is_talk(document):
+    if (args.pptx or args.figures) and not can_be_talk(document):
         raise BrokenLabError(
             "--pptx and --figures need a notebook that uses `%load_ext kubedev` or kubedev.course"
         )
-    file = _write(notebook, args.out, slides_html(notebook, document, pictures, options))
+    file = _write_deck(notebook, args.out, slides_html(notebook, document, pictures, options))
     yield describe_file(file)
-    talk = _talk(notebook, document, options) or Talk()
+    talk = _plan_talk_or_none(notebook, document, options) or Talk()
     for warning in talk.warnings:
         yield f"{_escaped(notebook.stem)}  [yellow]warning[/yellow]  {_escaped(warning)}"
     if args.pdf:
@@ -197,20 +197,22 @@ def _build(notebook: Path, document: NotebookNode, args: argparse.Namespace) -> 
         yield f"{_escaped(folder)}  {len(files)} {args.figures.upper()} file{'s' * (len(files) != 1)}"
 
 
-def make(notebook: Path, out: Path, code: Code = "read", *, mine: bool = False, full: bool = False) -> Path:
+def build_deck(
+    notebook: Path, out: Path, code: CodeMode = "read", *, mine: bool = False, full: bool = False
+) -> Path:
     """Run a notebook, write its slides to the folder `out`, and return the file. Raises BrokenLabError.
 
     For one of the course's labs, the original version is used. Pass `mine=True` to use your edited version.
     """
     mine = mine or notebook.resolve().parent != packaged_labs_dir()
-    document, pictures = record(notebook, _read(notebook, mine=mine))
-    return _write(notebook, out, slides_html(notebook, document, pictures, Options(code, full=full)))
+    document, pictures = record(notebook, _read_lab(notebook, mine=mine))
+    return _write_deck(notebook, out, slides_html(notebook, document, pictures, Options(code, full=full)))
 
 
 def slides_html(notebook: Path, document: NotebookNode, pictures: Mapping[str, str], options: Options) -> str:
     """Return the HTML of a notebook's deck. `document` and `pictures` are the results of `record`."""
     minutes = read_outline(notebook.stem, document).minutes
-    if talk := _talk(notebook, document, options):
+    if talk := _plan_talk_or_none(notebook, document, options):
         return talk_html(talk.slides, minutes, notes=options.notes)
     cells = [
         cell for cell in _selected_sections(document, options).cells if options.notes or not is_note(cell)
@@ -220,11 +222,15 @@ def slides_html(notebook: Path, document: NotebookNode, pictures: Mapping[str, s
     )
 
 
-def _talk(notebook: Path, document: NotebookNode, options: Options) -> Talk | None:
+def _plan_talk_or_none(notebook: Path, document: NotebookNode, options: Options) -> Talk | None:
     """Plan the talk for a notebook. Return None if the deck should show the whole notebook instead."""
-    if options.full or not is_talk(document):
+    if options.full or not can_be_talk(document):
         return None
-    numbers = None if options.sections is None else pick(split_sections(document), options.sections)
+    numbers = (
+        None
+        if options.sections is None
+        else select_section_numbers(split_sections(document), options.sections)
+    )
     talk = plan_talk(document, notebook.parent, options.code, sections=numbers, deeper=options.deeper)
     if not talk.slides:
         raise BrokenLabError("nothing in this notebook gets a slide. Add a heading or a cell with output")
@@ -236,17 +242,17 @@ def _selected_sections(document: NotebookNode, options: Options) -> NotebookNode
     if options.sections is None:
         return document
     sections = split_sections(document)
-    numbers = {0, *pick(sections, options.sections)}
+    numbers = {0, *select_section_numbers(sections, options.sections)}
     indexes = {index for section in sections if section.number in numbers for index in section.indexes}
     return NotebookNode({**document, "cells": [document.cells[index] for index in sorted(indexes)]})
 
 
-def _read(notebook: Path, *, mine: bool) -> NotebookNode:
+def _read_lab(notebook: Path, *, mine: bool) -> NotebookNode:
     text = None if mine else original(notebook)
     return read_notebook(notebook) if text is None else parse_notebook(text)
 
 
-def _write(notebook: Path, out: Path, html: str) -> Path:
+def _write_deck(notebook: Path, out: Path, html: str) -> Path:
     file = out / f"{notebook.stem}.html"
     with atomic_write(file) as temp_file:
         temp_file.write_text(html, "utf-8", errors="replace")
@@ -260,28 +266,28 @@ def record(notebook: Path, document: NotebookNode | None = None) -> tuple[Notebo
     that maps each widget's Jupyter model ID to the widget's HTML.
     """
     document = document or read_notebook(notebook)
-    plotly = {"PLOTLY_RENDERER": "plotly_mimetype"}  # Output charts as JSON.
-    with new_kernel(document, notebook.parent, CELL_TIMEOUT_SECONDS, **plotly) as client:
-        _run(client, BEGIN)
+    environment = {"PLOTLY_RENDERER": "plotly_mimetype"}  # Output charts as JSON.
+    with new_kernel(document, notebook.parent, CELL_TIMEOUT_SECONDS, **environment) as client:
+        _run_hidden_cell(client, CAPTURE_SETUP_CODE)
         for index, cell in enumerate(document.cells):
-            _execute(client, cell, index)
-        outputs = _run(client, f"_slide_capture.hand_over({_model_ids(document)!r})")
+            _execute_cell(client, cell, index)
+        outputs = _run_hidden_cell(client, f"_slide_capture.hand_over({_model_ids(document)!r})")
     return document, next(dict(output.data[MIME]) for output in outputs if MIME in output.get("data", {}))
 
 
-def _execute(client: NotebookClient, cell: NotebookNode, index: int) -> None:
-    where = ui_text("run.cell", cell=cell.get("id", index))
+def _execute_cell(client: NotebookClient, cell: NotebookNode, index: int) -> None:
+    prefix = ui_text("run.cell", cell=cell.get("id", index))
     try:
         client.execute_cell(cell, index)
     except CellExecutionError as error:
-        raise BrokenLabError(f"{where}{error.ename}: {error.evalue}") from error
+        raise BrokenLabError(f"{prefix}{error.ename}: {error.evalue}") from error
     except CellTimeoutError as error:
-        raise BrokenLabError(where + ui_text("run.timeout", seconds=CELL_TIMEOUT_SECONDS)) from error
+        raise BrokenLabError(prefix + ui_text("run.timeout", seconds=CELL_TIMEOUT_SECONDS)) from error
     except DeadKernelError as error:
-        raise BrokenLabError(where + ui_text("run.died")) from error
+        raise BrokenLabError(prefix + ui_text("run.died")) from error
 
 
-def _run(client: NotebookClient, code: str) -> list[NotebookNode]:
+def _run_hidden_cell(client: NotebookClient, code: str) -> list[NotebookNode]:
     """Run code in the notebook's kernel without adding a cell to the notebook, and return the outputs."""
     cell = nbformat.v4.new_code_cell(code)
     client.nb.cells.append(cell)
@@ -293,4 +299,4 @@ def _run(client: NotebookClient, code: str) -> list[NotebookNode]:
 def _model_ids(document: NotebookNode) -> list[str]:
     """Return the model IDs of the widgets in a notebook's outputs."""
     outputs = [output for cell in document.cells for output in cell.get("outputs", [])]
-    return [data[WIDGET]["model_id"] for o in outputs if WIDGET in (data := o.get("data", {}))]
+    return [data[WIDGET_MIME]["model_id"] for o in outputs if WIDGET_MIME in (data := o.get("data", {}))]

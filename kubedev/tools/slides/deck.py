@@ -30,7 +30,7 @@ from kubedev.views.widgets.page import page_script, page_sheet
 
 __all__ = [
     "CHART_MIME",
-    "Code",
+    "CodeMode",
     "chart_script",
     "deck_html",
     "highlighted",
@@ -40,19 +40,18 @@ __all__ = [
     "script_tag",
 ]
 
-Code = Literal["read", "all", "none"]
+CodeMode = Literal["read", "all", "none"]
 """Which code cells to show. "read", the default, hides only the code behind diagrams, charts and questions."""
 
 # reveal.js, reveal.css and notes.js are unmodified files of reveal.js 4.6.1. Its MIT license is in the same folder.
 _ASSETS = Path(__file__).with_name("reveal")
-_REVEAL_PRINT_RULES = re.compile(
-    r"@media print\{(?:[^{}]+\{[^{}]*\})*\}"
-)  # deck.css has its own print rules.
+# Matches the print rules in reveal.css. They are removed, because deck.css has its own.
+_REVEAL_PRINT_RULES = re.compile(r"@media print\{(?:[^{}]+\{[^{}]*\})*\}")
 # Matches text that slides leave out: a lab's time estimate and its list of Go sources.
 _NOT_FOR_SLIDES = re.compile(r"^\*\d+ minutes\.[^*]*\* ?|^## Go sources.*", re.M | re.S)
 _CARD = re.compile(r'<div class="kdl[^"]*" data-kubedev="([\w-]+)"')
 _KUBECTL = re.compile(r"^\s*%%?kubectl\b", re.M)
-_WIDGET = "application/vnd.jupyter.widget-view+json"
+_WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
 CHART_MIME = "application/vnd.plotly.v1+json"
 _PAGE = """<!DOCTYPE html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>{title}</title>
@@ -65,19 +64,19 @@ _PAGE = """<!DOCTYPE html>
 
 
 @dataclass(frozen=True, slots=True)
-class _Source:
+class _DeckInputs:
     """The inputs for a deck: the HTML of each widget by model ID, the folder with images, and which code to show."""
 
     pictures: Mapping[str, str]
     folder: Path
-    code: Code
+    code: CodeMode
 
 
 def deck_html(
     notebook: NotebookNode,
     pictures: Mapping[str, str],
     folder: Path,
-    code: Code = "read",
+    code: CodeMode = "read",
     minutes: int = 0,
 ) -> str:
     """Return a deck that shows a whole notebook, which must already have been run.
@@ -85,19 +84,26 @@ def deck_html(
     `pictures` has the HTML of its diagrams and questions by widget model ID. Image paths are relative to
     `folder`. `minutes` is the planned duration, for the timer in the speaker view.
     """
-    stacks = _stacks(notebook, _Source(pictures, folder, code))
+    stacks = _stacks(notebook, _DeckInputs(pictures, folder, code))
     sections = "".join(f"<section>{''.join(stack)}</section>" for stack in stacks)
     return page_html(_title(notebook), sections, minutes, talk=False)
 
 
 def page_html(title: str, sections: str, minutes: int, *, talk: bool) -> str:
     """Wrap the HTML of the slides in a page with reveal.js. `talk` chooses between the two layouts."""
-    style = theme_variables().replace(".kdl", ".talk") + _asset("talk.css") if talk else _asset("cards.css")
-    layout = _asset("talk.js") if talk else _asset("cards.js") + _asset("deck.js")
+    style = (
+        theme_variables().replace(".kdl", ".talk") + _read_asset("talk.css")
+        if talk
+        else _read_asset("cards.css")
+    )
+    layout = _read_asset("talk.js") if talk else _read_asset("cards.js") + _read_asset("deck.js")
     return _PAGE.format(
         title=escape(title),
         minutes=minutes,
-        styles=_REVEAL_PRINT_RULES.sub("", _asset("reveal.css")) + _page_style() + _asset("deck.css") + style,
+        styles=_REVEAL_PRINT_RULES.sub("", _read_asset("reveal.css"))
+        + _page_style()
+        + _read_asset("deck.css")
+        + style,
         sections=sections,
         scripts="".join(_scripts(layout, charts='class="block chart' in sections)),
         back=ui_text("deck.back"),
@@ -105,7 +111,7 @@ def page_html(title: str, sections: str, minutes: int, *, talk: bool) -> str:
     )
 
 
-def _asset(name: str) -> str:
+def _read_asset(name: str) -> str:
     return (_ASSETS / name).read_text("utf-8")
 
 
@@ -120,22 +126,22 @@ def script_tag(source: str) -> str:
 
 
 def _scripts(layout: str, *, charts: bool) -> Iterator[str]:
-    sources = [_asset("reveal.js"), _asset("notes.js")]
+    sources = [_read_asset("reveal.js"), _read_asset("notes.js")]
     if charts:
         from plotly.offline import get_plotlyjs
 
         sources.append(get_plotlyjs())
     yield from map(script_tag, sources)
-    for source in (page_script(), _asset("common.js") + layout + _asset("show.js")):
+    for source in (page_script(), _read_asset("common.js") + layout + _read_asset("show.js")):
         yield f'<script type="module">{source}</script>'
 
 
 def _title(notebook: NotebookNode) -> str:
-    found = (re.search(r"^# +(.+)", c.source, re.M) for c in notebook.cells if c.cell_type == "markdown")
-    return next((match[1].strip() for match in found if match), "kubedev")
+    matches = (re.search(r"^# +(.+)", c.source, re.M) for c in notebook.cells if c.cell_type == "markdown")
+    return next((match[1].strip() for match in matches if match), "kubedev")
 
 
-def _stacks(notebook: NotebookNode, source: _Source) -> list[list[str]]:
+def _stacks(notebook: NotebookNode, inputs: _DeckInputs) -> list[list[str]]:
     """Group the cells by their slide metadata. Each group (a stack) has the HTML of a slide and its sub-slides."""
     stacks: list[list[str]] = []
     page: list[str] = []
@@ -156,20 +162,22 @@ def _stacks(notebook: NotebookNode, source: _Source) -> list[list[str]]:
         if kind == "notes":
             page.append(f'<aside class="notes">{markdown_html(cell.source)}</aside>')
         else:
-            page += _blocks(cell, kind == "fragment", source)
+            page += _blocks(cell, kind == "fragment", inputs)
     finish_slide()
     return [stack for stack in stacks if stack]
 
 
 def markdown_html(source: str) -> str:
     """Convert Markdown to HTML, and expand the `<details>` elements that hide notes and answers in the notebook."""
-    unfolded = re.sub(r"<summary>.*?</summary>|</?details[^>]*>", "", source, flags=re.S)
-    return re.sub(r'<a class="anchor-link".*?</a>', "", markdown2html(unfolded))
+    expanded = re.sub(r"<summary>.*?</summary>|</?details[^>]*>", "", source, flags=re.S)
+    return re.sub(r'<a class="anchor-link".*?</a>', "", markdown2html(expanded))
 
 
 def prose_html(markdown: str, folder: Path) -> str:
     """Convert Markdown to HTML for a slide. Images are embedded from `folder`, and a link to a lab opens its deck."""
-    html = re.sub(r'(?<=src=")[^":]+(?=")', lambda match: _image(folder / match[0]), markdown_html(markdown))
+    html = re.sub(
+        r'(?<=src=")[^":]+(?=")', lambda match: _data_url(folder / match[0]), markdown_html(markdown)
+    )
     return re.sub(r'(href="[\w./-]+)\.ipynb(?=[#"])', r"\1.html", html)
 
 
@@ -179,7 +187,7 @@ def chart_script(figure: Mapping[str, Any]) -> str:
     return f'<script type="application/json">{data}</script>'
 
 
-def _blocks(cell: NotebookNode, fragment: bool, source: _Source) -> Iterator[str]:
+def _blocks(cell: NotebookNode, fragment: bool, inputs: _DeckInputs) -> Iterator[str]:
     """Yield a cell's contents as blocks, each of which should stay together on one slide.
 
     If `fragment` is true, the blocks are revealed by a key press instead of appearing with their slide.
@@ -191,22 +199,26 @@ def _blocks(cell: NotebookNode, fragment: bool, source: _Source) -> Iterator[str
         text = _NOT_FOR_SLIDES.sub("", text)
         if not text.strip():
             return
-        yield block("prose", prose_html(text, source.folder))
+        yield block("prose", prose_html(text, inputs.folder))
         return
     if cell.cell_type != "code":
         return
-    shown = [found for output in _merge_streams(cell.outputs) for found in _outputs(output, source.pictures)]
+    outputs = [
+        rendered
+        for output in _merge_streams(cell.outputs)
+        for rendered in _render_with_answer(output, inputs.pictures)
+    ]
     # Manifests, kubectl's tables and an exercise's function get a smaller font instead of being wrapped or split.
-    is_listing = _KUBECTL.search(cell.source) or any(kind == "card check" for kind, _ in shown)
-    listing = " listing" if is_listing else ""
-    if _shows_code(cell, {kind for kind, _ in shown}, source.code):
-        yield block(f"code{listing}", _highlighted(cell.source))
-    for kind, html in shown:
-        if kind not in ("check", "card check") or source.code == "all":
-            yield block(kind + listing if kind == "output" else kind, html)
+    is_listing = _KUBECTL.search(cell.source) or any(kind == "card check" for kind, _ in outputs)
+    listing_class = " listing" if is_listing else ""
+    if _shows_code(cell, {kind for kind, _ in outputs}, inputs.code):
+        yield block(f"code{listing_class}", _highlight_cell(cell.source))
+    for kind, html in outputs:
+        if kind not in ("check", "card check") or inputs.code == "all":
+            yield block(kind + listing_class if kind == "output" else kind, html)
 
 
-def _highlighted(source: str) -> str:
+def _highlight_cell(source: str) -> str:
     lexer = (
         "yaml" if source.startswith("%%kubectl") else "text" if source.startswith("%kubectl") else "python3"
     )
@@ -222,14 +234,16 @@ _SELF_EXPLANATORY = {"card", "picture", "chart", "image", "question", "check"}
 """The kinds of output that make sense without the code that produced them."""
 
 
-def _shows_code(cell: NotebookNode, shown: set[str], code: Code) -> bool:
+def _shows_code(cell: NotebookNode, output_kinds: set[str], code: CodeMode) -> bool:
     """Return whether a cell's source belongs on the slide, given the kinds of its outputs."""
     lines = [line for line in cell.source.splitlines() if line.strip() and not line.startswith("#")]
     if code == "none" or not cell.source.strip() or cell.metadata.get("jupyter", {}).get("source_hidden"):
         return False
-    if re.search(r"^(def|class) ", cell.source, re.M) and "card check" in shown:
+    if re.search(r"^(def|class) ", cell.source, re.M) and "card check" in output_kinds:
         return True  # This cell is an exercise, and its code is the point.
-    return code == "all" or (bool(lines) and not any(kind.split()[0] in _SELF_EXPLANATORY for kind in shown))
+    return code == "all" or (
+        bool(lines) and not any(kind.split()[0] in _SELF_EXPLANATORY for kind in output_kinds)
+    )
 
 
 def _merge_streams(outputs: list[NotebookNode]) -> Iterator[NotebookNode]:
@@ -250,28 +264,28 @@ def _block(kind: str, html: str, fragment: bool, cell: str) -> str:
     return f'<div class="block {kind}" data-cell="{cell}"{" data-fragment" * fragment}>{html}</div>'
 
 
-def _image(path: Path) -> str:
+def _data_url(path: Path) -> str:
     kind = mimetypes.guess_type(path.name)[0] or "image/png"
     return f"data:{kind};base64,{base64.b64encode(read_bytes(path)).decode()}"
 
 
-def _outputs(output: NotebookNode, pictures: Mapping[str, str]) -> Iterator[tuple[str, str]]:
+def _render_with_answer(output: NotebookNode, pictures: Mapping[str, str]) -> Iterator[tuple[str, str]]:
     """Yield the kind and HTML of an output. A question is followed by its answer."""
-    if found := _output(output, pictures):
-        yield found
+    if rendered := _render_output(output, pictures):
+        yield rendered
     if answer := output.get("data", {}).get(ANSWER_MIME):
         yield "card answer", answer
 
 
-def _output(output: NotebookNode, pictures: Mapping[str, str]) -> tuple[str, str] | None:
+def _render_output(output: NotebookNode, pictures: Mapping[str, str]) -> tuple[str, str] | None:
     """Return an output's kind and HTML, using the richest format that works without a kernel."""
     if output.output_type == "stream":
-        return "output", _lines(output.text)
+        return "output", _text_html(output.text)
     if output.output_type == "error":
-        return "output", _lines("\n".join(output.traceback))
+        return "output", _text_html("\n".join(output.traceback))
     data: Mapping[str, Any] = output.data
     html = str(data.get("text/html", ""))
-    latest_html = pictures.get(data.get(_WIDGET, {}).get("model_id", ""), html)
+    latest_html = pictures.get(data.get(_WIDGET_MIME, {}).get("model_id", ""), html)
     if "data-kubedev-frames" in html:
         return "picture", _without_shared_assets(latest_html)
     if card := _CARD.match(latest_html):
@@ -288,12 +302,12 @@ def _output(output: NotebookNode, pictures: Mapping[str, str]) -> tuple[str, str
         return "image", str(data["image/svg+xml"])
     if "image/png" in data:
         return "image", f'<img alt="" src="data:image/png;base64,{data["image/png"].strip()}">'
-    if _WIDGET in data or "text/plain" not in data:
+    if _WIDGET_MIME in data or "text/plain" not in data:
         return None
-    return "output", _lines(str(data["text/plain"]))
+    return "output", _text_html(str(data["text/plain"]))
 
 
-def _lines(text: str) -> str:
+def _text_html(text: str) -> str:
     html = ansi2html(text.rstrip())  # type: ignore[no-untyped-call]
     return f"<pre>{html}</pre>"
 

@@ -9,13 +9,13 @@ from pathlib import Path
 from kubedev.tools.notebooks import atomic_write
 from kubedev.views.texts import ui_text
 
-__all__ = ["BROWSERS", "browser", "print_pdf", "run_browser"]
+__all__ = ["BROWSERS", "find_browser", "print_pdf", "run_browser"]
 
 BROWSERS = ("chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome")
 _TIMEOUT_SECONDS = 180
 
 
-def browser() -> str | None:
+def find_browser() -> str | None:
     """Return the path of Chrome, Chromium or Edge, or None.
 
     On macOS and Windows, they are usually not on the PATH, so the standard install folders are searched too.
@@ -38,8 +38,8 @@ def print_pdf(deck: Path) -> Path:
     """Print a deck to a PDF next to it, and return that file. Raises RuntimeError if the browser fails."""
     file = deck.with_suffix(".pdf")
     with atomic_write(file) as temp_file:
-        address = f"{deck.resolve().as_uri()}?print-pdf"
-        run_browser("--no-pdf-header-footer", f"--print-to-pdf={temp_file.resolve()}", address)
+        url = f"{deck.resolve().as_uri()}?print-pdf"
+        run_browser("--no-pdf-header-footer", f"--print-to-pdf={temp_file.resolve()}", url)
         if not temp_file.exists():
             raise RuntimeError(ui_text("slides.browser_failed", why="it wrote no PDF"))
     return file
@@ -47,7 +47,7 @@ def print_pdf(deck: Path) -> Path:
 
 def run_browser(*arguments: str) -> str:
     """Run the browser without a window, and return what it prints. Raises RuntimeError if it fails."""
-    program = browser()
+    program = find_browser()
     if program is None:
         raise RuntimeError(ui_text("slides.no_browser", names=", ".join(BROWSERS)))
     with tempfile.TemporaryDirectory(prefix="kubedev-", ignore_cleanup_errors=True) as profile:

@@ -39,8 +39,8 @@ def save_figures(cells: Sequence[NotebookNode], folder: Path, image_format: Form
     files = [folder / f"{name}.{image_format}" for name in pictures_by_name]
     for file, content in zip(files, render(list(pictures_by_name.values()), image_format), strict=True):
         folder.mkdir(parents=True, exist_ok=True)
-        with atomic_write(file) as part:
-            part.write_bytes(content)
+        with atomic_write(file) as temp_file:
+            temp_file.write_bytes(content)
     return files
 
 
@@ -58,14 +58,14 @@ def _pictures(cell: NotebookNode) -> Iterator[str | Chart]:
 
 def bare_svg(figure: Figure) -> str:
     """Return a figure as an SVG file in the light theme, without its title and caption."""
-    start, _, content = figure.svg.partition(">")
-    box = re.search(r'viewBox="(\S+ \S+ (\S+) (\S+))"', start)
+    opening_tag, _, content = figure.svg.partition(">")
+    box = re.search(r'viewBox="(\S+ \S+ (\S+) (\S+))"', opening_tag)
     assert box is not None
-    root = f'xmlns="http://www.w3.org/2000/svg" viewBox="{box[1]}" width="{box[2]}" height="{box[3]}"'
-    if 'class="kd"' in start:  # a live diagram is styled by classes
+    attributes = f'xmlns="http://www.w3.org/2000/svg" viewBox="{box[1]}" width="{box[2]}" height="{box[3]}"'
+    if 'class="kd"' in opening_tag:  # a live diagram is styled by classes
         sheet = style_sheet("light").replace(".kd text{", ".kd text:where(:not([fill])){")
-        return resolve_colors(f'<svg class="kd" {root}><style>{sheet}</style>{content}', "light")
-    return resolve_colors(f"<svg {root}>{content}", "light")
+        return resolve_colors(f'<svg class="kd" {attributes}><style>{sheet}</style>{content}', "light")
+    return resolve_colors(f"<svg {attributes}>{content}", "light")
 
 
 def render(pictures: Sequence[str | Chart], image_format: Format) -> list[bytes]:

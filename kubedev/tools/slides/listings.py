@@ -9,65 +9,70 @@ from typing import Literal
 
 from kubedev.tools.slides.visuals import Line, Listing
 
-__all__ = ["manifests", "session", "source_listing", "terminal", "terms"]
+__all__ = ["find_key_terms", "manifest_listings", "session_listing", "source_listing", "terminal_listing"]
 
 MAX_LINES = 15
 _MIN_OUTPUT_LINES = 6
 _MAX_COLUMNS = 104
-_WIDE_TABLE = 80
+_MAX_TABLE_WIDTH = 80
 _TABLE_HEADER = re.compile(r"[A-Z][A-Z -]*  [A-Z -]*[A-Z]")
 _MAX_MANIFESTS = 3
 _BOILERPLATE = re.compile(r"\s*(?:- )?(apiVersion|image|selector|labels|imagePullPolicy):")
 
 
-def terms(markdown: str) -> list[str]:
+def find_key_terms(markdown: str) -> list[str]:
     """Return the words that are formatted as `code` or **bold** in some Markdown."""
     return [code or bold for code, bold in re.findall(r"`([^`\n]+)`|\*\*([^*`\n]+)\*\*", markdown)]
 
 
-def session(exchanges: Sequence[tuple[Sequence[str], str]], headline: str, nearby: str) -> Listing:
+def session_listing(
+    exchanges: Sequence[tuple[Sequence[str], str]], headline: str, nearby_text: str
+) -> Listing:
     """Return a terminal session in which each command is followed by its own output.
 
-    `exchanges` holds (command lines, output) pairs. The other arguments are the same as for `terminal`.
+    `exchanges` holds (command lines, output) pairs. The other arguments are the same as for `terminal_listing`.
     """
     parts = []
     max_rows = MAX_LINES
     for index, (commands, output) in enumerate(exchanges):
         reserved = _MIN_OUTPUT_LINES * (len(exchanges) - index - 1)
-        parts.append(terminal(commands, output, headline, nearby, max_rows - reserved))
+        parts.append(terminal_listing(commands, output, headline, nearby_text, max_rows - reserved))
         max_rows -= len(parts[-1].lines)
     lines = tuple(line for part in parts for line in part.lines)
     return Listing(lines, "terminal", any(part.excerpt for part in parts))
 
 
-def terminal(
-    commands: Sequence[str], output: str, headline: str, nearby: str, height: int = MAX_LINES
+def terminal_listing(
+    commands: Sequence[str], output: str, headline: str, nearby_text: str, height: int = MAX_LINES
 ) -> Listing:
     """Return commands and their output, shortened to about `height` lines.
 
-    `headline` is the slide's title, and `nearby` is the notebook's text around the cell. Lines that mention a key
-    term from either one have priority.
+    `headline` is the slide's title, and `nearby_text` is the notebook's text around the cell. Lines that mention a
+    key term from either one have priority.
     """
     texts = [line.rstrip() for line in output.expandtabs().strip("\n").splitlines()]
     narrowed = _without_unneeded_columns(texts)
     excerpt, texts = narrowed != texts, narrowed
     max_rows = max(height - len(commands), _MIN_OUTPUT_LINES)
     kept_indexes = set(range(len(texts)))
-    key_terms = terms(headline)
-    if sum(map(_rows, texts)) > max_rows:
-        key_terms += terms(nearby)
-        kept_indexes = _relevant(texts, key_terms, max_rows)
-    marked = _matches(texts, kept_indexes, key_terms)
-    lines = (*(Line(command, "command") for command in commands), *_lines(texts, kept_indexes, marked))
+    key_terms = find_key_terms(headline)
+    if sum(map(_row_count, texts)) > max_rows:
+        key_terms += find_key_terms(nearby_text)
+        kept_indexes = _relevant_lines(texts, key_terms, max_rows)
+    marked = _lines_to_highlight(texts, kept_indexes, key_terms)
+    lines = (
+        *(Line(command, "command") for command in commands),
+        *_lines_with_gaps(texts, kept_indexes, marked),
+    )
     return Listing(
         lines, "terminal", excerpt or any(text for i, text in enumerate(texts) if i not in kept_indexes)
     )
 
 
-def manifests(yaml: str, headline: str, nearby: str) -> list[Listing]:
+def manifest_listings(yaml: str, headline: str, nearby_text: str) -> list[Listing]:
     """Return a listing for each of the first few documents in a YAML file. They are shown side by side."""
     documents = [text for text in re.split(r"^---\s*$", yaml, flags=re.M) if text.strip()]
-    key_terms = [*terms(headline), *terms(nearby)]
+    key_terms = [*find_key_terms(headline), *find_key_terms(nearby_text)]
     listings = []
     for document in documents[:_MAX_MANIFESTS]:
         texts = document.strip("\n").splitlines()
@@ -77,10 +82,10 @@ def manifests(yaml: str, headline: str, nearby: str) -> list[Listing]:
                 i for i in kept_indexes if any(_BOILERPLATE.match(texts[j]) for j in (i, *_parents(texts, i)))
             }
         if len(kept_indexes) > MAX_LINES + 5:
-            kept_indexes = _relevant(texts, ["kind:", *key_terms, "limits:"], MAX_LINES + 5)
+            kept_indexes = _relevant_lines(texts, ["kind:", *key_terms, "limits:"], MAX_LINES + 5)
         settings = {i for i in kept_indexes if not re.match(r"\s*(?:- )?(name|image|kind|app):", texts[i])}
         settings -= {i for i in settings if texts[i].endswith(":") and i + 1 in settings}
-        lines = _lines(texts, kept_indexes, _matches(texts, settings, key_terms))
+        lines = _lines_with_gaps(texts, kept_indexes, _lines_to_highlight(texts, settings, key_terms))
         excerpt = len(kept_indexes) < len(texts) or len(documents) > _MAX_MANIFESTS
         listings.append(Listing(tuple(line for line in lines if line.role != "gap"), "yaml", excerpt))
     return listings
@@ -97,12 +102,12 @@ def _without_unneeded_columns(texts: Sequence[str]) -> list[str]:
     for top, header in enumerate(texts):
         if not _TABLE_HEADER.fullmatch(header):
             continue
-        starts = [found.start() for found in re.finditer(r"(?:^|(?<=  ))\S", header)]
+        starts = [match.start() for match in re.finditer(r"(?:^|(?<=  ))\S", header)]
         end = top + 1
         while end < len(texts) and _is_row(texts[end], starts):
             end += 1
         rows = texts[top:end]
-        if max(map(len, rows)) <= _WIDE_TABLE:
+        if max(map(len, rows)) <= _MAX_TABLE_WIDTH:
             continue
         columns = [
             [row[left:right] for row in rows] for left, right in zip(starts, [*starts[1:], None], strict=True)
@@ -124,7 +129,7 @@ def _is_row(text: str, starts: Sequence[int]) -> bool:
     return aligned and len(text) > starts[1] and not _TABLE_HEADER.fullmatch(text)
 
 
-def _rows(text: str) -> int:
+def _row_count(text: str) -> int:
     """Return how many rows a line takes up on a slide after wrapping."""
     return 1 + len(text) // _MAX_COLUMNS
 
@@ -135,12 +140,12 @@ def _indent(text: str) -> int:
 
 def _parents(texts: Sequence[str], index: int) -> list[int]:
     """Return the indexes of the lines that a line is nested under, innermost first."""
-    found, indent = [], _indent(texts[index])
+    parents, indent = [], _indent(texts[index])
     for above in reversed(range(index)):
         if texts[above].strip() and _indent(texts[above]) < indent:
-            found.append(above)
+            parents.append(above)
             indent = _indent(texts[above])
-    return found
+    return parents
 
 
 def _mentions(text: str, term: str) -> bool:
@@ -154,7 +159,7 @@ def _children(texts: Sequence[str], index: int) -> range:
     return range(index + 1, end)
 
 
-def _relevant(texts: Sequence[str], key_terms: Sequence[str], max_rows: int) -> set[int]:
+def _relevant_lines(texts: Sequence[str], key_terms: Sequence[str], max_rows: int) -> set[int]:
     """Return the indexes of the lines to keep: those that mention a key term, with their parents and children.
 
     If no line mentions one, or if the text is a table, fill the remaining rows with the first and last lines.
@@ -162,17 +167,17 @@ def _relevant(texts: Sequence[str], key_terms: Sequence[str], max_rows: int) -> 
     kept_indexes: set[int] = set()
 
     def keep(indexes: set[int]) -> None:
-        if sum(_rows(texts[i]) for i in kept_indexes | indexes) <= max_rows:
+        if sum(_row_count(texts[i]) for i in kept_indexes | indexes) <= max_rows:
             kept_indexes.update(indexes)
 
     hits = [i for term in key_terms for i, text in enumerate(texts) if _mentions(text, term)]
     is_table = bool(_TABLE_HEADER.fullmatch(texts[0]))
     for index in hits:
         parents = _parents(texts, index)
-        rules = [
+        separators = [
             i for i in range(min(parents, default=index), index) if re.fullmatch(r" *---[- ]*", texts[i])
         ]
-        column_names = [i - 1 for i in rules] + [0] * is_table
+        column_names = [i - 1 for i in separators] + [0] * is_table
         keep({index, *parents, *column_names})
     for index in hits:
         children = set(_children(texts, index))
@@ -184,20 +189,20 @@ def _relevant(texts: Sequence[str], key_terms: Sequence[str], max_rows: int) -> 
     return kept_indexes or {0}
 
 
-def _matches(texts: Sequence[str], candidates: set[int], key_terms: Sequence[str]) -> set[int]:
+def _lines_to_highlight(texts: Sequence[str], candidates: set[int], key_terms: Sequence[str]) -> set[int]:
     """Return the indexes of the lines to highlight.
 
     They are the lines that mention the first selective key term. A term is selective if it appears in at most three
     of the candidate lines, and in no more than half of them.
     """
     for term in key_terms:
-        found = {index for index in candidates if _mentions(texts[index], term)}
-        if 0 < len(found) <= min(3, len(candidates) / 2):
-            return found
+        matching = {index for index in candidates if _mentions(texts[index], term)}
+        if 0 < len(matching) <= min(3, len(candidates) / 2):
+            return matching
     return set()
 
 
-def _lines(texts: Sequence[str], kept_indexes: set[int], marked: set[int]) -> list[Line]:
+def _lines_with_gaps(texts: Sequence[str], kept_indexes: set[int], marked: set[int]) -> list[Line]:
     """Return the kept lines, with "…" in the place of omitted ones."""
     lines: list[Line] = []
     previous = -1

@@ -29,21 +29,23 @@ Box = tuple[float, float, float, float]
 """Left, top, width and height, in the pixels of a 1280 by 720 slide."""
 
 _LEFT, _WIDTH, _BOTTOM, _GAP = 56, 1168, 684, 16
-_TITLE_ONLY = 5  # The index of the "Title Only" layout in python-pptx's default template.
-_MONO = "Consolas"
+_TITLE_ONLY_LAYOUT = 5  # The index of the "Title Only" layout in python-pptx's default template.
+_MONOSPACE_FONT = "Consolas"
+_EMU_PER_PIXEL = 9525
+_POINTS_PER_PIXEL = 0.75
 
 
 def write_pptx(slides: Sequence[Slide], file: Path, *, notes: bool = True) -> Path:
     """Write the slides to a file, and return it. Raises RuntimeError if the browser can't draw the diagrams."""
-    drawn = [visual for slide in slides for visual in slide.visuals if isinstance(visual, Figure | Chart)]
-    images = iter(render([bare_svg(item) if isinstance(item, Figure) else item for item in drawn], "png"))
+    drawings = [visual for slide in slides for visual in slide.visuals if isinstance(visual, Figure | Chart)]
+    images = iter(render([bare_svg(item) if isinstance(item, Figure) else item for item in drawings], "png"))
     deck: Any = Presentation()
-    deck.slide_width, deck.slide_height = _emu((0, 0, 1280, 720))[2:]
-    layout = deck.slide_layouts[_TITLE_ONLY]
+    deck.slide_width, deck.slide_height = _to_emu((0, 0, 1280, 720))[2:]
+    layout = deck.slide_layouts[_TITLE_ONLY_LAYOUT]
     _move(layout.placeholders[0], (_LEFT, 28, _WIDTH, 96))
     for slide in slides:
         page = deck.slides.add_slide(layout)
-        _fill(page.shapes, slide, images)
+        _fill_slide(page.shapes, slide, images)
         if notes and any(slide.notes):
             paragraphs = [text for note in slide.notes for text in _paragraphs(markdown_html(note))]
             page.notes_slide.notes_text_frame.text = "\n".join(paragraphs)
@@ -52,45 +54,47 @@ def write_pptx(slides: Sequence[Slide], file: Path, *, notes: bool = True) -> Pa
     return file
 
 
-def _fill(shapes: Any, slide: Slide, images: Iterator[bytes]) -> None:
+def _fill_slide(shapes: Any, slide: Slide, images: Iterator[bytes]) -> None:
     if slide.kind == "title":
         _move(shapes.title, (_LEFT, 150, _WIDTH, 170))
-        _write(shapes.title, [slide.headline], 60, bold=True)
-        _write(shapes.add_textbox(*_emu((_LEFT, 330, _WIDTH, 280))), [slide.lead], 28, color="muted")
+        _set_text(shapes.title, [slide.headline], 60, bold=True)
+        _set_text(shapes.add_textbox(*_to_emu((_LEFT, 330, _WIDTH, 280))), [slide.lead], 28, color="muted")
         return
-    _write(shapes.title, [slide.headline], 40 if len(slide.headline) < 55 else 32, bold=True)
+    _set_text(shapes.title, [slide.headline], 40 if len(slide.headline) < 55 else 32, bold=True)
     top, bottom = 132.0, float(_BOTTOM)
     if slide.lead:
         height = 28 * math.ceil(len(slide.lead) / 105) + 8
-        _write(shapes.add_textbox(*_emu((_LEFT, top - 8, _WIDTH, height))), [slide.lead], 22, color="muted")
+        _set_text(
+            shapes.add_textbox(*_to_emu((_LEFT, top - 8, _WIDTH, height))), [slide.lead], 22, color="muted"
+        )
         top += height
     if slide.choices:
         height = 104 if slide.visuals else 200
         bottom = bottom - height if slide.visuals else (top + bottom - height) / 2
         for index, box in enumerate(_columns(len(slide.choices), bottom, height)):
             correct = index == slide.correct
-            shape = _panel(
+            shape = _add_panel(
                 shapes, box, "free-soft" if correct else "ground", "free" if correct else "control"
             )
             label = f"**{'✓' if correct else ascii_uppercase[index % 26]}**  {slide.choices[index]}"
-            _write(shape, [label], 26 if max(map(len, slide.choices)) < 28 else 19)
+            _set_text(shape, [label], 26 if max(map(len, slide.choices)) < 28 else 19)
         bottom -= _GAP
     for visual, box in zip(slide.visuals, _columns(len(slide.visuals), top, bottom - top), strict=True):
         if isinstance(visual, Listing):
-            _listing(shapes, visual, box)
+            _add_listing(shapes, visual, box)
         elif isinstance(visual, Prose):
-            _prose(shapes, visual.html, box)
+            _add_prose(shapes, visual.html, box)
         else:
-            _picture(shapes, next(images), box)
+            _add_picture(shapes, next(images), box)
 
 
-def _emu(box: Box) -> list[Emu]:
+def _to_emu(box: Box) -> list[Emu]:
     """Convert pixels to English Metric Units, PowerPoint's unit of length."""
-    return [Emu(round(value * 9525)) for value in box]
+    return [Emu(round(value * _EMU_PER_PIXEL)) for value in box]
 
 
 def _move(shape: Any, box: Box) -> None:
-    shape.left, shape.top, shape.width, shape.height = _emu(box)
+    shape.left, shape.top, shape.width, shape.height = _to_emu(box)
 
 
 def _color(name: str) -> Any:
@@ -103,8 +107,8 @@ def _columns(count: int, top: float, height: float) -> list[Box]:
     return [(_LEFT + index * step, top, step - _GAP, height) for index in range(count)]
 
 
-def _panel(shapes: Any, box: Box, fill: str, outline: str) -> Any:
-    shape = shapes.add_shape(MSO_SHAPE.ROUNDED_RECTANGLE, *_emu(box))
+def _add_panel(shapes: Any, box: Box, fill: str, outline: str) -> Any:
+    shape = shapes.add_shape(MSO_SHAPE.ROUNDED_RECTANGLE, *_to_emu(box))
     shape.adjustments[0] = 12 / min(box[2:])
     shape.shadow.inherit = False
     shape.fill.solid()
@@ -124,19 +128,25 @@ def _new_paragraphs(shape: Any, count: int) -> list[Any]:
 def _add_run(paragraph: Any, text: str, size: float, color: str, *, bold: bool, mono: bool) -> None:
     run = paragraph.add_run()
     run.text = text
-    run.font.size, run.font.bold, run.font.color.rgb = Pt(max(size * 0.75, 1)), bold, _color(color)
+    run.font.size, run.font.bold, run.font.color.rgb = (
+        Pt(max(size * _POINTS_PER_PIXEL, 1)),
+        bold,
+        _color(color),
+    )
     if mono:
-        run.font.name = _MONO
+        run.font.name = _MONOSPACE_FONT
 
 
-def _write(shape: Any, texts: Sequence[str], size: float, *, color: str = "ink", bold: bool = False) -> None:
+def _set_text(
+    shape: Any, texts: Sequence[str], size: float, *, color: str = "ink", bold: bool = False
+) -> None:
     for paragraph, text in zip(_new_paragraphs(shape, len(texts)), texts, strict=True):
         paragraph.space_after = Pt(size / 2 if len(texts) > 1 else 0)
         for piece, is_bold, is_code in spans(text, bold):
             _add_run(paragraph, piece, size, color, bold=is_bold, mono=is_code)
 
 
-def _picture(shapes: Any, image: bytes, box: Box) -> None:
+def _add_picture(shapes: Any, image: bytes, box: Box) -> None:
     left, top, max_width, height = box
     picture = shapes.add_picture(BytesIO(image), 0, 0)
     size = picture.image.size
@@ -153,16 +163,17 @@ def _picture(shapes: Any, image: bytes, box: Box) -> None:
     )
 
 
-def _listing(shapes: Any, listing: Listing, box: Box) -> None:
+def _add_listing(shapes: Any, listing: Listing, box: Box) -> None:
     lines = [(line.text, line.role) for line in listing.lines] + [("(excerpt)", "gap")] * listing.excerpt
 
     def fits(size: int) -> bool:
+        # A character is about 0.61 times as wide as the font size, and a row is 1.22 times as tall.
         columns = (box[2] - 30) / (0.61 * size)
         rows = sum(max(math.ceil(len(text) / columns), 1) for text, _ in lines)
         return rows * 1.22 * size <= box[3] - 20 and (rows == len(lines) or size <= 18)
 
     size = next((size for size in range(28, 6, -1) if fits(size)), 6)
-    paragraphs = _new_paragraphs(_panel(shapes, box, "panel", "line"), len(lines))
+    paragraphs = _new_paragraphs(_add_panel(shapes, box, "panel", "line"), len(lines))
     for paragraph, (text, role) in zip(paragraphs, lines, strict=True):
         color = {"marked": "accent", "gap": "muted"}.get(role, "ink")
         _add_run(paragraph, text or " ", size, color, bold=role in ("marked", "command"), mono=True)
@@ -174,20 +185,20 @@ def _paragraphs(html: str) -> list[str]:
     return [line.strip() for line in unescape(re.sub(r"<[^>]+>", "", text)).splitlines() if line.strip()]
 
 
-def _prose(shapes: Any, html: str, box: Box) -> None:
+def _add_prose(shapes: Any, html: str, box: Box) -> None:
     """Add the image in some HTML to a slide. If there is none, add its table, or else its text."""
     if image := re.search(r'src="data:image/(png|jpeg|svg\+xml);base64,([^"]+)"', html):
         content = base64.b64decode(image[2])
-        _picture(shapes, render([content.decode()], "png")[0] if "svg" in image[1] else content, box)
+        _add_picture(shapes, render([content.decode()], "png")[0] if "svg" in image[1] else content, box)
         return
     rows = [re.findall(r"<t[hd]\b[^>]*>(.*?)</t[hd]>", row, re.S) for row in html.split("</tr>")[:-1]]
     if not rows:
         texts = _paragraphs(re.sub(r"</?code>", "`", html))
         size = 28 if len(plain("".join(texts))) < 650 else 24
-        _write(shapes.add_textbox(*_emu(box)), texts, size)
+        _set_text(shapes.add_textbox(*_to_emu(box)), texts, size)
         return
-    table = shapes.add_table(len(rows), max(map(len, rows)), *_emu(box)).table
+    table = shapes.add_table(len(rows), max(map(len, rows)), *_to_emu(box)).table
     for row, cells in enumerate(rows):
         for column, text in enumerate(cells):
             color = "ink" if row else "on-accent"
-            _write(table.cell(row, column), [" ".join(_paragraphs(text))], 22, color=color, bold=not row)
+            _set_text(table.cell(row, column), [" ".join(_paragraphs(text))], 22, color=color, bold=not row)

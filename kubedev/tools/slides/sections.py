@@ -12,14 +12,14 @@ __all__ = [
     "Section",
     "UnknownSectionError",
     "as_headline",
-    "blocks",
+    "cell_sentences",
     "is_paragraph",
-    "pick",
-    "sentences",
+    "select_section_numbers",
+    "shorten_list_items",
     "slide_type",
+    "split_blocks",
     "split_sections",
     "text_sentences",
-    "without_details",
     "without_links",
 ]
 
@@ -60,7 +60,7 @@ def slide_type(cell: NotebookNode) -> str:
     return str(cell.metadata.get("slideshow", {}).get("slide_type", "-"))
 
 
-def blocks(markdown: str) -> list[str]:
+def split_blocks(markdown: str) -> list[str]:
     """Split Markdown into headings, paragraphs, lists, tables and code blocks."""
     return [block.strip() for block in _BLOCK.findall(markdown)]
 
@@ -75,7 +75,7 @@ def without_links(markdown: str) -> str:
     return re.sub(r"\[([^\]]*)\]\([^)]*\)", r"\1", markdown)
 
 
-def without_details(block: str) -> str:
+def shorten_list_items(block: str) -> str:
     """Cut each long item of a list down to its first sentence. The speaker notes still have the whole text."""
 
     def shorten(item: re.Match[str]) -> str:
@@ -85,7 +85,7 @@ def without_details(block: str) -> str:
     return block if block.startswith("```") else _LIST_ITEM.sub(shorten, block)
 
 
-def sentences(cells: Sequence[NotebookNode]) -> list[str]:
+def cell_sentences(cells: Sequence[NotebookNode]) -> list[str]:
     """Return the sentences in the paragraphs of these cells. Speaker notes and skipped cells are left out."""
     texts = [c.source for c in cells if c.cell_type == "markdown" and slide_type(c) not in ("notes", "skip")]
     return [sentence for text in texts for sentence in text_sentences(text)]
@@ -93,8 +93,8 @@ def sentences(cells: Sequence[NotebookNode]) -> list[str]:
 
 def text_sentences(markdown: str) -> list[str]:
     """Return the sentences in the paragraphs of a text."""
-    paragraphs = [" ".join(block.split()) for block in blocks(markdown) if is_paragraph(block)]
-    return [found.strip() for text in paragraphs for found in _SENTENCE.findall(without_links(text))]
+    paragraphs = [" ".join(block.split()) for block in split_blocks(markdown) if is_paragraph(block)]
+    return [sentence.strip() for text in paragraphs for sentence in _SENTENCE.findall(without_links(text))]
 
 
 def as_headline(sentence: str) -> str:
@@ -105,9 +105,9 @@ def as_headline(sentence: str) -> str:
     text = sentence.replace("**", "")
     if text.startswith("(") and text.endswith(")"):
         text = text[1:-1]
-    text = _OPENING_CONJUNCTION.sub(lambda found: found[1].upper(), text).rstrip(".:")
+    text = _OPENING_CONJUNCTION.sub(lambda match: match[1].upper(), text).rstrip(".:")
     if len(text) > _HEADLINE_LENGTH and not text.startswith(("If ", "When ")) and not text.endswith("?"):
-        clauses = [text[: found.start()] for found in _TRAILING_CLAUSE.finditer(text)]
+        clauses = [text[: match.start()] for match in _TRAILING_CLAUSE.finditer(text)]
         fitting = [c for c in clauses if 30 <= len(c) <= _HEADLINE_LENGTH and c.count("`") % 2 == 0]
         return fitting[-1] if fitting else text
     return text
@@ -115,25 +115,25 @@ def as_headline(sentence: str) -> str:
 
 def split_sections(notebook: NotebookNode) -> list[Section]:
     """Return a notebook's sections. A Markdown cell that has a heading in the middle is split there."""
-    found = [Section(0, 0, "", optional=False)]
+    sections = [Section(0, 0, "", optional=False)]
     for index, cell in enumerate(notebook.cells):
-        for heading, part in _parts(cell):
+        for heading, part in _split_at_headings(cell):
             if heading:
-                last, level, title = found[-1], len(heading[1]), heading[2].strip()
+                last, level, title = sections[-1], len(heading[1]), heading[2].strip()
                 optional = title.lower() == "going deeper" or (level == 3 and last.optional)
-                found.append(Section(last.number + (level == 2), level, title, optional))
-            found[-1].cells.append(part)
-            found[-1].indexes.append(index)
-    return [section for section in found if section.cells]
+                sections.append(Section(last.number + (level == 2), level, title, optional))
+            sections[-1].cells.append(part)
+            sections[-1].indexes.append(index)
+    return [section for section in sections if section.cells]
 
 
-def _parts(cell: NotebookNode) -> Iterator[tuple[re.Match[str] | None, NotebookNode]]:
+def _split_at_headings(cell: NotebookNode) -> Iterator[tuple[re.Match[str] | None, NotebookNode]]:
     """Split a cell at its headings. Yield each heading (or None) with a copy of the cell that has the text below it."""
     if cell.cell_type != "markdown" or slide_type(cell) == "notes":
         yield None, cell
         return
     parts: list[tuple[re.Match[str] | None, list[str]]] = []
-    for block in blocks(cell.source):
+    for block in split_blocks(cell.source):
         heading = _HEADING.fullmatch(block)
         if heading or not parts:
             parts.append((heading, []))
@@ -143,21 +143,21 @@ def _parts(cell: NotebookNode) -> Iterator[tuple[re.Match[str] | None, NotebookN
         yield heading, NotebookNode({**cell, "source": "\n\n".join(texts)})
 
 
-def pick(sections: Sequence[Section], wanted: str) -> frozenset[int]:
+def select_section_numbers(sections: Sequence[Section], selection: str) -> frozenset[int]:
     """Return the section numbers for a list such as "1,3-4,summary". Raises UnknownSectionError."""
     headings = {section.number: plain(section.heading) for section in sections if section.level == 2}
-    picked: set[int] = set()
-    for item in (item.strip() for item in wanted.split(",")):
+    numbers: set[int] = set()
+    for item in (item.strip() for item in selection.split(",")):
         if span := re.fullmatch(r"(\d+)(?:-(\d+))?", item):
             first, last = int(span[1]), int(span[2] or span[1])
-            found = list(range(first, last + 1)) if {first, last} <= headings.keys() else []
+            matching = list(range(first, last + 1)) if {first, last} <= headings.keys() else []
         else:
-            found = [
+            matching = [
                 number for number, heading in headings.items() if item and item.lower() in heading.lower()
             ]
-        if not found or (len(found) > 1 and not span):
-            choices = "; ".join(f"{number} {headings[number]}" for number in found or headings) or "none"
-            problem = "more than one section" if found else "no section"
+        if not matching or (len(matching) > 1 and not span):
+            choices = "; ".join(f"{number} {headings[number]}" for number in matching or headings) or "none"
+            problem = "more than one section" if matching else "no section"
             raise UnknownSectionError(f"{problem} matches {item!r}. Choose from: {choices}")
-        picked.update(found)
-    return frozenset(picked)
+        numbers.update(matching)
+    return frozenset(numbers)

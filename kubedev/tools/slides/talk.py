@@ -20,23 +20,23 @@ from nbformat import NotebookNode
 
 from kubedev.lab.slide_capture import KUBECTL_MIME, VISUAL_MIME
 from kubedev.tools.slides import listings
-from kubedev.tools.slides.deck import CHART_MIME, Code, prose_html
+from kubedev.tools.slides.deck import CHART_MIME, CodeMode, prose_html
 from kubedev.tools.slides.sections import (
     Section,
     as_headline,
-    blocks,
+    cell_sentences,
     is_paragraph,
-    sentences,
+    shorten_list_items,
     slide_type,
+    split_blocks,
     split_sections,
     text_sentences,
-    without_details,
     without_links,
 )
 from kubedev.tools.slides.visuals import Chart, Figure, Prose, Slide, Visual
 from kubedev.views.drawing.markup import plain
 
-__all__ = ["Talk", "chart_of", "is_talk", "plan_talk"]
+__all__ = ["Talk", "can_be_talk", "plan_talk", "split_chart_title"]
 
 _MAX_INLINE_CODE_LINES = 3  # Python cells up to this length are shown above their output.
 
@@ -49,11 +49,11 @@ class Talk:
     warnings: list[str] = field(default_factory=list)
 
 
-def is_talk(notebook: NotebookNode) -> bool:
+def can_be_talk(notebook: NotebookNode) -> bool:
     """Return whether a notebook can become a talk, which requires that it uses kubedev's lessons or diagrams."""
     return any(
         re.search(r"kubedev\.course|%load_ext kubedev", cell.source)
-        or any('class="kdl ' in d.get("text/html", "") for d in _displayed(cell))
+        or any('class="kdl ' in d.get("text/html", "") for d in _display_data(cell))
         for cell in notebook.cells
         if cell.cell_type == "code"
     )
@@ -62,7 +62,7 @@ def is_talk(notebook: NotebookNode) -> bool:
 def plan_talk(
     notebook: NotebookNode,
     folder: Path,
-    code: Code = "read",
+    code: CodeMode = "read",
     *,
     sections: frozenset[int] | None = None,
     deeper: bool = False,
@@ -74,13 +74,13 @@ def plan_talk(
     """
     talk = Talk()
     for section in split_sections(notebook):
-        wanted = not section.optional if sections is None else section.number in (0, *sections)
-        if wanted or (deeper and section.optional):
+        is_selected = not section.optional if sections is None else section.number in (0, *sections)
+        if is_selected or (deeper and section.optional):
             talk.slides += _Planner(section, folder, code, talk.warnings).slides()
     return talk
 
 
-def chart_of(data: Mapping[str, Any]) -> tuple[str, Chart]:
+def split_chart_title(data: Mapping[str, Any]) -> tuple[str, Chart]:
     """Return the title of a plotly output, and its chart with the title removed."""
     figure = data[CHART_MIME]
     layout = dict(figure.get("layout", {}))
@@ -88,7 +88,7 @@ def chart_of(data: Mapping[str, Any]) -> tuple[str, Chart]:
     return re.sub(r"<[^>]+>", "", title.partition("<br>")[0]), Chart({**figure, "layout": layout})
 
 
-def _displayed(cell: NotebookNode) -> list[Mapping[str, Any]]:
+def _display_data(cell: NotebookNode) -> list[Mapping[str, Any]]:
     return [output.data for output in cell.get("outputs", []) if "data" in output]
 
 
@@ -100,7 +100,7 @@ def _headline_words(cell: NotebookNode) -> str:
     return next((tag.partition(":")[2].strip() for tag in _tags(cell) if tag.startswith("headline:")), "")
 
 
-def _printed(cell: NotebookNode) -> str:
+def _plain_text_output(cell: NotebookNode) -> str:
     """Return a cell's plain-text output."""
     texts = []
     for output in cell.outputs:
@@ -123,9 +123,11 @@ def _question_slides(question: Mapping[str, Any]) -> Iterator[Slide]:
     labels = tuple(choice["label"] for choice in question["choices"])
     yield Slide("question", prompt, visuals(question["data"]), question["context"], labels)
     feedback = [f"**{c['label']}:** {c['feedback']}" for c in question["choices"] if c["feedback"]]
-    after = visuals(question["after"] or question["data"])
-    finding = as_headline(next(iter(text_sentences(explanation)), prompt))
-    yield Slide("answer", finding, after, prompt, labels, question["correct"], [explanation, *feedback])
+    answer_visuals = visuals(question["after"] or question["data"])
+    headline = as_headline(next(iter(text_sentences(explanation)), prompt))
+    yield Slide(
+        "answer", headline, answer_visuals, prompt, labels, question["correct"], [explanation, *feedback]
+    )
 
 
 @dataclass
@@ -134,7 +136,7 @@ class _Planner:
 
     section: Section
     folder: Path
-    code: Code
+    code: CodeMode
     warnings: list[str]
 
     def slides(self) -> list[Slide]:
@@ -147,11 +149,11 @@ class _Planner:
             if slide_type(cell) == "skip":
                 continue
             tags = _tags(cell)
-            self._check_tag(index)
-            left_out = "talk:skip" in tags or (is_exercise and planned and self.code != "all")
-            cell_slides = [] if left_out and "talk:show" not in tags else list(self._cell_slides(index))
+            self._warn_about_unmatched_tag(index)
+            skips_cell = "talk:skip" in tags or (is_exercise and planned and self.code != "all")
+            cell_slides = [] if skips_cell and "talk:show" not in tags else list(self._cell_slides(index))
             if cell_slides and is_exercise and not planned and self._paragraphs():
-                cell_slides[0].headline, cell_slides[0].lead = section.heading, self._task()
+                cell_slides[0].headline, cell_slides[0].lead = section.heading, self._exercise_task()
             for slide in cell_slides:
                 slide.cell = cell.get("id", "")
             planned += cell_slides
@@ -167,8 +169,8 @@ class _Planner:
                 and "talk:skip" not in tags
             ):
                 current = None
-        is_left_out = any("talk:skip" in _tags(cell) for cell in section.cells)
-        if not planned and not is_left_out and not (section.optional and section.level == 2):
+        has_skipped_cell = any("talk:skip" in _tags(cell) for cell in section.cells)
+        if not planned and not has_skipped_cell and not (section.optional and section.level == 2):
             planned = self._text_slides()
         if planned:
             planned[-1].notes += pending_notes
@@ -176,12 +178,17 @@ class _Planner:
 
     def _blocks(self) -> list[str]:
         cells = [c for c in self.section.cells if c.cell_type == "markdown"]
-        return [b for cell in cells if slide_type(cell) not in ("skip", "notes") for b in blocks(cell.source)]
+        return [
+            b
+            for cell in cells
+            if slide_type(cell) not in ("skip", "notes")
+            for b in split_blocks(cell.source)
+        ]
 
     def _paragraphs(self) -> list[str]:
         return [" ".join(block.split()) for block in self._blocks() if is_paragraph(block)]
 
-    def _task(self) -> str:
+    def _exercise_task(self) -> str:
         """Return an exercise's first paragraph, up to where it explains how to use the notebook."""
         task = takewhile(
             lambda sentence: not re.search(r"\bcell\b", sentence), text_sentences(self._paragraphs()[0])
@@ -193,13 +200,15 @@ class _Planner:
 
     def _text_slides(self) -> list[Slide]:
         """Return the slide for a section that has nothing to show but text."""
-        found = self._blocks()
-        return [Slide("text", self.section.heading, [self._prose(found)])] if found else []
+        text_blocks = self._blocks()
+        return [Slide("text", self.section.heading, [self._choose_prose(text_blocks)])] if text_blocks else []
 
-    def _prose(self, found: list[str]) -> Prose:
+    def _choose_prose(self, text_blocks: list[str]) -> Prose:
         """Choose one block to show. Prefer a table, image or code block, then a list, and then a paragraph."""
-        block = min(found, key=lambda block: (not block.startswith(("|", "![", "```")), is_paragraph(block)))
-        return Prose(prose_html(without_details(block), self.folder))
+        block = min(
+            text_blocks, key=lambda block: (not block.startswith(("|", "![", "```")), is_paragraph(block))
+        )
+        return Prose(prose_html(shorten_list_items(block), self.folder))
 
     def _cell_slides(self, index: int) -> Iterator[Slide]:
         cell = self.section.cells[index]
@@ -207,18 +216,18 @@ class _Planner:
             yield Slide(
                 "text",
                 self._tagged_headline(index) or self.section.heading,
-                [self._prose(blocks(cell.source))],
+                [self._choose_prose(split_blocks(cell.source))],
             )
         if cell.cell_type != "code":
             return
-        drawn = [slide for data in _displayed(cell) for slide in self._drawn_slides(data, index)]
-        if self.code == "all" and drawn:
+        visual_slides = [slide for data in _display_data(cell) for slide in self._visual_slides(data, index)]
+        if self.code == "all" and visual_slides:
             yield self._code_slide(index, cell.source)
-        if not drawn or "talk:show" in _tags(cell):
+        if not visual_slides or "talk:show" in _tags(cell):
             yield from self._listing_slides(index)
-        yield from drawn
+        yield from visual_slides
 
-    def _drawn_slides(self, data: Mapping[str, Any], index: int) -> Iterator[Slide]:
+    def _visual_slides(self, data: Mapping[str, Any], index: int) -> Iterator[Slide]:
         visual = data.get(VISUAL_MIME, {})
         if "prompt" in visual:
             yield from _question_slides(visual)
@@ -231,7 +240,7 @@ class _Planner:
                     headline = self._tagged_headline(index) or figure.title or self._headline(index)
                 yield Slide("diagram", headline, [figure], notes=[figure.caption])
         elif CHART_MIME in data:
-            title, chart = chart_of(data)
+            title, chart = split_chart_title(data)
             yield Slide("diagram", self._tagged_headline(index) or title or self._headline(index), [chart])
         elif "image/png" in data:
             image = f'<img alt="" src="data:image/png;base64,{data["image/png"].strip()}">'
@@ -243,8 +252,8 @@ class _Planner:
 
     def _listing_slides(self, index: int) -> Iterator[Slide]:
         cell = self.section.cells[index]
-        source, output = cell.source.strip(), _printed(cell)
-        is_checked = any('data-kubedev="check"' in data.get("text/html", "") for data in _displayed(cell))
+        source, output = cell.source.strip(), _plain_text_output(cell)
+        is_checked = any('data-kubedev="check"' in data.get("text/html", "") for data in _display_data(cell))
         definition = re.search(r"^(?:def|class) (\w+).*\.check\(\1\b", source, re.M | re.S)
         shows_code = self.code != "none"
         if (
@@ -254,14 +263,16 @@ class _Planner:
         ):
             headline = self._headline(index, after=False)
             yaml = source.partition("\n")[2]
-            yield Slide("listing", headline, [*listings.manifests(yaml, headline, self._nearby_text(index))])
+            yield Slide(
+                "listing", headline, [*listings.manifest_listings(yaml, headline, self._nearby_text(index))]
+            )
         elif definition and is_checked and shows_code:
             headline = self._tagged_headline(index) or f"{self.section.heading}: `{definition[1]}`"
             function = re.sub(r"^\w+\.check\(.*\)\s*\Z", "", source, flags=re.M)
             yield Slide("listing", headline, [listings.source_listing(function, "python")])
         elif output.strip():
             lines = [line for line in source.splitlines() if line.strip()]
-            calls = [data[KUBECTL_MIME] for data in _displayed(cell) if KUBECTL_MIME in data]
+            calls = [data[KUBECTL_MIME] for data in _display_data(cell) if KUBECTL_MIME in data]
             shows_source = self.code == "all" and len(calls) < len(lines)
             if shows_source:
                 yield self._code_slide(index, source)
@@ -270,9 +281,15 @@ class _Planner:
             ]
             # If the cell ran kubectl, leave out what Python printed, because it would look like kubectl's output.
             exchanges = [([f"$ kubectl {call['arguments']}"], call["output"]) for call in calls]
-            shown = [(commands * shows_code, text) for commands, text in exchanges or [(prompts, output)]]
+            shown_exchanges = [
+                (commands * shows_code, text) for commands, text in exchanges or [(prompts, output)]
+            ]
             headline = self._headline(index)
-            yield Slide("listing", headline, [listings.session(shown, headline, self._nearby_text(index))])
+            yield Slide(
+                "listing",
+                headline,
+                [listings.session_listing(shown_exchanges, headline, self._nearby_text(index))],
+            )
         elif source and shows_code and (self.code == "all" or "talk:show" in _tags(cell)):
             yield self._code_slide(index, source)
 
@@ -284,7 +301,7 @@ class _Planner:
     def _neighbors(self, index: int) -> tuple[list[str], list[str]]:
         """Return the sentences of the Markdown cells right before and right after a cell."""
         cells = self.section.cells
-        return sentences(cells[max(index - 1, 0) : index]), sentences(cells[index + 1 : index + 2])
+        return cell_sentences(cells[max(index - 1, 0) : index]), cell_sentences(cells[index + 1 : index + 2])
 
     def _nearby_text(self, index: int) -> str:
         """Return the text around a cell, with the most relevant sentences first."""
@@ -309,13 +326,17 @@ class _Planner:
         words = _headline_words(cells[index])
         if not words:
             return ""
+        # The 0.25 breaks ties in favor of the cell that comes after this one.
         closest = sorted(range(len(cells)), key=lambda other: abs(other - index - 0.25))
-        found = (
-            s for other in closest for s in sentences([cells[other]]) if words.lower() in plain(s).lower()
+        matching = (
+            s
+            for other in closest
+            for s in cell_sentences([cells[other]])
+            if words.lower() in plain(s).lower()
         )
-        return as_headline(next(found, ""))
+        return as_headline(next(matching, ""))
 
-    def _check_tag(self, index: int) -> None:
+    def _warn_about_unmatched_tag(self, index: int) -> None:
         cell = self.section.cells[index]
         if (words := _headline_words(cell)) and not self._tagged_headline(index):
             self.warnings.append(

@@ -13,17 +13,17 @@ __all__ = ["talk_html"]
 
 def talk_html(slides: Sequence[Slide], minutes: int = 0, *, notes: bool = True) -> str:
     """Return the HTML page of a talk. `minutes` is the planned duration, for the timer in the speaker view."""
-    sections = "".join(_slide(slide, notes=notes) for slide in slides)
+    sections = "".join(_slide_html(slide, notes=notes) for slide in slides)
     title = next((plain(slide.headline) for slide in slides if slide.kind == "title"), "kubedev")
     return page_html(title, f"<section>{sections}</section>", minutes, talk=True)
 
 
-def _slide(slide: Slide, *, notes: bool) -> str:
+def _slide_html(slide: Slide, *, notes: bool) -> str:
     tag = "h1" if slide.kind == "title" else "h2"
     html = f"<{tag}>{inline_html(slide.headline)}</{tag}>"
     if slide.lead:
         html += f'<p class="lead">{inline_html(slide.lead)}</p>'
-    visuals = "".join(map(_visual, slide.visuals))
+    visuals = "".join(map(_visual_html, slide.visuals))
     body = f'<div class="visuals">{visuals}</div>' if visuals else ""
     if slide.choices:
         choices = "".join(
@@ -40,17 +40,17 @@ def _slide(slide: Slide, *, notes: bool) -> str:
     return f'<section class="page talk {slide.kind}-slide" data-cell="{escape(slide.cell)}">{html}</section>'
 
 
-def _visual(visual: Visual) -> str:
+def _visual_html(visual: Visual) -> str:
     if isinstance(visual, Figure):
         return f'<div class="figure">{visual.svg}</div>'
     if isinstance(visual, Chart):
         return f'<div class="block chart">{chart_script(visual.figure)}</div>'
     if isinstance(visual, Listing):
-        return _listing(visual)
+        return _listing_html(visual)
     return f'<div class="prose">{visual.html}</div>'
 
 
-def _listing(listing: Listing) -> str:
+def _listing_html(listing: Listing) -> str:
     texts = [escape(line.text) for line in listing.lines]
     if listing.language in ("python", "yaml"):
         source = "\n".join(line.text for line in listing.lines)

@@ -132,7 +132,7 @@ def test_a_student_copy_made_by_a_release_is_recognized(packaged, tmp_path):
 
 
 def test_the_stored_fingerprints_match_the_frozen_releases():
-    assert json.loads(lab_copies.RELEASED.read_text()) == released_fingerprints()
+    assert json.loads(lab_copies.RELEASED_FINGERPRINTS_FILE.read_text()) == released_fingerprints()
 
 
 @pytest.mark.parametrize("record", ["", "[]", "{", json.dumps({FIRST: ""}), json.dumps({FIRST: ["x"]})])

@@ -13,7 +13,7 @@ import pytest
 
 from kubedev import Cluster
 from kubedev.tools.check_plugin import supervisor
-from kubedev.tools.slides.handout import browser
+from kubedev.tools.slides.handout import find_browser
 from kubedev.wire import socket_dir
 
 # Other packages are imported first, because they would look for Windows' own modules.
@@ -124,8 +124,8 @@ def test_check_plugin_kills_a_plugins_orphans_without_proc_or_adoption(tmp_path)
 def test_a_browser_is_found_where_its_installer_puts_it(tmp_path, monkeypatch, variable, program):
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setenv(variable, str(tmp_path))
-    assert browser() is None
+    assert find_browser() is None
     file = tmp_path / program
     file.parent.mkdir(parents=True)
     file.touch(0o755)
-    assert Path(browser()) == file
+    assert Path(find_browser()) == file

@@ -76,7 +76,7 @@ def test_unreadable_notebook_does_not_stop_the_others(
 
 
 def test_escape_sequences_in_a_cell_id_are_escaped(tmp_path: Path) -> None:
-    line = run._line(run.Outcome("lab", 1.0, "\x1b[31m[red]", "ValueError: x"))
+    line = run._format_outcome(run.Outcome("lab", 1.0, "\x1b[31m[red]", "ValueError: x"))
     assert "\x1b" not in line
     assert "\\x1b[31m\\[red]" in line
 
@@ -172,7 +172,7 @@ def test_history_that_is_not_utf8_is_rejected(lab: Lab, tmp_path: Path) -> None:
 
 def test_special_file_is_rejected_as_a_slide_image(special_file: Path) -> None:
     with pytest.raises(OSError, match=special_file.name):
-        deck._image(special_file)
+        deck._data_url(special_file)
 
 
 # The kubelet's simulated machine

@@ -9,7 +9,13 @@ import pytest
 from kubedev.course import load_lesson
 from kubedev.lab.teaching.lesson import STUDENT_VARIABLE
 from kubedev.tools.site.command import main
-from kubedev.tools.site.pyodide import CORE, DEFERRED_PACKAGES, NotPyodideError, fetch_lock, settings
+from kubedev.tools.site.pyodide import (
+    CORE_FILES,
+    DEFERRED_PACKAGES,
+    NotPyodideError,
+    fetch_lock,
+    kernel_settings,
+)
 from kubedev.tools.site.wheels import KUBEDEV_DISTRIBUTION, Wheel, build_wheel, resolve_dependencies
 from tests.conftest import ROOT
 
@@ -45,7 +51,7 @@ def test_chart_and_graph_libraries_are_loaded_lazily() -> None:
         Wheel(name, "1", f"{name}.whl", "", (), (name,))
         for name in ("ipywidgets", KUBEDEV_DISTRIBUTION, *DEFERRED_PACKAGES)
     ]
-    options = settings(wheels, PYTHON, own=True)["loadPyodideOptions"]
+    options = kernel_settings(wheels, PYTHON, own=True)["loadPyodideOptions"]
     assert isinstance(options, dict)
     assert options["packages"] == ["ipywidgets", KUBEDEV_DISTRIBUTION]
 
@@ -59,7 +65,7 @@ def test_without_a_local_copy_pyodide_is_loaded_from_the_lock_files_address(tmp_
     wheel = fetch_lock(address, tmp_path / "static")
     assert wheel.file == (there / "micropip-1-py3-none-any.whl").as_uri()
     assert (tmp_path / "static" / "pyodide-lock.json").is_file()
-    assert "pyodideUrl" not in settings([wheel], PYTHON, own=False)
+    assert "pyodideUrl" not in kernel_settings([wheel], PYTHON, own=False)
 
 
 def test_address_without_pyodide_suggests_the_pyodide_flag(tmp_path: Path) -> None:
@@ -80,7 +86,7 @@ def test_nonempty_output_folder_is_rejected_and_left_alone(
 def test_incomplete_pyodide_folder_lists_the_missing_files(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    for name in CORE[1:]:
+    for name in CORE_FILES[1:]:
         (tmp_path / name).touch()
     with pytest.raises(SystemExit, match="2"):
         main(["--out", str(tmp_path / "out"), "--pyodide", str(tmp_path)])
@@ -102,6 +108,6 @@ def test_the_kernel_of_a_student_site_hides_solutions(tmp_path: Path, monkeypatc
 
     monkeypatch.chdir(tmp_path)
     assert load_lesson("00").check(node_status).solution
-    options = settings([], PYTHON, own=True, variables={STUDENT_VARIABLE: "1"})["loadPyodideOptions"]
+    options = kernel_settings([], PYTHON, own=True, variables={STUDENT_VARIABLE: "1"})["loadPyodideOptions"]
     monkeypatch.setenv(STUDENT_VARIABLE, options["env"][STUDENT_VARIABLE])
     assert not load_lesson("00").check(node_status).solution

@@ -9,7 +9,7 @@ import pytest
 
 from kubedev.tools import notebooks
 from kubedev.tools.slides.command import main
-from kubedev.tools.slides.deck import Code, deck_html
+from kubedev.tools.slides.deck import CodeMode, deck_html
 
 HERE = Path(__file__).parent
 PIXEL = "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAQAAAC1HAwCAAAAC0lEQVR42mNk+A8AAQUBAScY42YAAAAASUVORK5CYII="
@@ -110,7 +110,7 @@ def test_presenter_text_replaces_the_cell_and_go_sources_are_left_out() -> None:
 
 
 @pytest.mark.parametrize(("code", "texts"), [("read", ["print"]), ("all", ["print", "draw"]), ("none", [])])
-def test_code_option_selects_which_source_is_shown(code: Code, texts: list[str]) -> None:
+def test_code_option_selects_which_source_is_shown(code: CodeMode, texts: list[str]) -> None:
     shown = [
         cell("code", "draw(1)", "slide", ({"image/png": PIXEL},)),
         cell("code", "print(1)", "slide", ({"text/plain": "1"},)),

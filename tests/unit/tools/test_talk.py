@@ -9,8 +9,13 @@ import pytest
 from kubedev.lab.slide_capture import KUBECTL_MIME, VISUAL_MIME
 from kubedev.tools import notebooks
 from kubedev.tools.slides import command, listings
-from kubedev.tools.slides.sections import UnknownSectionError, as_headline, pick, split_sections
-from kubedev.tools.slides.talk import is_talk, plan_talk
+from kubedev.tools.slides.sections import (
+    UnknownSectionError,
+    as_headline,
+    select_section_numbers,
+    split_sections,
+)
+from kubedev.tools.slides.talk import can_be_talk, plan_talk
 from kubedev.tools.slides.talk_html import talk_html
 from tests.compatibility.old_labs.exercises import FROZEN
 from tests.notebooks.labs import LABS
@@ -115,13 +120,13 @@ def test_going_deeper_is_left_out_unless_asked_for():
 
 @pytest.mark.parametrize(("wanted", "numbers"), [("2", {2}), ("1-3", {1, 2, 3}), ("one, deeper", {1, 3})])
 def test_sections_are_picked_by_number_range_or_word(wanted, numbers):
-    assert pick(split_sections(notebook(*SECTIONS)), wanted) == numbers
+    assert select_section_numbers(split_sections(notebook(*SECTIONS)), wanted) == numbers
 
 
 @pytest.mark.parametrize("wanted", ["9", "0", "3-1", "1-99", "", "1,", "pod", "missing"])
 def test_an_unknown_or_ambiguous_section_lists_the_choices(wanted):
     with pytest.raises(UnknownSectionError, match="1 One pod; 2 Two pods"):
-        pick(split_sections(notebook(*SECTIONS)), wanted)
+        select_section_numbers(split_sections(notebook(*SECTIONS)), wanted)
 
 
 def test_only_a_long_sentence_loses_its_last_clause():
@@ -133,13 +138,13 @@ def test_only_a_long_sentence_loses_its_last_clause():
 def test_long_output_is_cut_to_the_lines_that_the_text_mentions():
     filler = "".join(f"  other-{n}: {n}\n" for n in range(20))
     output = f"Name: node\nCapacity:\n{filler}  gpu: 4\nEvents:\n{filler}"
-    listing = listings.terminal([], output, "A headline", "Look for `gpu`.")
+    listing = listings.terminal_listing([], output, "A headline", "Look for `gpu`.")
     assert [(line.text, line.role) for line in listing.lines] == [
         ("Capacity:", "plain"),
         ("  gpu: 4", "marked"),
     ]
     assert listing.excerpt
-    assert not listings.terminal([], "Name: node", "", "").excerpt
+    assert not listings.terminal_listing([], "Name: node", "", "").excerpt
 
 
 def test_a_wide_table_loses_only_its_empty_columns():
@@ -148,7 +153,7 @@ def test_a_wide_table_loses_only_its_empty_columns():
         ("a", "<none>", "<none>", "<none>"),
         ("b", "<none>", "n1", "<none>"),
     ]
-    listing = listings.terminal(
+    listing = listings.terminal_listing(
         [], "\n".join("".join(cell.ljust(25) for cell in row) for row in rows), "", ""
     )
     assert [line.text.split() for line in listing.lines] == [["NAME", "NODE"], ["a", "<none>"], ["b", "n1"]]
@@ -172,7 +177,7 @@ def test_every_headline_tag_in_the_course_finds_its_sentence():
 
 
 def test_released_labs_keep_their_layout():
-    assert {is_talk(notebooks.read_notebook(lab)) for lab in FROZEN.glob("*.ipynb")} == {False}
+    assert {can_be_talk(notebooks.read_notebook(lab)) for lab in FROZEN.glob("*.ipynb")} == {False}
 
 
 @pytest.mark.parametrize("in_place", [False, True])

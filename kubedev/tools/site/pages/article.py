@@ -17,10 +17,10 @@ from kubedev.tools.site.pages.page import Page, fenced, from_github_markdown
 
 __all__ = ["Article", "short_title"]
 
-CHART = "application/vnd.plotly.v1+json"
-_WIDGET = "application/vnd.jupyter.widget-view+json"
+CHART_MIME = "application/vnd.plotly.v1+json"
+_WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
 _ANSI = re.compile(r"\x1b\[[0-9;]*[A-Za-z]")
-_SETUP = re.compile(r"\s*($|#|%load_ext |from kubedev\b)")
+_SETUP_LINE = re.compile(r"\s*($|#|%load_ext |from kubedev\b)")
 _HOW_TO_RUN = re.compile(r"^[^#\n]*Shift ?\+ ?Enter.*$", re.M)
 _LESSON_CALL = re.compile(r"lab\.(tour|ask|explore|check)\([^()]*\)")
 
@@ -51,54 +51,54 @@ class Article:
     def _add_code(self, cell: NotebookNode) -> None:
         source = cell.source.strip()
         outputs = list(_merge_outputs(cell.outputs))
-        is_setup = not outputs and all(map(_SETUP.match, source.splitlines()))
+        is_setup = not outputs and all(map(_SETUP_LINE.match, source.splitlines()))
         if not (is_setup or _LESSON_CALL.fullmatch(source)):
             self.page.blocks.append(_listing(source))
         for output in outputs:
             self._add_output(output, source)
 
     def _add_output(self, data: dict[str, Any], source: str) -> None:
-        if CHART in data:
+        if CHART_MIME in data:
             self.has_charts = True
-            figure = escape(json.dumps(data[CHART]))
+            figure = escape(json.dumps(data[CHART_MIME]))
             self.page.add_html(f'<div class="site-chart" data-figure="{figure}"></div>')
         elif replay := data.get(VISUAL_MIME, {}).get("replay"):
             self.page.add_html(
-                replay + self._run_note("This is a recording. Changing the cluster needs Python.")
+                replay + self._needs_python_note("This is a recording. Changing the cluster needs Python.")
             )
         elif "text/html" in data:
-            self.page.add_html(self._card(data["text/html"], source))
+            self.page.add_html(self._static_html(data["text/html"], source))
         elif "image/svg+xml" in data:
             self.page.add_html(data["image/svg+xml"])
         elif "image/png" in data:
             self.page.add_html(f'<img alt="" src="data:image/png;base64,{data["image/png"].strip()}">')
-        elif _WIDGET in data:
-            self.page.add_html(self._run_note("This widget needs Python."))
+        elif _WIDGET_MIME in data:
+            self.page.add_html(self._needs_python_note("This widget needs Python."))
         elif text := _ANSI.sub("", data.get("text/plain", "")).rstrip():
             self.page.blocks.append(fenced(text, css_class="site-printed"))
 
-    def _card(self, html: str, source: str) -> str:
+    def _static_html(self, html: str, source: str) -> str:
         """Return an HTML output, with a note if part of it needs Python.
 
         For an explorer (a diagram with controls), also precompute its diagrams and add them to `files`.
         """
         if 'data-kubedev="check"' in html:
-            return html + self._run_note("Checking your own answer needs Python.")
+            return html + self._needs_python_note("Checking your own answer needs Python.")
         if 'data-kubedev="explorer"' not in html or self._lab.number not in lab_numbers():
             return html
-        if not (found := find_explorer(source, load_lesson(self._lab.number))):
+        if not (explorer := find_explorer(source, load_lesson(self._lab.number))):
             return html
         name = f"explorers/{self._lab.number}-{len(self.files) + 1}.json"
-        settings = precompute(*found)
+        settings = precompute(*explorer)
         self.files[f"labs/{name}"] = json.dumps(settings)
         note = ""
         if not settings["complete"]:
-            note = self._run_note(
+            note = self._needs_python_note(
                 "This page has only some of the settings, so one control may reset the others."
             )
         return f'<div class="site-explorer" data-settings="{name}">{html}</div>{note}'
 
-    def _run_note(self, reason: str) -> str:
+    def _needs_python_note(self, reason: str) -> str:
         """Return a note that gives `reason` and links to the browser-only version of this lab."""
         url = escape(browser_url(f"{self._lab.name}.ipynb"))
         return f'<p class="site-note">{reason} <a href="../{url}">Run this lab in your browser</a></p>'

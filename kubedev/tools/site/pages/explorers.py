@@ -52,7 +52,7 @@ def precompute(spec: ExplorerSpec, values: Values) -> dict[str, Any]:
     explorer = Explorer(spec, values)
     start = explorer.values
     controls = {name: control for name, control in spec.controls.items() if not control.more}
-    choices = {name: _choices(control, start[name]) for name, control in controls.items()}
+    choices = {name: _values_to_precompute(control, start[name]) for name, control in controls.items()}
     complete = math.prod(map(len, choices.values())) <= MAX_COMBINATIONS
     if complete:
         changes = [
@@ -68,19 +68,20 @@ def precompute(spec: ExplorerSpec, values: Values) -> dict[str, Any]:
         cards.append(explorer.html().replace(f"<style>{card_style()}</style>", ""))
     moves = [_moves(state, states, controls, choices) for state in states]
     complete = complete and all(
-        name in choices and _count(control) == len(choices[name]) for name, control in spec.controls.items()
+        name in choices and _value_count(control) == len(choices[name])
+        for name, control in spec.controls.items()
     )
     return {"cards": cards, "moves": moves, "complete": complete}
 
 
-def _count(control: Control) -> int:
+def _value_count(control: Control) -> int:
     """Return how many values a control can have."""
     if isinstance(control, Stepper | Slider):
         return len(control.range)
     return 1 << len(control.options) if isinstance(control, Selection) else len(control.extremes())
 
 
-def _choices(control: Control, start: Any) -> list[Any]:
+def _values_to_precompute(control: Control, start: Any) -> list[Any]:
     """Return the values of a control to precompute, given its starting value."""
     if isinstance(control, Stepper):
         return sorted(control.range, key=lambda value: abs(value - start))[:MAX_VALUES]
@@ -119,6 +120,6 @@ def _moves(
             candidates = [state | {name: value}, start | {name: value}]
             if isinstance(control, Selection):
                 candidates.append(start | {name: control.pick(start[name], pick)})
-            if found := [states.index(candidate) for candidate in candidates if candidate in states]:
-                moves[name][pick] = found[0]
+            if indexes := [states.index(candidate) for candidate in candidates if candidate in states]:
+                moves[name][pick] = indexes[0]
     return moves

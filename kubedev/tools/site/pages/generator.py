@@ -25,7 +25,7 @@ from kubedev.views.style import FONT, MONO
 __all__ = ["build_pages"]
 
 _HERE = Path(__file__).parent
-_OVERVIEW = "labs/index.md"
+_OVERVIEW_PAGE = "labs/index.md"
 _UNUSED_FILES = ("sitemap.xml", "sitemap.xml.gz")  # these need the site's final URL
 
 
@@ -38,10 +38,10 @@ def build_pages(
     """
     labs = [lab for lab in course(folder) if lab.name in names]
     links = Links(folder, names, repository(), student)
-    manual = _manual(links)
+    manual = _manual_pages(links)
     pages = [landing_page(labs), slides_page(labs, student=student), search_page(), *manual]
     pages += [] if student else [solutions_page(labs)]
-    files = {"assets/colors.css": _colors()}
+    files = {"assets/colors.css": _colors_css()}
     runs = run_labs([folder / f"{lab.name}.ipynb" for lab in labs], student=student)
     for lab, (notebook, deck) in zip(labs, runs, strict=True):
         article = Article(lab, notebook, links)
@@ -56,10 +56,13 @@ def build_pages(
     pages += [_source_page(name, file) for name, file in links.sources.items()]
 
     for name, text in (files | {page.name: page.markdown() for page in pages}).items():
-        _with_parent_dirs(scratch / "docs" / name).write_text(text, "utf-8", errors="replace")
+        _make_parent_dirs(scratch / "docs" / name).write_text(text, "utf-8", errors="replace")
     for name, image in links.images.items():
-        shutil.copyfile(image, _with_parent_dirs(scratch / "docs" / name))
-    extra = {"header": _header(pages, links.address), "binder": _binder(labs[0], links.address)}
+        shutil.copyfile(image, _make_parent_dirs(scratch / "docs" / name))
+    extra = {
+        "header": _header_links(pages, links.address),
+        "binder": _binder_url_or_empty(labs[0], links.address),
+    }
     out = _run_mkdocs(scratch, {"nav": _navigation(labs, manual, student=student), "extra": extra})
     for page in pages:
         if page.slots:
@@ -68,18 +71,18 @@ def build_pages(
     return out
 
 
-def _with_parent_dirs(file: Path) -> Path:
+def _make_parent_dirs(file: Path) -> Path:
     """Create a file's parent folders, and return the file."""
     file.parent.mkdir(parents=True, exist_ok=True)
     return file
 
 
-def _colors() -> str:
+def _colors_css() -> str:
     """Return CSS that gives the whole page the colors and fonts of the diagrams."""
     return f":root{{--kd-font:{FONT};--kd-mono:{MONO}}}{theme_variables().replace('.kdl', ':root')}"
 
 
-def _manual(links: Links) -> list[Page]:
+def _manual_pages(links: Links) -> list[Page]:
     """Return a page for each Markdown file in the labs' folder and its subfolders."""
     pages = []
     for file in visible_files(links.labs):
@@ -96,7 +99,7 @@ def _source_page(name: str, file: Path) -> Page:
     return Page(name, {"search": {"exclude": True}}, [f"# `{title}`", listing])
 
 
-def _binder(lab: Outline, address: str) -> str:
+def _binder_url_or_empty(lab: Outline, address: str) -> str:
     return binder_url(address, lab.name) if address else ""
 
 
@@ -108,17 +111,17 @@ def _lab_meta(lab: Outline, address: str) -> dict[str, object]:
         "facts": facts,
         "slides": f"slides/{lab.name}.html",
         "run": browser_url(f"{lab.name}.ipynb"),
-        "binder": _binder(lab, address),
+        "binder": _binder_url_or_empty(lab, address),
     }
 
 
-def _header(pages: Sequence[Page], address: str) -> list[list[str]]:
+def _header_links(pages: Sequence[Page], address: str) -> list[list[str]]:
     """Return the label and URL of each link at the top of the page."""
     names = [page.name for page in pages]
     teaching = next((name for name in names if name.endswith("/teaching.md")), "")
-    links = {"Labs": _OVERVIEW, "For instructors": teaching, "Slides": "slides/index.md"}
-    found = [[label, re.sub(r"\.md$", ".html", name)] for label, name in links.items() if name in names]
-    return found + [["GitHub", address]] * bool(address)
+    links = {"Labs": _OVERVIEW_PAGE, "For instructors": teaching, "Slides": "slides/index.md"}
+    entries = [[label, re.sub(r"\.md$", ".html", name)] for label, name in links.items() if name in names]
+    return entries + [["GitHub", address]] * bool(address)
 
 
 def _navigation(labs: Sequence[Outline], manual: Sequence[Page], *, student: bool) -> list[object]:
@@ -129,10 +132,14 @@ def _navigation(labs: Sequence[Outline], manual: Sequence[Page], *, student: boo
     ]
     return [
         {"Home": "index.md"},
-        *[{"About the course": _OVERVIEW}] * (_OVERVIEW in names),
+        *[{"About the course": _OVERVIEW_PAGE}] * (_OVERVIEW_PAGE in names),
         *parts,
         {"The whole course": ["slides/index.md", *["solutions.md"] * (not student)]},
-        {"Manual": [name for name in names if name != _OVERVIEW and not name.startswith("labs/answers/")]},
+        {
+            "Manual": [
+                name for name in names if name != _OVERVIEW_PAGE and not name.startswith("labs/answers/")
+            ]
+        },
     ]
 
 

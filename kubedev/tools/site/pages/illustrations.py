@@ -6,9 +6,9 @@ They are a small animation of how a pod gets a GPU, and an illustration for each
 from kubedev.views.drawing import Canvas
 from kubedev.views.drawing.icons import Icon
 
-__all__ = ["STEPS", "draw_part", "draw_step"]
+__all__ = ["STEP_CAPTIONS", "draw_part", "draw_step"]
 
-STEPS = (
+STEP_CAPTIONS = (
     "The device plugin tells the kubelet about four GPUs.",
     "The kubelet reports them to the API server.",
     "You create a pod that asks for one GPU.",
@@ -23,7 +23,7 @@ _COMPONENTS: tuple[tuple[Icon, str, int, int, int], ...] = (
     ("kubelet", "kubelet", 256, 102, 54),
     ("plugin", "Device plugin", 505, 102, 54),
 )
-_ACTIVE = (
+_ACTIVE_COMPONENTS = (
     ("plugin", "kubelet"),
     ("kubelet", "api-server"),
     ("api-server",),
@@ -31,11 +31,11 @@ _ACTIVE = (
     ("kubelet",),
     ("kubelet", "plugin"),
 )
-"""The components that are highlighted in each of `STEPS`."""
+"""The components that are highlighted in each of `STEP_CAPTIONS`."""
 
 
 def draw_step(step: int) -> Canvas:
-    """Draw the step that `STEPS[step]` describes."""
+    """Draw the step that `STEP_CAPTIONS[step]` describes."""
     canvas = Canvas(570, 286)
     canvas.rect(184, 1, 385, 284, stroke="line", radius=14)
     canvas.icon(208, 24, "node", color="muted", scale=0.8)
@@ -45,7 +45,7 @@ def draw_step(step: int) -> Canvas:
         taken = index == 0 and step >= 4
         canvas.gpu(x, 227, f"d{index}", "taken" if taken else "free", "trainer" if taken else "")
     for icon, label, x, y, label_y in _COMPONENTS:
-        active = icon in _ACTIVE[step]
+        active = icon in _ACTIVE_COMPONENTS[step]
         canvas.circle(
             x, y, 32, fill="accent-soft" if active else "card", stroke="accent" if active else "edge"
         )
@@ -56,14 +56,14 @@ def draw_step(step: int) -> Canvas:
 
 
 def _draw_messages(canvas: Canvas, step: int) -> None:
-    for start, end, when in (
+    for start, end, visible_steps in (
         ((472, 102), (290, 102), (0,)),
         ((223, 102), (92, 102), (1,)),
         ((58, 185), (58, 136), (3,)),
         ((91, 102), (222, 102), (4, 5)),
         ((289, 102), (471, 102), (5,)),
     ):
-        if step in when:
+        if step in visible_steps:
             canvas.line(start, end, color="accent", width=2.2, arrow=True)
     if step in (0, 5):
         canvas.pill(380, 102, "Allocate(d0)" if step else "ListAndWatch", mono=True)

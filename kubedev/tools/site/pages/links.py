@@ -11,21 +11,21 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from urllib.parse import quote, unquote
 
-__all__ = ["CODE", "Links", "browser_url", "page_name"]
+__all__ = ["CODE_PATTERN", "Links", "browser_url", "page_name"]
 
-CODE = r"(?P<code>^[ \t]*(?P<fence>```+|~~~+)(?s:.*?)^[ \t]*(?P=fence)|`[^`\n]+`)"
+CODE_PATTERN = r"(?P<code>^[ \t]*(?P<fence>```+|~~~+)(?s:.*?)^[ \t]*(?P=fence)|`[^`\n]+`)"
 """Matches fenced and inline code. Make it the first alternative in a pattern to skip matches inside code."""
 
 _ROOT = Path(__file__).parents[4]
 _LINK = re.compile(
-    CODE
+    CODE_PATTERN
     + r"|(?P<bang>!?)\[(?P<text>(?:[^\[\]]|\[[^\[\]]*\])*)\]\((?P<target>[^()\s]+)\)"
     + r'|\b(?P<attribute>href|src|srcset)="(?P<value>[^"]+)"',
     re.M,
 )
 _EXTERNAL = re.compile(r"[a-zA-Z][\w+.-]*:|//")
-_IMAGES = (".svg", ".png", ".jpg", ".jpeg", ".gif")
-_SOURCES = (".py", ".proto", ".yaml", ".yml", ".toml", ".js", ".css", ".md")
+_IMAGE_SUFFIXES = (".svg", ".png", ".jpg", ".jpeg", ".gif")
+_SOURCE_SUFFIXES = (".py", ".proto", ".yaml", ".yml", ".toml", ".js", ".css", ".md")
 
 
 def page_name(path: str) -> str:
@@ -97,11 +97,11 @@ class Links:
         if not name:
             return anchor
         folder = posixpath.dirname(path) or "."
-        found = self._publish(posixpath.normpath(posixpath.join(folder, unquote(name))))
-        if not found or _EXTERNAL.match(found):
-            return found
-        has_headings = found.startswith("labs/")
-        return posixpath.relpath(found, folder) + anchor * has_headings
+        published = self._publish(posixpath.normpath(posixpath.join(folder, unquote(name))))
+        if not published or _EXTERNAL.match(published):
+            return published
+        has_headings = published.startswith("labs/")
+        return posixpath.relpath(published, folder) + anchor * has_headings
 
     def _publish(self, path: str) -> str:
         """Add a repository file to the site if needed, and return its path or URL. Return "" if it isn't published."""
@@ -117,10 +117,10 @@ class Links:
                 return page_name(path) if file.stem in self.articles else browser_url(name)
             if in_labs and file.suffix == ".md":
                 return page_name(path)
-            if file.suffix in _IMAGES:
+            if file.suffix in _IMAGE_SUFFIXES:
                 self.images[path] = file
                 return path
-            if file.suffix in _SOURCES and (in_labs or path.startswith("kubedev/")):
+            if file.suffix in _SOURCE_SUFFIXES and (in_labs or path.startswith("kubedev/")):
                 self.sources[f"source/{path}.md"] = file
                 return f"source/{path}.md"
         if path == "README.md" and not self.address:

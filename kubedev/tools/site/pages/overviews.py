@@ -7,7 +7,7 @@ from kubedev.course import lab_numbers, load_lesson
 from kubedev.lab.teaching.source import solution_source
 from kubedev.tools.course_outline import Outline
 from kubedev.tools.site.pages.article import short_title
-from kubedev.tools.site.pages.illustrations import STEPS, draw_part, draw_step
+from kubedev.tools.site.pages.illustrations import STEP_CAPTIONS, draw_part, draw_step
 from kubedev.tools.site.pages.page import Page, fenced
 from kubedev.views.drawing import Canvas
 
@@ -29,7 +29,9 @@ def landing_page(labs: Sequence[Outline]) -> Page:
         }
         for part, members in by_part(labs).items()
     ]
-    steps = [{"caption": caption, "picture": _svg(draw_step(step))} for step, caption in enumerate(STEPS)]
+    steps = [
+        {"caption": caption, "picture": _svg(draw_step(step))} for step, caption in enumerate(STEP_CAPTIONS)
+    ]
     meta = {"template": "home.html", "search": {"exclude": True}, "parts": parts, "steps": steps}
     return Page("index.md", dict(meta))
 

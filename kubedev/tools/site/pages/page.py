@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 import yaml
 
-from kubedev.tools.site.pages.links import CODE
+from kubedev.tools.site.pages.links import CODE_PATTERN
 
 __all__ = ["Page", "fenced", "from_github_markdown"]
 
@@ -78,4 +78,4 @@ def from_github_markdown(text: str) -> str:
 
 
 def _replace_outside_code(pattern: str, replacement: str, text: str) -> str:
-    return re.sub(f"{CODE}|{pattern}", lambda m: m["code"] or m.expand(replacement), text, flags=re.M)
+    return re.sub(f"{CODE_PATTERN}|{pattern}", lambda m: m["code"] or m.expand(replacement), text, flags=re.M)

@@ -13,12 +13,12 @@ from kubedev.tools.slides.command import BrokenLabError, Options, record, slides
 
 __all__ = ["run_labs"]
 
-_KERNELS = 2
+_PARALLEL_KERNELS = 2
 
 
 def run_labs(notebooks: Sequence[Path], *, student: bool) -> Iterator[tuple[NotebookNode, str]]:
     """Yield each notebook with its outputs, and the HTML of its deck. Raises SiteError if a lab fails."""
-    with ThreadPoolExecutor(_KERNELS) as pool:
+    with ThreadPoolExecutor(_PARALLEL_KERNELS) as pool:
         yield from pool.map(lambda notebook: _run_lab(notebook, student=student), notebooks)
 
 
