@@ -129,7 +129,7 @@ def _course_overview(labs: Sequence[Outline]) -> Iterator[Table | str]:
     for name, sessions in plans(labs).items():
         yield f"\n{ui_text(f'course.plan.{name}')}"
         yield from (f"  {line}" for line in _session_lines(sessions))
-    yield f"\n{ui_text('course.more')}"
+    yield f"\n{ui_text('course.sections-hint')}"
 
 
 def _session_lines(sessions: Sequence[Sequence[Outline]]) -> Iterator[str]:

@@ -44,7 +44,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _confirm(question: str) -> bool:
     """Ask the user to confirm. Return False if standard input isn't a terminal."""
     if not sys.stdin.isatty():
-        print(ui_text("reset.nobody"), file=sys.stderr)
+        print(ui_text("reset.no-terminal"), file=sys.stderr)
         return False
     return input(question).strip().lower() in ("y", "yes")
 

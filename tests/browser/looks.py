@@ -28,7 +28,7 @@ CHECK = """() => {
   }
   const out = (node) => {
     const [box, around] = [node.getBoundingClientRect(), frame(node)?.getBoundingClientRect()];
-    if (frame(node)?.dataset.room) return node.closest('text, rect') && (box.left < -1 || box.right > innerWidth + 1);
+    if (frame(node)?.dataset.viewportHeight) return node.closest('text, rect') && (box.left < -1 || box.right > innerWidth + 1);
     if (around && node !== frame(node) && node.tagName !== 'svg' && !elsewhere(node))
       return box.top < around.top - 1 || box.bottom > around.bottom + 1;
     if (around) return false;
@@ -43,7 +43,7 @@ CHECK = """() => {
     return !node.closest('nav') && box.right > nav.left + 1 && box.bottom > nav.top + 1;
   };
   return {
-    empty: !texts.some((node) => slide.contains(node) && !node.closest('.where'))
+    empty: !texts.some((node) => slide.contains(node) && !node.closest('.section-name'))
       || slide.querySelector('.kd-scroll')?.offsetHeight < 20,
     out: [...slide.querySelectorAll('*')].filter((node) => seen(node) && out(node)).map(name),
     clipped: [slide, ...slide.querySelectorAll('pre, .kd-sentence, .kd-scroll')].filter(clipped).map(name),

@@ -237,7 +237,7 @@ def test_exercises_are_solved_and_a_reload_says_what_to_do(site: SitePage) -> No
     site.page.evaluate("window.jupyterapp.shell.currentWidget.context.save()")
     site.start(f"lab/index.html?path={lab.name}")
     waiting = site.page.locator(SHOWN).get_by_text("Loading widget").first
-    assert ui_text("site.waits") in waiting.evaluate(
+    assert ui_text("site.stale-output") in waiting.evaluate(
         "(widget) => getComputedStyle(widget, '::after').content"
     )
 

@@ -77,7 +77,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         parser.error(describe_error(error))
     print(ui_text("site.built", folder=options.out))
     if not (options.pyodide and node):
-        print(ui_text("site.slower"))
+        print(ui_text("site.not-precompiled"))
     return 0
 
 

@@ -79,7 +79,9 @@ class BrowserLab:
         shutil.copytree(self._scratch / "files", out, dirs_exist_ok=True)
         _explain_stale_widgets(out / "lab" / "index.html")
         _add_open_path_script(out / "lab" / "index.html")
-        labels = {name: ui_text(f"site.reset.{name}") for name in ("title", "what", "press", "done", "labs")}
+        labels = {
+            name: ui_text(f"site.reset.{name}") for name in ("title", "explanation", "button", "done", "back")
+        }
         page = (_HERE / "reset.html").read_text("utf-8")
         (out / "reset.html").write_text(page.format_map({n: escape(w) for n, w in labels.items()}), "utf-8")
 
@@ -90,7 +92,8 @@ def _explain_stale_widgets(page: Path) -> None:
     Those widgets never load, because JupyterLite ignores the kernel message comm_info_request.
     """
     selector = ".lm-Panel.jp-OutputArea-output:not(.jupyter-widgets,:empty,:has(>*))::after"
-    style = f"<style>{selector}{{content:{json.dumps(ui_text('site.waits'), ensure_ascii=False)}}}</style>"
+    hint = json.dumps(ui_text("site.stale-output"), ensure_ascii=False)
+    style = f"<style>{selector}{{content:{hint}}}</style>"
     page.write_text(page.read_text("utf-8").replace("</head>", f"{style}</head>"), "utf-8")
 
 
@@ -173,7 +176,7 @@ def _copy_labs(labs: Path, folder: Path) -> None:
     (folder / "README.md").write_text(ui_text("site.overview", table=labs_table(course(folder))), "utf-8")
     for path in all_labs(folder):
         notebook = read_notebook(path)
-        notebook.cells[0].source += f"\n\n{ui_text('site.here')}"
+        notebook.cells[0].source += f"\n\n{ui_text('site.browser-note')}"
         path.write_text(json.dumps(notebook), "utf-8")
         _copy_linked_sources("\n".join(cell.source for cell in notebook.cells), folder)
 

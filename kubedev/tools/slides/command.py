@@ -171,7 +171,7 @@ def _write_outputs(notebook: Path, document: NotebookNode, args: argparse.Namesp
     """Write the files that the arguments ask for, and yield a line about each."""
 
     def describe_file(file: Path) -> str:
-        return ui_text("slides.made", file=_escaped(file), size=file.stat().st_size / 1e6)
+        return ui_text("slides.file-written", file=_escaped(file), size=file.stat().st_size / 1e6)
 
     options = Options(args.code, args.sections, args.deeper, args.full, args.notes)
     _selected_sections(document, options)  # report a wrong section before running the lab

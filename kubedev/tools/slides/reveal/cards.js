@@ -1,4 +1,5 @@
-// Puts a lab's cards (tours, questions, explorers and diagrams) on slides. A card is scaled as a whole, never cropped.
+// Puts a lab's cards on slides. A card is the box that holds a diagram, a question, an explorer (a diagram with controls)
+// or a tour (a diagram with several steps). A card is scaled as a whole, never cropped.
 
 const CARD_AREA = { width: 1232, height: 636 }; // leaves room for the slide number
 const CARD_WIDTHS = [680, 760, 860, 960, 1060, 1160, 1300, 1500, 1800];

@@ -1,113 +1,117 @@
-// Lays out the blocks of each section on slides of 1280 by 720 pixels. show.js then starts reveal.js.
+// Lays out a whole notebook on slides of 1280 by 720 pixels. show.js then starts reveal.js.
+//
+// A block is a piece of a cell (see deck.py), and a page is the element of one slide. A picture is an animated diagram
+// of a cluster, and a card is the box in which a lesson shows a diagram or a question.
 
 const PICTURE_WIDTH = 1240;
-const PICTURE_DRAWN = 720; // diagrams are drawn this wide for slides, so that their 14 px text scales to 24 px
-const TOP = 76; // the top of a slide's content, below the section's name
-const BAND = 92; // the space below a diagram, for its playback controls and caption
-const STRIP = 60; // the smallest piece of a diagram that gets its own slide
+const PICTURE_LAYOUT_WIDTH = 720; // diagrams are drawn this wide for slides, so that their 14 px text scales to 24 px
+const CONTENT_TOP = 76; // the top of a slide's content, below the section's name
+const FOOTER_HEIGHT = 92; // the space below a diagram, for its playback controls and caption
+const MIN_PIECE_HEIGHT = 60; // the smallest piece of a diagram that gets its own slide
 const LONG_WORD = /\S{14}/;
-const LETTERS = 60; // the number of characters of a caption that always fit on one line
-const STATEMENT = 420; // a text-only slide that is shorter than this gets a larger font
+const CAPTION_LINE_LENGTH = 60; // the number of characters of a caption that always fit on one line
+const SHORT_TEXT_HEIGHT = 420; // a text-only slide that is less tall than this gets a larger font
 const TEXT_SIZES = [28, 24]; // font sizes for code and its output
 const LISTING_SIZES = [26, 24, 22, 20, 18, 16]; // font sizes for manifests and kubectl's output
 const SPLIT_LISTING_SIZE = 20; // the largest size for a listing that needs several slides anyway
-const INDENT = 26; // the indentation of outputs
+const OUTPUT_INDENT = 26; // the indentation of outputs
 const TABLE_SIZES = [28, 26, 24];
 const CHOICE_SIZES = [36, 32, 28, 24];
-const LEAST_SHRINK = 0.55; // next to cards, a tall live diagram shrinks to their text size instead of scrolling
+const MIN_SHRINK_RATIO = 0.55; // in a deck with cards, a tall picture may shrink this far before it has to scroll
 
 const hasCards = document.querySelector(".block.card") !== null;
 
 /** Create an empty slide that can be measured. */
 function newPage() {
-  const page = element("section", "page");
-  workshop.append(page);
+  const page = createElement("section", "page");
+  measuringArea.append(page);
   return page;
 }
 
-const fits = (page) => page.offsetHeight <= HEIGHT;
+const fits = (page) => page.offsetHeight <= SLIDE_HEIGHT;
 const isHeading = (node) => /^H[1-3]$/.test(node?.firstElementChild?.tagName);
 const isList = (node) => node.querySelector(":scope > :is(ul, ol, table)");
-const isWhole = (block) => block.matches(".picture, .chart, .image, .question, .card");
+const needsOwnSlide = (block) => block.matches(".picture, .chart, .image, .question, .card");
 
 /** Split prose into one block for each heading, paragraph, list or table. */
-function torn(block) {
+function splitProse(block) {
   if (!block.matches(".prose")) return [block];
   return [...block.children].map((child) => {
-    const part = element("div", block.className, child);
+    const part = createElement("div", block.className, child);
     if ("fragment" in block.dataset) part.dataset.fragment = "";
     return part;
   });
 }
 
 /** Spread blocks over as many slides as they need. */
-function pagesOf(blocks) {
+function paginate(blocks) {
   const pages = [];
   let page = newPage();
-  const turn = () => {
+  const finishPage = () => {
     if (page.children.length) pages.push(page);
     else page.remove();
     page = newPage();
   };
-  const waiting = [...blocks];
-  while (waiting.length) {
-    const block = waiting.shift();
-    if (isWhole(block) && page.children.length) turn();
+  const queue = [...blocks];
+  while (queue.length) {
+    const block = queue.shift();
+    if (needsOwnSlide(block) && page.children.length) finishPage();
     page.append(block);
-    if (block.matches(".listing")) fitListing(block, waiting, page);
+    if (block.matches(".listing")) fitListing(block, queue, page);
     else if (block.matches(".code, .output")) fitText(block, TEXT_SIZES);
     fitTable(block);
     if (block.matches(".card")) {
-      page.classList.add("carded");
-      if (!block.dataset.scale) waiting.unshift(...layOutCard(block));
-      turn();
-    } else if (isWhole(block)) {
-      page.classList.add(block.matches(".picture") ? "full" : block.matches(".question") ? "asks" : "wide");
+      page.classList.add("card-page");
+      if (!block.dataset.scale) queue.unshift(...layOutCard(block));
+      finishPage();
+    } else if (needsOwnSlide(block)) {
+      page.classList.add(block.matches(".picture") ? "full" : block.matches(".question") ? "question-page" : "wide");
       if (block.matches(".question")) fitQuestion(block, page);
-      const rest = block.matches(".picture") && trimPicture(block);
-      turn();
-      if (rest) waiting.unshift(rest);
+      const rest = block.matches(".picture") && fitPicture(block);
+      finishPage();
+      if (rest) queue.unshift(rest);
     } else if (!fits(page)) {
-      const rest = page.children.length === 1 || isLong(block, page) ? cut(block, page) : block;
-      const carried = rest === block ? keptWith(block, page) : [];
-      turn();
-      waiting.unshift(...carried, ...(rest ? [rest] : []));
+      const rest = page.children.length === 1 || shouldSplitHere(block, page) ? splitBlock(block, page) : block;
+      const carried = rest === block ? removeWithIntro(block, page) : [];
+      finishPage();
+      queue.unshift(...carried, ...(rest ? [rest] : []));
     }
   }
-  turn();
+  finishPage();
   page.remove();
   return pages;
 }
 
 /** Whether a block is too tall for any slide, and this slide has enough room to start it. */
-const isLong = (block, page) => block.offsetHeight > HEIGHT - 180 && page.offsetHeight - block.offsetHeight < 380;
+const shouldSplitHere = (block, page) => block.offsetHeight > SLIDE_HEIGHT - 180 && page.offsetHeight - block.offsetHeight < 380;
 
 /**
- * Remove the last block from a full slide. Also remove and return the heading, code or paragraph that introduces it.
+ * Remove a block that overflows its slide, along with the heading, code or paragraph that introduces it.
+ * Return the introducing blocks, which move to the next slide too.
  */
-function keptWith(block, page) {
+function removeWithIntro(block, page) {
   block.remove();
   const carried = [];
   const last = () => page.children[page.children.length - 1 - carried.length];
   if (block.matches(".output")) while (last()?.dataset.cell === block.dataset.cell) carried.unshift(last());
   else if (isHeading(last()) || (isList(block) && last().querySelector(":scope > p"))) carried.unshift(last());
   if (carried.length === page.children.length) return [];
-  for (const kept of carried) kept.remove();
+  for (const intro of carried) intro.remove();
   return carried;
 }
 
-/** Split a block that is too tall after the last line, row or item that fits. Return the rest, if any. */
-function cut(block, page) {
+/** Shorten a block to the lines, rows or items that fit on the slide. Return a block with the rest, or null. */
+function splitBlock(block, page) {
   const list = block.querySelector("tbody, ul, ol");
   const pre = block.querySelector("pre");
   if (!list && !pre) return null;
   const rest = block.cloneNode(true);
   if (list) {
-    const other = rest.querySelector("tbody, ul, ol");
-    other.replaceChildren();
-    while (!fits(page) && list.children.length > 1) other.prepend(list.lastElementChild);
-    if (list.matches("ol")) other.start = (list.start || 1) + list.children.length;
-    return other.children.length ? rest : null;
+    const restList = rest.querySelector("tbody, ul, ol");
+    restList.replaceChildren();
+    while (!fits(page) && list.children.length > 1) restList.prepend(list.lastElementChild);
+    if (list.matches("ol")) restList.start = (list.start || 1) + list.children.length;
+    return restList.children.length ? rest : null;
   }
   const lines = pre.textContent.trimEnd().split("\n");
   let count = lines.length;
@@ -129,26 +133,26 @@ function fitText(block, sizes) {
   pre.style.fontSize = "";
 }
 
-/** Size all listings of a cell alike, so that they share one slide if possible, and wrap lines only as a last resort. */
-function fitListing(block, waiting, page) {
+/** Choose font sizes so that all listings of a cell fit on one slide if possible. Wrap lines only as a last resort. */
+function fitListing(block, queue, page) {
   if (block.dataset.size) return;
-  const others = waiting.filter((other) => other.dataset.cell === block.dataset.cell && other.matches(".listing"));
+  const others = queue.filter((other) => other.dataset.cell === block.dataset.cell && other.matches(".listing"));
   const blocks = [block, ...others];
   page.append(...others);
-  const apply = (each, size, wrap) => {
-    each.dataset.size = size;
-    each.style.setProperty("--size", `${size}px`);
-    each.classList.toggle("wrapped", wrap);
+  const setSize = (listing, size, wrap) => {
+    listing.dataset.size = size;
+    listing.style.setProperty("--size", `${size}px`);
+    listing.classList.toggle("wrapped", wrap);
   };
-  const tooWide = (each) => [...each.querySelectorAll("pre")].some((pre) => pre.scrollWidth > pre.clientWidth);
-  const limit = (largest) => {
-    for (const each of blocks) {
-      const size = LISTING_SIZES.find((size) => size <= largest && (apply(each, size, false), !tooWide(each)));
-      if (!size) apply(each, Math.min(largest, LISTING_SIZES.at(-2)), true);
+  const tooWide = (listing) => [...listing.querySelectorAll("pre")].some((pre) => pre.scrollWidth > pre.clientWidth);
+  const tryMaxSize = (largest) => {
+    for (const listing of blocks) {
+      const size = LISTING_SIZES.find((size) => size <= largest && (setSize(listing, size, false), !tooWide(listing)));
+      if (!size) setSize(listing, Math.min(largest, LISTING_SIZES.at(-2)), true);
     }
-    return blocks.at(-1).offsetTop + blocks.at(-1).offsetHeight - block.offsetTop <= HEIGHT - 2 * TOP - 10;
+    return blocks.at(-1).offsetTop + blocks.at(-1).offsetHeight - block.offsetTop <= SLIDE_HEIGHT - 2 * CONTENT_TOP - 10;
   };
-  if (!LISTING_SIZES.some(limit)) limit(SPLIT_LISTING_SIZE);
+  if (!LISTING_SIZES.some(tryMaxSize)) tryMaxSize(SPLIT_LISTING_SIZE);
   for (const other of others) other.remove();
 }
 
@@ -159,7 +163,7 @@ function fitTable(block) {
   table.style.width = "max-content";
   const size = TABLE_SIZES.find((size) => {
     table.style.fontSize = `${size}px`;
-    return table.offsetWidth <= block.clientWidth - INDENT;
+    return table.offsetWidth <= block.clientWidth - OUTPUT_INDENT;
   });
   table.style.width = "";
   table.style.fontSize = `${size ?? TABLE_SIZES.at(-1)}px`;
@@ -171,11 +175,11 @@ function fitTable(block) {
 
 /** Use the largest font size at which a question and its choices fit, preferably with one line per row. */
 function fitQuestion(block, page) {
-  const many = block.querySelector(".many");
-  for (const lines of many ? ["nowrap", ""] : [""]) {
+  const multiRowChoices = block.querySelector(".many");
+  for (const whiteSpace of multiRowChoices ? ["nowrap", ""] : [""]) {
     for (const size of CHOICE_SIZES) {
       block.style.setProperty("--choice", `${size}px`);
-      if (many) many.style.whiteSpace = lines;
+      if (multiRowChoices) multiRowChoices.style.whiteSpace = whiteSpace;
       if (fits(page) && block.scrollWidth <= block.clientWidth) return;
     }
   }
@@ -183,56 +187,56 @@ function fitQuestion(block, page) {
 
 /**
  * Fit a diagram to its slide, and hide its title if there is no room. If it is still too tall, a diagram with steps
- * gets a viewport that follows the changes (see show.js). A static diagram is split, and the rest is returned.
+ * scrolls to whatever each step changes (see show.js). A static diagram is split, and its lower part is returned.
  */
-function trimPicture(block) {
+function fitPicture(block) {
   const [scene, svg, steps] = [".kd-scroll", "svg", ".kd-steps"].map((part) => block.querySelector(part));
   const { first, steps: later } = JSON.parse(block.querySelector("script[type='application/json']").textContent);
   const heads = [first.head, ...later.map((step) => step.head ?? step.whole?.head)].filter(Boolean);
-  const width = Math.max(PICTURE_DRAWN, ...heads.map(([, , , width]) => width));
-  const height = Math.max(...heads.map(([, , , , high]) => (high / width) * PICTURE_WIDTH));
+  const width = Math.max(PICTURE_LAYOUT_WIDTH, ...heads.map(([, , , width]) => width));
+  const height = Math.max(...heads.map(([, , , , stepHeight]) => (stepHeight / width) * PICTURE_WIDTH));
   const sentence = block.querySelector(".kd-sentence");
-  const longest = Math.max(...heads.map(([, said]) => said.length));
-  const band = steps.hidden ? sentence.offsetHeight + 12 : Math.max(BAND, Math.ceil(longest / LETTERS) * 31 + 6);
-  const room = HEIGHT - EDGE - band;
+  const longest = Math.max(...heads.map(([, caption]) => caption.length));
+  const footerHeight = steps.hidden ? sentence.offsetHeight + 12 : Math.max(FOOTER_HEIGHT, Math.ceil(longest / CAPTION_LINE_LENGTH) * 31 + 6);
+  const availableHeight = SLIDE_HEIGHT - DIAGRAM_MARGIN - footerHeight;
   for (const button of steps.querySelectorAll("button")) {
     button.setAttribute("aria-label", button.textContent);
     button.textContent = button.textContent.match(/[◀▶]/)[0];
   }
-  block.style.setProperty("--band", `${band}px`);
-  block.classList.toggle("tight", height + block.querySelector(".kd-title").offsetHeight > room);
-  if (height <= room) return null;
-  if (hasCards && room / height >= LEAST_SHRINK) {
+  block.style.setProperty("--footer-height", `${footerHeight}px`);
+  block.classList.toggle("tight", height + block.querySelector(".kd-title").offsetHeight > availableHeight);
+  if (height <= availableHeight) return null;
+  if (hasCards && availableHeight / height >= MIN_SHRINK_RATIO) {
     block.classList.add("shrunk");
-    block.style.setProperty("--shrunk-width", `${Math.floor((PICTURE_WIDTH * room) / height)}px`);
+    block.style.setProperty("--shrunk-width", `${Math.floor((PICTURE_WIDTH * availableHeight) / height)}px`);
     return null;
   }
-  if (steps.hidden) return cutPicture(block, scene, svg, room);
-  scene.style.cssText = `height: ${room}px; overflow: clip`;
-  scene.dataset.room = room;
+  if (steps.hidden) return splitPicture(block, scene, svg, availableHeight);
+  scene.style.cssText = `height: ${availableHeight}px; overflow: clip`;
+  scene.dataset.viewportHeight = availableHeight;
   return null;
 }
 
 /** Split a static diagram at an empty gap, as evenly as possible. Return the lower part. */
-function cutPicture(block, scene, svg, room) {
+function splitPicture(block, scene, svg, availableHeight) {
   const top = svg.getBoundingClientRect().top;
   const spans = [...svg.children].map((mark) => mark.getBoundingClientRect()).sort((a, b) => a.top - b.top);
   const [from, to] = [Number(scene.dataset.from ?? 0), svg.clientHeight];
-  const middle = from + (to - from) / Math.ceil((to - from) / room);
-  let [reached, best] = [0, 0];
+  const middle = from + (to - from) / Math.ceil((to - from) / availableHeight);
+  let [lowestBottom, bestGap] = [0, 0];
   for (const span of spans) {
-    const gap = (reached + span.top - top) / 2;
-    const is = span.top - top > reached && gap > from + STRIP && gap - from <= room;
-    if (is && Math.abs(gap - middle) < Math.abs(best - middle)) best = gap;
-    reached = Math.max(reached, span.bottom - top);
+    const gap = (lowestBottom + span.top - top) / 2;
+    const canSplitHere = span.top - top > lowestBottom && gap > from + MIN_PIECE_HEIGHT && gap - from <= availableHeight;
+    if (canSplitHere && Math.abs(gap - middle) < Math.abs(bestGap - middle)) bestGap = gap;
+    lowestBottom = Math.max(lowestBottom, span.bottom - top);
   }
-  if (to - from > room && !best) {
-    scene.style.cssText = `height: ${room}px; overflow: clip`; // no gap to split at, so pan instead
-    Object.assign(scene.dataset, { room, pan: from });
+  if (to - from > availableHeight && !bestGap) {
+    scene.style.cssText = `height: ${availableHeight}px; overflow: clip`; // no gap to split at, so pan instead
+    Object.assign(scene.dataset, { viewportHeight: availableHeight, minOffset: from });
     svg.style.marginTop = "";
     return null;
   }
-  const end = to - from <= room ? to : best;
+  const end = to - from <= availableHeight ? to : bestGap;
   scene.style.cssText = `height: ${end - from}px; overflow: clip`;
   svg.style.marginTop = `${-from}px`;
   if (end === to) return null;
@@ -242,54 +246,54 @@ function cutPicture(block, scene, svg, room) {
 }
 
 /** Add the section's name to a slide that has no heading. */
-function label(page, where) {
-  if (!where || page.matches(".full, .asks, .carded") || isHeading(page.firstElementChild)) return;
-  const bold = element("b", "");
-  bold.textContent = where;
-  page.prepend(element("p", "where", bold));
+function addSectionName(page, sectionName) {
+  if (!sectionName || page.matches(".full, .question-page, .card-page") || isHeading(page.firstElementChild)) return;
+  const bold = createElement("b", "");
+  bold.textContent = sectionName;
+  page.prepend(createElement("p", "section-name", bold));
 }
 
 /** Enlarge short text, and place content without a heading slightly above the middle. */
-function place(page) {
-  if (page.matches(".full, .wide, .carded")) return;
+function positionContent(page) {
+  if (page.matches(".full, .wide, .card-page")) return;
   if (page.querySelector("h1")) page.classList.add("title");
-  else if ([...page.children].every((block) => block.matches(".prose")) && page.offsetHeight < STATEMENT)
+  else if ([...page.children].every((block) => block.matches(".prose")) && page.offsetHeight < SHORT_TEXT_HEIGHT)
     page.classList.add("statement");
-  if (!isHeading(page.firstElementChild)) page.style.paddingTop = `${TOP + 0.3 * Math.max(HEIGHT - page.offsetHeight, 0)}px`;
+  if (!isHeading(page.firstElementChild)) page.style.paddingTop = `${CONTENT_TOP + 0.3 * Math.max(SLIDE_HEIGHT - page.offsetHeight, 0)}px`;
 }
 
 /** Lay out one of the notebook's sub-slides, and return the slides that it takes up. */
 function layOut(section) {
-  const pages = pagesOf([...section.children].filter((node) => node.matches(".block")).flatMap(torn));
+  const pages = paginate([...section.children].filter((node) => node.matches(".block")).flatMap(splitProse));
   for (const page of pages) {
     const [, ...later] = page.children;
     for (const block of later) if ("fragment" in block.dataset) block.classList.add("fragment");
-    place(page);
+    positionContent(page);
   }
   section.replaceWith(...pages);
   return pages;
 }
 
-/** Lay out a stack of slides. Each speaker note is attached to all slides since the previous note. */
-function spreadNotes(stack) {
-  let since = [];
+/** Lay out a slide and its sub-slides. Each speaker note is attached to all slides since the previous note. */
+function layOutStack(stack) {
+  let pagesSinceNote = [];
   for (const section of [...stack.children]) {
     const notes = [...section.children].filter((node) => node.matches(".notes"));
-    since.push(...layOut(section));
-    for (const page of notes.length ? since : []) page.append(...notes.map((note) => note.cloneNode(true)));
-    if (notes.length) since = [];
+    pagesSinceNote.push(...layOut(section));
+    for (const page of notes.length ? pagesSinceNote : []) page.append(...notes.map((note) => note.cloneNode(true)));
+    if (notes.length) pagesSinceNote = [];
   }
 }
 
 await document.fonts.ready;
-if (hasCards) // these labs have long cells, which read better small than split across slides
+if (hasCards) // labs with cards have long cells, and a small font is easier to read than a cell split across slides
   for (const pre of document.querySelectorAll(".block.code pre, .block.output > pre")) pre.closest(".block").classList.add("listing");
 const stacks = [...document.querySelectorAll(".slides > section")];
 for (const block of document.querySelectorAll(".chart")) await drawChart(block);
 for (const stack of stacks) {
-  const where = stack.querySelector("h1, h2")?.textContent ?? "";
-  spreadNotes(stack);
-  for (const page of stack.children) label(page, where);
+  const sectionName = stack.querySelector("h1, h2")?.textContent ?? "";
+  layOutStack(stack);
+  for (const page of stack.children) addSectionName(page, sectionName);
 }
-workshop.remove();
+measuringArea.remove();
 

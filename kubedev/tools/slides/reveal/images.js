@@ -1,4 +1,5 @@
-// Converts JOBS, which are SVG files and plotly figures, to FORMAT. Each result is left in an <output> as a data URL.
+// Converts SVG text and plotly figures to images. images.py defines JOBS (the inputs) and FORMAT ("svg" or "png").
+// Each result is written to an <output> element as a data URL.
 
 const PIXELS_PER_POINT = 2;
 

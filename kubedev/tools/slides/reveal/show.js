@@ -1,13 +1,12 @@
 // Runs after talk.js or deck.js has laid out the slides. It starts reveal.js, steps through diagrams, and prepares the
 // deck for printing.
 
-const printed = /print-pdf/.test(location.search);
-if (printed) history.replaceState(null, "", location.pathname + location.hash); // reveal.js would lay them out again
+const isPrintRequested = /print-pdf/.test(location.search);
+if (isPrintRequested) history.replaceState(null, "", location.pathname + location.hash); // or reveal.js would redo the layout
 
-const NO_MORE = () => {};
 const reveal = new Reveal(document.querySelector(".reveal"), {
   width: 1280,
-  height: HEIGHT,
+  height: SLIDE_HEIGHT,
   margin: 0,
   maxScale: 6,
   center: false,
@@ -21,61 +20,63 @@ const reveal = new Reveal(document.querySelector(".reveal"), {
   plugins: [RevealNotes],
   keyboard: {
     // Presentation remotes send the arrow keys, Space, Page Up, Page Down, F5 and Escape.
-    39: onward, 32: (event) => (event?.shiftKey ? backward() : onward()), 34: onward, 76: onward,
-    37: backward, 33: backward, 72: backward,
-    38: () => pan(-1), 40: () => pan(1), 75: () => pan(-1), 74: () => pan(1),
-    78: () => reveal.next(), 80: () => reveal.prev(),
-    13: () => step(1), 8: () => step(-1),
-    84: turnLight,
-    116: () => (document.fullscreenElement ? NO_MORE() : document.documentElement.requestFullscreen()),
+    39: goForward, 34: goForward, 76: goForward, // Right, Page Down, L
+    37: goBack, 33: goBack, 72: goBack, // Left, Page Up, H
+    32: (event) => (event?.shiftKey ? goBack() : goForward()), // Space
+    38: () => panByLine(-1), 75: () => panByLine(-1), // Up, K
+    40: () => panByLine(1), 74: () => panByLine(1), // Down, J
+    78: () => reveal.next(), 80: () => reveal.prev(), // N, P
+    13: () => stepDiagram(1), 8: () => stepDiagram(-1), // Enter, Backspace
+    84: toggleTheme, // T
+    116: () => (document.fullscreenElement ? undefined : document.documentElement.requestFullscreen()), // F5
   },
 });
 await reveal.initialize();
 
-// Stepping through the current diagram, which comes before moving to another slide
+// Navigation. The keys go through a diagram's steps before they move to another slide.
 
-const stepsOf = (page) => page?.querySelector(".kd-steps:not([hidden]) input");
+const stepSliderOf = (page) => page?.querySelector(".kd-steps:not([hidden]) input");
 
 /** Show the slide's next fragment, or else its diagram's next step, or else the next slide. */
-function onward() {
-  if (reveal.availableFragments().next || !(step(1) || further(1))) reveal.next();
+function goForward() {
+  if (reveal.availableFragments().next || !(stepDiagram(1) || panByPage(1))) reveal.next();
 }
 
-function backward() {
-  if (!(step(-1) || further(-1))) reveal.prev();
+function goBack() {
+  if (!(stepDiagram(-1) || panByPage(-1))) reveal.prev();
 }
 
 /** Pan a diagram that is taller than the slide. Return whether it moved. */
-function further(by) {
-  const scene = reveal.getCurrentSlide()?.querySelector(by > 0 ? "[data-room]" : "[data-pan]");
-  const before = scene?.dataset.at ?? 0;
-  if (scene) look(scene, Number(before) + by * 0.8 * Number(scene.dataset.room));
-  return Boolean(scene) && Number(scene.dataset.at) !== Number(before);
+function panByPage(direction) {
+  const scene = reveal.getCurrentSlide()?.querySelector(direction > 0 ? "[data-viewport-height]" : "[data-min-offset]");
+  const before = scene?.dataset.offset ?? 0;
+  if (scene) panTo(scene, Number(before) + direction * 0.8 * Number(scene.dataset.viewportHeight));
+  return Boolean(scene) && Number(scene.dataset.offset) !== Number(before);
 }
 
 /** Step the current diagram forward or back. Return whether there was such a step. */
-function step(by) {
-  const slider = stepsOf(reveal.getCurrentSlide());
-  const at = Number(slider?.value) + by;
-  if (!slider || at < 0 || at > Number(slider.max)) return false;
-  setStep(slider, at);
+function stepDiagram(direction) {
+  const slider = stepSliderOf(reveal.getCurrentSlide());
+  const index = Number(slider?.value) + direction;
+  if (!slider || index < 0 || index > Number(slider.max)) return false;
+  setStep(slider, index);
   const audience = window.parent.opener; // in the speaker view, keep the audience's window in sync
-  audience?.postMessage(JSON.stringify({ namespace: "kubedev", at }), "*");
+  audience?.postMessage(JSON.stringify({ namespace: "kubedev", stepIndex: index }), "*");
   return true;
 }
 
-function setStep(slider, at) {
-  slider.value = at;
+function setStep(slider, index) {
+  slider.value = index;
   slider.dispatchEvent(new Event("input"));
 }
 
 window.addEventListener("message", ({ data }) => {
   if (typeof data !== "string" || !data.includes('"kubedev"')) return;
-  const slider = stepsOf(reveal.getCurrentSlide());
-  if (slider) setStep(slider, JSON.parse(data).at);
+  const slider = stepSliderOf(reveal.getCurrentSlide());
+  if (slider) setStep(slider, JSON.parse(data).stepIndex);
 });
 
-function turnLight() {
+function toggleTheme() {
   const root = document.documentElement;
   const chosen = root.dataset.jpThemeLight;
   const dark = chosen ? chosen === "false" : matchMedia("(prefers-color-scheme: dark)").matches;
@@ -84,23 +85,26 @@ function turnLight() {
 
 // Panning a diagram that is taller than the slide, so that its changes stay in view
 
-/** How much a changed mark counts when choosing where to pan, by key prefix. A message in flight counts most. */
+/**
+ * A mark is one shape in a diagram, and its key is in `data-k`. These weights, by key prefix, say how important it is
+ * to keep a changed mark in view. A message in flight ("lit/") is the most important.
+ */
 const WEIGHTS = [["lit/", 12], ["", 1]];
 const weight = (key) => WEIGHTS.find(([start]) => key.startsWith(start))[1];
 
-function look(scene, from) {
+function panTo(scene, requestedOffset) {
   const svg = scene.firstElementChild;
-  const most = Math.max(svg.clientHeight - Number(scene.dataset.room), 0);
-  const least = Number(scene.dataset.pan ?? 0); // the part above is on the previous slide
-  const at = Math.min(Math.max(from, least), most);
-  scene.dataset.at = at;
-  svg.style.transform = `translateY(${-at}px)`;
-  scene.classList.toggle("above", at > least + 1);
-  scene.classList.toggle("below", at < most - 1);
+  const maxOffset = Math.max(svg.clientHeight - Number(scene.dataset.viewportHeight), 0);
+  const minOffset = Number(scene.dataset.minOffset ?? 0); // the part above is on the previous slide
+  const offset = Math.min(Math.max(requestedOffset, minOffset), maxOffset);
+  scene.dataset.offset = offset;
+  svg.style.transform = `translateY(${-offset}px)`;
+  scene.classList.toggle("above", offset > minOffset + 1);
+  scene.classList.toggle("below", offset < maxOffset - 1);
 }
 
 /** Return the top, bottom and weight of each mark that a step changed. */
-function changes(scene, before) {
+function changedMarks(scene, before) {
   const svg = scene.firstElementChild;
   const scale = svg.clientWidth / svg.viewBox.baseVal.width;
   return [...svg.children].flatMap((mark) => {
@@ -111,31 +115,32 @@ function changes(scene, before) {
   });
 }
 
-function follow(scene, before) {
-  const room = Number(scene.dataset.room);
-  const spans = changes(scene, before).filter(([top, end]) => end - top < room);
-  const seen = (from) =>
-    spans.reduce((sum, [top, end, counts]) => sum + counts * (top >= from && end <= from + room), 0);
-  const now = Number(scene.dataset.at ?? 0);
-  const most = scene.firstElementChild.clientHeight - room;
-  const places = [now, 0, most, ...spans.flatMap(([top, end]) => [top - EDGE, end + EDGE - room])];
-  const best = places.map((at) => Math.min(Math.max(at, 0), most)).reduce((a, b) => (seen(b) > seen(a) ? b : a));
-  look(scene, best);
+/** Pan to the position that shows the most of what the last step changed. */
+function panToChanges(scene, before) {
+  const viewportHeight = Number(scene.dataset.viewportHeight);
+  const spans = changedMarks(scene, before).filter(([top, end]) => end - top < viewportHeight);
+  const visibleWeight = (from) =>
+    spans.reduce((sum, [top, end, markWeight]) => sum + markWeight * (top >= from && end <= from + viewportHeight), 0);
+  const currentOffset = Number(scene.dataset.offset ?? 0);
+  const maxOffset = scene.firstElementChild.clientHeight - viewportHeight;
+  const candidates = [currentOffset, 0, maxOffset, ...spans.flatMap(([top, end]) => [top - DIAGRAM_MARGIN, end + DIAGRAM_MARGIN - viewportHeight])];
+  const best = candidates.map((offset) => Math.min(Math.max(offset, 0), maxOffset)).reduce((a, b) => (visibleWeight(b) > visibleWeight(a) ? b : a));
+  panTo(scene, best);
 }
 
-function pan(by) {
-  const scene = reveal.getCurrentSlide()?.querySelector("[data-room]");
-  if (scene) look(scene, Number(scene.dataset.at ?? 0) + by * 160);
+function panByLine(direction) {
+  const scene = reveal.getCurrentSlide()?.querySelector("[data-viewport-height]");
+  if (scene) panTo(scene, Number(scene.dataset.offset ?? 0) + direction * 160);
 }
 
-for (const scene of document.querySelectorAll("[data-room]")) {
-  const slider = stepsOf(scene.closest(".block"));
+for (const scene of document.querySelectorAll("[data-viewport-height]")) {
+  const slider = stepSliderOf(scene.closest(".block"));
   if (!slider) continue;
-  const drawn = () => new Map([...scene.firstElementChild.children].map((mark) => [mark.dataset.k, mark.outerHTML]));
-  let before = drawn();
+  const snapshot = () => new Map([...scene.firstElementChild.children].map((mark) => [mark.dataset.k, mark.outerHTML]));
+  let before = snapshot();
   slider.addEventListener("input", () => {
-    follow(scene, before);
-    before = drawn();
+    panToChanges(scene, before);
+    before = snapshot();
   });
 }
 
@@ -143,31 +148,31 @@ for (const scene of document.querySelectorAll("[data-room]")) {
 
 const [back, forward] = document.querySelectorAll("nav button");
 const pages = reveal.getSlides();
-const numbers = new Map(pages.map((page, index) => [page, index]));
-back.onclick = backward;
-forward.onclick = onward;
+const pageIndexes = new Map(pages.map((page, index) => [page, index]));
+back.onclick = goBack;
+forward.onclick = goForward;
 
-/** Show a diagram's starting step when arriving from an earlier slide, and its last step from a later one. */
-function arrive({ currentSlide, previousSlide }) {
-  document.querySelector("nav output").textContent = `${numbers.get(currentSlide) + 1} / ${pages.length}`;
-  for (const scene of currentSlide.querySelectorAll("[data-room]")) look(scene, Number(scene.dataset.at ?? 0));
-  const slider = stepsOf(currentSlide);
+/** Update the slide number. A diagram opens at its starting step, or at its last step if the user is going back. */
+function onSlideChanged({ currentSlide, previousSlide }) {
+  document.querySelector("nav output").textContent = `${pageIndexes.get(currentSlide) + 1} / ${pages.length}`;
+  for (const scene of currentSlide.querySelectorAll("[data-viewport-height]")) panTo(scene, Number(scene.dataset.offset ?? 0));
+  const slider = stepSliderOf(currentSlide);
   if (!slider || !previousSlide) return;
   const start = Number(slider.closest("[data-start]").dataset.start);
-  const behind = numbers.get(previousSlide) > numbers.get(currentSlide);
-  setStep(slider, behind ? Number(slider.max) : start);
-  for (const scene of behind ? currentSlide.querySelectorAll("[data-room]") : []) look(scene, Infinity);
+  const cameFromLaterSlide = pageIndexes.get(previousSlide) > pageIndexes.get(currentSlide);
+  setStep(slider, cameFromLaterSlide ? Number(slider.max) : start);
+  for (const scene of cameFromLaterSlide ? currentSlide.querySelectorAll("[data-viewport-height]") : []) panTo(scene, Infinity);
 }
-reveal.on("slidechanged", arrive);
-arrive({ currentSlide: reveal.getCurrentSlide() });
+reveal.on("slidechanged", onSlideChanged);
+onSlideChanged({ currentSlide: reveal.getCurrentSlide() });
 
-// Printing, with one page per slide, all fragments visible, and each diagram whole at its last step
+// Printing. Each slide gets one page, with all fragments visible and each diagram uncropped at its last step.
 
-function prepare() {
+function prepareForPrinting() {
   document.documentElement.classList.add("on-paper");
   for (const slider of document.querySelectorAll(".kd-steps input")) setStep(slider, Number(slider.max));
 }
-window.addEventListener("beforeprint", prepare);
+window.addEventListener("beforeprint", prepareForPrinting);
 window.addEventListener("afterprint", () => document.documentElement.classList.remove("on-paper"));
-if (printed) prepare();
+if (isPrintRequested) prepareForPrinting();
 document.body.dataset.ready = "yes";

@@ -1,16 +1,17 @@
-// Fits each slide of a talk into 1280 by 720 pixels. Nothing is cropped: drawings are scaled, and text is set smaller.
+// Fits each slide of a talk into 1280 by 720 pixels. Nothing is cropped: drawings are scaled, and text gets smaller.
 
-const LARGEST_SCALE = 1.9; // the most that a drawing is enlarged
-const DRAWING_TEXT = 14; // the usual text size in a drawing, to which a listing next to it is matched
-const LARGEST_TEXT = 30;
-const WRAP_BELOW = 20; // long lines wrap instead of getting smaller than this
-const KEPT_WHOLE = [90, 118]; // except at these lengths, where slightly smaller text keeps columns and indentation
-const SHORT_FUNCTION = 10; // a function of up to this many lines can wrap at a size that the back row can read
+const MAX_DRAWING_SCALE = 1.9; // the most that a drawing is enlarged
+const DRAWING_FONT_SIZE = 14; // the usual font size in a drawing, which a listing next to the drawing matches
+const MAX_FONT_SIZE = 30;
+const MIN_UNWRAPPED_FONT_SIZE = 20; // below this size, long lines wrap instead of shrinking
+// If a listing's longest line is in this range, it shrinks further before it wraps, to preserve columns and indentation.
+const UNWRAPPED_LINE_LENGTHS = [90, 118];
+const SHORT_FUNCTION_LINES = 10; // a function this short has room to wrap, so it keeps a larger font
 
 /** Lower an element's font size until a condition holds. */
-function shrink(node, smallest, isFine) {
+function shrinkFont(node, smallest, fits) {
   let size = parseFloat(getComputedStyle(node).fontSize);
-  while (!isFine() && size > smallest) node.style.fontSize = `${(size -= 1)}px`;
+  while (!fits() && size > smallest) node.style.fontSize = `${(size -= 1)}px`;
 }
 
 const lineCount = (node) => Math.round(node.offsetHeight / parseFloat(getComputedStyle(node).lineHeight));
@@ -18,28 +19,28 @@ const lineCount = (node) => Math.round(node.offsetHeight / parseFloat(getCompute
 /** Draw all visuals of a slide at one scale, and return whether they fit. */
 function scaleVisuals(area, scale) {
   const parts = [...area.children];
-  const size = Math.min(scale * DRAWING_TEXT, LARGEST_TEXT);
+  const size = Math.min(scale * DRAWING_FONT_SIZE, MAX_FONT_SIZE);
   for (const part of parts) {
     const box = part.matches(".figure") && part.firstElementChild.viewBox.baseVal;
     if (box) part.style.cssText = `width: ${box.width * scale}px; height: ${box.height * scale}px`;
     else part.style.fontSize = `${size}px`;
     const longest = Math.max(...[...part.querySelectorAll(".line:not(.command)")].map((line) => line.textContent.length));
-    const isKeptWhole = longest >= KEPT_WHOLE[0] && longest <= KEPT_WHOLE[1];
-    const isShortFunction = part.matches(".python") && part.querySelectorAll(".line").length <= SHORT_FUNCTION;
-    const wrapBelow = isShortFunction ? 24 : isKeptWhole ? 15 : WRAP_BELOW;
+    const avoidsWrapping = longest >= UNWRAPPED_LINE_LENGTHS[0] && longest <= UNWRAPPED_LINE_LENGTHS[1];
+    const isShortFunction = part.matches(".python") && part.querySelectorAll(".line").length <= SHORT_FUNCTION_LINES;
+    const wrapBelow = isShortFunction ? 24 : avoidsWrapping ? 15 : MIN_UNWRAPPED_FONT_SIZE;
     part.classList.toggle("wrapped", parts.length === 1 && size <= wrapBelow);
   }
-  const room = area.getBoundingClientRect();
+  const bounds = area.getBoundingClientRect();
   return parts.every((part) => {
     const box = part.getBoundingClientRect();
-    const inside = box.top >= room.top - 0.5 && box.left >= room.left - 0.5;
+    const inside = box.top >= bounds.top - 0.5 && box.left >= bounds.left - 0.5;
     return inside && [part, ...part.querySelectorAll("pre")].every((each) => each.scrollWidth <= each.clientWidth + 1);
   });
 }
 
 /** Find the largest scale at which the visuals fit, and leave them at it. */
 function fitVisuals(area) {
-  let [low, high] = [0.05, area.querySelector(".figure") ? LARGEST_SCALE : LARGEST_TEXT / DRAWING_TEXT];
+  let [low, high] = [0.05, area.querySelector(".figure") ? MAX_DRAWING_SCALE : MAX_FONT_SIZE / DRAWING_FONT_SIZE];
   if (scaleVisuals(area, high)) return high;
   while (high - low > 0.01) {
     const middle = (low + high) / 2;
@@ -50,7 +51,10 @@ function fitVisuals(area) {
   return low;
 }
 
-/** Put the choices below or beside the visuals, and those in a row or a column, whichever leaves them largest. */
+/**
+ * Choose the layout that makes the visuals largest. The choices of a question can go below or beside the visuals, and
+ * the visuals can form a row or a column.
+ */
 function arrange(body) {
   const [area, choices] = [".visuals", ".choices"].map((part) => body.querySelector(part));
   const isLong = choices && [...choices.children].some((choice) => choice.textContent.length > 44);
@@ -79,12 +83,12 @@ async function fitSlide(page) {
   page.prepend(frame);
   const [headline, lead, body] = ["h2", ".lead", ".body"].map((part) => frame.querySelector(part));
   if (headline && lineCount(headline) > 1) {
-    shrink(headline, 36, () => lineCount(headline) === 1);
-    shrink(headline, 26, () => lineCount(headline) <= 2);
+    shrinkFont(headline, 36, () => lineCount(headline) === 1);
+    shrinkFont(headline, 26, () => lineCount(headline) <= 2);
   }
   const steps = talkPages.filter((other) => other.matches(".diagram-slide") && other.dataset.cell === page.dataset.cell);
-  if (steps.length > 1 && steps.includes(page)) headline.style.minHeight = "84px"; // two lines, so the drawing stays still
-  if (lead) shrink(lead, 20, () => lineCount(lead) <= (body ? 3 : 9));
+  if (steps.length > 1 && steps.includes(page)) headline.style.minHeight = "84px"; // two lines, so the drawing doesn't jump
+  if (lead) shrinkFont(lead, 20, () => lineCount(lead) <= (body ? 3 : 9));
   const chart = page.querySelector(".chart");
   if (chart) await drawChart(chart, body.clientHeight);
   else if (body) arrange(body);
@@ -94,9 +98,9 @@ await document.fonts.ready;
 const stack = document.querySelector(".slides > section");
 const talkPages = [...stack.children];
 for (const page of talkPages) {
-  workshop.append(page);
+  measuringArea.append(page);
   await fitSlide(page);
   stack.append(page);
 }
-workshop.remove();
+measuringArea.remove();
 

@@ -23,8 +23,8 @@ function animate(tour) {
 
   function show(index) {
     current = index % steps.length;
-    steps.forEach((step, each) => step.classList.toggle("home-current", each === current));
-    dots.forEach((dot, each) => dot.setAttribute("aria-current", each === current));
+    steps.forEach((step, position) => step.classList.toggle("home-current", position === current));
+    dots.forEach((dot, position) => dot.setAttribute("aria-current", position === current));
   }
 
   function play(playing) {
@@ -40,34 +40,34 @@ function animate(tour) {
   play(true);
 }
 
-/** Make an explorer's controls switch between the cards that explorers.py computed. */
+/** Make the controls of an explorer (an interactive diagram) switch between the versions that explorers.py computed. */
 async function enableExplorer(explorer) {
   const { cards, moves } = await (await fetch(explorer.dataset.settings)).json();
   let current = 0;
 
   function show(index) {
     current = index;
-    const fresh = Object.assign(document.createElement("template"), { innerHTML: cards[index] }).content;
-    const parts = fresh.querySelectorAll("[data-part]");
-    explorer.querySelectorAll("[data-part]").forEach((part, each) => update(part, parts[each]));
+    const replacement = Object.assign(document.createElement("template"), { innerHTML: cards[index] }).content;
+    const parts = replacement.querySelectorAll("[data-part]");
+    explorer.querySelectorAll("[data-part]").forEach((part, position) => update(part, parts[position]));
     for (const button of explorer.querySelectorAll("button[data-pick]")) {
       if (moves[current][button.dataset.control]?.[button.dataset.pick] === undefined) button.ariaDisabled = "true";
     }
   }
 
-  function update(part, fresh) {
+  function update(part, replacement) {
     const slider = part.querySelector("input[type=range]");
-    if (slider) { // replacing it would end the drag
-      slider.value = fresh.querySelector("input").value;
-      part.querySelector("output").textContent = fresh.querySelector("output").textContent;
+    if (slider) { // replacing the slider would interrupt the user's drag
+      slider.value = replacement.querySelector("input").value;
+      part.querySelector("output").textContent = replacement.querySelector("output").textContent;
       return;
     }
     const focused = [...part.querySelectorAll("button, select")].indexOf(document.activeElement);
     const open = [...part.querySelectorAll("details")].map((details) => details.open);
     // The heading never shrinks, so the controls below it stay under the pointer.
     if (part.dataset.part === "heading") part.style.minHeight = `${part.offsetHeight}px`;
-    part.innerHTML = fresh.innerHTML;
-    part.querySelectorAll("details").forEach((details, each) => (details.open = open[each]));
+    part.innerHTML = replacement.innerHTML;
+    part.querySelectorAll("details").forEach((details, position) => (details.open = open[position]));
     part.querySelectorAll("button, select")[focused]?.focus({ preventScroll: true });
   }
 
@@ -89,7 +89,7 @@ async function enableExplorer(explorer) {
     pick(target.dataset.control, target.type === "range" ? nearest(target) : target.value);
   });
   explorer.addEventListener("keydown", (event) => {
-    // One native step would snap back to the same computed value, so jump to the next one.
+    // The browser's own step may be too small to reach another precomputed value, so jump straight to the next one.
     const direction = { ArrowLeft: -1, ArrowDown: -1, ArrowRight: 1, ArrowUp: 1 }[event.key];
     const slider = event.target;
     if (!direction || slider.type !== "range") return;
