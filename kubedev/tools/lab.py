@@ -37,8 +37,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         "lab",
         nargs="?",
         default="00",
-        metavar="LAB[#WHERE]",
-        help="a lab's number, name or path (default: 00). To start at a heading or cell ID, add it as in 05#summary",
+        metavar="LAB[#SECTION]",
+        help="a lab's number, name or path (default: 00). Add a heading or cell ID to start there, as in 05#summary",
     )
     parser.add_argument(
         "--student",
@@ -58,7 +58,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         "--port",
         type=int,
         default=8888,
-        help="the port to listen on, or to try first if it is busy (default: 8888)",
+        help="the port to listen on; if it is busy, another is used (default: 8888)",
     )
     options = parser.parse_args(argv)
     try:

@@ -80,12 +80,12 @@ def _parser() -> Parser:
     parser = Parser(
         "kubedev plugin",
         description=f"Run a device plugin that works with any kubelet. "
-        f"Each of its devices is backed by /dev/null. {COMMANDS_HELP}.",
+        f"By default, each of its devices is backed by /dev/null. {COMMANDS_HELP}.",
     )
     parser.add_argument(
         "file",
         nargs="?",
-        help="serve the plugin class in this Python file instead (see lab 14), and ask it for its devices every "
+        help="a Python file with your own plugin class (see lab 14), which is polled for its devices every "
         "second. Use FILE:NAME if the file has several classes",
     )
     parser.add_argument(
@@ -122,11 +122,15 @@ def _from_file(location: str) -> Plugin:
     }
     base_classes = {base for cls in classes.values() for base in cls.__mro__[1:]}
     plugins = [cls for cls in classes.values() if getattr(cls, "resource", "") and cls not in base_classes]
-    if len(plugins) != 1:
-        names = ", ".join(cls.__name__ for cls in plugins) or "none"
+    if not plugins:
+        wanted = f"class named {class_name!r}" if class_name else "class"
         raise ValueError(
-            f"{path}: expected one class with a resource, found {names}. Use {path}:NAME to choose one"
+            f"{path} has no {wanted} with a `resource` attribute. "
+            'A plugin class needs one, such as resource = "example.com/gpu"'
         )
+    if len(plugins) > 1:
+        names = ", ".join(cls.__name__ for cls in plugins)
+        raise ValueError(f"{path} has several plugin classes: {names}. Use {path}:NAME to choose one")
     return own_plugin(OwnPlugin(plugins[0]))
 
 

@@ -36,7 +36,8 @@ __all__ = ["fill_placeholders", "main"]
 
 _PLACEHOLDER = re.compile(r"\{(dir|socket|registry)\}")
 _NO_DIRECTORY_MESSAGE = (
-    f"the command doesn't tell the plugin where our kubelet is, so it would use {REAL_SOCKET_DIR}. {ISOLATE_HINT} "
+    f"the command doesn't tell the plugin where the test kubelet is, so it would use {REAL_SOCKET_DIR}. "
+    f"{ISOLATE_HINT} "
     "If the plugin has an option for the path, pass {dir} or {socket} instead."
 )
 _NO_NAMESPACE_MESSAGE = (

@@ -115,7 +115,7 @@ def _parser() -> Parser:
         "--timeout",
         metavar="SECONDS",
         type=_parse_seconds,
-        help="how long to wait for each reaction of the plugin (default: up to 30, depending on the check)",
+        help="how long to wait for the plugin to react (default: up to 30, depending on the check)",
     )
     add(
         "--allocations",

@@ -91,7 +91,7 @@ class PluginCheck(HealthStage):
             (attempt.error or "").startswith(DIAL_ERROR) for attempt in self.observed.registered
         )
         if unreachable and any(KUBELET_ROOT in line for line in sources):
-            reason = f"the plugin seems to use {KUBELET_ROOT} instead of our directory. {ISOLATE_HINT}"
+            reason = f"the plugin seems to use {KUBELET_ROOT} instead of the test directory. {ISOLATE_HINT}"
             self.observed = replace(self.observed, registered=(), untestable=reason)
 
     def _test_startup(self) -> bool:

@@ -81,7 +81,11 @@ def _parser() -> Parser:
     parser = Parser("kubedev slides", description="Run labs and turn each one into a talk.")
     add = parser.add_argument
     add("labs", nargs="*", metavar="LAB", help="a lab's number, name or path (default: all labs)")
-    add("--sections", metavar="LIST", help="use only these sections, as in 1,3-4 or a word from a heading")
+    add(
+        "--sections",
+        metavar="LIST",
+        help="use only these sections: numbers such as 1,3-4, or a word from a heading",
+    )
     add("--list", action="store_true", help="list the sections and exit")
     add("--deeper", action="store_true", help='include the section "Going deeper"')
     add("--full", action="store_true", help="put the whole notebook on slides instead of making a talk")
@@ -95,7 +99,7 @@ def _parser() -> Parser:
     add(
         "--mine",
         action="store_true",
-        help="use your edited labs, not the originals (a path is always used as it is)",
+        help="use your edited labs instead of the originals (a notebook given by its path always includes your edits)",
     )
     add(
         "--out",

@@ -364,11 +364,14 @@ def test_file_must_contain_one_plugin_class_or_name_one(tmp_path: Any) -> None:
     )
     assert _from_file(str(file)).devices == (Device("b0"),)
     file.write_text(f"class A:\n    resource = {GPU!r}\nclass B:\n    resource = 'a.com/b'\n")
-    with pytest.raises(
-        ValueError, match=r"expected one class with a resource, found A, B\. Use .*mine.py:NAME"
-    ):
+    with pytest.raises(ValueError, match=r"has several plugin classes: A, B\. Use .*mine.py:NAME"):
         _from_file(str(file))
     assert _from_file(f"{file}:B").resource == "a.com/b"
+    with pytest.raises(ValueError, match="has no class named 'C'"):
+        _from_file(f"{file}:C")
+    file.write_text("class A: ...")
+    with pytest.raises(ValueError, match="has no class with a `resource` attribute"):
+        _from_file(str(file))
     file.write_text("1 / 0")
     with pytest.raises(ValueError, match="ZeroDivisionError"):
         _from_file(str(file))

@@ -94,7 +94,7 @@ class Article:
         note = ""
         if not settings["complete"]:
             note = self._needs_python_note(
-                "This page has only some of the settings, so one control may reset the others."
+                "Only some combinations work on this page, so changing one control may reset the others."
             )
         return f'<div class="site-explorer" data-settings="{name}">{html}</div>{note}'
 

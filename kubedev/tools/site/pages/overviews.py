@@ -58,7 +58,8 @@ def solutions_page(labs: Sequence[Outline]) -> Page:
     page.blocks += [
         "# The course in code",
         "In each lab you write a small piece of Kubernetes yourself. This page collects our solutions, so you can "
-        "read the decisions that the kubelet and the scheduler make in one sitting. Each one passes its lab's check.",
+        "read in one sitting how the kubelet and the scheduler make their decisions. Each solution passes its "
+        "lab's check.",
         "If you plan to do the exercises, come back to this page afterward.",
     ]
     for lab in labs:
