@@ -28,7 +28,8 @@ CHECK = """() => {
   }
   const out = (node) => {
     const [box, around] = [node.getBoundingClientRect(), frame(node)?.getBoundingClientRect()];
-    if (frame(node)?.dataset.viewportHeight) return node.closest('text, rect') && (box.left < -1 || box.right > innerWidth + 1);
+    if (frame(node)?.dataset.viewportHeight)
+      return node.closest('text, rect') && (box.left < -1 || box.right > innerWidth + 1);
     if (around && node !== frame(node) && node.tagName !== 'svg' && !elsewhere(node))
       return box.top < around.top - 1 || box.bottom > around.bottom + 1;
     if (around) return false;

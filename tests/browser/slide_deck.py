@@ -89,7 +89,8 @@ ON_PAPER = """() => [...document.querySelectorAll('section.page')].flatMap((page
   const slider = page.querySelector('.kd-steps input');
   const over = [...page.querySelectorAll('*')].filter((node) => {
     const own = node.getBoundingClientRect();
-    const cut = node.closest(".notes, .kd-scroll[style*='clip']:not([data-viewport-height])"); // the rest is on the next page
+    // The rest of a clipped diagram is on the next page.
+    const cut = node.closest(".notes, .kd-scroll[style*='clip']:not([data-viewport-height])");
     return own.height && !cut && (own.bottom > box.bottom + 1 || own.right > box.right + 1);
   });
   return [

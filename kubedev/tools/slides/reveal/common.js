@@ -3,7 +3,8 @@
 const SLIDE_HEIGHT = 720;
 const DIAGRAM_MARGIN = 10; // the margin above and below a diagram
 const LOG_AXIS_FONT = { size: 34 }; // larger than other labels, because exponents are drawn at 70% of this size
-const CHART_TEXT_COLOR = "#1b1f24"; // charts are drawn for a light background, and a CSS filter inverts them in dark mode
+// Charts are drawn for a light background, and a CSS filter inverts them in dark mode.
+const CHART_TEXT_COLOR = "#1b1f24";
 
 const measuringArea = document.createElement("div"); // reveal.js hides its slides, so they are measured here
 measuringArea.className = "measuring-area";
@@ -23,13 +24,15 @@ function drawChart(block, height = 560) {
   const axes = Object.keys(layout).filter((name) => /^[xy]axis/.test(name));
   const overrides = { font, width: 1136, height, autosize: false, margin: { t: layout.title ? 90 : 20, r: 30 } };
   Object.assign(overrides, { paper_bgcolor: "rgba(0,0,0,0)", plot_bgcolor: "rgba(0,0,0,0)" });
-  if (layout.title) overrides.title = { ...withLargeFont(layout.title), y: 0.99, yanchor: "top" }; // leaves room for a legend
+  // A title goes at the very top, to leave room for a legend.
+  if (layout.title) overrides.title = { ...withLargeFont(layout.title), y: 0.99, yanchor: "top" };
   overrides.legend = { ...withLargeFont(layout.legend), bgcolor: "rgba(0,0,0,0)" };
   overrides.annotations = layout.annotations?.map(withLargeFont);
   for (const name of ["xaxis", "yaxis", ...axes]) {
     const axis = layout[name];
     const tickfont = axis?.type === "log" && !axis.ticktext ? LOG_AXIS_FONT : { size: 24 };
-    overrides[name] = { ...axis, automargin: true, tickangle: "auto", tickfont, ...(axis?.title && { title: { ...withLargeFont(axis.title), standoff: 14 } }) };
+    const title = axis?.title && { title: { ...withLargeFont(axis.title), standoff: 14 } };
+    overrides[name] = { ...axis, automargin: true, tickangle: "auto", tickfont, ...title };
   }
   const container = createElement("div", "");
   measuringArea.append(container); // Plotly needs an element that it can measure

@@ -192,12 +192,15 @@ function fitQuestion(block, page) {
 function fitPicture(block) {
   const [scene, svg, steps] = [".kd-scroll", "svg", ".kd-steps"].map((part) => block.querySelector(part));
   const { first, steps: later } = JSON.parse(block.querySelector("script[type='application/json']").textContent);
+  // A head is an array with the caption (index 1), width (3) and height (4) of one step.
   const heads = [first.head, ...later.map((step) => step.head ?? step.whole?.head)].filter(Boolean);
   const width = Math.max(PICTURE_LAYOUT_WIDTH, ...heads.map(([, , , width]) => width));
   const height = Math.max(...heads.map(([, , , , stepHeight]) => (stepHeight / width) * PICTURE_WIDTH));
   const sentence = block.querySelector(".kd-sentence");
   const longest = Math.max(...heads.map(([, caption]) => caption.length));
-  const footerHeight = steps.hidden ? sentence.offsetHeight + 12 : Math.max(FOOTER_HEIGHT, Math.ceil(longest / CAPTION_LINE_LENGTH) * 31 + 6);
+  const footerHeight = steps.hidden
+    ? sentence.offsetHeight + 12
+    : Math.max(FOOTER_HEIGHT, Math.ceil(longest / CAPTION_LINE_LENGTH) * 31 + 6);
   const availableHeight = SLIDE_HEIGHT - DIAGRAM_MARGIN - footerHeight;
   for (const button of steps.querySelectorAll("button")) {
     button.setAttribute("aria-label", button.textContent);
@@ -226,7 +229,8 @@ function splitPicture(block, scene, svg, availableHeight) {
   let [lowestBottom, bestGap] = [0, 0];
   for (const span of spans) {
     const gap = (lowestBottom + span.top - top) / 2;
-    const canSplitHere = span.top - top > lowestBottom && gap > from + MIN_PIECE_HEIGHT && gap - from <= availableHeight;
+    const canSplitHere =
+      span.top - top > lowestBottom && gap > from + MIN_PIECE_HEIGHT && gap - from <= availableHeight;
     if (canSplitHere && Math.abs(gap - middle) < Math.abs(bestGap - middle)) bestGap = gap;
     lowestBottom = Math.max(lowestBottom, span.bottom - top);
   }
@@ -259,7 +263,8 @@ function positionContent(page) {
   if (page.querySelector("h1")) page.classList.add("title");
   else if ([...page.children].every((block) => block.matches(".prose")) && page.offsetHeight < SHORT_TEXT_HEIGHT)
     page.classList.add("statement");
-  if (!isHeading(page.firstElementChild)) page.style.paddingTop = `${CONTENT_TOP + 0.3 * Math.max(SLIDE_HEIGHT - page.offsetHeight, 0)}px`;
+  if (!isHeading(page.firstElementChild))
+    page.style.paddingTop = `${CONTENT_TOP + 0.3 * Math.max(SLIDE_HEIGHT - page.offsetHeight, 0)}px`;
 }
 
 /** Lay out one of the notebook's sub-slides, and return the slides that it takes up. */

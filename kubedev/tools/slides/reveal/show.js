@@ -2,7 +2,8 @@
 // deck for printing.
 
 const isPrintRequested = /print-pdf/.test(location.search);
-if (isPrintRequested) history.replaceState(null, "", location.pathname + location.hash); // or reveal.js would redo the layout
+// Hide the parameter from reveal.js, which would replace our layout with its own.
+if (isPrintRequested) history.replaceState(null, "", location.pathname + location.hash);
 
 const reveal = new Reveal(document.querySelector(".reveal"), {
   width: 1280,
@@ -123,8 +124,10 @@ function panToChanges(scene, before) {
     spans.reduce((sum, [top, end, markWeight]) => sum + markWeight * (top >= from && end <= from + viewportHeight), 0);
   const currentOffset = Number(scene.dataset.offset ?? 0);
   const maxOffset = scene.firstElementChild.clientHeight - viewportHeight;
-  const candidates = [currentOffset, 0, maxOffset, ...spans.flatMap(([top, end]) => [top - DIAGRAM_MARGIN, end + DIAGRAM_MARGIN - viewportHeight])];
-  const best = candidates.map((offset) => Math.min(Math.max(offset, 0), maxOffset)).reduce((a, b) => (visibleWeight(b) > visibleWeight(a) ? b : a));
+  const edges = spans.flatMap(([top, end]) => [top - DIAGRAM_MARGIN, end + DIAGRAM_MARGIN - viewportHeight]);
+  const best = [currentOffset, 0, maxOffset, ...edges]
+    .map((offset) => Math.min(Math.max(offset, 0), maxOffset))
+    .reduce((a, b) => (visibleWeight(b) > visibleWeight(a) ? b : a));
   panTo(scene, best);
 }
 
@@ -155,13 +158,15 @@ forward.onclick = goForward;
 /** Update the slide number. A diagram opens at its starting step, or at its last step if the user is going back. */
 function onSlideChanged({ currentSlide, previousSlide }) {
   document.querySelector("nav output").textContent = `${pageIndexes.get(currentSlide) + 1} / ${pages.length}`;
-  for (const scene of currentSlide.querySelectorAll("[data-viewport-height]")) panTo(scene, Number(scene.dataset.offset ?? 0));
+  for (const scene of currentSlide.querySelectorAll("[data-viewport-height]"))
+    panTo(scene, Number(scene.dataset.offset ?? 0));
   const slider = stepSliderOf(currentSlide);
   if (!slider || !previousSlide) return;
   const start = Number(slider.closest("[data-start]").dataset.start);
   const cameFromLaterSlide = pageIndexes.get(previousSlide) > pageIndexes.get(currentSlide);
   setStep(slider, cameFromLaterSlide ? Number(slider.max) : start);
-  for (const scene of cameFromLaterSlide ? currentSlide.querySelectorAll("[data-viewport-height]") : []) panTo(scene, Infinity);
+  if (!cameFromLaterSlide) return;
+  for (const scene of currentSlide.querySelectorAll("[data-viewport-height]")) panTo(scene, Infinity);
 }
 reveal.on("slidechanged", onSlideChanged);
 onSlideChanged({ currentSlide: reveal.getCurrentSlide() });
