@@ -19,7 +19,10 @@ OPTIONAL = ("preferred-answer", "preferred-choice", "pre-start", "cdi-names")
 
 
 def observe_plugin(plugin: Plugin) -> Observations:
-    """Register a plugin, and allocate its devices if the kubelet accepts it and it sends a list."""
+    """Register a plugin with a simulated kubelet, and record how it behaves.
+
+    If the registration succeeds and the plugin lists its devices, also try to allocate them.
+    """
     endpoint = plugin.endpoint or "plugin.sock"
     request = RegisterRequest(VERSION, endpoint, plugin.resource, plugin.options)
 
@@ -36,7 +39,8 @@ def observe_plugin(plugin: Plugin) -> Observations:
 def in_memory_checks() -> tuple[Duty, ...]:
     """Return the checks that can run in memory."""
     observed = observe_plugin(Plugin("example.com/gpu", make_devices(2, 2)))
-    # No device changes its health here, but the health check still catches misspelled values.
+    # Keep the checks that a correct plugin passes in memory, plus the optional ones. No device changes its health
+    # here, but the health check is still useful because it catches misspelled values.
     return tuple(
         verdict.duty
         for verdict in judged(DUTIES, observed)

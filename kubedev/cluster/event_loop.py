@@ -49,7 +49,7 @@ class Loop(Generic[T]):
         self._run_if_threadless()
 
     def turn(self, handle: Callable[[T], None] | None = None) -> None:
-        """Handle the queued items on the caller's thread, with `handle` instead of the usual handler if it is given.
+        """Handle the queued items on the caller's thread. Pass `handle` to replace the usual handler.
 
         This does nothing once the loop's own thread is running.
         """
@@ -67,7 +67,7 @@ class Loop(Generic[T]):
             self._running = False
 
     def close(self, timeout: float | None = None) -> None:
-        """Stop after handling the queued items. Wait for that, unless this is called from the loop's own thread."""
+        """Stop the loop after it has handled the queued items. Blocks until then, except on the loop's own thread."""
         self._inbox.put(_End())
         if self._thread is not None and self._started and threading.current_thread() is not self._thread:
             self._thread.join(timeout)

@@ -72,7 +72,7 @@ class NodeCreated:
 
 @dataclass(frozen=True, slots=True)
 class ObjectApplied:
-    """The user applies an object other than a pod, such as a PriorityClass, or edits a node's status."""
+    """The user applies an object such as a PriorityClass, or edits a node's status. Pods use `PodCreated` instead."""
 
     object: Object
 
@@ -199,7 +199,7 @@ class DriverLaunched:
 class PluginServing:
     """A plugin's gRPC server starts listening on its socket. `pid` is None if the plugin has no process of its own.
 
-    `launch` counts how many times the plugin was started before. It is used to ignore late events from an earlier run.
+    `launch` counts how many times the plugin was started before, so that late events from an earlier run are ignored.
     """
 
     node: str
@@ -242,7 +242,7 @@ class HealthSet:
 
 @dataclass(frozen=True, slots=True)
 class DeviceListed:
-    """Changes whether a plugin lists a device. If `listed` is false, it is removed, and otherwise it is put back."""
+    """A plugin removes a device from its list (`listed` is false) or puts the device back (`listed` is true)."""
 
     node: str
     resource: str
@@ -255,8 +255,8 @@ class KubeletStopped:
     """The user stops a kubelet, which immediately starts again.
 
     If `reboot` is true, the whole machine restarts, which also kills its containers and plugins. `config` replaces the
-    kubelet's configuration. `checkpoint` replaces the contents of its checkpoint file, and an empty string deletes the
-    file. For both, None means no change.
+    kubelet's configuration. `checkpoint` replaces the contents of the device manager's checkpoint file, and an
+    empty string deletes that file. For both fields, None means no change.
     """
 
     node: str
@@ -322,7 +322,7 @@ class UsageSet:
 
 @dataclass(frozen=True, slots=True)
 class MachineUsageSet:
-    """The resource usage of a node itself, not counting its pods, changes."""
+    """A node's own resource usage changes. This doesn't include its pods."""
 
     node: str
     usage: MachineUsage
@@ -332,9 +332,9 @@ class MachineUsageSet:
 class ClockAdvanced:
     """The simulated clock advances by `seconds`.
 
-    A long advance is split into several events, so that it stops at each timer. `asked` is the number of seconds that
-    the message log shows, which is the user's whole advance. It is None if that equals `seconds`. It is 0 for an event
-    that isn't logged, such as a later part of a split advance.
+    A long advance is split into several events, so that it stops at each timer. `asked` lets the message log show a
+    single line for the whole advance. The first event holds the total number of seconds that the user asked for,
+    and the others hold 0, which means "don't log this". None means the same as `seconds`.
     """
 
     seconds: float

@@ -41,14 +41,15 @@ class Entry:
 MAX_WEIGHT = 4_000_000
 """The size limit of a history, which is enough for about 60,000 steps of a small cluster.
 
-Each pod and container in each state counts as one unit. A full history drops its oldest tenth.
+A step's *weight* is an estimate of its memory use. Each pod and each container in its state weighs 1. When the
+total exceeds this limit, the history drops the oldest tenth of its steps.
 """
 BASE_WEIGHT = 60
-"""The size of a state without any pods, in the units of `MAX_WEIGHT`."""
+"""The weight of a state without any pods."""
 DEVICE_WEIGHT = 12
-"""The size of each device in a plugin's list. Every list is stored in full."""
+"""The weight of each device in a plugin's list. Every list is stored in full."""
 CONNECTION_WEIGHT = 4
-"""The size of each plugin connection. It counts for every step of a kubelet, which copies its connection tables."""
+"""The weight of each plugin connection. Every kubelet step adds it, because the step copies the connection tables."""
 
 
 class History:
@@ -122,7 +123,7 @@ class History:
         return branch
 
     def message_steps(self, start: int, end: int) -> list[int]:
-        """Return the steps after `start`, up to and including `end`, that logged a message."""
+        """Return the steps that logged a message, from just after `start` up to and including `end`."""
         steps = self._message_steps
         return steps[bisect_right(steps, start) : bisect_right(steps, end)]
 
@@ -240,7 +241,7 @@ def _weight(entry: Entry) -> int:
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """A fixed range of a history, which one diagram shows and plays back.
+    """A fixed range of steps in a history. A diagram shows and plays back one run.
 
     The range includes both `start` and `end`. It stays valid if the history grows or its cluster is closed. If the
     history is a fork, `forked_at` is the step at which it branched off from the original.

@@ -1,6 +1,7 @@
 """An immutable, append-only sequence that shares its storage with its earlier versions.
 
-Every state in a history holds all messages so far. With tuples, that would take quadratic memory.
+A cluster keeps one state per step, and each state holds all log messages so far. If each state had its own tuple of
+messages, memory use would grow quadratically.
 """
 
 import threading

@@ -109,8 +109,9 @@ class Machine:
     def of(cls, nodes: int = 2, cpus: int = 0, **devices: Sequence[Device] | int) -> Self:
         """Create a machine. `nodes` is the number of NUMA nodes, and `cpus` is the number of CPUs on each.
 
-        Each keyword argument is a short resource name with either a list of devices or a number of devices to spread
-        evenly. If the machine has CPUs, the CPU manager uses the static policy and CPU 0 is reserved for the system.
+        Each keyword argument names a resource. Its value is a list of devices, or a number of devices to spread
+        evenly over the NUMA nodes, as in `Machine.of(2, gpu=4)`. If the machine has CPUs, the CPU manager uses the
+        static policy and CPU 0 is reserved for the system.
         """
         config = KubeletConfig(
             NUMAInfo(tuple(range(nodes))),
@@ -315,6 +316,6 @@ def _with_pod(state: KubeletState, pod: Pod, phase: Phase) -> KubeletState:
 
 
 def _answer(call: Call) -> Answer:
-    """Respond like a plugin that accepts every Allocate call, which is the only call that these plugins get."""
+    """Respond like a plugin that accepts every Allocate call. A Machine makes no other calls to its plugins."""
     assert isinstance(call.request, AllocateRequest)
     return AllocateResponse(tuple(ContainerAllocateResponse() for _ in call.request.container_requests))

@@ -2,7 +2,7 @@
 
 That includes pods that move between the queues, queueing hints, and scheduling attempts. A queueing hint is a scheduler
 plugin's answer to whether a change in the cluster could make a rejected pod schedulable. The queue keeps the latest
-hint results in its `asked` field.
+hint results in its `asked` field. The parameter `since` is always a step number.
 """
 
 from collections.abc import Iterator, Sequence
@@ -26,9 +26,9 @@ def active_steps(history: History, since: int) -> Iterator[int]:
 
 
 def hint_step(history: History, since: int) -> int:
-    """Return the first step after `since` at which a queueing hint requeued a pod.
+    """Return the number of the first step after `since` at which a queueing hint requeued a pod.
 
-    If no hint did, return the last step at which one ran, or `since` if none ran at all.
+    If no pod was requeued, return the last step at which a hint ran. If no hint ran at all, return `since`.
     """
     steps = [step for step in range(since + 1, len(history)) if _ran_hint(history, step)]
     moved = (step for step in steps if any(result.strategy for result in _queue(history, step).asked))

@@ -20,6 +20,7 @@ from kubedev.scheduler.queue.active import ActiveQueue
 __all__ = ["decode", "encode", "field_names", "stored_class"]
 
 _NAMES = {location: name for name, location in STORED_TYPES.items()}
+# For a field that is declared with one of these types, the types of value that a file may give it.
 _PLAIN_TYPES: dict[object, tuple[type, ...]] = {str: (str,), int: (int, float), float: (int, float)}
 
 

@@ -36,7 +36,10 @@ class World(Protocol):
     """
 
     def open(self, post: Callable[[Event], None], state: ClusterState) -> None:
-        """Take over the plugins and containers that are running in `state`. Call `post` for future events only."""
+        """Take over the plugins and containers that are running in `state`.
+
+        From now on, report what they do by calling `post`. Don't report anything that `state` already includes.
+        """
 
     def go_on(self, state: ClusterState, recorded: Sequence[Event] = ()) -> None:
         """Resume the operations that were in progress when `open` was called, if they still apply to `state`.
@@ -60,7 +63,7 @@ class Simulation:
         world: Performs the I/O.
         history: The steps up to the branch point.
         recorded: The events that came next in the original run, so that the plugins' responses can be reused.
-        changes: The user's changes. They are applied before the operations that were in progress.
+        changes: The events that make the branch differ. They are applied before any unfinished operations resume.
     """
 
     def __init__(
@@ -83,7 +86,7 @@ class Simulation:
         world.open(self.post, self.state)
         for change in changes:
             self.post(change)
-            self._loop.turn(self._apply_first)  # Also applies the events that the world posts in response.
+            self._loop.turn(self._apply_first)  # Also applies the events that the World posts in response.
         world.go_on(self.state, recorded)
         self._put(None)  # Make the loop apply the pending events.
         self._loop.start()
@@ -115,8 +118,9 @@ class Simulation:
     def wait(self, until: Predicate | None = None, timeout: float = 30.0) -> ClusterState:
         """Wait until the state satisfies `until`, or by default until the cluster is idle, and return the state.
 
-        Raises ClusterError if nothing happens for `timeout` seconds of real time. Later calls ignore the operations
-        that timed out. If the loop has failed, this raises its exception.
+        Raises ClusterError if nothing happens for `timeout` seconds of real time. After a timeout, later calls no
+        longer wait for the operations that were stuck. If the loop has crashed, this method raises the loop's
+        exception.
         """
         deadline = time.monotonic() + MAX_TIMEOUTS * timeout
 
@@ -205,7 +209,7 @@ class Simulation:
 
     def _apply(self, event: Event) -> None:
         with self._changed:
-            self._unfinished_events += 1  # Stay busy until the world has seen the event too.
+            self._unfinished_events += 1  # Don't count as idle until the World has also handled the event.
         complete = self.history.first == 0
         state = self.history.append(event)
         if complete and self.history.first:

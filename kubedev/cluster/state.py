@@ -36,7 +36,7 @@ KUBELET_SOCKET = "kubelet.sock"
 
 
 def process_env(envs: Mapping[str, str]) -> dict[str, str]:
-    """Return the environment variables that can be passed to a process, except LC_CTYPE, which Python sets itself."""
+    """Drop the environment variables that a process can't be given. Also drop LC_CTYPE, which Python sets itself."""
     return {
         name: value
         for name, value in envs.items()
@@ -100,8 +100,9 @@ class DriverState:
 class ContainerState:
     """The cluster's view of a container. `phase` is created, running or ended.
 
-    `output` holds what the container has printed so far. The full output is its name, one line per environment
-    variable, and whether it keeps running. `attempt` counts how many times the container was started before.
+    `output` holds the lines that the container has printed so far. A simulated container prints its name, then each
+    environment variable, and finally a line that says whether it keeps running. `attempt` counts how many times the
+    container was started before.
     """
 
     pod_uid: str
@@ -119,7 +120,7 @@ class ContainerState:
     @property
     def all_printed(self) -> bool:
         """Whether the container has printed all of its output."""
-        return len(self.output) >= len(process_env(dict(self.envs))) + 2
+        return len(self.output) >= len(process_env(dict(self.envs))) + 2  # the first and last lines
 
 
 @dataclass(frozen=True, slots=True)

@@ -42,7 +42,7 @@ WATCHERS: Mapping[str, Step] = {
     apiserver.CLAIMS: resource_claims.handle_watch_event,
     **manager.WATCHERS,
 }
-"""The handler for each watcher's events. A watcher that isn't listed here is a kubelet."""
+"""The handler for each component that watches the API server. A watcher that isn't listed here is a kubelet."""
 
 
 def deliver_watch_event(state: ClusterState, event: e.Watched) -> ClusterState:
@@ -90,7 +90,7 @@ INTERNAL_HANDLERS: Mapping[type, Step] = {
     e.SchedulerWants: scheduler.apply_effect,
     e.ControllerWants: manager.apply_request,
 }
-"""The handler for each type of internal event. These can only be applied in the order in which they were queued."""
+"""The handler for each type of internal event. Internal events must be applied in the order they were queued."""
 
 STEPS: Mapping[type, Step] = {**EXTERNAL_HANDLERS, **INTERNAL_HANDLERS}
 

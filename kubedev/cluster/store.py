@@ -46,6 +46,7 @@ Object = (
     | DeviceObject
 )
 
+# The Store field that holds each kind of object. Storage objects are in `Store.storage` instead.
 KINDS: Mapping[type, str] = {
     Node: "nodes",
     Pod: "pods",
@@ -100,7 +101,7 @@ class Store:
 
     @property
     def admission_policies(self) -> tuple[AdmissionPolicy, ...]:
-        """The objects that admission applies to a new pod."""
+        """The PriorityClasses, RuntimeClasses and LimitRanges, which admission control applies to each new pod."""
         return (*self.priority_classes.values(), *self.runtime_classes.values(), *self.limit_ranges.values())
 
     def pods_on(self, node: str) -> tuple[Pod, ...]:

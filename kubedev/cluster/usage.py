@@ -9,7 +9,8 @@ __all__ = ["MachineUsage", "Usage"]
 class Usage:
     """A container's resource usage.
 
-    `memory` is the working set and `rootfs` is the writable layer. These two, `logs` and `volumes` are in bytes.
+    `memory` is the working set and `rootfs` is the writable layer. `volumes` holds (name, size) pairs. All sizes
+    are in bytes.
     """
 
     memory: int = 0

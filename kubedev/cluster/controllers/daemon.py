@@ -1,4 +1,4 @@
-"""The DaemonSet controller, which creates a pod on each eligible node and deletes it if the node stops being eligible.
+"""The DaemonSet controller, which keeps one pod on each eligible node and removes pods from other nodes.
 
 A pod that has failed or succeeded is deleted and recreated, with exponential backoff if it keeps failing. DaemonSet
 updates aren't simulated. `daemon_placement` decides which nodes are eligible.

@@ -76,6 +76,7 @@ WATCHERS: Mapping[str, Callable[[ClusterState, e.Watched], ClusterState]] = {
 
 def next_due(state: ClusterState) -> float | None:
     """Return the time at which a controller's next timer expires, or None if no timer is running."""
+    # `state.silent` holds the kubelets that are cut off from the API server.
     times = [time for uid, time in state.evictions.items() if uid in state.store.pods]
     for name, since in state.silent.items():
         node = state.store.nodes.get(name)

@@ -71,7 +71,7 @@ def _needs_taint(condition: Condition) -> bool:
 
 
 def unreachable_at(since: float) -> float:
-    """Return the time of the first check after the grace period of a kubelet that stopped reporting at `since`."""
+    """Return the time at which a node is marked as unreachable, if its kubelet stopped reporting at time `since`."""
     return since + MONITOR_GRACE_PERIOD + MONITOR_PERIOD
 
 

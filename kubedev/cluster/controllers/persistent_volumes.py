@@ -1,8 +1,9 @@
 """The controllers for PersistentVolumes and PersistentVolumeClaims.
 
 They bind claims to volumes, provision new volumes, and create the claims for pods' ephemeral volumes. They react to
-every change of a storage object. Binding is instant, and provisioning takes `PROVISION_SECONDS` of simulated time. A
-new volume is restricted to the selected node's zone, or is usable everywhere if there are no zones.
+every change of a storage object. Binding is instant, and provisioning takes `PROVISION_SECONDS` of simulated time.
+A new volume is restricted to the zone of the node that the scheduler selected. If there are no zones, it is usable
+everywhere.
 
 Go: `pkg/controller/volume/persistentvolume/pv_controller.go`, `pkg/controller/volume/ephemeral/controller.go`.
 """
@@ -117,8 +118,8 @@ def with_default_class(storage: Storage, claim: PersistentVolumeClaim) -> Persis
 
     If there are several defaults, kubedev picks the first by name, while Kubernetes picks the newest.
 
-    Go: `plugin/pkg/admission/storage/storageclass/setdefault/admission.go`, and for claims that are older than the
-    class, `pv_controller.go: assignDefaultStorageClass`.
+    Go: `plugin/pkg/admission/storage/storageclass/setdefault/admission.go` handles new claims, and
+    `pv_controller.go: assignDefaultStorageClass` handles claims that are older than the class.
     """
     if claim.storage_class_name is not None or BETA_CLASS in claim.annotations or claim.volume_name:
         return claim
@@ -215,7 +216,8 @@ def volume_node_affinity(
 ) -> tuple[NodeSelectorTerm, ...] | None:
     """Return a new volume's node affinity, or None if it is usable everywhere.
 
-    That is the selected node's zone, or the StorageClass's first allowed topology if no node was selected.
+    If the scheduler selected a node, the volume is restricted to that node's zone. Otherwise, it is restricted to
+    the StorageClass's first allowed topology.
     """
     node = state.store.nodes.get(claim.annotations.get(SELECTED_NODE, ""))
     requirements: tuple[NodeSelectorRequirement, ...] = ()

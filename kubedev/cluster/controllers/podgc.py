@@ -1,8 +1,10 @@
 """The pod garbage collector, which deletes pods whose node no longer exists.
 
-The real one has three more jobs, which aren't simulated. It deletes terminating pods that were never scheduled, but
-kubedev's API server removes those immediately. It deletes the oldest terminated pods once there are more than 12,500.
-And it cleans up the pods of nodes that are marked as out of service.
+The real garbage collector has three more jobs, which aren't simulated:
+
+- Deleting terminating pods that were never scheduled. kubedev's API server removes those immediately.
+- Deleting the oldest terminated pods once there are more than 12,500.
+- Cleaning up the pods of nodes that are marked as out of service.
 
 Go: `pkg/controller/podgc/gc_controller.go: gcOrphaned, gcUnscheduledTerminating`.
 """
@@ -40,7 +42,7 @@ def has_work(pods: Iterable[Pod], nodes: Collection[str]) -> bool:
 def collect(
     missing: Missing, pods: Iterable[Pod], nodes: Collection[str], now: float
 ) -> tuple[Missing, tuple[EvictPod, ...]]:
-    """Run the garbage collector once. Return the nodes that are still in quarantine, and the pods to delete."""
+    """Run the garbage collector once. Return the nodes missing for less than QUARANTINE, and the pods to delete."""
     orphans = [pod for pod in pods if _orphaned(pod, nodes)]
     missing_since = {pod.node_name: missing.get(pod.node_name, now) for pod in orphans}
     expired = {name for name, since in missing_since.items() if now - since >= QUARANTINE}

@@ -32,7 +32,7 @@ __all__ = [
 
 POD_CLAIM = "resource.kubernetes.io/pod-claim-name"
 MAX_NAME_PREFIX = 57
-"""63 characters, minus the hyphen and five random letters that Kubernetes appends."""
+"""The longest prefix of a generated claim name: 63 characters, minus the hyphen and five random letters at the end."""
 FINISHED = ("Succeeded", "Failed")
 
 
@@ -82,7 +82,7 @@ def claims_on(state: ClusterState, pod: Pod) -> tuple[tuple[str, ResourceClaim],
 
 
 def sync_pod(state: ClusterState, pod: Pod) -> ClusterState:
-    """Create a pod's missing claims, and reserve them if the pod bypassed the scheduler. Go: `syncPod`."""
+    """Create a pod's missing claims. If it bypassed the scheduler, also reserve its allocated claims. Go: `syncPod`."""
     if pod.deletion_timestamp is not None or pod.phase in FINISHED:
         return state
     statuses = dict(pod.resource_claim_statuses)

@@ -1,8 +1,9 @@
 """The taint eviction controller, which evicts pods from nodes with NoExecute taints.
 
 A pod that doesn't tolerate all of the taints is evicted immediately. Otherwise, it is evicted after the smallest
-`tolerationSeconds` of the matching tolerations. Once an eviction is scheduled, another tolerated taint doesn't change
-its time. It is canceled if no NoExecute taint is left, or if the pod tolerates all of them forever.
+`tolerationSeconds` of the matching tolerations. Once an eviction is scheduled, adding another taint that the pod
+tolerates doesn't change its time. The eviction is canceled if the NoExecute taints are removed, or if the pod
+tolerates all the remaining ones forever.
 
 Go: `pkg/controller/tainteviction/taint_eviction.go: handleNodeUpdate, processPodOnNode`.
 """

@@ -48,7 +48,7 @@ VOLUMES = "volume-controllers"
 CLAIMS = "resource-claim-controller"
 """The names of the control plane's watchers. A kubelet watches under the name of its node."""
 
-DEFAULT_GRACE_PERIOD = 30
+DEFAULT_GRACE_PERIOD = 30  # seconds
 
 
 def write(state: ClusterState, obj: api.Object) -> ClusterState:
@@ -95,8 +95,9 @@ def watch_events(state: ClusterState, change: WatchEvent) -> Iterable[e.Event]:
 def _pod_watchers(state: ClusterState, pod: Pod, change: WatchEvent) -> Iterable[e.Event]:
     """Yield the watch events for a change to a bound pod.
 
-    Its kubelet is notified when the pod is bound, is marked for deletion, or is removed while the kubelet still has
-    it. On a node with NoExecute taints, the taint eviction controller is notified of new pods and new tolerations.
+    Its kubelet is notified when the pod is bound or marked for deletion. It is also notified when the pod is
+    removed, if it still knows about the pod. On a node with NoExecute taints, the taint eviction controller is
+    notified of new pods and new tolerations.
     """
     old = change.old if isinstance(change.old, Pod) else None
     if change.type == "DELETED":
@@ -116,7 +117,8 @@ def _pod_watchers(state: ClusterState, pod: Pod, change: WatchEvent) -> Iterable
 def _concerns_claims(new: api.Object, change: WatchEvent) -> bool:
     """Return whether the ResourceClaim controller needs to see a change to a pod.
 
-    It does if the pod has claims and was created, bound, marked for deletion or removed, or if its phase changed.
+    The controller cares only about pods that have claims. It sees such a pod when it is created, bound, marked for
+    deletion or removed, and when its phase changes.
     """
     if not isinstance(new, Pod) or not new.resource_claims:
         return False

@@ -34,7 +34,7 @@ NEXT_TIMER_FUNCTIONS: tuple[Callable[[ClusterState], float | None], ...] = (
     stats.next_due,
     _next_grace_expiry,
 )
-"""Each of these returns when one component's next timer expires. A long clock advance stops at each of those times."""
+"""Each function returns the time of one component's next timer. A long clock advance stops at each of those times."""
 
 
 def next_due(state: ClusterState) -> float | None:

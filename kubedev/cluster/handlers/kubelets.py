@@ -44,7 +44,7 @@ __all__ = [
 ]
 
 SOCKET_DIR = "/var/lib/kubelet/device-plugins"
-"""The socket directory of a real kubelet. Transports map this path to their own short, private directory."""
+"""The socket directory of a real kubelet. If sockets are really created, they go in a temporary directory instead."""
 
 
 def handle_node_created(state: ClusterState, event: e.NodeCreated) -> ClusterState:
@@ -71,7 +71,7 @@ def on_kubelet(state: ClusterState, event: e.OnKubelet) -> ClusterState:
 
 
 def handle_watch_event(state: ClusterState, event: e.Watched) -> ClusterState:
-    """Notify a kubelet of a change to its Node object, one of its pods, or a ResourceClaim that they use."""
+    """Notify a kubelet of a change to its Node object, one of its pods, or one of its pods' ResourceClaims."""
     node, obj = event.watcher, event.event.object
     if node not in state.kubelets or node in state.silent:
         return state

@@ -35,7 +35,7 @@ def handle_patched(state: ClusterState, event: e.NodePatched) -> ClusterState:
 def handle_deleted(state: ClusterState, event: e.NodeDeleted) -> ClusterState:
     """Delete a Node object and the ResourceSlices that it owns.
 
-    The kubelet keeps running, and so do its pods until the pod garbage collector deletes them.
+    The kubelet keeps running. Its pods also keep running, until the pod garbage collector deletes them.
     """
     for slice in list(state.store.resource_slices.values()):
         if any((owner.kind, owner.name) == ("Node", event.node) for owner in slice.owner_references):

@@ -138,7 +138,7 @@ def handle_exited(state: ClusterState, event: e.PluginExited) -> ClusterState:
 
 
 def with_plugin(state: ClusterState, plugin: PluginState) -> ClusterState:
-    """Return the state with this plugin, replacing any plugin with the same name on its node."""
+    """Return the state with this plugin added. It replaces any plugin with the same name on the same node."""
     return replace(state, plugins={**state.plugins, (plugin.node, plugin.name): plugin})
 
 

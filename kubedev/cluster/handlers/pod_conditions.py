@@ -29,7 +29,10 @@ def with_condition(pod: Pod, condition: Condition, now: float) -> Pod:
 def merge_conditions(
     pod: Pod, owned: Collection[str], conditions: Iterable[Condition], now: float
 ) -> tuple[Condition, ...]:
-    """Return the pod's conditions after replacing those whose type is in `owned` with the given `conditions`.
+    """Return the pod's conditions after an update from one component, such as the kubelet.
+
+    `owned` lists the condition types that the component controls. Conditions of those types are replaced with
+    `conditions`, and all others are kept.
 
     Go: `pkg/kubelet/status/status_manager.go: mergePodStatus, updateLastTransitionTime`.
     """

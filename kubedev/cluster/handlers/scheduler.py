@@ -69,7 +69,10 @@ def tick(state: ClusterState) -> ClusterState:
 
 
 def next_due(state: ClusterState) -> float | None:
-    """Return when the next pod's backoff or its maximum time in the unschedulable pool expires, or None."""
+    """Return the time of the scheduler's next timer, or None if no timer is running.
+
+    A timer ends either a pod's backoff or its maximum stay in the unschedulable pool.
+    """
     return scheduler.next_due(state.scheduler)
 
 

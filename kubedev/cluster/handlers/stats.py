@@ -80,7 +80,7 @@ def next_due(state: ClusterState) -> float | None:
 def eviction_checks(state: ClusterState, before: float) -> Iterator[e.Event]:
     """Yield the events that trigger the kubelets' eviction checks, if a check is due.
 
-    `before` is the time before the clock advanced. No matter how far it advanced, each kubelet runs only one check,
+    `before` is the time before the clock advanced. No matter how far the clock moved, each kubelet runs only one check,
     against the current usage.
     """
     if next_eviction_check(before) > state.now:
