@@ -2,8 +2,8 @@
 
     >>> print(run(cluster, "get pods -o wide"))  # doctest: +SKIP
 
-`objects` turns the cluster state into the JSON that an API server would return, `printers` formats that JSON the way
-kubectl does, and `verbs` holds the commands.
+There are three subpackages. `objects` turns the cluster state into the JSON that an API server would return,
+`printers` formats that JSON the way kubectl does, and `verbs` implements commands such as `get` and `apply`.
 """
 
 from kubedev.kubectl.commands import Output, run

@@ -32,7 +32,7 @@ class Cluster(Protocol):
 
     @property
     def position(self) -> int:
-        """The index of the current step. It is an earlier step if the user has rewound the cluster."""
+        """The index of the current step in `history`. This is the last step, unless the cluster was rewound."""
 
     def do(self, *events: Event) -> None:
         """Apply simulator events (see `cluster.events`), and wait until everything that they trigger has happened."""
@@ -42,7 +42,10 @@ class Cluster(Protocol):
 
 
 class Client:
-    """A snapshot of a cluster's objects. Create a new one after changing the cluster."""
+    """Read access to a cluster's objects, as they were when the client was created.
+
+    It doesn't see later changes, so create a new client after changing the cluster.
+    """
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
@@ -51,7 +54,7 @@ class Client:
 
     @cached_property
     def recording(self) -> Recording:
-        """The Kubernetes Events, creation times and container runs up to the moment of the snapshot."""
+        """The Kubernetes Events, creation times and container start and exit times, up to this client's step."""
         return record(self._history, self._step)
 
     @cached_property
@@ -64,6 +67,7 @@ class Client:
 
     @cached_property
     def _objects(self) -> dict[str, dict[tuple[str, str], Object]]:
+        """Every object, by kind and then by (namespace, name)."""
         by_kind: dict[str, dict[tuple[str, str], Object]] = {}
         for obj in self._all_objects():
             reference = reference_to(obj)
@@ -83,7 +87,7 @@ class Client:
     def objects(self, resource: Resource, namespace: str | None = None) -> list[Object]:
         """Return the simulator's objects of one type, sorted as the API server sorts them.
 
-        If `namespace` is None, return those of all namespaces.
+        If `namespace` is None, include all namespaces.
         """
         found = sorted(self._objects.get(resource.kind, {}).items(), key=lambda item: "/".join(item[0]))
         return [
@@ -91,11 +95,11 @@ class Client:
         ]
 
     def to_json(self, obj: Object) -> Json:
-        """Return an object as the API server would."""
+        """Return the JSON that the API server would serve for an object."""
         return to_json(obj, self.state, self.recording)
 
     def from_json(self, item: Json) -> Object:
-        """Return the simulator's object that `item` was made from."""
+        """Look up the simulator's object that has the same kind, namespace and name as a JSON object."""
         return self._objects[item["kind"]][item["metadata"].get("namespace", ""), item["metadata"]["name"]]
 
     def events(self, namespace: str | None = None) -> list[Json]:
@@ -104,7 +108,7 @@ class Client:
         return [event for event in found if namespace in (None, event["metadata"]["namespace"])]
 
     def list_json(self, resource: Resource, namespace: str | None = None) -> list[Json]:
-        """Return all objects of one type as JSON. If `namespace` is None, return those of all namespaces."""
+        """Return all objects of one type as JSON. If `namespace` is None, include all namespaces."""
         if resource.kind == "Event":
             events = self.events(namespace)
             return sorted(events, key=lambda event: "{namespace}/{name}".format_map(event["metadata"]))
@@ -120,7 +124,7 @@ class Client:
         return None if obj is None else self.to_json(obj)
 
     def check_served(self, resource: Resource) -> None:
-        """Raise the API server's error for a type whose feature gate is off."""
+        """Raise KubectlError if the API server doesn't serve this type, because its feature gate is off."""
         if resource.group == "resource.k8s.io" and not self.dra_enabled:
             raise KubectlError(
                 f'error: the server doesn\'t have a resource type "{resource.plural}"',

@@ -89,7 +89,7 @@ def _shell_syntax_error(character: str) -> KubectlError:
 
 
 def take_context(words: Sequence[str]) -> tuple[str | None, list[str]]:
-    """Return the value of `--context`, or None if it isn't given, and the remaining words."""
+    """Separate `--context` from the other words. Return its value (None if it isn't given) and the other words."""
     context, rest, unread = None, [], list(words)
     while unread and unread[0] != "--":
         word = unread.pop(0)
@@ -139,7 +139,7 @@ class Arguments:
 
 
 def parse_flags(verb: str, words: Sequence[str], allowed: Collection[str]) -> Arguments:
-    """Separate flags from other words. A flag that isn't in `allowed` is an error."""
+    """Separate flags from positional arguments. Raises KubectlError for a flag that isn't in `allowed`."""
     parsed, unread = Arguments(), list(words)
     while unread:
         word = unread.pop(0)
@@ -156,7 +156,8 @@ def parse_flags(verb: str, words: Sequence[str], allowed: Collection[str]) -> Ar
         else:
             flag_text, rest = word[:2], word[2:]
             name, value = SHORT_FLAGS.get(word[1], ""), rest.removeprefix("=") if rest else None
-            if name in BOOLEAN_FLAGS and rest and not rest.startswith("="):  # combined, as in -it
+            # several short flags in one word, as in -it
+            if name in BOOLEAN_FLAGS and rest and not rest.startswith("="):
                 unread.insert(0, f"-{rest}")
                 value = None
         if name not in allowed:

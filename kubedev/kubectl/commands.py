@@ -15,7 +15,7 @@ __all__ = ["COMMANDS", "Output", "run"]
 
 
 class Output(str):
-    """The text that a command printed. It is a normal string that a notebook displays without quotes."""
+    """The text that a command printed. It's a normal string, except that a notebook displays it without quotes."""
 
     __slots__ = ()
 
@@ -25,7 +25,11 @@ class Output(str):
 
 @dataclass(frozen=True, slots=True)
 class Command:
-    """A command's implementation, its usage line, and the flags it accepts besides `--namespace` and `--help`."""
+    """A kubectl command.
+
+    `execute` takes the client, the arguments and standard input, and returns the output. `usage` is shown by `--help`.
+    `flags` is a space-separated list of the flags that the command accepts besides `--namespace` and `--help`.
+    """
 
     execute: Callable[[Client, Arguments, str], str]
     usage: str
@@ -101,7 +105,7 @@ def run(cluster: Cluster, command: str | Sequence[str], stdin: str = "") -> Outp
 
 
 def _take_verb(words: list[str]) -> str:
-    """Remove the command's name from `words` and return it. The namespace flag may come before it."""
+    """Remove the command's name, such as `get`, from `words` and return it. It may come after `-n NAMESPACE`."""
     position = 0
     while position < len(words) and words[position].startswith(("-n", "--namespace")):
         position += 2 if words[position] in ("-n", "--namespace") else 1

@@ -10,8 +10,8 @@ __all__ = ["KubectlError", "invalid_object"]
 class KubectlError(ValueError):
     """A kubectl command failed.
 
-    `message` is the text that kubectl prints on standard error, and `hints` are kubedev's own advice. `str()`
-    includes both. `output` is the text that the command printed before it failed.
+    `message` is the text that real kubectl prints on standard error, and `hints` holds kubedev's own advice.
+    `str(error)` includes both. `output` is the text that the command printed before it failed.
     """
 
     def __init__(self, message: str, *hints: str, output: str = "") -> None:

@@ -19,17 +19,17 @@ class Resource:
 
     @property
     def api_version(self) -> str:
-        """The `apiVersion` of its objects."""
+        """The `apiVersion` of objects of this type."""
         return VERSIONS.get(self.kind, "v1")
 
     @property
     def group(self) -> str:
-        """Its API group, which is empty for the core group."""
+        """The API group, which is empty for the core group."""
         return self.api_version.rpartition("/")[0]
 
     @property
     def singular_name(self) -> str:
-        """The name that kubectl prints before an object's name, such as `deployment.apps`."""
+        """The type name that kubectl prints before an object's name, as in `deployment.apps/web`."""
         return f"{self.kind.lower()}.{self.group}".rstrip(".")
 
     @property

@@ -60,7 +60,10 @@ class Selection:
     single: bool = False
 
     def finish(self, output: str) -> str:
-        """Return `output`. If any objects were missing, raise a KubectlError that carries the output instead."""
+        """Raise KubectlError if any named object doesn't exist, and otherwise return `output`.
+
+        The error carries `output`, because kubectl still prints its results for the objects that do exist.
+        """
         if self.missing:
             raise KubectlError("\n".join(self.missing), output=output)
         return output
@@ -68,7 +71,7 @@ class Selection:
 
 @dataclass(frozen=True, slots=True)
 class ManifestFile:
-    """The text and the objects of a file given with `-f`. `source` is its name in messages."""
+    """A file given with `-f`. `source` is the name to use for it in messages, and `objects` is its parsed `text`."""
 
     source: str
     text: str
@@ -112,7 +115,7 @@ def select(client: Client, arguments: Arguments, words: Sequence[str], stdin: st
 
 
 def _parse_targets(words: Sequence[str]) -> tuple[list[Resource], list[tuple[Resource, str]]]:
-    """Parse `TYPE[,TYPE] [NAME...]` or `TYPE/NAME...`."""
+    """Parse `TYPE[,TYPE] [NAME...]` or `TYPE/NAME...` into a list of types and a list of (type, name) pairs."""
     if not words:
         raise KubectlError(
             "error: You must specify the type of resource, as in 'pods' or 'pod/NAME'.",
@@ -189,6 +192,7 @@ def read_files(arguments: Arguments, stdin: str) -> list[ManifestFile]:
 
 
 def _read_path(name: str) -> Iterator[tuple[str, str]]:
+    """Yield (path, text) for a file, or for each manifest in a directory."""
     if "://" in name:
         raise KubectlError(f"error: kubedev doesn't download manifests. Save {name} to a file first.")
     try:
@@ -204,6 +208,7 @@ def _read_path(name: str) -> Iterator[tuple[str, str]]:
 
 
 def _matcher(resource: Resource, arguments: Arguments) -> Callable[[Json], bool]:
+    """Return a function that tests whether an object matches `--selector` and `--field-selector`."""
     labels = Selector(tuple(_parse_labels(arguments.value("selector"))))
     fields = list(_parse_fields(resource, arguments.value("field-selector")))
 

@@ -36,7 +36,7 @@ def restore_allocations(entries: Entries, registered: Registered) -> Restored:
 
 
 def _ask_kubelet(entries: Entries, registered: Registered) -> Restored:
-    """Encode the case in the real checkpoint format, start a device manager from it, and return (allocated, healthy)."""
+    """Write the case as a real checkpoint, start a device manager from it, and return (allocated, healthy)."""
     records = tuple(
         PodDevicesEntry(
             entry["PodUID"],

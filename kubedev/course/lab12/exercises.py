@@ -163,7 +163,7 @@ def _survives(cluster: Cluster) -> bool:
 
 
 def _recreate(request: int, limit: int = 0) -> Callable[[Cluster], object]:
-    """Return a function that recreates `trainer` with this memory request and limit, in GiB. A limit of 0 means none."""
+    """Return a function that recreates `trainer` with this memory request and limit, in GiB (0 for no limit)."""
     manifest = json.loads(pod_manifest("trainer", {MEMORY: f"{request}Gi", GPU: 1}))
     if limit:
         manifest["spec"]["containers"][0]["resources"]["limits"][MEMORY] = f"{limit}Gi"

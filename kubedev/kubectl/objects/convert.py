@@ -3,8 +3,9 @@
 Each conversion starts from the manifest that was applied, so fields that the simulator ignores are kept. Fields that
 the simulator reads or changes are then filled in from the object's current state.
 
-Two inputs come from the cluster. A `Recording` has the creation times and other facts from the cluster's history.
-`ClusterState.silent` maps each node whose kubelet is cut off from the API server to the time of its last heartbeat.
+Creation times and other facts about the past come from a `Recording`, which summarizes the cluster's history.
+A node's last heartbeat is the current time, unless its kubelet is cut off from the API server. In that case, the
+time is in `ClusterState.silent`.
 """
 
 from kubedev.api.objects import Node, Pod
@@ -46,7 +47,7 @@ NODE_INFO_FIELDS = (
 
 
 def to_json(obj: Object, state: ClusterState, recording: Recording) -> Json:
-    """Return an object as the API server would."""
+    """Return the JSON that the API server would serve for an object."""
     kind = reference_to(obj).kind
     manifest: Json = to_json_value(getattr(obj, "manifest", {}))
     header = {"apiVersion": served_version(kind, state.gates), "kind": kind}
@@ -122,7 +123,7 @@ def _node(node: Node, manifest: Json, state: ClusterState) -> Json:
 
 
 def _body(obj: Object, manifest: Json, state: ClusterState) -> Json:
-    """Return the top-level fields of an object that replace those in its manifest."""
+    """Return the top-level fields, such as `spec` and `status`, that override those in the object's manifest."""
     spec = dig(manifest, "spec", {})
     match obj:
         case Namespace():
@@ -191,7 +192,7 @@ def _volume_claim(claim: PersistentVolumeClaim, manifest_spec: Json, state: Clus
 
 
 def event_to_json(event: KubernetesEvent) -> Json:
-    """Return an Event as the API server would."""
+    """Return the JSON that the API server would serve for an Event."""
     subject, first_timestamp = event.about, timestamp(event.first_time)
     nanoseconds = int(EPOCH + event.first_time) * 10**9 + event.number
     involved = {

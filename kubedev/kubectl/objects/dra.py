@@ -19,7 +19,7 @@ __all__ = ["device_object_body"]
 
 
 def device_object_body(obj: DeviceObject, gates: Collection[str]) -> Json:
-    """Return an object's `spec` and `status`. Fields that kubedev doesn't model appear as they were written."""
+    """Return a DRA object's `spec` and `status`. Fields that kubedev doesn't simulate are copied from its manifest."""
     v1beta1 = resource_api_versions(gates)[0] == "v1beta1"
     match obj:
         case DeviceClass():
@@ -62,7 +62,11 @@ def _claim_spec(spec: ClaimSpec, v1beta1: bool) -> Json:
 
 
 def _request(request: DeviceRequest, flat: bool) -> Json:
-    """Convert a request. If `flat` is false, its details go under `exactly`, as they do after v1beta1."""
+    """Convert a device request to JSON.
+
+    If `flat` is true, the details go next to the name, as they do in v1beta1 and in subrequests. Otherwise they go
+    under `exactly`.
+    """
     if request.first_available:
         subrequests = [_request(subrequest, flat=True) for subrequest in request.first_available]
         return {"name": request.name, "firstAvailable": subrequests}

@@ -13,10 +13,10 @@ from kubedev.kubectl.objects.values import Json
 __all__ = ["check_field_types"]
 
 Schema = Mapping[str, Any]
-"""The expected type of each field of an object. The key `*` matches any other field.
+"""The expected type of each field of an object. The key `*` stands for every field that isn't listed.
 
-For a simple field, the value is the `Fields` method that reads it. For a nested object, it is another schema. For a
-list of objects, it is a list that holds the schema of the items.
+A simple field maps to the `Fields` method that reads it, such as `TEXT`. A nested object maps to another schema,
+and a list of objects maps to `[schema]`. An empty schema accepts any object.
 """
 
 Reader = Callable[[Fields, str], object]

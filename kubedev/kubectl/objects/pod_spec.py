@@ -31,9 +31,10 @@ def pod_spec(pod: Pod) -> Json:
 
 
 def template_spec(pod: Pod) -> Json:
-    """Return the spec of a pod template.
+    """Return the spec that a pod template would have for this pod.
 
-    Fields that the simulator reads come from `pod`, because they can change. The others come from its manifest.
+    The fields that the simulator uses come from the `Pod` object, because they may have changed since it was created.
+    All other fields come from its manifest.
     """
     manifest_spec = to_json_value(dig(pod.manifest, "spec", {}))
     account = manifest_spec.get("serviceAccountName") or manifest_spec.get("serviceAccount")
@@ -90,6 +91,7 @@ def _containers(containers: Sequence[Container], manifests: list[Json] | None) -
 
 
 def _container(container: Container, manifest: Json) -> Json:
+    """Convert a container to JSON. `manifest` is its entry in the pod's manifest, or {} if it has none."""
     ports = [{**port, "hostPort": port["hostPort"] or None} for port in to_json_value(container.ports)]
     for port, original in zip(ports, manifest.get("ports") or (), strict=False):
         port["name"] = original.get("name")

@@ -1,4 +1,4 @@
-"""A pod's status, including the state of each container.
+"""Build a pod's status as JSON, including the state of each container.
 
 Go: `pkg/kubelet/kubelet_pods.go: generateAPIPodStatus, convertToAPIContainerStatuses`.
 """
@@ -31,7 +31,8 @@ def pod_status(pod: Pod, state: ClusterState, recording: Recording) -> Json:
     finished = pod.phase in ("Succeeded", "Failed")
     status: Json = {
         "phase": pod.phase or "Pending",
-        # While a pod is active, the simulator keeps the reason why a container is waiting in these two fields.
+        # Until a pod finishes, the simulator uses these two fields to record why a container is waiting.
+        # A real pod doesn't have them, so leave them out.
         "reason": pod.reason if finished else "",
         "message": pod.message if finished else "",
         "nominatedNodeName": "" if pod.node_name else pod.nominated_node_name,

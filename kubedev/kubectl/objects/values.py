@@ -22,9 +22,10 @@ __all__ = [
 Json = dict[str, Any]
 
 EPOCH = datetime(2025, 1, 1, tzinfo=UTC).timestamp()
-"""The date at which the simulated clock reads zero."""
+"""The Unix time at which the simulated clock reads zero."""
 
 FIELD_NAMES = {"host_ip": "hostIP", "required": REQUIRED, "preferred": PREFERRED}
+"""The JSON names that aren't just the Python name in camelCase."""
 OMITTED_IF_FALSE = frozenset(
     (
         "hostNetwork",
@@ -62,14 +63,14 @@ def seconds_of(stamp: str) -> float:
 
 
 def dig(value: Any, path: str, default: Any = None) -> Any:
-    """Return the field at a dotted path, or `default` if it is missing."""
+    """Return the field at a dotted path such as "metadata.name", or `default` if it is missing or null."""
     for key in path.split("."):
         value = value.get(key) if isinstance(value, Mapping) else None
     return default if value is None else value
 
 
 def to_json_value(value: Any) -> Any:
-    """Return a JSON copy of a value. Dataclass fields get camelCase names, and quantities become strings."""
+    """Convert a value to plain dicts and lists. Dataclass fields get camelCase names, and quantities become strings."""
     if isinstance(value, Quantity):
         return value.canonical()
     if isinstance(value, Mapping):

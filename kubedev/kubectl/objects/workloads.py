@@ -1,4 +1,4 @@
-"""Deployments, Jobs, DaemonSets and other workloads. Their status is computed from their pods."""
+"""Convert Deployments, Jobs, DaemonSets and other workloads to JSON. Their status is computed from their pods."""
 
 from kubedev.api.objects import Pod
 from kubedev.api.types.cluster_objects import Workload

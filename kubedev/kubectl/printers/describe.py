@@ -1,4 +1,4 @@
-"""Sections that all `kubectl describe` output shares, and a generic description for kinds without a special layout.
+"""The sections that every `kubectl describe` output has, and a generic layout for kinds that don't have their own.
 
 The functions produce lines with tab-separated cells, which `text.align` turns into columns.
 Go: `k8s.io/kubectl/pkg/describe/describe.go`.
@@ -20,7 +20,7 @@ MAX_ANNOTATION_LENGTH = 140
 
 
 def multiline(title: str, values: Iterable[str]) -> Iterator[str]:
-    """Yield a title with one value per line."""
+    """Yield one line for each value, with the title in front of the first."""
     for index, value in enumerate(list(values) or [NONE]):
         yield f"\t{value}" if index else f"{title}:\t{value}"
 

@@ -32,7 +32,7 @@ VOLUME_FIELDS: dict[str, dict[str, tuple[str, object]]] = {
 def describe_pod(pod: Json, now: float, features: Collection[str] = ()) -> Iterator[str]:
     """Yield the lines that describe a pod, except for the Events section.
 
-    The output depends on the Kubernetes version, so pass that version's `Version.gates` as `features`.
+    The output differs between Kubernetes versions, so `gates` must be the cluster's `ClusterState.gates`.
     """
     spec, status = pod["spec"], pod["status"]
     yield from _header(pod, now)
@@ -201,6 +201,7 @@ def _environment(pod: Json, container: Json) -> Iterator[str]:
 
 
 def _value_source(pod: Json, container: Json, source: Json) -> str:
+    """Describe where an environment variable's value comes from. `source` is its `valueFrom` field."""
     if reference := source.get("fieldRef"):
         path = reference.get("fieldPath", "")
         value = dig(pod, path, "") if path in ("metadata.name", "metadata.namespace") else ""

@@ -128,7 +128,7 @@ def sort_objects(items: Sequence[Json], expression: str) -> list[Json]:
 
 
 class _Dumper(yaml.SafeDumper):
-    """Writes YAML with the quoting that Go's library uses."""
+    """A YAML writer that quotes strings the same way as kubectl's Go library."""
 
     def ignore_aliases(self, data: Any) -> bool:
         return True
@@ -141,7 +141,7 @@ class _Dumper(yaml.SafeDumper):
         resolvers = self.yaml_implicit_resolvers.get(text[:1], ())
         if any(pattern.match(text) for _, pattern in resolvers):
             return True
-        try:  # Go also reads y, n and 1e3 as booleans and numbers
+        try:  # Go also reads y and n as booleans, and 1e3 as a number
             return text.replace(".", "").isalnum() and not isinstance(read(text), str)
         except YAMLError:
             return True

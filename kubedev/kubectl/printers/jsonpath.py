@@ -58,7 +58,7 @@ class Range:
 
 
 def parse_template(template: str) -> list[str | Path | Range]:
-    """Parse a template of literal text and `{...}` actions."""
+    """Parse a template, which mixes literal text with expressions in braces. Go calls each `{...}` an action."""
     stack: list[list[str | Path | Range]] = [[]]
     position = 0
     while position < len(template):
@@ -181,6 +181,7 @@ def _filter(text: str) -> Step:
 
 
 def _literal(text: str) -> Any:
+    """Parse a quoted string, a number, `true` or `false`."""
     try:
         value = text[1:-1] if re.fullmatch("'[^']*'", text) else json.loads(text, strict=False)
     except ValueError:

@@ -42,7 +42,7 @@ def node_roles(node: Json) -> str:
 
 
 def event_source(event: Json) -> str:
-    """Return the component that reported an Event, and its node."""
+    """Return the component that reported an Event and the node that it runs on, as in `kubelet, gpu-node-1`."""
     return ", ".join(filter(None, (dig(event, "source.component"), dig(event, "source.host"))))
 
 
@@ -300,5 +300,6 @@ PRINTERS: dict[str, Callable[[Json, float], Columns]] = {
 }
 """The function that computes the columns for each kind. Kinds that aren't listed show only NAME and AGE.
 
-AGE is normally the last default column. To put it elsewhere, a function returns an empty AGE cell in that position.
+AGE is normally the last default column. To put it elsewhere, a function returns `"AGE": ""` in that position, and
+`columns` fills in the value.
 """

@@ -38,7 +38,8 @@ def _one_line(text: str) -> str:
 def align(lines: Iterable[str]) -> str:
     """Align tab-separated cells as `kubectl describe` does.
 
-    A column is as wide as its widest cell among adjacent lines that also have that column. Go: `text/tabwriter`.
+    Each run of consecutive lines that have a given column is aligned separately, so different sections can have
+    different column widths. Go: `text/tabwriter`.
     """
     rows = [line.split("\t") for text in lines for line in text.split("\n")]
 
@@ -88,12 +89,12 @@ def date(stamp: str | None) -> str:
         return "Mon, 01 Jan 0001 00:00:00 +0000"
     weekday, month, day, time, year = (
         datetime.fromisoformat(stamp).ctime().split()
-    )  # independent of the locale
+    )  # unlike strftime, ctime doesn't depend on the locale
     return f"{weekday}, {int(day):02} {month} {year} {time} +0000"
 
 
 def quantity(amounts: Mapping[str, Any], name: str) -> Quantity:
-    """Return one quantity of a resource list, or 0 if it is missing."""
+    """Return the quantity of one resource from a dict such as {"cpu": "2"}, or 0 if it is missing."""
     return Quantity.from_json(amounts.get(name, "0"))
 
 

@@ -1,7 +1,7 @@
 """`kubectl apply`.
 
-Real kubectl sends one object at a time and continues after an error. This one checks the whole manifest first, so
-that a mistake leaves the cluster as it was.
+Real kubectl sends one object at a time and continues after an error. kubedev's version checks the whole manifest
+first, so that a mistake leaves the cluster unchanged.
 """
 
 import json
@@ -70,7 +70,7 @@ class Item:
 
     @property
     def is_configuration(self) -> bool:
-        """Whether this is the configuration of the kubelets or the scheduler."""
+        """Whether this object is a KubeletConfiguration or a KubeSchedulerConfiguration."""
         return (self.values["apiVersion"], self.values["kind"]) in CONFIGURATIONS
 
 
@@ -171,6 +171,7 @@ def _no_such_kind(source: str, values: Json, hint: str) -> KubectlError:
 
 
 def _rejection(source: str, values: Json, problems: Sequence[Problem]) -> KubectlError:
+    """Return the API server's error for an invalid object. If it has unknown fields, only those are reported."""
     unknown = sorted(
         (problem for problem in problems if problem.message == "unknown field"),
         key=lambda problem: problem.field,
@@ -243,7 +244,7 @@ def _admit(client: Client, items: Sequence[Item]) -> None:
 
 
 def _plan(client: Client, item: Item, force: bool) -> None:
-    """If the object already exists, decide whether to update it or, with `--force`, to replace it."""
+    """Plan the update of an object that already exists. With `force`, a rejected update becomes a replacement."""
     if item.obj is None:
         return
     reference = reference_to(item.obj)
@@ -257,10 +258,10 @@ def _plan(client: Client, item: Item, force: bool) -> None:
 
 
 def _create(client: Client, items: Sequence[Item], files: Sequence[ManifestFile] = ()) -> list[str]:
-    """Create objects with a single call to the cluster, and return the cluster's notes about them."""
+    """Create objects with a single call to the cluster, and return any warnings about the manifest as a whole."""
     if not any(item.obj or item.is_configuration for item in items):
         return []
-    # Skip custom resources like any other unknown kind, because kubectl can't get or delete them later.
+    # Skip custom resources, because this kubectl wouldn't be able to get or delete them later.
     objects = tuple(
         item.values
         for item in items
@@ -313,6 +314,7 @@ def _update(client: Client, items: Sequence[Item]) -> list[str]:
 
 
 def _report(items: Sequence[Item], notes: Sequence[str]) -> Iterator[str]:
+    """Yield the lines to print: each object's warnings and result, followed by `notes`."""
     for item in items:
         kind, name = item.values["kind"], name_of(item.values)
         warnings = item.warnings if item.update is None or item.update.changed else []

@@ -25,7 +25,7 @@ BAD_REQUEST = "Error from server (BadRequest):"
 
 
 def logs(client: Client, arguments: Arguments, _stdin: str) -> str:
-    """Print a container's log."""
+    """Return a container's log."""
     if not 1 <= len(arguments.words) <= 2:
         raise KubectlError(
             "error: expected 'logs [-f] [-p] (POD | TYPE/NAME) [-c CONTAINER]'.\n"
@@ -53,7 +53,7 @@ def logs(client: Client, arguments: Arguments, _stdin: str) -> str:
         raise KubectlError(
             f"error: --all-containers=true should not be specified with container name {requested_container}"
         )
-    if not pod.node_name:  # the API server has no kubelet to ask, and answers with an empty log
+    if not pod.node_name:  # for an unscheduled pod, the API server returns an empty log
         return notice
     _check_reachable(client, pod)
     outputs = [_container_log(client, pod, name, arguments.is_on("previous")) for name in names]
@@ -81,7 +81,7 @@ def _container_log(client: Client, pod: Pod, name: str, previous: bool) -> tuple
 
 
 def execute(client: Client, arguments: Arguments, _stdin: str) -> str:
-    """Print a container's environment with `env` or `printenv`, or some files of its cgroup with `cat`."""
+    """Run `kubectl exec`. It supports `env` and `printenv`, and `cat` for the cgroup files in `CGROUP_FILES`."""
     if not arguments.words:
         raise KubectlError("error: pod, type/name or --filename must be specified")
     if len(arguments.words) > 1:
@@ -158,7 +158,7 @@ def _cgroup_files(client: Client, pod: Pod, name: str) -> dict[str, str]:
 def _environment(
     client: Client, pod: Pod, name: str, process_variables: dict[str, str]
 ) -> tuple[dict[str, str], str]:
-    """Return a container's environment variables, and a warning that lists those that kubedev can't resolve."""
+    """Return a container's environment variables, and a warning about any whose value kubedev can't work out."""
     obj = client.to_json(pod)
     container = next(
         candidate
@@ -188,7 +188,7 @@ def _environment(
 
 
 def _expand(value: str, defined: dict[str, str]) -> str:
-    """Replace `$(NAME)` with an earlier variable, as the kubelet does."""
+    """Replace each `$(NAME)` with the value of a variable that was defined earlier, as the kubelet does."""
     return re.sub(
         r"\$\$|\$\(([^)]*)\)",
         lambda match: "$" if match[1] is None else defined.get(match[1], match[0]),
@@ -229,7 +229,7 @@ def _find_pod(client: Client, arguments: Arguments) -> Pod:
 
 
 def _default_container(pod: Pod) -> tuple[str, str]:
-    """Return the container to use without `-c`, and the notice that kubectl prints if it had to choose."""
+    """Return the container to use if `-c` isn't given, and the notice that kubectl prints if there were several."""
     names = [container.name for container in pod.containers]
     init_names = [container.name for container in pod.init_containers]
     if pod.annotations.get(DEFAULT_CONTAINER) in (*names, *init_names):

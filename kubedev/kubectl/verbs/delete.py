@@ -61,7 +61,10 @@ def delete(client: Client, arguments: Arguments, stdin: str) -> str:
 
 
 def _grace_period(arguments: Arguments) -> int | None:
-    """Return the grace period to ask for. Go: `k8s.io/kubectl/pkg/cmd/delete/delete.go: Complete, Validate`."""
+    """Return the grace period in seconds, or None to use each pod's own.
+
+    Go: `k8s.io/kubectl/pkg/cmd/delete/delete.go: Complete, Validate`.
+    """
     seconds = arguments.integer("grace-period", -1)
     if arguments.is_on("now") and seconds != -1:
         raise KubectlError("error: --now and --grace-period cannot be specified together")
@@ -95,6 +98,7 @@ def delete_objects(client: Client, objects: Sequence[Object], grace_seconds: int
 
 
 def _with_dependents(client: Client, obj: Object) -> Iterator[Object]:
+    """Yield an object and everything that is deleted with it: a workload's pods, or a namespace's contents."""
     yield obj
     if isinstance(obj, Workload):
         yield from owned_pods(obj, client.state)
@@ -129,7 +133,7 @@ def _check_deletable(client: Client, obj: Object, to_delete: Sequence[Object]) -
 
 
 def _users(client: Client, obj: Object) -> list[Object]:
-    """Return the objects that still use `obj`. In a real cluster, a finalizer would delay its deletion for them."""
+    """Return the objects that still use `obj`. In a real cluster, a finalizer keeps `obj` until they are gone."""
     store = client.state.store
     if isinstance(obj, ResourceClaim):
         return [store.pods[consumer.uid] for consumer in obj.reserved_for if consumer.uid in store.pods]
@@ -142,6 +146,10 @@ def _users(client: Client, obj: Object) -> list[Object]:
 
 
 def _warnings(after: Client, deleted: Sequence[Pod]) -> Iterator[str]:
+    """Yield warnings about how a real cluster would treat the deleted pods.
+
+    `after` is a client that was created after the deletion.
+    """
     for pod in deleted:
         if pod.uid in after.state.store.pods:
             yield (

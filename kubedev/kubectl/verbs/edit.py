@@ -158,7 +158,11 @@ def _set_unschedulable(client: Client, arguments: Arguments, unschedulable: bool
 def _split_targets_and_changes(
     words: Sequence[str], separators: str, noun: str
 ) -> tuple[Sequence[str], Sequence[str]]:
-    """Split the arguments into those that name objects and those that describe changes."""
+    """Split the arguments into those that name objects and those that describe changes.
+
+    A word is a change if it ends with `-` or contains one of the characters in `separators`. `noun` is "label" or
+    "taint", for error messages.
+    """
     is_change = [word.endswith("-") or any(separator in word for separator in separators) for word in words]
     if True not in is_change:
         raise KubectlError(f"error: at least one {noun} update is required")
@@ -172,6 +176,7 @@ def _split_targets_and_changes(
 def _targets(
     client: Client, arguments: Arguments, words: Sequence[str], kinds: Sequence[str]
 ) -> list[Pod | Node | Namespace]:
+    """Return the objects to change. Raises KubectlError if one is missing, or if its kind isn't in `kinds`."""
     selection = select(client, arguments, words)
     for resource in selection.resources:
         if resource.kind not in kinds:

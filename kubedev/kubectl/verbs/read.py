@@ -1,4 +1,4 @@
-"""The commands that only read: `get`, `describe`, `events`, `api-resources` and `version`."""
+"""The read-only commands: `get`, `describe`, `events`, `api-resources` and `version`."""
 
 import json
 
@@ -59,7 +59,7 @@ def describe(client: Client, arguments: Arguments, stdin: str) -> str:
                 f"For other types, use kubectl get {resource.plural} -o yaml.",
             )
     items = selection.items
-    if selection.single and selection.missing and arguments.words:  # a name may also be a prefix
+    if selection.single and selection.missing and arguments.words:  # try the name as a prefix
         prefix = arguments.words[-1].rpartition("/")[2]
         candidates = client.list_json(selection.resources[0], arguments.namespace)
         if items := [item for item in candidates if item["metadata"]["name"].startswith(prefix)]:

@@ -57,7 +57,7 @@ IMMUTABLE_FIELDS: Mapping[str, Mapping[str, str]] = {
         "volumeBindingMode": IMMUTABLE,
     },
 }
-"""The fields that an update may not change, each with the API server's error message.
+"""For each kind, the fields that an update may not change, and the API server's error message for each.
 
 Where the API server would print the field's value as a Go struct, our message has `...` instead.
 """
@@ -67,8 +67,8 @@ Where the API server would print the field's value as a Go struct, our message h
 class Update:
     """The plan for updating one object.
 
-    `events` are the simulator events (see `cluster.events`) that make the change. `stale_pods` are the pods that a
-    workload no longer wants, which must be deleted.
+    `events` are the simulator events (see `cluster.events`) that make the change. `stale_pods` are a workload's pods
+    that must be deleted, because its template changed or it was scaled down.
     """
 
     changed: bool = False
@@ -102,12 +102,16 @@ def plan_update(client: Client, live: Object, new: Object) -> Update:
 
 
 def _update_to(live: Any, new: Any) -> Update:
+    """Plan to replace the live object with `new`, unless they are the same."""
     changed = new != live or new.manifest != live.manifest
     return Update(changed, [e.ObjectApplied(new)] if changed else [])
 
 
 def _with_metadata(live: Any, new: Any) -> Any:
-    """Return the live object with the labels and annotations of the new manifest merged in."""
+    """Return the live object with the new manifest's labels and annotations merged in.
+
+    Any that were in the previous manifest but aren't in the new one are removed.
+    """
     merged = {}
     for name in ("labels", "annotations"):
         if hasattr(live, name):
@@ -167,7 +171,7 @@ def _update_pod(live: Pod, new: Pod) -> Update:
     """Plan the update of a pod. Go: `pkg/apis/core/validation/validation.go: ValidatePodUpdate`."""
     new = with_default_tolerations(with_match_labels(default_pod(new)))
     last_applied = dig(live.manifest, "spec", {})
-    # Admission and the scheduler filled in these fields, so a manifest that doesn't mention them leaves them alone.
+    # Admission and the scheduler filled in these fields, so keep their values unless the manifest sets them.
     new = replace(
         new,
         node_name=new.node_name or ("" if "nodeName" in last_applied else live.node_name),
@@ -202,6 +206,7 @@ MUTABLE_POD_FIELDS = (
 
 
 def _pod_problems(live: Pod, new: Pod) -> list[str]:
+    """Return the API server's reasons for rejecting a pod update, or an empty list if the update is allowed."""
     for path, old_containers, new_containers in (
         ("containers", live.containers, new.containers),
         ("initContainers", live.init_containers, new.init_containers),
@@ -226,7 +231,7 @@ def _pod_problems(live: Pod, new: Pod) -> list[str]:
     if live.scheduling_gates and (live.node_selector or {}).items() <= (new.node_selector or {}).items():
         live = replace(
             live, node_selector=new.node_selector
-        )  # a gated pod may narrow down its choice of nodes
+        )  # a pod with scheduling gates may add to its node selector
     before, after = _immutable_part(live, new), _immutable_part(new, live)
     if before != after:
         diff = difflib.unified_diff(to_yaml(before).splitlines(), to_yaml(after).splitlines(), lineterm="")
@@ -235,7 +240,10 @@ def _pod_problems(live: Pod, new: Pod) -> list[str]:
 
 
 def _immutable_part(pod: Pod, other: Pod) -> Json:
-    """Return the part of a pod's spec that an update may not change. `other` is the version it is compared with."""
+    """Return the part of a pod's spec that an update may not change.
+
+    `other` is the other version of the pod. A container's `imagePullPolicy` is compared only if either version sets it.
+    """
     spec = pod_spec(pod)
     manifests = (*_manifest_containers(pod), *_manifest_containers(other))
     with_pull_policy = {entry.get("name") for entry in manifests if "imagePullPolicy" in entry}
