@@ -25,7 +25,16 @@ from kubedev.scheduler.cycle import Decision, schedule_one
 from kubedev.scheduler.framework import Framework
 from kubedev.scheduler.plugins.default_plugins import default_framework
 
-__all__ = ["Layout", "PodSketch", "count", "decide", "is_running", "make_node", "make_nodes", "start_cluster"]
+__all__ = [
+    "Layout",
+    "PodSketch",
+    "format_count",
+    "is_running",
+    "make_node",
+    "make_nodes",
+    "run_scheduling_cycle",
+    "start_cluster",
+]
 
 
 class PodSketch(NamedTuple):
@@ -78,7 +87,9 @@ def make_nodes(layout: Layout) -> list[NodeInfo]:
     return [make_node(pods, number=number) for number, pods in enumerate(layout, 1)]
 
 
-def decide(pod: PodSketch, nodes: Sequence[NodeInfo], framework: Framework | None = None) -> Decision:
+def run_scheduling_cycle(
+    pod: PodSketch, nodes: Sequence[NodeInfo], framework: Framework | None = None
+) -> Decision:
     """Run one scheduling cycle for `pod`, and return the scheduler's decision."""
     return schedule_one(framework or default_framework(), pod.pod(), Snapshot.of(Context(tuple(nodes))))
 
@@ -111,6 +122,6 @@ def is_running(cluster: Cluster, sketch: PodSketch) -> bool:
     )
 
 
-def count(number: int, noun: str) -> str:
+def format_count(number: int, noun: str) -> str:
     """Return a number with its noun, such as `1 GPU` or `2 GPUs`."""
     return f"{number} {noun}{'' if number == 1 else 's'}"

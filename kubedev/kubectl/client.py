@@ -20,7 +20,7 @@ from kubedev.kubectl.objects.convert import event_to_json, to_json
 from kubedev.kubectl.objects.values import Json
 from kubedev.kubectl.resources import Resource
 
-__all__ = ["Client", "Cluster", "not_found"]
+__all__ = ["Client", "Cluster", "not_found_message"]
 
 
 class Cluster(Protocol):
@@ -132,6 +132,6 @@ class Client:
             )
 
 
-def not_found(resource: Resource, name: str) -> str:
+def not_found_message(resource: Resource, name: str) -> str:
     """Return the API server's message for an object that doesn't exist."""
     return f'Error from server (NotFound): {resource.plural_name} "{name}" not found'

@@ -11,7 +11,7 @@ from kubedev.api.parsing.kinds import flatten, name_of
 from kubedev.api.parsing.limits import MAX_MANIFEST_BYTES
 from kubedev.api.parsing.yaml_reader import YAMLError, documents
 from kubedev.console import read_bytes
-from kubedev.kubectl.client import Client, not_found
+from kubedev.kubectl.client import Client, not_found_message
 from kubedev.kubectl.command_line import Arguments
 from kubedev.kubectl.errors import KubectlError
 from kubedev.kubectl.objects.values import Json, dig
@@ -49,17 +49,17 @@ class Selection:
         resources: The resource types that the command mentions.
         items: The objects that were found, as JSON.
         missing: An error message for each named object that doesn't exist.
-        named: Whether the command chose objects by name or with `-f`, instead of listing a whole type.
-        single: Whether the command named exactly one object.
+        by_name: Whether the command chose objects by name or with `-f`, instead of listing a whole type.
+        is_single: Whether the command named exactly one object.
     """
 
     resources: list[Resource] = field(default_factory=list)
     items: list[Json] = field(default_factory=list)
     missing: list[str] = field(default_factory=list)
-    named: bool = False
-    single: bool = False
+    by_name: bool = False
+    is_single: bool = False
 
-    def finish(self, output: str) -> str:
+    def raise_if_missing(self, output: str) -> str:
         """Raise KubectlError if any named object doesn't exist, and otherwise return `output`.
 
         The error carries `output`, because kubectl still prints its results for the objects that do exist.
@@ -93,7 +93,7 @@ def select(client: Client, arguments: Arguments, words: Sequence[str], stdin: st
     resources, names = _parse_targets(words)
     for resource in resources:
         client.check_served(resource)
-    selection = Selection(resources, named=bool(names), single=len(names) == 1)
+    selection = Selection(resources, by_name=bool(names), is_single=len(names) == 1)
     all_namespaces = arguments.is_on("all-namespaces")
     if not names:
         for resource in resources:
@@ -108,9 +108,9 @@ def select(client: Client, arguments: Arguments, words: Sequence[str], stdin: st
         if item := client.get_json(resource, arguments.namespace, name):
             selection.items.append(item)
         elif resource.namespaced and not client.find(BY_KIND["Namespace"], "", arguments.namespace):
-            selection.missing.append(not_found(BY_KIND["Namespace"], arguments.namespace))
+            selection.missing.append(not_found_message(BY_KIND["Namespace"], arguments.namespace))
         else:
-            selection.missing.append(not_found(resource, name))
+            selection.missing.append(not_found_message(resource, name))
     return selection
 
 
@@ -138,29 +138,29 @@ def _parse_targets(words: Sequence[str]) -> tuple[list[Resource], list[tuple[Res
 
 
 def _select_from_files(client: Client, arguments: Arguments, stdin: str) -> Selection:
-    selection = Selection(named=True)
+    selection = Selection(by_name=True)
     files = read_files(arguments, stdin)
     for file in files:
-        for values in file.objects:
-            resource = BY_KIND.get(str(values.get("kind")))
+        for document in file.objects:
+            resource = BY_KIND.get(str(document.get("kind")))
             if resource is None:
                 selection.missing.append(
-                    f"error: kubedev doesn't simulate objects of kind {values.get('kind')}"
+                    f"error: kubedev doesn't simulate objects of kind {document.get('kind')}"
                 )
                 continue
             selection.resources += [] if resource in selection.resources else [resource]
-            item = client.get_json(resource, namespace_of(values, arguments), name_of(values))
+            item = client.get_json(resource, namespace_of(document, arguments), name_of(document))
             if item is None:
-                selection.missing.append(not_found(resource, name_of(values)))
+                selection.missing.append(not_found_message(resource, name_of(document)))
             elif _matcher(resource, arguments)(item):
                 selection.items.append(item)
-    selection.single = sum(len(file.objects) for file in files) == 1
+    selection.is_single = sum(len(file.objects) for file in files) == 1
     return selection
 
 
-def namespace_of(values: Json, arguments: Arguments) -> str:
+def namespace_of(document: Json, arguments: Arguments) -> str:
     """Return the namespace for an object in a manifest. Raises KubectlError if the manifest and `-n` disagree."""
-    in_manifest, in_flag = dig(values, "metadata.namespace"), arguments.value("namespace")
+    in_manifest, in_flag = dig(document, "metadata.namespace"), arguments.value("namespace")
     if in_manifest and in_flag and in_manifest != in_flag:
         raise KubectlError(
             f'error: the namespace from the provided object "{in_manifest}" does not match the namespace "{in_flag}". '
@@ -218,7 +218,7 @@ def _matcher(resource: Resource, arguments: Arguments) -> Callable[[Json], bool]
 
     return lambda item: (
         labels.matches(dig(item, "metadata.labels", {}))
-        and all((field_value(item, path) == value) == equal for path, equal, value in fields)
+        and all((field_value(item, path) == value) == must_equal for path, must_equal, value in fields)
     )
 
 

@@ -7,8 +7,8 @@ from datetime import UTC, datetime
 
 import pytest
 
-from kubedev.kubectl.objects.values import seconds_of
-from kubedev.kubectl.printers.text import duration
+from kubedev.kubectl.objects.values import parse_timestamp
+from kubedev.kubectl.printers.text import format_duration
 from tests.real.comparing import assert_same, masked, without_server_fields
 from tests.support.kubectl_scenario import busy_cluster
 
@@ -25,7 +25,7 @@ def dump(cluster, types):
     offset = time.time() - cluster.state.now
     text = cluster.kubectl(f"get {types} -A -o json")
     text = re.sub(
-        r'"(2\d{3}-[\d-]+T[\d:]+Z)"', lambda found: f'"{timestamp(seconds_of(found[1]) + offset)}"', text
+        r'"(2\d{3}-[\d-]+T[\d:]+Z)"', lambda found: f'"{timestamp(parse_timestamp(found[1]) + offset)}"', text
     )
     return json.loads(text)["items"]
 
@@ -184,4 +184,4 @@ def test_long_ages_match(real):
             }
         )
     _, table = real.kubectl(["get", "events", "-n", "kube-public", "--no-headers"])
-    assert [line.split()[0] for line in table.split("\n")] == [duration(seconds) for seconds in ages]
+    assert [line.split()[0] for line in table.split("\n")] == [format_duration(seconds) for seconds in ages]

@@ -63,7 +63,7 @@ def allocatable_after_one_pod() -> Question:
     return Question(
         "How many GPUs does this node report as allocatable?",
         context="The node has four GPUs, and all of them work. The pod `trainer` is using d0.",
-        data=draw_node_devices(node, "A node with four GPUs, one of which trainer uses", counts=False),
+        data=draw_node_devices(node, "A node with four GPUs, one of which trainer uses", show_counts=False),
         choices=[
             Choice(1, "1 GPU", "You counted the GPUs that are already allocated."),
             Choice(3, "3 GPUs", "You counted the free GPUs. The node's status doesn't include that number."),
@@ -86,7 +86,7 @@ def pod_on_unhealthy_device() -> Question:
         "What does Kubernetes do with the pod?",
         context="`trainer` is using d0, which the plugin has just reported as unhealthy. The other GPUs are free.",
         data=draw_node_devices(
-            failed, "trainer uses the unhealthy GPU d0, and three GPUs are free", counts=False
+            failed, "trainer uses the unhealthy GPU d0, and three GPUs are free", show_counts=False
         ),
         choices=[
             Choice(
@@ -120,7 +120,7 @@ def room_after_a_failure() -> Question:
         "How many of the new pods start?",
         context="`trainer` still holds the unhealthy d0. You create four more pods that each request one GPU.",
         data=draw_node_devices(
-            before, "trainer uses the unhealthy GPU d0, and three GPUs are free", counts=False
+            before, "trainer uses the unhealthy GPU d0, and three GPUs are free", show_counts=False
         ),
         choices=[
             Choice(2, "2 pods"),
@@ -130,7 +130,7 @@ def room_after_a_failure() -> Question:
         answer=started,
         explanation=(
             f"**The scheduler only compares numbers.** Allocatable is now {before.allocatable}, and `trainer` "
-            f"requests {before.requested}, which leaves room for {before.room}. The scheduler doesn't know that "
+            f"requests {before.requested}, which leaves room for {before.requestable}. The scheduler doesn't know that "
             "the GPU in use and the failed GPU are the same one, so a healthy GPU stays idle."
         ),
         after=draw_node_devices(after, f"{started} workers run, and one healthy GPU stays free"),
@@ -146,13 +146,20 @@ def node_status_explorer(pods: int, failed: frozenset[str]) -> Diagram:
     """Start some pods, mark the selected GPUs as unhealthy, and draw the node's capacity and allocatable."""
     with _start_cluster([f"worker-{n + 1}" for n in range(pods)], sorted(failed)) as cluster:
         node = _gpus(cluster)
-    room = {0: "no more GPU pods", 1: "1 more GPU pod"}.get(node.room, f"{node.room} more GPU pods")
+    room = {0: "no more GPU pods", 1: "1 more GPU pod"}.get(
+        node.requestable, f"{node.requestable} more GPU pods"
+    )
     caption = (
         f"Allocatable is {node.allocatable}, and the running pods request {node.requested}. "
         "Click a GPU to change its health."
     )
     return draw_node_devices(
-        node, f"The scheduler sees room for {room}", caption, width=WIDTH, control="failed", show_room=True
+        node,
+        f"The scheduler sees room for {room}",
+        caption,
+        width=WIDTH,
+        control="failed",
+        show_requestable=True,
     )
 
 

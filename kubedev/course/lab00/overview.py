@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 __all__ = ["overview_steps"]
 
 POD = "trainer"
-VARIABLE = "NVIDIA_VISIBLE_DEVICES"
+ENV_VAR = "NVIDIA_VISIBLE_DEVICES"
 
 HEIGHT = 330
 CONTROL_PLANE = Box(0, 0, 322, HEIGHT)
@@ -42,7 +42,7 @@ class Stage(IntEnum):
 
 
 @dataclass(frozen=True)
-class Run:
+class RunValues:
     """The values from the simulated run that the tour shows.
 
     `reported` holds the GPUs that the node reports before the pod is created. `device` is the ID of the pod's GPU.
@@ -69,7 +69,7 @@ def overview_steps() -> list[Step]:
     ]
 
 
-def _simulate() -> Run:
+def _simulate() -> RunValues:
     with Cluster(nodes=1, transport="memory") as cluster:
         cluster.start_plugin(GPU, devices=4)
         node = cluster.node()
@@ -77,13 +77,13 @@ def _simulate() -> Run:
         cluster.apply(pod_manifest(POD, {GPU: 1}))
         (device,) = cluster.devices_of(POD)
         (container,) = cluster.state.containers.values()
-        variable = f"{VARIABLE}={dict(container.envs)[VARIABLE]}"
-    return Run(
+        variable = f"{ENV_VAR}={dict(container.envs)[ENV_VAR]}"
+    return RunValues(
         reported, node.capacity["cpu"].value(), node.capacity["memory"].value() >> 30, device, variable
     )
 
 
-def _captions(run: Run) -> dict[str, tuple[str, str]]:
+def _captions(run: RunValues) -> dict[str, tuple[str, str]]:
     """Map each step's label to its (title, caption)."""
     return {
         "Node": (
@@ -119,12 +119,12 @@ def _captions(run: Run) -> dict[str, tuple[str, str]]:
     }
 
 
-def _highlight(stage: Stage, *stages: Stage) -> Color | None:
+def _highlight_color(stage: Stage, *stages: Stage) -> Color | None:
     """Return the highlight color if the current stage is one of `stages`, and otherwise None."""
     return "accent" if stage in stages else None
 
 
-def _draw(run: Run, stage: Stage) -> Canvas:
+def _draw(run: RunValues, stage: Stage) -> Canvas:
     canvas = Canvas(height=HEIGHT)
     canvas.panel(NODE.x, 0, NODE.width, HEIGHT, f"Node {run.reported.node}", icon="node")
     if stage < Stage.REPORT:
@@ -142,7 +142,7 @@ def _draw(run: Run, stage: Stage) -> Canvas:
     return canvas
 
 
-def _draw_kubelet(canvas: Canvas, run: Run, stage: Stage) -> None:
+def _draw_kubelet(canvas: Canvas, run: RunValues, stage: Stage) -> None:
     cpu_x, memory_x, branch_y = 498, 568, 224
     canvas.line((cpu_x, KUBELET.bottom), (cpu_x, HARDWARE_Y - 24))
     canvas.line((cpu_x, branch_y), (memory_x, branch_y), (memory_x, HARDWARE_Y - 13))
@@ -152,7 +152,7 @@ def _draw_kubelet(canvas: Canvas, run: Run, stage: Stage) -> None:
     canvas.icon(memory_x, HARDWARE_Y, "memory", color="edge")
     for x, label in ((cpu_x, f"{run.cpus} CPUs"), (memory_x, f"{run.memory_gib} GiB")):
         canvas.text(x, HARDWARE_Y + 44, label, size=13, color="muted", anchor="middle")
-    color = _highlight(stage, Stage.NODE, Stage.REGISTER, Stage.REPORT, Stage.ALLOCATE)
+    color = _highlight_color(stage, Stage.NODE, Stage.REGISTER, Stage.REPORT, Stage.ALLOCATE)
     canvas.card(
         KUBELET.x,
         KUBELET.y,
@@ -165,7 +165,7 @@ def _draw_kubelet(canvas: Canvas, run: Run, stage: Stage) -> None:
     )
 
 
-def _draw_gpus(canvas: Canvas, run: Run, stage: Stage) -> None:
+def _draw_gpus(canvas: Canvas, run: RunValues, stage: Stage) -> None:
     devices = run.reported.devices
     centers = spread(len(devices), 640, 1038)
     if stage == Stage.NODE:
@@ -174,7 +174,7 @@ def _draw_gpus(canvas: Canvas, run: Run, stage: Stage) -> None:
         warning = "The kubelet can't discover these GPUs."
         canvas.bracket(centers[0] - 46, centers[-1] + 46, 222, warning, color="unhealthy", above=True)
         return
-    line_color = _highlight(stage, Stage.REGISTER) or "edge"
+    line_color = _highlight_color(stage, Stage.REGISTER) or "edge"
     canvas.line(PLUGIN.south, (PLUGIN.cx, 224), color=line_color)
     canvas.text(PLUGIN.cx + 10, 160, "monitors", size=13, color="muted")
     for device, x in zip(devices, centers, strict=True):
@@ -184,18 +184,18 @@ def _draw_gpus(canvas: Canvas, run: Run, stage: Stage) -> None:
             canvas.line((x - 18, CONTAINER.bottom), (x - 18, HARDWARE_Y - 16), color="accent", width=3.5)
         else:
             canvas.gpu(x, HARDWARE_Y, device.id, device.mark, "free")
-    color = _highlight(stage, Stage.REGISTER, Stage.ALLOCATE)
+    color = _highlight_color(stage, Stage.REGISTER, Stage.ALLOCATE)
     canvas.card(
         PLUGIN.x, PLUGIN.y, PLUGIN.width, PLUGIN.height, "Device plugin", GPU, icon="plugin", color=color
     )
 
 
-def _draw_device_list(canvas: Canvas, run: Run, stage: Stage) -> None:
+def _draw_device_list(canvas: Canvas, run: RunValues, stage: Stage) -> None:
     left, right = KUBELET.right + 2, PLUGIN.x
     middle, y = (left + right) / 2, 99 if stage == Stage.REGISTER else KUBELET.cy
     if stage == Stage.REGISTER:
         canvas.arrow((right, 62), (left, 62), label="Register", color="accent", mono=True)
-    canvas.arrow((right, y), (left, y), color=_highlight(stage, Stage.REGISTER) or "edge")
+    canvas.arrow((right, y), (left, y), color=_highlight_color(stage, Stage.REGISTER) or "edge")
     devices = run.reported.devices
     list_box = Box.around(middle, y, 33 * len(devices) + 4, 30)
     canvas.rect(list_box.x, list_box.y, list_box.width, list_box.height, fill="panel")
@@ -204,7 +204,7 @@ def _draw_device_list(canvas: Canvas, run: Run, stage: Stage) -> None:
     canvas.text(middle, y + 30, "ListAndWatch", size=13, color="muted", mono=True, anchor="middle")
 
 
-def _draw_allocation(canvas: Canvas, run: Run) -> None:
+def _draw_allocation(canvas: Canvas, run: RunValues) -> None:
     left, right = KUBELET.right + 2, PLUGIN.x - 2
     canvas.arrow((left, 64), (right, 64), color="accent")
     canvas.pill(left + 144, 64, f"Allocate({run.device})", mono=True)
@@ -221,13 +221,13 @@ def _draw_allocation(canvas: Canvas, run: Run) -> None:
     canvas.text(CONTAINER.x + 50, CONTAINER.cy + 11, run.variable, size=13, mono=True)
 
 
-def _draw_control_plane(canvas: Canvas, run: Run, stage: Stage) -> None:
+def _draw_control_plane(canvas: Canvas, run: RunValues, stage: Stage) -> None:
     canvas.panel(0, 0, CONTROL_PLANE.width, HEIGHT, "Control plane")
-    color = _highlight(stage, Stage.REPORT, Stage.CREATE, Stage.SCHEDULE)
+    color = _highlight_color(stage, Stage.REPORT, Stage.CREATE, Stage.SCHEDULE)
     height = 126 if stage == Stage.REPORT else 190
     server = canvas.card(16, 42, 290, height, "API server", icon="api-server", color=color)
     _draw_node_status(canvas, run.reported, stage)
-    status_color = _highlight(stage, Stage.REPORT) or "edge"
+    status_color = _highlight_color(stage, Stage.REPORT) or "edge"
     canvas.arrow((KUBELET.x, 68), (server.right + 2, 68), label="Node status", color=status_color)
     if stage == Stage.REPORT:
         return
@@ -237,7 +237,7 @@ def _draw_control_plane(canvas: Canvas, run: Run, stage: Stage) -> None:
         canvas.arrow((server.cx, 284), below, color="accent")
         canvas.pill(server.cx, 294, "kubectl apply -f pod.yaml", mono=True)
         return
-    binding = _highlight(stage, Stage.SCHEDULE)
+    binding = _highlight_color(stage, Stage.SCHEDULE)
     canvas.card(
         SCHEDULER.x,
         SCHEDULER.y,
@@ -270,7 +270,7 @@ def _draw_node_status(canvas: Canvas, node: NodeDevices, stage: Stage) -> None:
         canvas.text(right, y, str(count), bold=True, anchor="end")
 
 
-def _draw_pod(canvas: Canvas, run: Run, stage: Stage) -> None:
+def _draw_pod(canvas: Canvas, run: RunValues, stage: Stage) -> None:
     running = stage == Stage.ALLOCATE
     box = canvas.rect(26, 166, 270, 56, fill="panel" if running else "accent-soft", radius=8)
     right = box.right - 10
@@ -283,7 +283,7 @@ def _draw_pod(canvas: Canvas, run: Run, stage: Stage) -> None:
     canvas.text(right, box.cy + 10, node_label, size=13, color="muted", anchor="end")
 
 
-def _graph(run: Run, stage: Stage) -> "nx.DiGraph[str]":
+def _graph(run: RunValues, stage: Stage) -> "nx.DiGraph[str]":
     """Return a graph of the components that have appeared so far. Each edge's `action` describes an interaction."""
     import networkx as nx
 

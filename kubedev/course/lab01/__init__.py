@@ -27,14 +27,14 @@ lesson.add_explorer(
     memory=Options("Memory limit", ["256Mi", "384Mi", "512Mi", "none"], value="256Mi"),
 )(draw_limits)
 
-APP = (container("server", 2), container("metrics", 1))
-INITS = (container("load-model", 8), container("migrate", 2))
+APP_CONTAINERS = (container("server", 2), container("metrics", 1))
+INIT_CONTAINERS = (container("load-model", 8), container("migrate", 2))
 PROXY = container("proxy", 1, sidecar=True)
 
 
 def cover() -> Diagram:
     """Return the lab's cover image, which shows the lifetime of a pod with every kind of container."""
-    return draw_pod_lifetime(cpu_pod([*INITS, PROXY], APP, overhead=1))
+    return draw_pod_lifetime(cpu_pod([*INIT_CONTAINERS, PROXY], APP_CONTAINERS, overhead=1))
 
 
 @lesson.add_tour()
@@ -43,42 +43,42 @@ def lifetime_tour() -> list[Step]:
     steps = [
         (
             "App",
-            cpu_pod([], APP),
+            cpu_pod([], APP_CONTAINERS),
             "App containers run at the same time, so their requests add up",
             "Without its init container, `inference` would reserve 2 + 1 = 3 CPUs.",
         ),
         (
             "Init container",
-            cpu_pod(INITS[:1], APP),
+            cpu_pod(INIT_CONTAINERS[:1], APP_CONTAINERS),
             "The pod reserves its peak of 8 CPUs for as long as it runs",
             "This is the pod that you created. `load-model` has exited, but the reservation doesn't shrink.",
         ),
         (
             "Another one",
-            cpu_pod(INITS, APP),
+            cpu_pod(INIT_CONTAINERS, APP_CONTAINERS),
             "Init containers run one at a time, so only the largest one counts",
             "Add a second init container, `migrate`. It starts after `load-model` exits, so the peak is still 8.",
         ),
         (
             "Sidecar",
-            cpu_pod([*INITS, PROXY], APP),
+            cpu_pod([*INIT_CONTAINERS, PROXY], APP_CONTAINERS),
             "A sidecar counts from the moment it starts",
             "Add a sidecar, `proxy`. It keeps running, so the last phase now needs 4 CPUs, which is below the peak.",
         ),
         (
             "Overhead",
-            cpu_pod([*INITS, PROXY], APP, overhead=1),
+            cpu_pod([*INIT_CONTAINERS, PROXY], APP_CONTAINERS, overhead=1),
             "Pod overhead is added to every phase",
             "With an overhead of 1 CPU, the peak rises from 8 to 9.",
         ),
     ]
     return [
-        Step(label, draw_pod_lifetime(pod, title=title, caption=caption, scale_to=9, rows=6))
+        Step(label, draw_pod_lifetime(pod, title=title, caption=caption, min_axis_top=9, min_rows=6))
         for label, pod, title, caption in steps
     ]
 
 
-def _create(spec: str) -> Pod:
+def _create_pod(spec: str) -> Pod:
     """Create a pod from a YAML spec, and return it as the API server stores it. Missing images are filled in."""
     fields = yaml.safe_load(spec)
     for container_spec in (*fields.get("initContainers", ()), *fields["containers"]):
@@ -92,7 +92,7 @@ def _create(spec: str) -> Pod:
 @lesson.add_question("sidecar-first")
 def sidecar_first() -> Question:
     """Ask for the request of a pod whose sidecar starts before its init container."""
-    pod = _create(pods.SIDECAR_FIRST)
+    pod = _create_pod(pods.SIDECAR_FIRST)
     return Question(
         "How many CPUs does this pod reserve?",
         context="The pod has a sidecar, an init container and an app container, and no overhead.",
@@ -127,7 +127,7 @@ def lifetime_explorer(
     """Draw a pod with two init containers, a sidecar and an app container."""
     inits = [container("load-model", load_model), container("migrate", migrate)]
     inits.insert(["first", "second", "last"].index(order), container("proxy", proxy, sidecar=True))
-    return draw_pod_lifetime(cpu_pod(inits, [container("server", server)], overhead), scale_to=10)
+    return draw_pod_lifetime(cpu_pod(inits, [container("server", server)], overhead), min_axis_top=10)
 
 
 @lesson.add_question("qos-of-a-gpu-pod")
@@ -144,7 +144,7 @@ def qos_of_a_gpu_pod() -> Question:
             ),
             Choice("BestEffort", "BestEffort"),
         ],
-        answer=get_pod_qos(_create(pods.GPU_ONLY)).qos_class,
+        answer=get_pod_qos(_create_pod(pods.GPU_ONLY)).qos_class,
         explanation=(
             "**Only CPU and memory affect the QoS class.** This pod holds two expensive GPUs, but it is among the "
             "first to be stopped when the node runs out of memory. Give your GPU pods CPU and memory requests too."
@@ -170,7 +170,7 @@ def qos_with_an_init_container() -> Question:
                 "A pod is only BestEffort if no container has a CPU or memory request or limit.",
             ),
         ],
-        answer=get_pod_qos(_create(pods.WITH_BARE_INIT_CONTAINER)).qos_class,
+        answer=get_pod_qos(_create_pod(pods.WITH_BARE_INIT_CONTAINER)).qos_class,
         explanation=(
             "**Init containers count too, even after they exit.** The class is set when the pod is created. To make "
             "this pod Guaranteed, give `fix-permissions` CPU and memory limits."

@@ -69,7 +69,7 @@ def _mistake(formula: Any, hint: str) -> Mistake:
     return Mistake(function, hint)
 
 
-def _size(case: Mapping[str, Any]) -> tuple[int, int]:
+def _case_size(case: Mapping[str, Any]) -> tuple[int, int]:
     """Return a sort key that puts the simplest cases first."""
     return len(case["init_containers"]) + len(case["containers"]), case["overhead"]
 
@@ -91,7 +91,7 @@ def effective_request_exercise() -> Exercise:
             _case([(1, True), (6, False)], [2]),
             _case([(6, False), (1, True)], [2]),
         ],
-        size=_size,
+        size=_case_size,
         hints=[
             "Go through `init_containers` in order. Which other containers are running at the same time as each one?",
             "Keep two variables: the total of the sidecars that have started so far, and the largest total so far.",
@@ -125,7 +125,7 @@ def effective_request_exercise() -> Exercise:
     )
 
 
-def _manifest(load_model: str, server: int = 2) -> str:
+def _manifest(init_resources: str, server_cpus: int = 2) -> str:
     """Return the manifest of the pod `inference`.
 
     The first argument is the init container's `resources` field as YAML, and the second is the app container's
@@ -140,13 +140,13 @@ def _manifest(load_model: str, server: int = 2) -> str:
       initContainers:
         - name: load-model
           image: example.com/load-model:1
-          resources: {load_model}
+          resources: {init_resources}
       containers:
         - name: server
           image: example.com/inference:1
           resources:
             requests:
-              cpu: {server}
+              cpu: {server_cpus}
     """
 
 

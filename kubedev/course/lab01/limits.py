@@ -1,11 +1,11 @@
 """Draw what the Linux kernel does to a container that tries to exceed its CPU or memory limit."""
 
-from kubedev.kubelet.cgroups.limit_enforcement import PERIOD, LimitsRun, Wants, against_limits
+from kubedev.kubelet.cgroups.limit_enforcement import PERIOD_MS, LimitsRun, WorkloadNeeds, simulate_limits
 from kubedev.views.drawing import Box, Canvas, Diagram, Table
 
 __all__ = ["draw_limits"]
 
-_WORKLOAD = Wants(work=1200, threads=4, step=64, peak=512, periods=12)
+_WORKLOAD = WorkloadNeeds(work=1200, threads=4, step=64, peak=512, periods=12)
 """The simulated program. It needs 1200 ms of CPU time, spread over 4 threads.
 
 Its memory usage grows by 64 MiB in each 100 ms period of the CPU quota, up to 512 MiB.
@@ -14,7 +14,7 @@ Its memory usage grows by 64 MiB in each 100 ms period of the CPU quota, up to 5
 
 def draw_limits(cpu: str, memory: str) -> Diagram:
     """Draw one container that has the CPU limit `cpu`, and another that has the memory limit `memory`."""
-    run = against_limits(_WORKLOAD, cpu, memory)
+    run = simulate_limits(_WORKLOAD, cpu, memory)
     canvas = Canvas(height=290)
     _draw_cpu(canvas, _draw_axes(canvas, 0, "CPUs in use", _WORKLOAD.threads), run)
     _draw_memory(canvas, _draw_axes(canvas, 534, "Memory in use (MiB)", _WORKLOAD.peak), run)
@@ -23,7 +23,7 @@ def draw_limits(cpu: str, memory: str) -> Diagram:
     )
     memory_outcome = "keeps running" if run.killed is None else "is killed"
     rows = tuple(
-        (f"{(n + 1) * PERIOD} ms", f"{ran / PERIOD:g}", f"{used} MiB")
+        (f"{(n + 1) * PERIOD_MS} ms", f"{ran / PERIOD_MS:g}", f"{used} MiB")
         for n, (ran, used) in enumerate(zip(run.ran, run.memory, strict=True))
     )
     return Diagram(
@@ -43,7 +43,7 @@ def _draw_axes(canvas: Canvas, x: float, label: str, top: int) -> Box:
         y = chart.bottom - chart.height * share
         canvas.line((chart.x, y), (chart.right, y), color="line", width=1)
         canvas.text(chart.x - 8, y, f"{top * share:g}", size=13, color="muted", anchor="end")
-        time = f"{_WORKLOAD.periods * PERIOD * share / 1000:g} s"
+        time = f"{_WORKLOAD.periods * PERIOD_MS * share / 1000:g} s"
         canvas.text(
             chart.x + chart.width * share, chart.bottom + 18, time, size=13, color="muted", anchor="middle"
         )

@@ -25,7 +25,7 @@ NODE = "gpu-node-1"
 
 def cover() -> Diagram:
     """Return the lab's cover image, which shows a successful registration."""
-    return registration("none", GPU, VERSION, 4)
+    return registration_explorer("none", GPU, VERSION, 4)
 
 
 @contextmanager
@@ -42,7 +42,7 @@ def _serving_plugin(devices: int = 4, without: Sequence[str] = ()) -> Iterator[t
             started.stop()
 
 
-def _status(cluster: Cluster) -> tuple[int, int]:
+def _capacity_and_allocatable(cluster: Cluster) -> tuple[int, int]:
     """Return the node's GPU capacity and allocatable count."""
     node = cluster.node()
     return (node.capacity[GPU].value(), node.allocatable[GPU].value()) if GPU in node.capacity else (0, 0)
@@ -55,7 +55,7 @@ def _status(cluster: Cluster) -> tuple[int, int]:
     version=Options("API version", [VERSION, "v1alpha"], more=True),
     devices=Slider("GPUs", 1, 64, value=4, more=True),
 )
-def registration(fault: str, resource: str, version: str, devices: int) -> Diagram:
+def registration_explorer(fault: str, resource: str, version: str, devices: int) -> Diagram:
     """Register a plugin that may have a bug, and draw its handshake with the kubelet."""
     with Cluster(transport="memory") as cluster:
         without = ["GetDevicePluginOptions"] if fault == "no options" else []
@@ -110,13 +110,15 @@ _STORIES: dict[str, tuple[tuple[str, ...], str]] = {
 
 
 @lesson.add_explorer("registration-states", story=Options("What happens", _STORIES.keys()))
-def registration_states(story: str) -> Diagram:
+def registration_states_explorer(story: str) -> Diagram:
     """Draw the states that one registration goes through in the kubelet."""
     steps, sentence = _STORIES[story]
     with _serving_plugin() as (cluster, plugin):
         for step in steps:
             _STEPS[step](cluster, plugin)
-        status = "The node reports capacity {} and allocatable {}.".format(*_status(cluster))
+        status = "The node reports capacity {} and allocatable {}.".format(
+            *_capacity_and_allocatable(cluster)
+        )
         if GPU not in cluster.node().capacity:
             status = "The node reports no GPUs."
         return draw_registration_states(
@@ -128,7 +130,7 @@ def registration_states(story: str) -> Diagram:
 def broken_stream() -> Question:
     """Ask whether Register notices that ListAndWatch doesn't work."""
     with _serving_plugin(without=["ListAndWatch"]) as (cluster, plugin):
-        outcome = plugin.register() == "OK", _status(cluster)[1]
+        outcome = plugin.register() == "OK", _capacity_and_allocatable(cluster)[1]
     return Question(
         "What happens when this plugin registers?",
         context="A plugin for four GPUs does everything right, except that its `ListAndWatch` always returns an error.",
@@ -161,15 +163,15 @@ def _draw_plugins(plugins: Mapping[str, Sequence[str]], active: str = "") -> Dia
     canvas = Canvas(480, 232)
     kubelet = canvas.card(354, 94, 126, 44, "kubelet", icon="kubelet")
     for (name, devices), top in zip(plugins.items(), (0, 124), strict=True):
-        counted = active in ("", name)
+        is_counted = active in ("", name)
         card = canvas.card(
             0, top, 240, 108, name, GPU, icon="plugin", color="accent" if name == active else None
         )
         for device, x in zip(devices, spread(len(devices), 0, 240, 40), strict=True):
-            canvas.device(x, top + 79, device, "free" if counted else "unknown")
+            canvas.device(x, top + 79, device, "free" if is_counted else "unknown")
         end = kubelet.x - 3, kubelet.cy + (10 if top else -10)
         canvas.curve(
-            card.east, end, color="accent" if name == active else "edge", dashed=not counted, arrow=True
+            card.east, end, color="accent" if name == active else "edge", dashed=not is_counted, arrow=True
         )
         canvas.text(
             252,
@@ -193,7 +195,7 @@ def same_name() -> Question:
             plugin = cluster.manual_plugin(GPU, dict.fromkeys(devices, "Healthy"))
             plugin.serve()
             plugin.register()
-        allocatable = _status(cluster)[1]
+        allocatable = _capacity_and_allocatable(cluster)[1]
         for plugin in cluster.manual_plugins():
             plugin.stop()
     active = next(name for name, devices in plugins.items() if len(devices) == allocatable)
@@ -226,9 +228,9 @@ def kubelet_restart() -> Question:
     with _serving_plugin() as (cluster, plugin):
         plugin.register()
         cluster.restart_kubelet()
-        right_after = _status(cluster)[1]
+        right_after = _capacity_and_allocatable(cluster)[1]
         cluster.advance(600)
-        outcome = right_after, _status(cluster)[1]
+        outcome = right_after, _capacity_and_allocatable(cluster)[1]
     return Question(
         "What happens to the number of allocatable GPUs?",
         context=(

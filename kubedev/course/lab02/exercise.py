@@ -90,18 +90,21 @@ _BAD_NAMES = (
     "requests.nvidia.com/gpu",
     f"example.com/{'x' * 64}",
 )
-_MEANINGS = {
+_OUTCOME_DESCRIPTIONS = {
     "ok": "All four checks pass.",
     "bad version": "The kubelet doesn't support this API version.",
     "bad name": "The resource name isn't valid.",
     "dial failed": "Nothing is serving on the plugin's socket.",
     "options failed": "The plugin doesn't implement `GetDevicePluginOptions`.",
 }
-_REQUIRED = (OPTIONS_CALL, "ListAndWatch", "Allocate")
+_REQUIRED_METHODS = (OPTIONS_CALL, "ListAndWatch", "Allocate")
 
 
 def _case(
-    resource: str = GPU, version: str = VERSION, socket: str = "gpu.sock", methods: Sequence[str] = _REQUIRED
+    resource: str = GPU,
+    version: str = VERSION,
+    socket: str = "gpu.sock",
+    methods: Sequence[str] = _REQUIRED_METHODS,
 ) -> dict[str, object]:
     """Return the arguments for one test case. The request always names gpu.sock, but the plugin serves on `socket`."""
     return {
@@ -138,7 +141,7 @@ def check_register_exercise() -> Exercise:
             _case(methods=[OPTIONS_CALL]),
         ],
         random_case=_random_case,
-        describe=lambda _case, outcome: _MEANINGS.get(str(outcome), ""),
+        describe=lambda _case, outcome: _OUTCOME_DESCRIPTIONS.get(str(outcome), ""),
         hints=[
             "Which check does the kubelet make first? Write one `if` for each check, and return as soon as one fails.",
             'The dial fails if `request["socket"]` is not in `sockets`. Otherwise, look at the methods of that socket.',
@@ -151,7 +154,10 @@ def check_register_exercise() -> Exercise:
             Mistake(
                 lambda request, sockets: check_register(
                     request,
-                    {name: calls if set(_REQUIRED) <= set(calls) else [] for name, calls in sockets.items()},
+                    {
+                        name: calls if set(_REQUIRED_METHODS) <= set(calls) else []
+                        for name, calls in sockets.items()
+                    },
                 ),
                 "Which of the plugin's methods does the kubelet call before `Register` returns?",
             ),

@@ -24,13 +24,13 @@ def cover() -> Diagram:
     return list_and_watch_explorer("recovers", 0, 4)
 
 
-def _status(cluster: Cluster, node: str = "") -> tuple[int, int]:
+def _capacity_and_allocatable(cluster: Cluster, node: str = "") -> tuple[int, int]:
     """Return a node's GPU capacity and allocatable count."""
     found = cluster.node(node)
     return found.capacity[GPU].value(), found.allocatable[GPU].value()
 
 
-def _connect(cluster: Cluster) -> ManualPlugin:
+def _start_manual_plugin(cluster: Cluster) -> ManualPlugin:
     """Start a manual plugin with four GPUs, and register it with the kubelet."""
     plugin = cluster.manual_plugin(GPU, devices=4)
     plugin.serve()
@@ -105,8 +105,8 @@ def _draw_messages(messages: Mapping[str, Sequence[Device]]) -> Diagram:
 def partial_list() -> Question:
     """Ask what happens when a plugin sends only the device that changed."""
     with Cluster(transport="memory") as cluster:
-        _connect(cluster).send({"d2": UNHEALTHY})
-        status, (first, second) = _status(cluster), cluster.timeline().messages
+        _start_manual_plugin(cluster).send({"d2": UNHEALTHY})
+        status, (first, second) = _capacity_and_allocatable(cluster), cluster.timeline().messages
     return Question(
         "What does the node report after the second message?",
         context="Another vendor's plugin has four GPUs. When d2 fails, the plugin sends a message with only d2 in it.",
@@ -137,7 +137,7 @@ def frozen_plugin() -> Question:
         cluster.start_plugin(GPU, devices=4)
         cluster.world.plugin(FIRST_NODE, GPU).freeze()
         cluster.advance(3600)
-        status = _status(cluster)
+        status = _capacity_and_allocatable(cluster)
     return Question(
         "What does the node report an hour later?",
         context=(
@@ -200,9 +200,9 @@ def pod_without_plugin() -> Question:
 def stream_returns() -> Question:
     """Ask whether the kubelet opens a new stream by itself."""
     with Cluster(transport="memory") as cluster:
-        _connect(cluster).end_stream()
+        _start_manual_plugin(cluster).end_stream()
         cluster.advance(600)
-        status = _status(cluster)
+        status = _capacity_and_allocatable(cluster)
     return Question(
         "What does the node report ten minutes later?",
         context=(
@@ -258,7 +258,8 @@ def two_outages() -> Scenario:
             Goal(
                 "No failed GPU is allocatable, and no node reports more than its two GPUs.",
                 lambda cluster: (
-                    _status(cluster, FIRST_NODE)[1] == 0 and _status(cluster, SECOND_NODE)[0] <= 2
+                    _capacity_and_allocatable(cluster, FIRST_NODE)[1] == 0
+                    and _capacity_and_allocatable(cluster, SECOND_NODE)[0] <= 2
                 ),
                 "A node now offers GPUs that can't work. To start over, run the cell that creates `broken` again.",
             ),
@@ -284,7 +285,7 @@ def two_outages() -> Scenario:
 
 def _upgrade(cluster: Cluster, old: ManualPlugin) -> None:
     """Register a new plugin, and stop the old one 90 seconds later."""
-    _connect(cluster)
+    _start_manual_plugin(cluster)
     cluster.advance(90)
     old.stop()
 
@@ -303,12 +304,12 @@ _KILLED, _RESTART = "The plugin is killed", "The kubelet restarts"
 
 
 @lesson.add_explorer("stream-endings", ending=Options("How the stream ends", [_KILLED, *_ENDINGS, _RESTART]))
-def stream_endings(ending: str) -> Diagram:
+def stream_endings_explorer(ending: str) -> Diagram:
     """End the ListAndWatch stream in one of six ways, and draw what happens if nothing else is done."""
     with Cluster(transport="memory") as cluster:
         if ending in _ENDINGS:
             title, end = _ENDINGS[ending]
-            plugin = _connect(cluster)
+            plugin = _start_manual_plugin(cluster)
             cluster.advance(90)
             end(cluster, plugin)
         else:

@@ -14,7 +14,7 @@ __all__ = ["handle_update_exercise"]
 NIC = "example.com/nic"
 
 
-_Known = dict[str, dict[str, set[str]]]
+_KnownDevices = dict[str, dict[str, set[str]]]
 """The kubelet's devices, as {resource: {"healthy": IDs, "unhealthy": IDs}}."""
 
 
@@ -27,7 +27,7 @@ def handle_update(
     return known
 
 
-def _kubelet_update(known: _Known, resource: str, devices: Mapping[str, str]) -> _Known:
+def _kubelet_update(known: _KnownDevices, resource: str, devices: Mapping[str, str]) -> _KnownDevices:
     """Return the simulated kubelet's result, which the student's `handle_update` must match."""
     state = DeviceManagerState(
         healthy_devices={name: frozenset(sets["healthy"]) for name, sets in known.items()},
@@ -46,7 +46,7 @@ def _random_update(random: Random) -> dict[str, object]:
             f"d{n}": random.choice(healths) for n in range(random.randint(1, 4)) if random.random() < 0.85
         }
 
-    known: _Known = {}
+    known: _KnownDevices = {}
     for name, chance in ((GPU, 0.85), (NIC, 0.3)):
         if random.random() < chance:
             known = _kubelet_update(known, name, some_devices([HEALTHY, HEALTHY, UNHEALTHY]))
@@ -57,7 +57,7 @@ def _random_update(random: Random) -> dict[str, object]:
     }
 
 
-def _merges_with_old_list(known: _Known, resource: str, devices: Mapping[str, str]) -> _Known:
+def _merges_with_old_list(known: _KnownDevices, resource: str, devices: Mapping[str, str]) -> _KnownDevices:
     old = {device: health.title() for health, ids in known.get(resource, {}).items() for device in ids}
     return handle_update(known, resource, {**old, **devices})
 
@@ -65,7 +65,7 @@ def _merges_with_old_list(known: _Known, resource: str, devices: Mapping[str, st
 def handle_update_exercise() -> Exercise:
     """Have the student apply one ListAndWatch message."""
 
-    def describe(_case: object, known: _Known) -> str:
+    def describe(_case: object, known: _KnownDevices) -> str:
         healthy, unhealthy = len(known[GPU]["healthy"]), len(known[GPU]["unhealthy"])
         return f"For `{GPU}`, capacity is {healthy + unhealthy} and allocatable is {healthy}."
 

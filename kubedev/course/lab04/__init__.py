@@ -9,9 +9,9 @@ from kubedev.api.manifests import load
 from kubedev.cluster.events import PodCreated
 from kubedev.cluster.state import ClusterState
 from kubedev.core.plugin import make_devices
-from kubedev.course.lab04.decide import Situation
+from kubedev.course.lab04.allocate_tour import ENV_VAR, allocate_tour_steps
+from kubedev.course.lab04.allocation_case import AllocationCase
 from kubedev.course.lab04.exercise import allocation_exercise
-from kubedev.course.lab04.handover import VARIABLE, handover_steps
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import (
     Choice,
@@ -34,13 +34,13 @@ __all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
 
 lesson = Lesson("04")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
-lesson.add_tour("allocate")(handover_steps)
+lesson.add_tour("allocate")(allocate_tour_steps)
 lesson.add_exercise("devices_to_allocate")(allocation_exercise)
 
 NODE = "gpu-node-1"
 DEVICES = tuple(f"d{n}" for n in range(8))
 AFFINITIES = {"None": None, "NUMA 0": 0b01, "NUMA 1": 0b10, "Both": 0b11}
-BUSY_NODE = Situation(needed=3, affinity=0b01, in_use=("d0", "d1"), unhealthy=("d7",))
+BUSY_NODE = AllocationCase(needed=3, affinity=0b01, in_use=("d0", "d1"), unhealthy=("d7",))
 
 
 def cover() -> Diagram:
@@ -48,24 +48,24 @@ def cover() -> Diagram:
     return replace(BUSY_NODE, needed=2).draw()
 
 
-def _draw_node(situation: Situation, title: str, *, decided: bool = False) -> Diagram:
+def _draw_node(allocation_case: AllocationCase, title: str, *, decided: bool = False) -> Diagram:
     """Draw the node's GPUs by NUMA node, before or after the decision."""
-    story = AllocationStory(situation.decide(), situation.state(), situation.affinity)
+    story = AllocationStory(allocation_case.decide(), allocation_case.state(), allocation_case.affinity)
     canvas = Canvas(470)
     for numa, group in groupby(story.routes, story.numa_nodes):
         x, devices = 240 * numa[0], list(group)
         box = canvas.panel(x + 1, 14, 228, 108, f"NUMA node {numa[0]}")
-        if (situation.affinity or 0) >> numa[0] & 1:
+        if (allocation_case.affinity or 0) >> numa[0] & 1:
             canvas.rect(
                 box.x, box.y, box.width, box.height, fill="none", stroke="mask", stroke_width=2.4, radius=14
             )
             canvas.pill(box.right - 46, box.y, "affinity", filled=False)
         for device, center in zip(devices, spread(len(devices), box.x + 8, box.right - 8), strict=True):
             mark = "taken" if decided and device in story.allocated else story.mark(device)
-            canvas.device(center, 84, device, mark, size=36, starred=device in situation.preferred)
+            canvas.device(center, 84, device, mark, size=36, starred=device in allocation_case.preferred)
     entries = [("free", "available"), ("other", "in use"), ("unhealthy", "unhealthy")]
     canvas.legend(2, 146, entries + [("taken", "allocated")] * decided)
-    if situation.preferred:
+    if allocation_case.preferred:
         canvas.icon(11, 172, "star", color="preferred", scale=0.8)
         canvas.text(28, 172, "the plugin's answer", size=13, color="muted")
     return Diagram(canvas, title)
@@ -102,15 +102,17 @@ def too_few_aligned() -> Question:
 @lesson.add_question("preference-for-busy-gpus")
 def preference_for_busy_gpus() -> Question:
     """Ask what the kubelet does if GetPreferredAllocation returns a GPU that is in use."""
-    situation = replace(BUSY_NODE, needed=2, affinity=None, preferred=("d1", "d5"))
-    chosen = situation.decide().devices
+    allocation_case = replace(BUSY_NODE, needed=2, affinity=None, preferred=("d1", "d5"))
+    chosen = allocation_case.decide().devices
     return Question(
         "What does the kubelet do with this answer?",
         context=(
             "A container needs two GPUs and has no NUMA affinity. The plugin has a bug. It answers "
             "`GetPreferredAllocation` with d1 and d5, although another pod is using d1."
         ),
-        data=_draw_node(situation, "The plugin prefers d1, which is in use, and d5, which is available"),
+        data=_draw_node(
+            allocation_case, "The plugin prefers d1, which is in use, and d5, which is available"
+        ),
         choices=[
             Choice(
                 None,
@@ -129,12 +131,12 @@ def preference_for_busy_gpus() -> Question:
                 "The kubelet looks at each ID separately, so one bad ID doesn't spoil the others.",
             ),
         ],
-        answer=None if chosen is None else chosen & set(situation.preferred),
+        answer=None if chosen is None else chosen & set(allocation_case.preferred),
         explanation=(
             "**A preference is only advice.** The kubelet ignores any ID that wasn't one of the choices, "
             "and picks the remaining GPUs itself."
         ),
-        after=_draw_node(situation, "The container gets d2 and d5", decided=True),
+        after=_draw_node(allocation_case, "The container gets d2 and d5", decided=True),
     )
 
 
@@ -151,7 +153,7 @@ def variable_set_twice() -> Question:
             - name: main
               image: example.com/renderer:1
               env:
-                - name: {VARIABLE}
+                - name: {ENV_VAR}
                   value: all
               resources:
                 limits:
@@ -161,11 +163,11 @@ def variable_set_twice() -> Question:
         cluster.start_plugin(GPU, devices=4)
         cluster.apply(manifest)
         running = cluster.pod("renderer").phase == "Running"
-        value = cluster.kubectl(f"exec renderer -- printenv {VARIABLE}").strip() if running else None
+        value = cluster.kubectl(f"exec renderer -- printenv {ENV_VAR}").strip() if running else None
     return Question(
         "Which value does the process see?",
         context=(
-            f"The kubelet allocates d0, and the plugin responds with `{VARIABLE}=d0`. "
+            f"The kubelet allocates d0, and the plugin responds with `{ENV_VAR}=d0`. "
             "But this manifest sets the same variable."
         ),
         data=manifest,
@@ -232,11 +234,11 @@ def frozen_plugin() -> Question:
     preferred=Selection("Plugin prefers", DEVICES, more=True),
     no_topology=Selection("NUMA node unknown", DEVICES, more=True),
     reusable=Selection("Reusable (lab 07)", DEVICES, more=True),
-    fails=Toggle("The plugin returns an error", more=True),
+    preference_fails=Toggle("The plugin returns an error", more=True),
 )
 def allocation_explorer(**values: Any) -> Diagram:
     """Draw how the kubelet picks GPUs on a node with eight GPUs."""
-    return Situation(**values).draw()
+    return AllocationCase(**values).draw()
 
 
 @lesson.add_explorer(
@@ -262,13 +264,13 @@ def large_node_explorer(gpus: int, numa: int, needed: int, in_use: int, unhealth
     """Draw how the kubelet picks GPUs on a node of any size, with NUMA node 0 as the affinity."""
     devices = make_devices(gpus, numa)
 
-    def share(percent: int) -> list[str]:
+    def pick_percentage(percent: int) -> list[str]:
         """Return the IDs of `percent` percent of the devices, spread evenly over the list."""
         return [
             device.id for n, device in enumerate(devices) if (n + 1) * percent // 100 > n * percent // 100
         ]
 
-    return Situation(needed, 0b1, devices, share(in_use), share(unhealthy)).draw()
+    return AllocationCase(needed, 0b1, devices, pick_percentage(in_use), pick_percentage(unhealthy)).draw()
 
 
 _PINNED_TRAINER = f"""\

@@ -8,7 +8,7 @@ from random import Random
 from typing import Any
 
 from kubedev.api.messages import Device
-from kubedev.course.lab04.decide import Situation
+from kubedev.course.lab04.allocation_case import AllocationCase
 from kubedev.lab import Exercise, Mistake
 from kubedev.views.diagrams.device_flow import count_of, list_devices
 from kubedev.views.drawing import Canvas, DeviceMark, Diagram
@@ -35,10 +35,10 @@ def ask_kubelet(
     """Return what the simulated kubelet picks, with the aligned GPUs on NUMA node 0 and the others on node 1."""
     ids = healthy | in_use | aligned | preferred
     devices = [Device(device, numa_nodes=(0 if device in aligned else 1,)) for device in sorted(ids)]
-    situation = Situation(
+    allocation_case = AllocationCase(
         needed, 0b01 if aligned else None, devices, in_use, unhealthy=ids - healthy, preferred=preferred
     )
-    chosen = situation.decide().devices
+    chosen = allocation_case.decide().devices
     return None if chosen is None else set(chosen)
 
 

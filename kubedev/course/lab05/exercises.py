@@ -8,19 +8,19 @@ from random import Random
 from typing import Any
 
 from kubedev.api.messages import Device
-from kubedev.course.lab05.machines import exclusive_pod, gpu_names, kubelet_yaml, placement_in
+from kubedev.course.lab05.machines import exclusive_pod_manifest, gpu_names, kubelet_yaml, read_placement
 from kubedev.course.pod_manifest import GPU
 from kubedev.kubelet.topology.bitmask import iterate_bit_masks, nodes_of
-from kubedev.kubelet.topology.hints import device_hints, written_out
+from kubedev.kubelet.topology.hints import device_hints, hints_as_tuple
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
 from kubedev.views.diagrams.numa.alignment import is_aligned
 from kubedev.views.diagrams.numa.hardware import draw_node_cards
-from kubedev.views.diagrams.numa.machine import Hardware, Part, mask_label
+from kubedev.views.diagrams.numa.machine import Component, Hardware, mask_label
 from kubedev.views.drawing import Canvas, Diagram
 
 __all__ = ["describe_hints", "still_slow", "topology_hints", "topology_hints_exercise"]
 
-_WIRING = {"d0": (0,), "d1": (0,), "d2": (1,), "d3": (1,)}
+_ACTUAL_NUMA_NODES = {"d0": (0,), "d1": (0,), "d2": (1,), "d3": (1,)}
 """The NUMA nodes that each GPU is really attached to."""
 
 
@@ -55,7 +55,7 @@ def _kubelet_hints(
     hints = device_hints(GPU, request, listed, free, sorted(masks[-1])).hints
     if hints is None:
         return None
-    return [(set(nodes_of(hint.numa_node_affinity or 0)), hint.preferred) for hint in written_out(hints)]
+    return [(set(nodes_of(hint.numa_node_affinity or 0)), hint.preferred) for hint in hints_as_tuple(hints)]
 
 
 def _case(
@@ -87,7 +87,7 @@ def describe_hints(_case: object, hints: Any) -> str:
 
 def _draw_case(case: Mapping[str, Any], _expected: object, _actual: object) -> Diagram:
     parts = tuple(
-        Part(name, GPU, () if node is None else (node,), "free" if name in case["free"] else "other", "")
+        Component(name, GPU, () if node is None else (node,), "free" if name in case["free"] else "other", "")
         for name, node in case["devices"].items()
     )
     canvas = Canvas(500)
@@ -99,15 +99,15 @@ def _draw_case(case: Mapping[str, Any], _expected: object, _actual: object) -> D
 def topology_hints_exercise() -> Exercise:
     """Have the student compute the Device Manager's hints."""
 
-    def narrowest_free(*case: Any) -> object:
+    def takes_minimum_from_free_devices(*case: Any) -> object:
         hints = topology_hints(*case)
         return hints and [(mask, len(mask) == min(len(other) for other, _ in hints)) for mask, _ in hints]
 
-    def single_node(*case: Any) -> object:
+    def prefers_only_single_nodes(*case: Any) -> object:
         hints = topology_hints(*case)
         return hints and [(mask, len(mask) == 1) for mask, _ in hints]
 
-    def only_preferred(*case: Any) -> object:
+    def drops_hints_that_arent_preferred(*case: Any) -> object:
         hints = topology_hints(*case)
         return hints and [hint for hint in hints if hint[1]]
 
@@ -131,9 +131,17 @@ def topology_hints_exercise() -> Exercise:
             "The devices inside a mask are `{name for name, node in devices.items() if node in mask}`.",
         ],
         mistakes=[
-            Mistake(narrowest_free, "Does the minimum come from the free devices, or from all of them?"),
-            Mistake(single_node, "What if the request can't fit on one NUMA node, even on an idle machine?"),
-            Mistake(only_preferred, "A mask that fits gets a hint even if it isn't preferred."),
+            Mistake(
+                takes_minimum_from_free_devices,
+                "Does the minimum come from the free devices, or from all of them?",
+            ),
+            Mistake(
+                prefers_only_single_nodes,
+                "What if the request can't fit on one NUMA node, even on an idle machine?",
+            ),
+            Mistake(
+                drops_hints_that_arent_preferred, "A mask that fits gets a hint even if it isn't preferred."
+            ),
             Mistake(
                 lambda request, devices, _free, masks: topology_hints(request, devices, set(devices), masks),
                 "Can a mask provide a device that isn't in `free`?",
@@ -151,18 +159,20 @@ def topology_hints_exercise() -> Exercise:
 def _start_broken_cluster() -> Cluster:
     cluster = Cluster(nodes=1, name="broken", transport="memory", config=kubelet_yaml("best-effort"))
     cluster.start_plugin(GPU, devices=4, numa=0)
-    cluster.apply(exclusive_pod("inference", {GPU: 2}))
-    cluster.apply(exclusive_pod("trainer", {"cpu": 2, GPU: 1}))
+    cluster.apply(exclusive_pod_manifest("inference", {GPU: 2}))
+    cluster.apply(exclusive_pod_manifest("trainer", {"cpu": 2, GPU: 1}))
     return cluster
 
 
-def _reports_the_wiring(cluster: Cluster) -> bool:
+def _reports_actual_numa_nodes(cluster: Cluster) -> bool:
     devices = cluster.state.kubelets["gpu-node-1"].devices.all_devices[GPU]
-    return {name: device.numa_nodes for name, device in devices.items()} == _WIRING
+    return {name: device.numa_nodes for name, device in devices.items()} == _ACTUAL_NUMA_NODES
 
 
 def _is_running_aligned(cluster: Cluster) -> bool:
-    return cluster.pod("trainer").phase == "Running" and is_aligned(placement_in(cluster, "trainer")) is True
+    return (
+        cluster.pod("trainer").phase == "Running" and is_aligned(read_placement(cluster, "trainer")) is True
+    )
 
 
 def still_slow() -> Scenario:
@@ -193,7 +203,7 @@ def still_slow() -> Scenario:
 
     def recreate(broken: Cluster) -> None:
         broken.delete("trainer")
-        broken.apply(exclusive_pod("trainer", {"cpu": 2, GPU: 1}))
+        broken.apply(exclusive_pod_manifest("trainer", {"cpu": 2, GPU: 1}))
 
     def take_the_other_pods_gpu(broken: Cluster) -> None:
         broken.delete("inference")
@@ -204,7 +214,7 @@ def still_slow() -> Scenario:
         goals=[
             Goal(
                 "The kubelet knows that d0 and d1 are on NUMA node 0, and that d2 and d3 are on NUMA node 1.",
-                _reports_the_wiring,
+                _reports_actual_numa_nodes,
                 "The kubelet has recorded every GPU under NUMA node -1. What does the plugin need to report?",
             ),
             Goal(

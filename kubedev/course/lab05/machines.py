@@ -17,10 +17,10 @@ __all__ = [
     "QUESTION_WIDTH",
     "build_machine",
     "draw_machine",
-    "exclusive_pod",
+    "exclusive_pod_manifest",
     "gpu_names",
     "kubelet_yaml",
-    "placement_in",
+    "read_placement",
 ]
 
 QUESTION_WIDTH = 496
@@ -68,7 +68,7 @@ def draw_machine(machine: Machine, title: str) -> Diagram:
     """Draw a machine small enough to fit next to a question's choices."""
     hardware, canvas = read_hardware(machine.kubelet), Canvas(QUESTION_WIDTH)
     box = draw_hardware(canvas, 0, 0, QUESTION_WIDTH, hardware)
-    marks = {part.mark for part in hardware.parts}
+    marks = {part.mark for part in hardware.components}
     canvas.legend(4, box.bottom + 18, [entry for entry in _LEGEND.items() if entry[0] in marks])
     return Diagram(canvas, title)
 
@@ -84,7 +84,7 @@ def kubelet_yaml(policy: str) -> str:
     )
 
 
-def exclusive_pod(name: str, limits: Mapping[str, int | str]) -> str:
+def exclusive_pod_manifest(name: str, limits: Mapping[str, int | str]) -> str:
     """Return the manifest of a pod with these limits and 8 GiB of memory.
 
     If `limits` includes a whole number of CPUs, the pod is Guaranteed and gets those CPUs exclusively.
@@ -98,7 +98,7 @@ def exclusive_pod(name: str, limits: Mapping[str, int | str]) -> str:
     )
 
 
-def placement_in(cluster: Cluster, name: str) -> Hardware:
+def read_placement(cluster: Cluster, name: str) -> Hardware:
     """Return the machine that a pod runs on, with the pod's CPUs and devices marked."""
     pod = cluster.pod(name)
     return read_hardware(cluster.state.kubelets[pod.node_name], pod.uid)

@@ -21,11 +21,11 @@ def _place_trainer(in_use: Iterable[str]) -> Hardware:
 
 
 def _draw_step(
-    hardware: Hardware, title: str, caption: str, notes: list[str], only: int | None = None
+    hardware: Hardware, title: str, caption: str, notes: list[str], only_node: int | None = None
 ) -> Diagram:
-    """Draw the machine with notes next to it. If `only` is set, draw just the NUMA node with that number."""
+    """Draw the machine with notes next to it. If `only_node` is set, draw just the NUMA node with that number."""
     canvas = Canvas()
-    draw_panel(canvas, 0, hardware, only=only)
+    draw_panel(canvas, 0, hardware, only_node=only_node)
     y = 60.0
     for note in notes:
         y = canvas.paragraph(_NOTES_X, y, PANEL_WIDTH - 64, note, size=16).bottom + 22
@@ -47,7 +47,7 @@ def overview_steps() -> list[Step]:
             "The two **GPUs**, d0 and d1, plug into the processor's expansion bus, which is called **PCIe**.",
             "The small graph at the bottom shows the same parts in a simpler form.",
         ],
-        only=0,
+        only_node=0,
     )
     two_nodes = _draw_step(
         idle,

@@ -2,7 +2,7 @@
 
 from kubedev.cluster.machine import Machine
 from kubedev.course.lab05.machines import QUESTION_WIDTH, build_machine, draw_machine
-from kubedev.kubelet.topology.hints import written_out
+from kubedev.kubelet.topology.hints import hints_as_tuple
 from kubedev.lab import Choice, Question
 from kubedev.views.diagrams.numa.hints import hint_label
 from kubedev.views.diagrams.numa.lattice import draw_lattice
@@ -19,7 +19,7 @@ def _hints(machine: Machine, request: int) -> tuple[tuple[str, bool], ...] | Non
     (answer,) = machine.hints(gpu=request)
     if answer.hints is None:
         return None
-    return tuple((hint_label(hint), hint.preferred) for hint in written_out(answer.hints))
+    return tuple((hint_label(hint), hint.preferred) for hint in hints_as_tuple(answer.hints))
 
 
 def _draw_answer(machine: Machine, request: int, title: str) -> Diagram:
@@ -105,12 +105,12 @@ def one_gpu_reports_topology() -> Question:
 
 def unhealthy_or_unlisted() -> Question:
     """Ask whether an unhealthy device and a missing one lead to the same hints."""
-    reported = build_machine(unhealthy=["d1", "d3"])
-    dropped = reported.without("d1").without("d3")
+    with_plugin_a = build_machine(unhealthy=["d1", "d3"])
+    with_plugin_b = with_plugin_a.without("d1").without("d3")
     return Question(
         "Which plugin makes {0, 1} preferred for 2 GPUs?",
         context="d1 and d3 have failed. Plugin A reports them as unhealthy, and plugin B leaves them off its list.",
-        data=draw_machine(reported, "Two NUMA nodes, each with one free GPU and one failed GPU"),
+        data=draw_machine(with_plugin_a, "Two NUMA nodes, each with one free GPU and one failed GPU"),
         choices=[
             Choice((True, True), "Both", "Unhealthy GPUs still count toward the minimum, as GPUs in use do."),
             Choice((False, True), "Only plugin B"),
@@ -118,7 +118,7 @@ def unhealthy_or_unlisted() -> Question:
                 (False, False), "Neither", "The kubelet can't count a GPU that isn't on the plugin's list."
             ),
         ],
-        answer=(_hints(reported, 2) == _PREFERRED, _hints(dropped, 2) == _PREFERRED),
+        answer=(_hints(with_plugin_a, 2) == _PREFERRED, _hints(with_plugin_b, 2) == _PREFERRED),
         explanation=(
             "**The minimum comes from every GPU on the list.** With plugin A, each NUMA node still has two GPUs, so "
             "the minimum is one node. With plugin B, each has only one, so the minimum becomes two nodes."

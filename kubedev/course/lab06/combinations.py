@@ -58,7 +58,9 @@ def _draw_row(canvas: Canvas, left: float, y: float, hint: TopologyHint) -> None
     canvas.text(left + 114, y + 11, note, size=13, color="preferred" if hint.preferred else "muted")
 
 
-def _draw(combinations: Sequence[Permutation], done: int, current: int, title: str, caption: str) -> Diagram:
+def _draw(
+    combinations: Sequence[Permutation], merged_count: int, current: int, title: str, caption: str
+) -> Diagram:
     """Draw one card for each combination, and highlight the one at index `current` (-1 for none).
 
     The first `merged_count` cards show their merged hint. If `merged_count` exceeds the number of combinations, the
@@ -73,11 +75,15 @@ def _draw(combinations: Sequence[Permutation], done: int, current: int, title: s
         canvas.card(left, 2, _CARD_WIDTH, _CARD_HEIGHT, f"Combination {index + 1}", color=color)
         canvas.text(left + 16, 60, "NUMA nodes", size=13, color="muted")
         canvas.line((left + 14, 188), (left + _CARD_WIDTH - 14, 188))
-        for y, hint in zip(_ROWS.values(), _hints(combinations[index])[: 2 + (index < done)], strict=False):
+        for y, hint in zip(
+            _ROWS.values(), _hints(combinations[index])[: 2 + (index < merged_count)], strict=False
+        ):
             _draw_row(canvas, left, y, hint)
-        if index == current and done > len(combinations):
+        if index == current and merged_count > len(combinations):
             canvas.pill(center, _CARD_HEIGHT + 2, "best hint")
-    rows = tuple(tuple(map(_describe_hint, _hints(combination))) for combination in combinations[:done])
+    rows = tuple(
+        tuple(map(_describe_hint, _hints(combination))) for combination in combinations[:merged_count]
+    )
     return Diagram(canvas, title, caption, tables=[Table("Combinations", tuple(_ROWS), rows)] if rows else [])
 
 

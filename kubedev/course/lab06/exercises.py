@@ -11,11 +11,11 @@ from typing import Any
 from kubedev.api.names import CPU
 from kubedev.cluster.machine import POLICIES
 from kubedev.course.lab05.exercises import describe_hints
-from kubedev.course.lab05.machines import exclusive_pod, kubelet_yaml
+from kubedev.course.lab05.machines import exclusive_pod_manifest, kubelet_yaml
 from kubedev.course.pod_manifest import GPU
 from kubedev.kubelet.topology.bitmask import mask_of, nodes_of
 from kubedev.kubelet.topology.hint import TopologyHint
-from kubedev.kubelet.topology.hints import generate_topology_hints, written_out
+from kubedev.kubelet.topology.hints import generate_topology_hints, hints_as_tuple
 from kubedev.kubelet.topology.merge import NUMAInfo, filter_providers_hints, merge_at_once
 from kubedev.kubelet.topology.topology import TopologyManager, decide
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
@@ -51,51 +51,53 @@ def admits(policy: str, merged: list[tuple[set[int], bool]]) -> bool:
     return True
 
 
-def _provider(hints: _Hints) -> dict[str, tuple[TopologyHint, ...]]:
+def _to_provider_hints(hints: _Hints) -> dict[str, tuple[TopologyHint, ...]]:
     """Convert (mask, preferred) pairs to the form in which a hint provider returns them to the Topology Manager."""
     return {"resource": tuple(TopologyHint(mask_of(mask), preferred) for mask, preferred in hints)}
 
 
-def _pairs(hints: Any) -> _Hints:
+def _to_pairs(hints: Any) -> _Hints:
     """Convert the kubelet's `TopologyHint` objects to (mask, preferred) pairs."""
     return [(set(nodes_of(hint.numa_node_affinity)), hint.preferred) for hint in hints]
 
 
 def _kubelet_merge(cpu_hints: _Hints, gpu_hints: _Hints) -> _Hints:
-    merge = merge_at_once(filter_providers_hints([_provider(cpu_hints), _provider(gpu_hints)]), _NUMA)
-    return _pairs(candidate.hint for candidate in merge.candidates)
+    merge = merge_at_once(
+        filter_providers_hints([_to_provider_hints(cpu_hints), _to_provider_hints(gpu_hints)]), _NUMA
+    )
+    return _to_pairs(candidate.hint for candidate in merge.candidates)
 
 
 def _kubelet_admits(policy: str, merged: _Hints) -> bool:
-    return decide(TopologyManager.new(policy, "container", _NUMA), [_provider(merged)]).admit
+    return decide(TopologyManager.new(policy, "container", _NUMA), [_to_provider_hints(merged)]).admit
 
 
 def _random_hints(random: Random, nodes: int) -> _Hints:
     """Return the hints for a random request that fits on a machine with two devices per NUMA node."""
-    numa_nodes_by_device = {unit: (unit // 2,) for unit in range(2 * nodes)}
+    numa_nodes_by_device = {device: (device // 2,) for device in range(2 * nodes)}
     request = random.choice([1, 1, 2, 2, 3])
     free = set(
         random.sample(sorted(numa_nodes_by_device), random.randint(request, len(numa_nodes_by_device)))
     )
-    return _pairs(
-        written_out(
+    return _to_pairs(
+        hints_as_tuple(
             generate_topology_hints(CPU, request, numa_nodes_by_device, free, set(), range(nodes)).hints
         )
     )
 
 
-def _random_pair(random: Random) -> dict[str, _Hints]:
+def _random_cpu_and_gpu_hints(random: Random) -> dict[str, _Hints]:
     nodes = random.choice([2, 2, 2, 3])
     return {"cpu_hints": _random_hints(random, nodes), "gpu_hints": _random_hints(random, nodes)}
 
 
 def _judge_merge(case: Mapping[str, Any], actual: Any) -> str | None:
     """Describe the first wrong or missing hint, or return None if there is none. Order and duplicates are ignored."""
-    wanted, given = (
+    expected, given = (
         {(frozenset(mask), bool(preferred)) for mask, preferred in hints}
         for hints in (_kubelet_merge(**case), actual)
     )
-    for hints, problem in ((given - wanted, "shouldn't be in the list"), (wanted - given, "is missing")):
+    for hints, problem in ((given - expected, "shouldn't be in the list"), (expected - given, "is missing")):
         if hints:
             mask, preferred = min(hints, key=lambda hint: (len(hint[0]), sorted(hint[0]), hint[1]))
             return f"The hint `({mask_label(mask) if mask else 'set()'}, {preferred})` {problem}."
@@ -132,7 +134,7 @@ def merge_hints_exercise() -> Exercise:
     return Exercise(
         solution=merge_hints,
         reference=_kubelet_merge,
-        random_case=_random_pair,
+        random_case=_random_cpu_and_gpu_hints,
         count=50,
         ordered=False,
         judge=_judge_merge,
@@ -159,7 +161,10 @@ def admits_exercise() -> Exercise:
     """Have the student apply the four policies."""
 
     def random_case(random: Random) -> dict[str, object]:
-        return {"policy": random.choice(POLICIES), "merged": _kubelet_merge(**_random_pair(random))}
+        return {
+            "policy": random.choice(POLICIES),
+            "merged": _kubelet_merge(**_random_cpu_and_gpu_hints(random)),
+        }
 
     return Exercise(
         solution=admits,
@@ -187,7 +192,7 @@ def admits_exercise() -> Exercise:
             ),
             Mistake(
                 lambda policy, merged: admits(
-                    policy, [(mask, good or policy == "single-numa-node") for mask, good in merged]
+                    policy, [(mask, preferred or policy == "single-numa-node") for mask, preferred in merged]
                 ),
                 "A merged mask can have one NUMA node without being preferred. Does everything fit on that node?",
             ),
@@ -198,7 +203,7 @@ def admits_exercise() -> Exercise:
 def _start_broken_cluster() -> Cluster:
     cluster = Cluster(nodes=1, name="broken", transport="memory", config=kubelet_yaml("restricted"))
     cluster.start_plugin(GPU, devices=4, numa=2)
-    cluster.apply(exclusive_pod("trainer", {CPU: 4, GPU: 3}))
+    cluster.apply(exclusive_pod_manifest("trainer", {CPU: 4, GPU: 3}))
     return cluster
 
 
@@ -209,9 +214,9 @@ def _requests_enough_cpu(cluster: Cluster) -> bool:
 
 def _node_is_unchanged(cluster: Cluster) -> bool:
     (kubelet,) = cluster.state.kubelets.values()
-    wiring = [device.numa_nodes for device in kubelet.devices.all_devices[GPU].values()]
+    numa_nodes = [device.numa_nodes for device in kubelet.devices.all_devices[GPU].values()]
     policies = kubelet.config.topology_manager_policy, kubelet.config.cpu_manager_policy
-    return policies == ("restricted", "static") and wiring == [(0,), (0,), (1,), (1,)]
+    return policies == ("restricted", "static") and numa_nodes == [(0,), (0,), (1,), (1,)]
 
 
 def idle_node() -> Scenario:
@@ -239,7 +244,7 @@ def idle_node() -> Scenario:
 
     def recreate(broken: Cluster, cpus: int, gpus: int) -> None:
         broken.delete("trainer")
-        broken.apply(exclusive_pod("trainer", {CPU: cpus, GPU: gpus}))
+        broken.apply(exclusive_pod_manifest("trainer", {CPU: cpus, GPU: gpus}))
 
     def relax_the_policy(broken: Cluster) -> None:
         broken.apply(kubelet_yaml("best-effort"))

@@ -5,7 +5,7 @@ from kubedev.course.lab05.machines import (
     QUESTION_WIDTH,
     build_machine,
     draw_machine,
-    exclusive_pod,
+    exclusive_pod_manifest,
     kubelet_yaml,
 )
 from kubedev.course.pod_manifest import GPU
@@ -85,9 +85,9 @@ def start_busy_cluster() -> Cluster:
     """Return the notebook's cluster, in which `trainer` has just been rejected."""
     cluster = Cluster(nodes=1, transport="memory", config=kubelet_yaml("single-numa-node"))
     cluster.start_plugin(GPU, devices=4, numa=2)
-    cluster.apply(exclusive_pod("inference", {GPU: 2}))
-    cluster.apply(exclusive_pod("preprocess", {"cpu": 8}))
-    cluster.apply(exclusive_pod("trainer", {"cpu": 4, GPU: 2}))
+    cluster.apply(exclusive_pod_manifest("inference", {GPU: 2}))
+    cluster.apply(exclusive_pod_manifest("preprocess", {"cpu": 8}))
+    cluster.apply(exclusive_pod_manifest("trainer", {"cpu": 4, GPU: 2}))
     return cluster
 
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from kubedev.api.requests import pod_requests
 from kubedev.course.lab07.exercise import reuse_exercise
-from kubedev.course.lab07.pods import Spec, allocate_pod, spec_yaml, trainer_manifest
+from kubedev.course.lab07.pods import ContainerSpec, allocate_pod, spec_yaml, trainer_manifest
 from kubedev.course.lab07.records import WARMUP_POD, cleanup_steps, draw_pod_resources, start_trainer
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Choice, Cluster, Goal, Lesson, Options, Question, Scenario, Slider, Step, Stepper
@@ -21,16 +21,20 @@ lesson.add_exercise("reusable_devices")(reuse_exercise)
 
 NODE = "gpu-node-1"
 STUCK_POD = (
-    Spec("embedder", "sidecar", 1),
-    Spec("convert", "init", 2),
-    Spec("warmup", "init", 4),
-    Spec("main", "app", 3),
+    ContainerSpec("embedder", "sidecar", 1),
+    ContainerSpec("convert", "init", 2),
+    ContainerSpec("warmup", "init", 4),
+    ContainerSpec("main", "app", 3),
 )
 
 
 def cover() -> Diagram:
     """Return the lab's cover image, which shows GPUs passing from an init container to a sidecar and an app."""
-    containers = [Spec("warmup", "init", 4), Spec("embedder", "sidecar", 1), Spec("main", "app", 3)]
+    containers = [
+        ContainerSpec("warmup", "init", 4),
+        ContainerSpec("embedder", "sidecar", 1),
+        ContainerSpec("main", "app", 3),
+    ]
     return replace(allocate_pod(containers, 6).draw(), title="A pod's GPUs pass from container to container")
 
 
@@ -64,9 +68,9 @@ def reuse_tour() -> list[Step]:
 @lesson.add_question("gpus-of-the-app")
 def gpus_of_the_app() -> Question:
     """Ask whether the app container gets the init container's GPUs or different ones."""
-    containers = [Spec("warmup", "init", 2), Spec("main", "app", 2)]
+    containers = [ContainerSpec("warmup", "init", 2), ContainerSpec("main", "app", 2)]
     allocation = allocate_pod(containers, 4)
-    warmup, main = allocation.turns
+    warmup, main = allocation.per_container
     return Question(
         "Which GPUs does `main` get?",
         context=(
@@ -124,7 +128,11 @@ def room_after_init() -> Question:
 @lesson.add_question("sidecar-first")
 def sidecar_first() -> Question:
     """Ask whether the position of a sidecar changes how many GPUs the pod holds."""
-    containers = [Spec("embedder", "sidecar", 1), Spec("warmup", "init", 3), Spec("main", "app", 1)]
+    containers = [
+        ContainerSpec("embedder", "sidecar", 1),
+        ContainerSpec("warmup", "init", 3),
+        ContainerSpec("main", "app", 1),
+    ]
     with start_trainer(containers, gpus=8) as cluster:
         gpu_count = len(cluster.devices_of("trainer"))
     return Question(
@@ -163,9 +171,10 @@ def sidecar_first() -> Question:
 def reuse_explorer(first: str, warmup: int, main: int, embedder: int, kind: str, gpus: int) -> Diagram:
     """Draw the GPUs of a pod with two init containers, one of which may be a sidecar."""
     init = sorted(
-        [Spec("warmup", "init", warmup), Spec("embedder", kind, embedder)], key=lambda c: c.name != first
+        [ContainerSpec("warmup", "init", warmup), ContainerSpec("embedder", kind, embedder)],
+        key=lambda c: c.name != first,
     )
-    allocation = allocate_pod([*init, Spec("main", "app", main)], gpus)
+    allocation = allocate_pod([*init, ContainerSpec("main", "app", main)], gpus)
     diagram = allocation.draw()
     if allocation.error is None:
         return diagram
@@ -184,7 +193,7 @@ def _containers_are_unchanged(cluster: Cluster) -> bool:
     pod = cluster.pod("trainer")
     kinds = [(c, "sidecar" if c.restartable else "init") for c in pod.init_containers]
     kinds += [(c, "app") for c in pod.containers]
-    return {Spec(c.name, kind, c.limits[GPU].value()) for c, kind in kinds} == set(STUCK_POD)
+    return {ContainerSpec(c.name, kind, c.limits[GPU].value()) for c, kind in kinds} == set(STUCK_POD)
 
 
 def _has_four_gpus(cluster: Cluster) -> bool:
@@ -229,7 +238,7 @@ def does_not_fit() -> Scenario:
         """
         broken.kubectl("apply --force -f -", stdin=manifest)
 
-    def recreate(broken: Cluster, *containers: Spec) -> None:
+    def recreate(broken: Cluster, *containers: ContainerSpec) -> None:
         broken.delete("trainer")
         broken.apply(trainer_manifest(containers))
 

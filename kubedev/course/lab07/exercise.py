@@ -4,14 +4,14 @@ from collections.abc import Collection, Mapping, Sequence
 from random import Random
 from typing import Any
 
-from kubedev.course.lab07.pods import Allocation, Spec, allocate_pod
+from kubedev.course.lab07.pods import Allocation, ContainerSpec, allocate_pod
 from kubedev.lab import Exercise, Mistake
 from kubedev.views.diagrams.device_flow import list_devices
 from kubedev.views.drawing import Canvas, Diagram
 
 __all__ = ["reusable_devices", "reuse_exercise"]
 
-Earlier = Sequence[tuple[str, set[str]]]
+EarlierContainers = Sequence[tuple[str, set[str]]]
 """The kind and the devices of each earlier container in the pod."""
 
 _GPUS = 8
@@ -33,17 +33,17 @@ def _allocate(requests: Sequence[tuple[str, int]]) -> Allocation:
 
     An extra container that needs no GPUs is added at the end, so that the result shows what it could reuse.
     """
-    containers = [Spec(f"container-{n}", kind, gpus) for n, (kind, gpus) in enumerate(requests)]
-    return allocate_pod([*containers, Spec("next", "app", 0)], _GPUS)
+    containers = [ContainerSpec(f"container-{n}", kind, gpus) for n, (kind, gpus) in enumerate(requests)]
+    return allocate_pod([*containers, ContainerSpec("next", "app", 0)], _GPUS)
 
 
-def _ask_kubelet(earlier: Earlier) -> set[str]:
+def _ask_kubelet(earlier: EarlierContainers) -> set[str]:
     # This kubelet also generated the test case. It's deterministic, so the same requests get the same devices.
-    return set(_allocate([(kind, len(devices)) for kind, devices in earlier]).turns[-1].reusable)
+    return set(_allocate([(kind, len(devices)) for kind, devices in earlier]).per_container[-1].reusable)
 
 
 def _case(*requests: tuple[str, int]) -> dict[str, object]:
-    return {"earlier": [(turn.kind, set(turn.devices)) for turn in _allocate(requests).turns[:-1]]}
+    return {"earlier": [(turn.kind, set(turn.devices)) for turn in _allocate(requests).per_container[:-1]]}
 
 
 def _random_case(random: Random) -> dict[str, object]:
@@ -70,11 +70,11 @@ def _draw_case(case: Mapping[str, Any], expected: set[str], actual: Collection[s
     return Diagram(canvas, alt="The earlier containers' GPUs, the reusable GPUs and your answer")
 
 
-def _devices_of(earlier: Earlier, *kinds: str) -> set[str]:
+def _devices_of(earlier: EarlierContainers, *kinds: str) -> set[str]:
     return {device for kind, devices in earlier if kind in kinds for device in devices}
 
 
-def _only_the_last_init_container(earlier: Earlier) -> set[str]:
+def _only_the_last_init_container(earlier: EarlierContainers) -> set[str]:
     last = [devices for kind, devices in earlier if kind == "init"][-1:]
     return set().union(*last) - _devices_of(earlier, "sidecar", "app")
 

@@ -17,10 +17,10 @@ from kubedev.course.pod_manifest import GPU
 from kubedev.views.diagrams.device_reuse import Turn, draw_device_reuse, read_turns
 from kubedev.views.drawing import Diagram
 
-__all__ = ["Allocation", "Spec", "allocate_pod", "spec_yaml", "trainer_manifest"]
+__all__ = ["Allocation", "ContainerSpec", "allocate_pod", "spec_yaml", "trainer_manifest"]
 
 
-class Spec(NamedTuple):
+class ContainerSpec(NamedTuple):
     """A container and the number of GPUs that it requests. `kind` is "init", "sidecar" or "app"."""
 
     name: str
@@ -28,7 +28,7 @@ class Spec(NamedTuple):
     gpus: int
 
 
-def spec_yaml(containers: Sequence[Spec], *, images: bool = False) -> str:
+def spec_yaml(containers: Sequence[ContainerSpec], *, images: bool = False) -> str:
     """Return a pod spec's `initContainers` and `containers` as YAML. `images` adds each container's image field."""
     lines = []
     for key, kinds in (("initContainers", ("init", "sidecar")), ("containers", ("app",))):
@@ -42,7 +42,7 @@ def spec_yaml(containers: Sequence[Spec], *, images: bool = False) -> str:
     return "\n".join(lines)
 
 
-def trainer_manifest(containers: Sequence[Spec]) -> str:
+def trainer_manifest(containers: Sequence[ContainerSpec]) -> str:
     """Return the manifest of a pod called `trainer`."""
     spec = "".join(f"  {line}\n" for line in spec_yaml(containers, images=True).splitlines())
     return f"apiVersion: v1\nkind: Pod\nmetadata:\n  name: trainer\nspec:\n{spec}"
@@ -61,7 +61,7 @@ class Allocation:
     error: str | None
 
     @property
-    def turns(self) -> list[Turn]:
+    def per_container(self) -> list[Turn]:
         """The devices that each container got, in order."""
         return read_turns(self.pod, GPU, self.states)
 
@@ -74,7 +74,7 @@ def _answer(plugin: Plugin, call: Call) -> Answer:
     return answer(plugin, call.request)
 
 
-def allocate_pod(containers: Sequence[Spec], gpus: int) -> Allocation:
+def allocate_pod(containers: Sequence[ContainerSpec], gpus: int) -> Allocation:
     """Allocate GPUs to a pod's containers one at a time. `gpus` is the number of free GPUs on the node."""
     pod = default_pod(load(trainer_manifest(containers)).pods[0])
     plugin = Plugin(GPU, make_devices(gpus))

@@ -8,7 +8,7 @@ from collections.abc import Collection, Sequence
 
 from kubedev.api.podresources import ListPodResourcesRequest, ListPodResourcesResponse
 from kubedev.core.holdings import who_holds
-from kubedev.course.lab07.pods import Spec, trainer_manifest
+from kubedev.course.lab07.pods import ContainerSpec, trainer_manifest
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.kubelet import pod_resources
 from kubedev.kubelet.kubelet_state import KubeletState
@@ -18,13 +18,13 @@ from kubedev.views.formatting import natural_list
 
 __all__ = ["WARMUP_POD", "cleanup_steps", "draw_pod_resources", "start_trainer"]
 
-WARMUP_POD = (Spec("warmup", "init", 3), Spec("main", "app", 1))
+WARMUP_POD = (ContainerSpec("warmup", "init", 3), ContainerSpec("main", "app", 1))
 
 _Rows = Sequence[tuple[str, Collection[str]]]
-_RECORDS = "The kubelet's allocation records"
+_RECORDS_HEADING = "The kubelet's allocation records"
 
 
-def start_trainer(containers: Sequence[Spec], gpus: int = 4, name: str = "cluster") -> Cluster:
+def start_trainer(containers: Sequence[ContainerSpec], gpus: int = 4, name: str = "cluster") -> Cluster:
     """Start a node with GPUs, and create the pod `trainer`."""
     cluster = Cluster(nodes=1, name=name, transport="memory")
     cluster.start_plugin(GPU, devices=gpus, preferred_allocation=False)
@@ -64,7 +64,7 @@ def draw_pod_resources() -> Diagram:
     """Compare the kubelet's records with what its PodResources API reports to a monitoring agent."""
     with start_trainer(WARMUP_POD) as cluster:
         (kubelet,) = cluster.state.kubelets.values()
-    _, response = pod_resources.answer(kubelet, ListPodResourcesRequest())
+    _, response = pod_resources.handle_request(kubelet, ListPodResourcesRequest())
     assert isinstance(response, ListPodResourcesResponse)
     reported = [
         (f"{pod.name} / {container.name}", [id_ for entry in container.devices for id_ in entry.device_ids])
@@ -78,7 +78,7 @@ def draw_pod_resources() -> Diagram:
         f"The pod holds {len(allocated)} GPUs, but monitoring sees {len(listed)}",
         f"The PodResources API leaves out regular init containers, "
         f"so {' and '.join(sorted(allocated - listed))} look free.",
-        (_RECORDS, _records(kubelet), "taken"),
+        (_RECORDS_HEADING, _records(kubelet), "taken"),
         ("The PodResources API's answer", reported, "taken"),
     )
 
@@ -93,7 +93,7 @@ def cleanup_steps() -> list[Step]:
             for uid, resources in kubelet.devices.devices_to_reuse.items()
         ]
         panels: tuple[tuple[str, _Rows, DeviceMark], ...] = (
-            (_RECORDS, _records(kubelet), "taken"),
+            (_RECORDS_HEADING, _records(kubelet), "taken"),
             ("devicesToReuse", reusable, "reusable"),
         )
         return _draw_panels(title, caption, *panels)

@@ -1,6 +1,6 @@
 """Lab 08: what the kubelet remembers after a restart, and why GPU pods fail after a reboot."""
 
-from kubedev.course.lab08.clusters import NODE, corrupt, start_cluster
+from kubedev.course.lab08.clusters import NODE, corrupt_checkpoint, start_cluster
 from kubedev.course.lab08.exercises import after_the_reboot, restore_allocations_exercise
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Choice, Lesson, Options, Question, Step, Toggle
@@ -38,7 +38,7 @@ def cover() -> Diagram:
         restart = read_restart(cluster.history, NODE)
     title = "A checkpoint file tells a restarted kubelet which pod holds which GPU"
     caption = "The kubelet writes a checkpoint as it allocates devices, and reads it back when it starts."
-    return draw_restart(restart, title=title, caption=caption, masked=True)
+    return draw_restart(restart, title=title, caption=caption, hide_answers=True)
 
 
 @lesson.add_question("allocatable-after-a-restart")
@@ -55,7 +55,7 @@ def allocatable_after_a_restart() -> Question:
             "The plugin hasn't registered with the new kubelet yet."
         ),
         data=draw_node_devices(
-            before, "Before the restart, trainer uses two of four healthy GPUs", counts=False
+            before, "Before the restart, trainer uses two of four healthy GPUs", show_counts=False
         ),
         choices=[
             Choice(0, "0 GPUs"),
@@ -106,7 +106,7 @@ def restart_tour() -> list[Step]:
         ),
     ]
     return [
-        Step(label, draw_restart(restart, stages=n, title=title, caption=caption))
+        Step(label, draw_restart(restart, columns=n, title=title, caption=caption))
         for n, (label, title, caption) in enumerate(steps, 1)
     ]
 
@@ -192,7 +192,9 @@ def finished_init_container() -> Question:
 def restart_explorer(reboot: bool, init_container: bool, plugin_returns: bool, checkpoint: str) -> Diagram:
     """Restart the kubelet or reboot the whole node, and draw what happens."""
     with start_cluster(web=True, inference=init_container) as cluster:
-        text = {"intact": None, "corrupted": corrupt(cluster.checkpoint()), "missing": ""}[checkpoint]
+        text = {"intact": None, "corrupted": corrupt_checkpoint(cluster.checkpoint()), "missing": ""}[
+            checkpoint
+        ]
         if not (plugin_returns or reboot):
             cluster.kill_plugin(GPU)
         cluster.restart_kubelet(reboot=reboot, checkpoint=text)
@@ -208,7 +210,7 @@ def corrupted_checkpoint() -> Question:
     with start_cluster() as cluster:
         before = NodeDevices.of(cluster.state, NODE, GPU)
         trainer_gpus = set(cluster.devices_of("trainer"))
-        cluster.restart_kubelet(checkpoint=corrupt(cluster.checkpoint()))
+        cluster.restart_kubelet(checkpoint=corrupt_checkpoint(cluster.checkpoint()))
         cluster.apply(pod_manifest("notebook", {GPU: 2}))
         shared = bool(trainer_gpus & set(cluster.devices_of("notebook")))
         outcome = cluster.pod("trainer").phase, cluster.pod("notebook").phase, shared
@@ -218,7 +220,7 @@ def corrupted_checkpoint() -> Question:
             "One character in the checkpoint gets corrupted. The kubelet restarts, and the plugin registers again. "
             "Then you create the pod `notebook`, which requests two GPUs."
         ),
-        data=draw_node_devices(before, "Before the restart, trainer uses d0 and d1", counts=False),
+        data=draw_node_devices(before, "Before the restart, trainer uses d0 and d1", show_counts=False),
         choices=[
             Choice(
                 ("Failed", "Running", False),

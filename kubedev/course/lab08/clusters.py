@@ -5,7 +5,7 @@ import json
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Cluster
 
-__all__ = ["NODE", "corrupt", "inference_manifest", "start_cluster"]
+__all__ = ["NODE", "corrupt_checkpoint", "inference_manifest", "start_cluster"]
 
 NODE = "gpu-node-1"
 
@@ -43,6 +43,6 @@ def start_cluster(*, web: bool = False, inference: bool = False, name: str = "cl
     return cluster
 
 
-def corrupt(checkpoint: str) -> str:
+def corrupt_checkpoint(checkpoint: str) -> str:
     """Change one character of a checkpoint, so that its checksum no longer matches."""
     return checkpoint.replace('"d0"', '"d9"', 1)

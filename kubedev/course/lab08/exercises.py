@@ -167,7 +167,7 @@ def _runs_with_gpus(cluster: Cluster, name: str, container: str, count: int) -> 
     return pod.phase == "Running" and GPU in allocations and len(allocations[GPU].devices) == count
 
 
-def _survive_a_restart(cluster: Cluster) -> bool:
+def _pods_survive_a_restart(cluster: Cluster) -> bool:
     """Return whether both pods would survive a kubelet restart.
 
     The restart is simulated on a copy of the state, so the student's cluster doesn't change.
@@ -254,7 +254,7 @@ def after_the_reboot() -> Scenario:
             ),
             Goal(
                 "Both pods would survive a kubelet restart.",
-                _survive_a_restart,
+                _pods_survive_a_restart,
                 "Which container requests a GPU but won't be running when the kubelet restarts?",
             ),
         ],

@@ -9,9 +9,9 @@ from kubedev.core.node_info import NodeInfo
 from kubedev.course.lab09.clusters import (
     BUSY_PODS,
     TRAINER,
-    decide,
+    make_requests,
     nodes_of,
-    requests,
+    run_scheduling_cycle,
     start_cluster,
 )
 from kubedev.course.lab09.exercises import fits_exercise, stuck_trainer
@@ -35,7 +35,7 @@ TAINT = Taint("team", "research", "NoSchedule")
 
 def cover() -> Diagram:
     """Return the lab's cover image, which shows why the Pending pod doesn't fit on any of the three nodes."""
-    return three_nodes(cpus=4, memory=16, gpus=2, tainted=frozenset())
+    return three_nodes_explorer(cpus=4, memory=16, gpus=2, tainted=frozenset())
 
 
 @lesson.add_explorer("busy-cluster")
@@ -57,7 +57,7 @@ def _with_taints(tainted: Collection[str]) -> list[NodeInfo]:
     ]
 
 
-def _count(number: int, noun: str) -> str:
+def _format_count(number: int, noun: str) -> str:
     return f"{number} {noun}{'' if number == 1 else 's'}"
 
 
@@ -67,16 +67,22 @@ def _count(number: int, noun: str) -> str:
     gpus=Slider("GPUs for the pod", 1, 5, value=2),
     memory=Slider("Memory for the pod", 4, 64, value=16, step=4, unit="GiB", more=True),
 )
-def one_node(cpus: int, gpus: int, memory: int) -> Diagram:
+def one_node_explorer(cpus: int, gpus: int, memory: int) -> Diagram:
     """Show whether the first node of the main cluster has enough CPU, memory and GPUs for a pod."""
     nodes = _busy_nodes()[:1]
-    decision = decide(requests(cpus, memory, gpus), nodes)
+    decision = run_scheduling_cycle(make_requests(cpus, memory, gpus), nodes)
     (node,) = read_node_fits(decision, nodes)
     names = {"cpu": "CPU", "memory": "memory", GPU: "GPUs"}
-    short = " and ".join(names[resource_sum.resource] for resource_sum in node.sums if resource_sum.short)
-    title = f"The pod doesn't fit, because the node is short of {short}" if short else "The pod fits"
+    insufficient = " and ".join(
+        names[resource_sum.resource] for resource_sum in node.comparisons if resource_sum.insufficient
+    )
+    title = (
+        f"The pod doesn't fit, because the node is short of {insufficient}"
+        if insufficient
+        else "The pod fits"
+    )
     caption = "Each bar adds the pod's request to the requests of the pods that are already on the node."
-    return draw_fits(decision, nodes, title, caption, message=False)
+    return draw_fits(decision, nodes, title, caption, show_message=False)
 
 
 @lesson.add_explorer(
@@ -86,14 +92,17 @@ def one_node(cpus: int, gpus: int, memory: int) -> Diagram:
     memory=Slider("Memory", 0, 48, value=16, step=4, unit="GiB", more=True),
     tainted=Selection("Tainted nodes", NODES, more=True),
 )
-def three_nodes(cpus: int, gpus: int, memory: int, tainted: frozenset[str]) -> Diagram:
+def three_nodes_explorer(cpus: int, gpus: int, memory: int, tainted: frozenset[str]) -> Diagram:
     """Show whether a pod fits on each node, and the FailedScheduling message if it fits on none."""
     nodes = _with_taints(tainted)
-    decision = decide(requests(cpus, memory, gpus), nodes)
+    decision = run_scheduling_cycle(make_requests(cpus, memory, gpus), nodes)
     verdicts = read_node_fits(decision, nodes)
-    request_text = f"The pod requests {_count(cpus, 'CPU')}, {memory} GiB of memory and {_count(gpus, 'GPU')}"
+    request_text = (
+        f"The pod requests {_format_count(cpus, 'CPU')}, {memory} GiB of memory "
+        f"and {_format_count(gpus, 'GPU')}"
+    )
     if feasible := [node.name for node in verdicts if not node.reasons]:
-        title = f"{request_text}, and it fits on {_count(len(feasible), 'node')}"
+        title = f"{request_text}, and it fits on {_format_count(len(feasible), 'node')}"
         caption = f"One node is enough, so the scheduler puts the pod on {decision.node_name}."
     else:
         title = f"{request_text}, and no node can take it"
@@ -121,9 +130,9 @@ def _draw_memory(rows: list[tuple[str, int, str]], allocatable: int) -> Diagram:
 @lesson.add_question("memory-in-use")
 def memory_in_use() -> Question:
     """Ask whether the scheduler looks at actual usage."""
-    requested, used, wanted = 16, 48, 32
-    request = requests(0, wanted, 0)
-    with start_cluster([pod_manifest("cache", requests(0, requested, 0))], nodes=1) as cluster:
+    requested, used, new_request = 16, 48, 32
+    request = make_requests(0, new_request, 0)
+    with start_cluster([pod_manifest("cache", make_requests(0, requested, 0))], nodes=1) as cluster:
         cluster.set_usage("cache", memory=f"{used}Gi")
         cluster.advance(20)
         nodes = nodes_of(cluster)
@@ -133,45 +142,49 @@ def memory_in_use() -> Question:
     rows = [
         ("Requested by cache", requested, "other"),
         ("Really used by cache", used, "reusable"),
-        ("Requested by batch-job", wanted, "accent"),
+        ("Requested by batch-job", new_request, "accent"),
     ]
     return Question(
         "Does the new pod fit on this node?",
         context=f"The only pod on the node is `cache`, which uses {used} GiB of memory although it requested "
-        f"{requested} GiB. The new pod `batch-job` requests {wanted} GiB.",
+        f"{requested} GiB. The new pod `batch-job` requests {new_request} GiB.",
         data=_draw_memory(rows, allocatable),
         choices=[
             Choice(True, "Yes"),
             Choice(
                 False,
                 "No, it stays Pending",
-                f"You added {used} and {wanted}, but {used} GiB is usage and not a request.",
+                f"You added {used} and {new_request}, but {used} GiB is usage and not a request.",
             ),
         ],
         answer=scheduled,
-        explanation=f"**The scheduler adds up requests and never looks at usage.** {requested} + {wanted} is less "
+        explanation=f"**The scheduler adds up requests and never looks at usage.** {requested} + {new_request} is less "
         f"than {allocatable}, so the pod fits. If it then uses what it requested, the node runs out of memory.",
-        after=draw_fits(decide(request, nodes), nodes, "The pod fits", width=480, message=False),
+        after=draw_fits(
+            run_scheduling_cycle(request, nodes), nodes, "The pod fits", width=480, show_message=False
+        ),
     )
 
 
 @lesson.add_question("more-requested-than-allocatable")
 def more_requested_than_allocatable() -> Question:
     """Ask whether a shortage matters to a pod that doesn't request that resource."""
-    pods = {"web": requests(2, 0, 0), "render": requests(2, 0, 1)}
-    with start_cluster([pod_manifest("fine-tune", requests(4, 0, 4))], nodes=1) as cluster:
+    pods = {"web": make_requests(2, 0, 0), "render": make_requests(2, 0, 1)}
+    with start_cluster([pod_manifest("fine-tune", make_requests(4, 0, 4))], nodes=1) as cluster:
         cluster.set_health("d3", healthy=False)
         nodes, devices = nodes_of(cluster), NodeDevices.of(cluster.state, NODES[0], GPU)
         for name, request in pods.items():
             cluster.apply(pod_manifest(name, request))
         scheduled = tuple(name for name in pods if cluster.pod(name).node_name)
-    decision = decide(pods["web"], nodes, "web")
+    decision = run_scheduling_cycle(pods["web"], nodes, "web")
     return Question(
         "Which of the new pods fit on this node?",
         context=f"A GPU has failed, so {devices.requested} GPUs are requested and only {devices.allocatable} are "
         "allocatable. The node has plenty of CPU. You create `web`, which requests 2 CPUs, and `render`, which "
         "requests 2 CPUs and a GPU.",
-        data=draw_node_devices(devices, "fine-tune holds all four GPUs, and one is unhealthy", counts=False),
+        data=draw_node_devices(
+            devices, "fine-tune holds all four GPUs, and one is unhealthy", show_counts=False
+        ),
         choices=[
             Choice(
                 (),
@@ -189,7 +202,7 @@ def more_requested_than_allocatable() -> Question:
         answer=scheduled,
         explanation="**The scheduler only checks the resources that a pod requests.** "
         "A shortage of GPUs doesn't matter to `web`, which needs none.",
-        after=draw_fits(decision, nodes, "web fits", resources=("cpu", GPU), width=480, message=False),
+        after=draw_fits(decision, nodes, "web fits", resources=("cpu", GPU), width=480, show_message=False),
     )
 
 
@@ -197,7 +210,7 @@ def more_requested_than_allocatable() -> Question:
 def message_with_a_taint() -> Question:
     """Ask whether the message includes every filter that a node would fail, or only the first."""
     after = _with_taints(["gpu-node-2"])
-    decision = decide(TRAINER, after)
+    decision = run_scheduling_cycle(TRAINER, after)
     verdicts = read_node_fits(decision, after)
     return Question(
         "After the taint, how many nodes does the message count as short of CPU?",

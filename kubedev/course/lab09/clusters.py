@@ -15,25 +15,34 @@ from kubedev.scheduler.cycle import Decision, schedule_one
 from kubedev.scheduler.plugins.default_plugins import default_framework
 from kubedev.scheduler.scheduler_state import snapshot_of
 
-__all__ = ["BUSY_PODS", "TRAINER", "decide", "make_node", "make_pod", "nodes_of", "requests", "start_cluster"]
+__all__ = [
+    "BUSY_PODS",
+    "TRAINER",
+    "make_node",
+    "make_pod",
+    "make_requests",
+    "nodes_of",
+    "run_scheduling_cycle",
+    "start_cluster",
+]
 
 Amounts = Mapping[str, int | str]
 
 
-def requests(cpus: int, memory_gib: int, gpus: int) -> dict[str, int | str]:
+def make_requests(cpus: int, memory_gib: int, gpus: int) -> dict[str, int | str]:
     """Return a container's requests, leaving out any that are 0."""
     amounts: Amounts = {"cpu": cpus, "memory": memory_gib and f"{memory_gib}Gi", GPU: gpus}
     return {resource: amount for resource, amount in amounts.items() if amount}
 
 
-TRAINER = requests(4, 16, 2)
+TRAINER = make_requests(4, 16, 2)
 
 BUSY_PODS = (
-    pod_manifest("data-prep", requests(12, 24, 0), node="gpu-node-1"),
-    pod_manifest("notebook", requests(2, 8, 1), node="gpu-node-1"),
-    pod_manifest("fine-tune", requests(15, 40, 4), node="gpu-node-2"),
-    pod_manifest("inference", requests(4, 16, 2), node="gpu-node-3"),
-    pod_manifest("embeddings", requests(2, 8, 1), node="gpu-node-3"),
+    pod_manifest("data-prep", make_requests(12, 24, 0), node="gpu-node-1"),
+    pod_manifest("notebook", make_requests(2, 8, 1), node="gpu-node-1"),
+    pod_manifest("fine-tune", make_requests(15, 40, 4), node="gpu-node-2"),
+    pod_manifest("inference", make_requests(4, 16, 2), node="gpu-node-3"),
+    pod_manifest("embeddings", make_requests(2, 8, 1), node="gpu-node-3"),
 )
 
 
@@ -60,7 +69,7 @@ def make_node(requested: Amounts, allocatable: Amounts) -> NodeInfo:
     )
 
 
-def decide(request: Amounts, nodes: Sequence[NodeInfo], name: str = "trainer") -> Decision:
+def run_scheduling_cycle(request: Amounts, nodes: Sequence[NodeInfo], name: str = "trainer") -> Decision:
     """Run the default scheduler once for a pod with these requests."""
     return schedule_one(default_framework(), make_pod(name, request), Snapshot.of(Context(tuple(nodes))))
 

@@ -6,7 +6,14 @@ from typing import Any
 
 from kubedev.api.requests import compute_pod_resource_request
 from kubedev.core.fits import fits as scheduler_fits
-from kubedev.course.lab09.clusters import TRAINER, decide, make_node, make_pod, requests, start_cluster
+from kubedev.course.lab09.clusters import (
+    TRAINER,
+    make_node,
+    make_pod,
+    make_requests,
+    run_scheduling_cycle,
+    start_cluster,
+)
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
 from kubedev.views.diagrams.fits import draw_fits
@@ -52,10 +59,10 @@ def _random_case(random: Random) -> dict[str, Counts]:
 
 def _draw_case(case: Mapping[str, Any], _expected: object, _actual: object) -> Diagram:
     nodes = [make_node(_quantities(case["requested"]), _quantities(case["allocatable"]))]
-    decision = decide(_quantities(case["request"]), nodes)
+    decision = run_scheduling_cycle(_quantities(case["request"]), nodes)
     resources = list(dict.fromkeys([*case["request"], *case["requested"]]))
     return draw_fits(
-        decision, nodes, "What the scheduler sees", resources=resources, width=480, message=False
+        decision, nodes, "What the scheduler sees", resources=resources, width=480, show_message=False
     )
 
 
@@ -124,11 +131,11 @@ def fits_exercise() -> Exercise:
 
 PRODUCTION, DEVELOPMENT = {"env": "prod"}, {"env": "dev"}
 EXISTING_PODS = (
-    ("chat-api", "gpu-node-1", requests(8, 32, 3), PRODUCTION),
-    ("search-api", "gpu-node-2", requests(6, 24, 4), PRODUCTION),
-    ("image-api", "gpu-node-3", requests(4, 16, 1), PRODUCTION),
-    ("notebook", "gpu-node-3", requests(1, 8, 1), DEVELOPMENT),
-    ("load-test", "gpu-node-3", requests(10, 8, 0), DEVELOPMENT),
+    ("chat-api", "gpu-node-1", make_requests(8, 32, 3), PRODUCTION),
+    ("search-api", "gpu-node-2", make_requests(6, 24, 4), PRODUCTION),
+    ("image-api", "gpu-node-3", make_requests(4, 16, 1), PRODUCTION),
+    ("notebook", "gpu-node-3", make_requests(1, 8, 1), DEVELOPMENT),
+    ("load-test", "gpu-node-3", make_requests(10, 8, 0), DEVELOPMENT),
 )
 
 
@@ -148,7 +155,7 @@ def _runs_with(cluster: Cluster, name: str, amounts: Mapping[str, int | str]) ->
     return pod is not None and pod.phase == "Running" and compute_pod_resource_request(pod) == original
 
 
-def _count_missing(cluster: Cluster, env: Mapping[str, str]) -> int:
+def _count_missing_pods(cluster: Cluster, env: Mapping[str, str]) -> int:
     """Count the original pods with the labels `env` that are no longer running with their original requests."""
     return sum(
         not _runs_with(cluster, name, amounts) for name, _, amounts, labels in EXISTING_PODS if labels == env
@@ -179,12 +186,12 @@ def stuck_trainer() -> Scenario:
         goals=[
             Goal(
                 "Every `env=prod` pod is still running.",
-                lambda cluster: _count_missing(cluster, PRODUCTION) == 0,
+                lambda cluster: _count_missing_pods(cluster, PRODUCTION) == 0,
                 start_over,
             ),
             Goal(
                 "At most one `env=dev` pod is gone.",
-                lambda cluster: _count_missing(cluster, DEVELOPMENT) <= 1,
+                lambda cluster: _count_missing_pods(cluster, DEVELOPMENT) <= 1,
                 start_over,
             ),
             Goal("The cluster still has three nodes with four GPUs each.", _has_same_hardware, start_over),

@@ -3,13 +3,13 @@
 from collections.abc import Sequence
 
 from kubedev.core.node_info import NodeInfo
-from kubedev.course.gpu_jobs import PodSketch, count, decide, make_nodes, start_cluster
+from kubedev.course.gpu_jobs import PodSketch, format_count, make_nodes, run_scheduling_cycle, start_cluster
 from kubedev.course.lab10.exercises import gpu_score_exercise, packing_the_wrong_thing
-from kubedev.course.lab10.profiles import STRATEGIES, configuration, profile, with_plugin
+from kubedev.course.lab10.profiles import STRATEGIES, load_profile, profile_with_pack_gpus, scheduler_config
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Choice, Lesson, Options, Question, Step, Stepper
 from kubedev.scheduler.cycle import Decision
-from kubedev.views.diagrams.scheduling.cycle import Stage, draw_cycle, draw_nodes
+from kubedev.views.diagrams.scheduling.cycle import CycleStage, draw_cycle, draw_nodes
 from kubedev.views.diagrams.scheduling.placement import draw_placement
 from kubedev.views.drawing import Diagram
 
@@ -21,7 +21,7 @@ lesson.add_exercise("gpu_score")(gpu_score_exercise)
 lesson.add_scenario("packing-the-wrong-thing")(packing_the_wrong_thing)
 
 TRAINER = PodSketch("trainer", 8, cpus=8)
-BUSY = (
+BUSY_LAYOUT = (
     (PodSketch("inference", 4, cpus=8),),
     (PodSketch("fine-tune", 7, cpus=12),),
     (),
@@ -32,10 +32,10 @@ BUSY = (
 
 def cover() -> Diagram:
     """Return the lab's cover image, which shows one whole scheduling cycle."""
-    return cycle(gpus=2, strategy="Default")
+    return cycle_explorer(gpus=2, strategy="Default")
 
 
-def _sweep(pods: int, gpus: int) -> list[PodSketch]:
+def _sweep_pods(pods: int, gpus: int) -> list[PodSketch]:
     """Return the small pods of a hyperparameter sweep, which is a batch of similar training jobs."""
     return [PodSketch(f"sweep-{n}", gpus, cpus=2) for n in range(pods)]
 
@@ -44,7 +44,7 @@ def _place(pods: Sequence[PodSketch], strategy: str) -> list[NodeInfo]:
     """Schedule the pods on three empty nodes, one after the other."""
     nodes = make_nodes([(), (), ()])
     for pod in pods:
-        decision = decide(pod, nodes, profile(strategy))
+        decision = run_scheduling_cycle(pod, nodes, load_profile(strategy))
         nodes = [node.add_pod(decision.pod) if node.name == decision.node_name else node for node in nodes]
     return nodes
 
@@ -55,25 +55,27 @@ def _place(pods: Sequence[PodSketch], strategy: str) -> list[NodeInfo]:
     pods=Stepper("Small pods", 1, 9, value=5),
     gpus=Stepper("GPUs each", 1, 2, value=2),
 )
-def strategies(strategy: str, pods: int, gpus: int) -> Diagram:
+def strategies_explorer(strategy: str, pods: int, gpus: int) -> Diagram:
     """Schedule the small pods and then `trainer` with the chosen scoring strategy, and draw where they land."""
-    nodes = _place([*_sweep(pods, gpus), TRAINER], strategy)
+    nodes = _place([*_sweep_pods(pods, gpus), TRAINER], strategy)
     trainer_node = next(
         (node.name for node in nodes for info in node.pods if info.pod.name == TRAINER.name), ""
     )
     if trainer_node:
-        caption = f"The scheduler placed {count(pods, 'small pod')} first, and {trainer_node} stayed empty."
-        return draw_placement(nodes, GPU, "trainer gets a whole node", caption, new={TRAINER.name})
+        caption = (
+            f"The scheduler placed {format_count(pods, 'small pod')} first, and {trainer_node} stayed empty."
+        )
+        return draw_placement(nodes, GPU, "trainer gets a whole node", caption, new_uids={TRAINER.name})
     free = [node.allocatable.get(GPU) - node.requested.get(GPU) for node in nodes]
     title = f"{sum(free)} GPUs are free, but no node has more than {max(free)}"
     caption = f"`trainer` needs {TRAINER.gpus} GPUs on one node. Each small square is one GPU."
-    return draw_placement(nodes, GPU, title, caption, waiting=TRAINER.pod())
+    return draw_placement(nodes, GPU, title, caption, pending_pod=TRAINER.pod())
 
 
 @lesson.add_explorer("fragmented")
-def fragmented() -> Diagram:
+def fragmented_explorer() -> Diagram:
     """Show the lab's main cluster after the default scheduler has spread the five small pods over it."""
-    return strategies("Default", pods=5, gpus=2)
+    return strategies_explorer("Default", pods=5, gpus=2)
 
 
 def _result_title(decision: Decision) -> str:
@@ -85,24 +87,24 @@ def _result_title(decision: Decision) -> str:
 
 
 @lesson.add_tour()
-def one_cycle() -> list[Step]:
+def cycle_tour() -> list[Step]:
     """Follow one pod through a scheduling cycle."""
-    nodes = make_nodes(BUSY)
-    decision = decide(PodSketch("reranker", 2, cpus=2), nodes)
+    nodes = make_nodes(BUSY_LAYOUT)
+    decision = run_scheduling_cycle(PodSketch("reranker", 2, cpus=2), nodes)
     texts = {
-        Stage.START: (
+        CycleStage.START: (
             "The scheduler takes one pod from its queue",
             "This is a different cluster, with four nodes. `reranker` requests 2 GPUs, 2 CPUs and 8 GiB of memory.",
         ),
-        Stage.FILTER: (
+        CycleStage.FILTER: (
             "Filters rule out the nodes that can't run the pod",
             "gpu-node-2 has only one free GPU. The nodes that pass every filter are called **feasible**.",
         ),
-        Stage.SCORE: (
+        CycleStage.SCORE: (
             "Score plugins award points to each feasible node",
             "Here only NodeResourcesFit tells the nodes apart. It gives more points to a node with more room left.",
         ),
-        Stage.BIND: (
+        CycleStage.BIND: (
             _result_title(decision),
             "The scheduler **binds** the pod to the node, which means that the node's name goes into the pod's spec.",
         ),
@@ -118,11 +120,11 @@ def one_cycle() -> list[Step]:
     strategy=Options("Scoring", list(STRATEGIES), value="MostAllocated by GPUs"),
     gpus=Stepper("GPUs for the pod", 1, 9, value=2),
 )
-def cycle(strategy: str, gpus: int) -> Diagram:
+def cycle_explorer(strategy: str, gpus: int) -> Diagram:
     """Show one scheduling cycle with the chosen scoring strategy."""
-    nodes = make_nodes(BUSY)
-    decision = decide(PodSketch("reranker", gpus, cpus=2), nodes, profile(strategy))
-    caption = f"`reranker` requests {count(gpus, 'GPU')}, 2 CPUs and 8 GiB of memory."
+    nodes = make_nodes(BUSY_LAYOUT)
+    decision = run_scheduling_cycle(PodSketch("reranker", gpus, cpus=2), nodes, load_profile(strategy))
+    caption = f"`reranker` requests {format_count(gpus, 'GPU')}, 2 CPUs and 8 GiB of memory."
     return draw_cycle(decision, nodes, GPU, _result_title(decision), caption)
 
 
@@ -136,13 +138,13 @@ def _winning_node(decision: Decision) -> str:
 def free_gpus_or_free_cpus() -> Question:
     """Ask whether the default scores look at GPUs."""
     nodes = make_nodes([[PodSketch("data-prep", 0, cpus=8)], [PodSketch("inference", 7, cpus=2)]])
-    decision = decide(PodSketch("notebook", 1, cpus=2), nodes)
-    before = "gpu-node-1 has 8 free GPUs and 8 free CPUs, and gpu-node-2 has 1 free GPU and 14 free CPUs"
+    decision = run_scheduling_cycle(PodSketch("notebook", 1, cpus=2), nodes)
+    description = "gpu-node-1 has 8 free GPUs and 8 free CPUs, and gpu-node-2 has 1 free GPU and 14 free CPUs"
     return Question(
         "Which node does the default scheduler choose?",
         context="`notebook` requests 1 GPU and 2 CPUs, and it fits on both nodes. Every pod here also requests "
         "4 GiB of memory per CPU.",
-        data=draw_nodes(nodes, GPU, before),
+        data=draw_nodes(nodes, GPU, description),
         choices=[
             Choice(
                 "gpu-node-1",
@@ -167,13 +169,13 @@ def free_gpus_or_free_cpus() -> Question:
 def plugin_with_weight_one() -> Question:
     """Ask whether a new score plugin overrides the built-in ones."""
     nodes = make_nodes([[PodSketch("inference", 2, cpus=8)], []])
-    decision = decide(PodSketch("encoder", 2, cpus=2), nodes, with_plugin(1))
-    before = "gpu-node-1 has 2 GPUs and 8 CPUs requested, and gpu-node-2 is empty"
+    decision = run_scheduling_cycle(PodSketch("encoder", 2, cpus=2), nodes, profile_with_pack_gpus(1))
+    description = "gpu-node-1 has 2 GPUs and 8 CPUs requested, and gpu-node-2 is empty"
     return Question(
         "You add PackGPUs to the default scheduler with weight 1. Where does the pod go?",
         context="`encoder` requests 2 GPUs and 2 CPUs. PackGPUs gives gpu-node-1 a score of 50 and gpu-node-2 a score "
         "of 25. Every pod here also requests 4 GiB of memory per CPU.",
-        data=draw_nodes(nodes, GPU, before),
+        data=draw_nodes(nodes, GPU, description),
         choices=[
             Choice(
                 "gpu-node-1",
@@ -194,16 +196,16 @@ def plugin_with_weight_one() -> Question:
 def after_reconfiguring() -> Question:
     """Ask whether a new configuration moves running pods."""
     with start_cluster([(), (), ()]) as cluster:
-        for pod in (*_sweep(5, 2), TRAINER):
+        for pod in (*_sweep_pods(5, 2), TRAINER):
             cluster.apply(pod.manifest())
-        cluster.apply(configuration(*STRATEGIES["MostAllocated by GPUs"]))
+        cluster.apply(scheduler_config(*STRATEGIES["MostAllocated by GPUs"]))
         starts = "now" if cluster.pod(TRAINER.name).node_name else ""
         cluster.advance(360)
         starts = starts or ("later" if cluster.pod(TRAINER.name).node_name else "never")
     return Question(
         "What happens to trainer now that the scheduler uses MostAllocated?",
         context="The sweep's five pods are still running.",
-        data=fragmented(),
+        data=fragmented_explorer(),
         choices=[
             Choice("now", "It starts right away", "Scores only rank feasible nodes, and `trainer` has none."),
             Choice(

@@ -3,8 +3,15 @@
 from collections.abc import Callable, Mapping
 from random import Random
 
-from kubedev.course.gpu_jobs import PodSketch, decide, is_running, make_node, make_nodes, start_cluster
-from kubedev.course.lab10.profiles import configuration, gpu_score, profile
+from kubedev.course.gpu_jobs import (
+    PodSketch,
+    is_running,
+    make_node,
+    make_nodes,
+    run_scheduling_cycle,
+    start_cluster,
+)
+from kubedev.course.lab10.profiles import gpu_score, load_profile, scheduler_config
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
 from kubedev.views.drawing import Canvas, DeviceMark, Diagram, spread
@@ -15,7 +22,9 @@ __all__ = ["gpu_score_exercise", "packing_the_wrong_thing"]
 def _ask_scheduler(request: int, requested: int, allocatable: int) -> int:
     """Return the scheduler's MostAllocated score. It takes two nodes, because a single feasible node isn't scored."""
     nodes = [make_node([PodSketch("existing", requested)], allocatable, number) for number in (1, 2)]
-    scores = decide(PodSketch("new", request), nodes, profile("MostAllocated by GPUs")).scores
+    scores = run_scheduling_cycle(
+        PodSketch("new", request), nodes, load_profile("MostAllocated by GPUs")
+    ).scores
     assert scores is not None  # Both nodes are feasible.
     return next(
         plugin_scores.normalized[nodes[0].name]
@@ -38,8 +47,14 @@ def _draw_case(case: Mapping[str, int], _expected: object, _actual: object) -> D
     canvas = Canvas(480, 130)
     canvas.panel(0, 0, 480, 130, f"A node with {case['allocatable'] or 'no'} GPUs", icon="node")
     for index, x in enumerate(spread(case["allocatable"], 14, 466, max_step=40)):
-        extra = index - case["requested"]
-        mark: DeviceMark = "other" if extra < 0 else "taken" if extra < case["request"] else "free"
+        offset_after_other_pods = index - case["requested"]
+        mark: DeviceMark = (
+            "other"
+            if offset_after_other_pods < 0
+            else "taken"
+            if offset_after_other_pods < case["request"]
+            else "free"
+        )
         canvas.device(x, 66, mark=mark, size=24)
     canvas.legend(18, 108, [("other", "other pods"), ("taken", "this pod"), ("free", "free")])
     return Diagram(
@@ -104,13 +119,13 @@ def gpu_score_exercise() -> Exercise:
     )
 
 
-EXISTING = ((PodSketch("data-prep", 0, cpus=10),), (PodSketch("inference", 4, cpus=2),))
+EXISTING_LAYOUT = ((PodSketch("data-prep", 0, cpus=10),), (PodSketch("inference", 4, cpus=2),))
 NOTEBOOK, TRAINER = PodSketch("notebook", 1), PodSketch("trainer", 8, cpus=4)
 
 
 def _start_broken_cluster() -> Cluster:
-    cluster = start_cluster(EXISTING, "broken")
-    cluster.apply(configuration("MostAllocated", ("cpu", "memory")))
+    cluster = start_cluster(EXISTING_LAYOUT, "broken")
+    cluster.apply(scheduler_config("MostAllocated", ("cpu", "memory")))
     for pod in (NOTEBOOK, TRAINER):
         cluster.apply(pod.manifest())
     return cluster
@@ -118,7 +133,9 @@ def _start_broken_cluster() -> Cluster:
 
 def _packs_gpus(cluster: Cluster) -> bool:
     """Return whether the cluster's scheduler would now put `notebook` on the same node as `inference`, with no tie."""
-    scores = decide(NOTEBOOK, make_nodes(EXISTING), cluster.state.scheduler.framework).scores
+    scores = run_scheduling_cycle(
+        NOTEBOOK, make_nodes(EXISTING_LAYOUT), cluster.state.scheduler.framework
+    ).scores
     return scores is not None and scores.best() == ("gpu-node-2",)
 
 
@@ -145,7 +162,7 @@ def packing_the_wrong_thing() -> Scenario:
 
     def attempt(resources: tuple[str, ...], delete: str) -> Callable[[Cluster], object]:
         return lambda broken: (
-            broken.apply(configuration("MostAllocated", resources)),
+            broken.apply(scheduler_config("MostAllocated", resources)),
             delete and broken.delete(delete),
         )
 
@@ -154,7 +171,7 @@ def packing_the_wrong_thing() -> Scenario:
         goals=[
             Goal(
                 "`data-prep` and `inference` are still running.",
-                lambda cluster: all(is_running(cluster, pod) for pods in EXISTING for pod in pods),
+                lambda cluster: all(is_running(cluster, pod) for pods in EXISTING_LAYOUT for pod in pods),
                 "To start over, run the cell that creates `broken` again.",
             ),
             Goal(

@@ -10,9 +10,16 @@ from kubedev.course.pod_manifest import GPU
 from kubedev.scheduler.configuration.custom_plugins import own_plugins
 from kubedev.scheduler.configuration.loading import load_configuration
 from kubedev.scheduler.framework import Framework
-from kubedev.views.diagrams.scheduling.placement import devices_of
+from kubedev.views.diagrams.scheduling.placement import count_requested_devices
 
-__all__ = ["STRATEGIES", "PackGPUs", "configuration", "gpu_score", "profile", "with_plugin"]
+__all__ = [
+    "STRATEGIES",
+    "PackGPUs",
+    "gpu_score",
+    "load_profile",
+    "profile_with_pack_gpus",
+    "scheduler_config",
+]
 
 STRATEGIES = {
     "Default": ("LeastAllocated", ("cpu", "memory")),
@@ -33,28 +40,32 @@ class PackGPUs:
 
     def score(self, _state: None, pod: Pod, node_info: NodeInfo) -> int:
         """Score one node."""
-        return gpu_score(devices_of(pod, GPU), node_info.requested.get(GPU), node_info.allocatable.get(GPU))
+        return gpu_score(
+            count_requested_devices(pod, GPU), node_info.requested.get(GPU), node_info.allocatable.get(GPU)
+        )
 
 
-def _document(settings: object) -> str:
+def _config_with_profile(settings: object) -> str:
     """Return a KubeSchedulerConfiguration that has one profile with these settings."""
     header = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}
     return json.dumps({**header, "profiles": [settings]})
 
 
-def configuration(strategy: str, resources: Sequence[str]) -> str:
+def scheduler_config(strategy: str, resources: Sequence[str]) -> str:
     """Return a KubeSchedulerConfiguration with this scoring strategy for NodeResourcesFit."""
     scoring = {"type": strategy, "resources": [{"name": name, "weight": 1} for name in resources]}
-    return _document({"pluginConfig": [{"name": "NodeResourcesFit", "args": {"scoringStrategy": scoring}}]})
+    return _config_with_profile(
+        {"pluginConfig": [{"name": "NodeResourcesFit", "args": {"scoringStrategy": scoring}}]}
+    )
 
 
 @cache
-def profile(name: str) -> Framework:
+def load_profile(name: str) -> Framework:
     """Return the scheduler profile for one of `STRATEGIES`."""
-    return load_configuration(configuration(*STRATEGIES[name])).profiles[0]
+    return load_configuration(scheduler_config(*STRATEGIES[name])).profiles[0]
 
 
-def with_plugin(weight: int) -> Framework:
+def profile_with_pack_gpus(weight: int) -> Framework:
     """Return the default scheduler profile, with the PackGPUs score plugin added at this weight."""
-    text = _document({"plugins": {"score": {"enabled": [{"name": "PackGPUs", "weight": weight}]}}})
+    text = _config_with_profile({"plugins": {"score": {"enabled": [{"name": "PackGPUs", "weight": weight}]}}})
     return load_configuration(text, own_plugins(PackGPUs)).profiles[0]

@@ -6,7 +6,7 @@ A victim is a pod that the scheduler preempts (deletes) to make room for a pod w
 from functools import cache
 
 from kubedev.cluster import events as e
-from kubedev.course.gpu_jobs import PodSketch, count, make_node, make_nodes, start_cluster
+from kubedev.course.gpu_jobs import PodSketch, format_count, make_node, make_nodes, start_cluster
 from kubedev.course.lab11.exercises import choose_victims_exercise, preempt, priority_without_preemption
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Choice, Cluster, Lesson, Options, Question, Slider, Step, Stepper
@@ -23,7 +23,7 @@ lesson.add_exercise("choose_victims")(choose_victims_exercise)
 lesson.add_scenario("priority-without-preemption")(priority_without_preemption)
 
 BATCH, RESEARCH, URGENT, PRODUCTION = 100, 500, 800, 1000
-CLASSES = {BATCH: "batch", RESEARCH: "research", PRODUCTION: "production"}
+PRIORITY_CLASSES = {BATCH: "batch", RESEARCH: "research", PRODUCTION: "production"}
 
 
 def _pod(name: str, gpus: int, priority: int) -> PodSketch:
@@ -45,24 +45,26 @@ FULL_LAYOUT = (
 
 def cover() -> Diagram:
     """Return the lab's cover image, which shows the finished search for preemption victims on one node."""
-    return list(victim_search())[-1].diagram
+    return list(victim_search_tour())[-1].diagram
 
 
 @lesson.add_explorer("full-cluster")
 def full_cluster() -> Cluster:
     """Return the lab's main cluster, in which every GPU is taken."""
-    return start_cluster(FULL_LAYOUT, classes=CLASSES)
+    return start_cluster(FULL_LAYOUT, classes=PRIORITY_CLASSES)
 
 
 @lesson.add_explorer("who-runs-where")
-def who_runs_where() -> Diagram:
+def placement_explorer() -> Diagram:
     """Show the main cluster before the urgent pod arrives."""
     caption = "Each small square is one GPU."
-    return draw_placement(make_nodes(FULL_LAYOUT), GPU, "All 24 GPUs are taken", caption, priorities=True)
+    return draw_placement(
+        make_nodes(FULL_LAYOUT), GPU, "All 24 GPUs are taken", caption, show_priorities=True
+    )
 
 
 @lesson.add_tour()
-def victim_search() -> list[Step]:
+def victim_search_tour() -> list[Step]:
     """Follow the search for victims on the main cluster's first node."""
     node, pod = make_node(FULL_LAYOUT[0]), HOTFIX.pod()
     (trial,) = preempt(HOTFIX, [node]).trials
@@ -107,7 +109,7 @@ def lowest_priority_pod() -> Question:
     return Question(
         "Which pods does the scheduler preempt on this node?",
         context=f"`hotfix` has priority {URGENT} and needs {HOTFIX.gpus} GPUs. This is the only node.",
-        data=draw_placement([node], GPU, "The node is full", waiting=HOTFIX.pod(), priorities=True),
+        data=draw_placement([node], GPU, "The node is full", pending_pod=HOTFIX.pod(), show_priorities=True),
         choices=[
             Choice(("sweep",), "Only sweep", "That frees 2 GPUs, and `hotfix` needs 4."),
             Choice(("pretrain",), "Only pretrain"),
@@ -140,7 +142,7 @@ def one_victim_or_three() -> Question:
     return Question(
         "On which node does the scheduler make room?",
         context=f"`hotfix` has priority {URGENT} and now needs {pod.gpus} GPUs. No pod has a disruption budget.",
-        data=draw_placement(nodes, GPU, "Both nodes are full", waiting=pod.pod(), priorities=True),
+        data=draw_placement(nodes, GPU, "Both nodes are full", pending_pod=pod.pod(), show_priorities=True),
         choices=[
             Choice(
                 ("gpu-node-1",),
@@ -168,7 +170,7 @@ def one_victim_or_three() -> Question:
     gpus=Stepper("GPUs for hotfix", 1, 8, value=4),
     priority=Options("Its priority", [BATCH, 300, URGENT, 2000], value=URGENT),
 )
-def which_node(gpus: int, priority: int) -> Diagram:
+def which_node_explorer(gpus: int, priority: int) -> Diagram:
     """Show the victims on each node of the main cluster, and how the scheduler chooses among the nodes."""
     pod, nodes = _pod("hotfix", gpus, priority), make_nodes(FULL_LAYOUT)
     preemption = preempt(pod, nodes)
@@ -178,7 +180,9 @@ def which_node(gpus: int, priority: int) -> Diagram:
             "`hotfix` stays Pending, and no pod is preempted.",
         )
     else:
-        title = f"The scheduler preempts {count(len(preemption.victims), 'pod')} on {preemption.node_name}"
+        title = (
+            f"The scheduler preempts {format_count(len(preemption.victims), 'pod')} on {preemption.node_name}"
+        )
         caption = "The rules apply from left to right, and a node drops out as soon as another one beats it."
         if len(preemption.candidates) == 1:
             caption = "This is the only node on which preemption helps."
@@ -191,15 +195,15 @@ def wait_for_gpus(gpus: int, interval: int) -> Retries:
 
     Every `interval` seconds, a pod with one GPU is deleted, until there is enough room.
     """
-    small = [PodSketch(f"sweep-{n}", 1) for n in range(8)]
-    with start_cluster([small]) as cluster:
+    small_pods = [PodSketch(f"sweep-{n}", 1) for n in range(8)]
+    with start_cluster([small_pods]) as cluster:
         cluster.apply(PodSketch("trainer", gpus).manifest())
         second = 0
         while not cluster.pod("trainer").node_name:
             second += 1
             events: list[e.Event] = [e.ClockAdvanced(1)]
             if second % interval == 0 and second // interval <= gpus:
-                events.append(e.PodDeletionAsked(cluster.pod(small.pop().name).uid, None))
+                events.append(e.PodDeletionAsked(cluster.pod(small_pods.pop().name).uid, None))
             # Post the events directly, because Cluster.do would skip to the end of the backoff.
             for event in events:
                 cluster.simulation.post(event)
@@ -212,14 +216,14 @@ def wait_for_gpus(gpus: int, interval: int) -> Retries:
     interval=Slider("A pod is deleted every", 1, 12, value=3, unit="s"),
     gpus=Stepper("GPUs for trainer", 2, 8, value=5),
 )
-def retries(interval: int, gpus: int) -> Diagram:
+def retries_explorer(interval: int, gpus: int) -> Diagram:
     """Show a pod's scheduling attempts while the pods in its way are deleted one by one."""
     history = wait_for_gpus(gpus, interval)
     free_at, bound_at = history.deletions[-1], history.attempts[-1].time
     title = f"trainer is scheduled after {bound_at:g} seconds, on attempt {len(history.attempts)}"
     caption = f"Enough GPUs are free after {free_at:g} seconds"
     caption += (
-        f", but the pod's backoff lasts another {count(round(bound_at - free_at), 'second')}."
+        f", but the pod's backoff lasts another {format_count(round(bound_at - free_at), 'second')}."
         if bound_at > free_at
         else ", and the pod is tried right away."
     )

@@ -5,12 +5,12 @@ from random import Random
 from typing import Any
 
 from kubedev.core.node_info import NodeInfo
-from kubedev.course.gpu_jobs import PodSketch, decide, is_running, make_node, start_cluster
+from kubedev.course.gpu_jobs import PodSketch, is_running, make_node, run_scheduling_cycle, start_cluster
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
 from kubedev.scheduler.cache.snapshot import priority_of
 from kubedev.scheduler.preemption.preemption import Preemption
-from kubedev.views.diagrams.scheduling.placement import PRIORITY_KEY, draw_node_row, draw_pod
+from kubedev.views.diagrams.scheduling.placement import PRIORITY_LEGEND, draw_node_row, draw_pod
 from kubedev.views.drawing import Canvas, Diagram
 
 __all__ = ["choose_victims", "choose_victims_exercise", "preempt", "priority_without_preemption"]
@@ -23,7 +23,7 @@ def preempt(pod: PodSketch, nodes: Sequence[NodeInfo]) -> Preemption:
 
     Raises ValueError if the pod fits without preemption.
     """
-    result = decide(pod, nodes).post_filter
+    result = run_scheduling_cycle(pod, nodes).post_filter
     if result is None or not isinstance(result.why, Preemption):
         raise ValueError(f"{pod.name} fits without preemption")
     return result.why
@@ -77,11 +77,11 @@ def _random_case(random: Random) -> dict[str, Any]:
 def _draw_case(case: Mapping[str, Any], expected: Sequence[str], _actual: object) -> Diagram:
     canvas, node = Canvas(560), _node(case["pods"], case["allocatable"])
     slot = min(130, 556 / case["allocatable"])
-    canvas.text(2, 10, f"The node's victims have dashed outlines. {PRIORITY_KEY}", size=13, color="muted")
-    draw_node_row(canvas, 2, 28, slot, node, GPU, victims=expected, priorities=True)
+    canvas.text(2, 10, f"The node's victims have dashed outlines. {PRIORITY_LEGEND}", size=13, color="muted")
+    draw_node_row(canvas, 2, 28, slot, node, GPU, victim_uids=expected, show_priorities=True)
     canvas.text(2, 96, "The new pod", size=13, color="muted")
     pod = PodSketch("hotfix", case["request"], priority=case["priority"]).pod()
-    draw_pod(canvas, 2, 110, slot, pod, GPU, "new", priorities=True)
+    draw_pod(canvas, 2, 110, slot, pod, GPU, "new", show_priorities=True)
     return Diagram(canvas, f"Kubernetes preempts {', '.join(expected) or 'no pod'}")
 
 
@@ -145,7 +145,7 @@ def choose_victims_exercise() -> Exercise:
     )
 
 
-CLASSES = {100: "batch", 500: "research", 700: "deadline", 1000: "production"}
+PRIORITY_CLASSES = {100: "batch", 500: "research", 700: "deadline", 1000: "production"}
 SERVICES = (PodSketch("chat-api", 6, priority=1000), PodSketch("search-api", 4, priority=1000))
 SWEEP, FINE_TUNE, HOTFIX = (
     PodSketch("sweep", 2, priority=100),
@@ -163,7 +163,7 @@ preemptionPolicy: Never
 
 
 def _start_broken_cluster() -> Cluster:
-    cluster = start_cluster([(SERVICES[0], SWEEP), (SERVICES[1], FINE_TUNE)], "broken", CLASSES)
+    cluster = start_cluster([(SERVICES[0], SWEEP), (SERVICES[1], FINE_TUNE)], "broken", PRIORITY_CLASSES)
     cluster.apply(NON_PREEMPTING_CLASS)
     cluster.apply(HOTFIX.manifest(priority_class="high-priority"))
     return cluster

@@ -4,7 +4,15 @@ The lab's story is that `trainer` was evicted overnight, when its memory usage s
 """
 
 from kubedev.course.lab12.exercises import eviction_order_exercise, next_night
-from kubedev.course.lab12.night import PEAK, PODS, Pods, checks_of, rank_pods, run_night, start_node
+from kubedev.course.lab12.night import (
+    PEAK_USAGE,
+    PODS,
+    Pods,
+    eviction_checks,
+    rank_pods,
+    run_night,
+    start_node,
+)
 from kubedev.course.pod_manifest import pod_manifest
 from kubedev.lab import Choice, Cluster, Lesson, Options, Question, Slider
 from kubedev.views.diagrams.eviction.ranking import draw_pod_memory, draw_ranking
@@ -21,7 +29,7 @@ lesson.add_scenario("next-night")(next_night)
 
 def cover() -> Diagram:
     """Return the lab's cover image, which is the timeline of the night in which `trainer` is evicted."""
-    return spike(peak=PEAK, seconds=180)
+    return spike_explorer(peak=PEAK_USAGE, seconds=180)
 
 
 @lesson.add_explorer("last-night")
@@ -34,10 +42,10 @@ def last_night() -> Cluster:
 
 @lesson.add_explorer(
     "spike",
-    peak=Slider("Peak usage of trainer", 24, 31, value=PEAK, unit="GiB"),
+    peak=Slider("Peak usage of trainer", 24, 31, value=PEAK_USAGE, unit="GiB"),
     seconds=Slider("Length of the peak", 20, 180, value=60, step=20, unit="s"),
 )
-def spike(peak: int, seconds: int) -> Diagram:
+def spike_explorer(peak: int, seconds: int) -> Diagram:
     """Replay the night's memory usage with a peak of a different height and length."""
     with start_node() as cluster:
         run_night(cluster, peak, seconds)
@@ -46,11 +54,11 @@ def spike(peak: int, seconds: int) -> Diagram:
 
 @lesson.add_explorer(
     "ranking",
-    usage=Slider("trainer uses", 8, 30, value=PEAK, unit="GiB"),
+    usage=Slider("trainer uses", 8, 30, value=PEAK_USAGE, unit="GiB"),
     request=Slider("trainer requests", 8, 30, value=16, unit="GiB"),
     priority=Options("Its priority", [0, 1000, 2000], value=0),
 )
-def ranking(usage: int, request: int, priority: int) -> Diagram:
+def ranking_explorer(usage: int, request: int, priority: int) -> Diagram:
     """Rank the node's five pods for eviction, using the chosen usage, request and priority for `trainer`."""
     return draw_ranking(
         rank_pods({**PODS, "trainer": {"request": request, "usage": usage, "priority": priority}})
@@ -61,10 +69,14 @@ def ranking(usage: int, request: int, priority: int) -> Diagram:
 def new_pod_after_a_spike() -> Question:
     """Ask what happens after available memory dips below the soft threshold for less than the grace period."""
     with start_node() as cluster:
-        for usage, seconds in ((PODS["trainer"]["usage"], 60), (PEAK, 60), (PODS["trainer"]["usage"], 120)):
+        for usage, seconds in (
+            (PODS["trainer"]["usage"], 60),
+            (PEAK_USAGE, 60),
+            (PODS["trainer"]["usage"], 120),
+        ):
             cluster.set_usage("trainer", memory=f"{usage}Gi")
             cluster.advance(seconds)
-        before = checks_of(cluster)
+        before = eviction_checks(cluster)
         cluster.apply(pod_manifest("report", {"memory": "1Gi"}))
         outcome = any(check.eviction for check in before), cluster.pod("report").phase
         cluster.advance(240)
@@ -73,7 +85,9 @@ def new_pod_after_a_spike() -> Question:
         "What happens after a short dip in available memory?",
         context="On another night, available memory dips below the soft threshold for 60 seconds and then "
         "recovers. Two minutes later, you create a pod that requests 1 GiB, which easily fits on the node.",
-        data=draw_memory_timeline(before, "Memory is below the soft threshold for one minute", actions=False),
+        data=draw_memory_timeline(
+            before, "Memory is below the soft threshold for one minute", show_actions=False
+        ),
         choices=[
             Choice(
                 (False, "Running"),
@@ -100,7 +114,7 @@ def _first_victim(pods: Pods, system_usage: int) -> str:
     with start_node(pods) as cluster:
         cluster.set_machine_usage(memory=f"{system_usage}Gi")
         cluster.advance(110)
-        return next(check.eviction.pod for check in checks_of(cluster) if check.eviction)
+        return next(check.eviction.pod for check in eviction_checks(cluster) if check.eviction)
 
 
 def _first_victim_question(
@@ -142,7 +156,7 @@ def priority_or_request() -> Question:
 
 
 @lesson.add_question("nobody-over")
-def nobody_over() -> Question:
+def no_pod_over_its_request() -> Question:
     """Ask which pod is evicted when none of them exceeds its request."""
     return _first_victim_question(
         "Every pod is within its request. Which one is evicted first?",

@@ -11,10 +11,10 @@ from kubedev.api.objects import Pod
 from kubedev.course.lab12.night import (
     NEIGHBORS,
     NODE,
-    PEAK,
+    PEAK_USAGE,
     PODS,
     Pods,
-    priority_class,
+    priority_class_manifest,
     rank_pods,
     run_night,
     start_node,
@@ -130,7 +130,7 @@ def eviction_order_exercise() -> Exercise:
     )
 
 
-def _running(cluster: Cluster, name: str) -> Pod:
+def _get_running_pod(cluster: Cluster, name: str) -> Pod:
     """Return a pod. Raises LookupError unless it's running on the lab's node."""
     pod = cluster.pod(name)
     if pod.phase != "Running" or pod.node_name != NODE:
@@ -139,21 +139,21 @@ def _running(cluster: Cluster, name: str) -> Pod:
 
 
 def _has_gpu(cluster: Cluster) -> bool:
-    return any(container.limits.get(GPU) for container in _running(cluster, "trainer").containers)
+    return any(container.limits.get(GPU) for container in _get_running_pod(cluster, "trainer").containers)
 
 
 def _limit_allows_peak(cluster: Cluster) -> bool:
     limit = cluster.pod("trainer").containers[0].limits.get(MEMORY)
-    return not limit or limit.value() >= PEAK * GIB
+    return not limit or limit.value() >= PEAK_USAGE * GIB
 
 
-def _survives(cluster: Cluster) -> bool:
+def _survives_the_night(cluster: Cluster) -> bool:
     """Replay the overnight memory spike on a new copy of the node, and return whether `trainer` survives it."""
-    trainer = _running(cluster, "trainer")
+    trainer = _get_running_pod(cluster, "trainer")
     with start_node(NEIGHBORS) as copy:
         spec = {**trainer.manifest["spec"], "nodeName": NODE}
         if trainer.priority and not is_critical_pod(trainer):
-            copy.apply(priority_class("replay", trainer.priority))
+            copy.apply(priority_class_manifest("replay", trainer.priority))
             spec["priorityClassName"] = "replay"
         elif not trainer.priority:
             spec.pop("priorityClassName", None)
@@ -197,7 +197,7 @@ def next_night() -> Scenario:
         goals=[
             Goal(
                 "The other four pods are still running.",
-                lambda cluster: all(_running(cluster, name) for name in NEIGHBORS),
+                lambda cluster: all(_get_running_pod(cluster, name) for name in NEIGHBORS),
                 "To start over, run the cell that creates `tonight` again.",
             ),
             Goal(
@@ -206,19 +206,19 @@ def next_night() -> Scenario:
                 "If it's Pending, its request may not fit. `describe node` shows how much is already requested.",
             ),
             Goal(
-                f"`trainer` is allowed to use {PEAK} GiB.",
+                f"`trainer` is allowed to use {PEAK_USAGE} GiB.",
                 _limit_allows_peak,
                 "The kernel kills a container that needs more memory than its limit.",
             ),
             Goal(
                 "`trainer` survives a replay of the night.",
-                _survives,
+                _survives_the_night,
                 "One eviction is enough to end the shortage. What would put another pod ahead of `trainer`?",
             ),
         ],
         hints=[
             "The ranking never looks at limits. Which of the values that it does look at can you change?",
-            f"At its peak, `trainer` uses {PEAK} GiB. Which request would keep it from being over?",
+            f"At its peak, `trainer` uses {PEAK_USAGE} GiB. Which request would keep it from being over?",
         ],
         solution=solution,
         mistakes=[

@@ -11,16 +11,16 @@ from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.kubelet.pressure.ranking import RankBy, Ranking, rank
 from kubedev.kubelet.pressure.stats import PodStats
 from kubedev.lab import Cluster
-from kubedev.views.diagrams.eviction.record import GIB, Check, read_checks
+from kubedev.views.diagrams.eviction.record import GIB, EvictionCheck, read_checks
 
 __all__ = [
     "NEIGHBORS",
     "NODE",
-    "PEAK",
+    "PEAK_USAGE",
     "PODS",
     "Pods",
-    "checks_of",
-    "priority_class",
+    "eviction_checks",
+    "priority_class_manifest",
     "rank_pods",
     "run_night",
     "start_node",
@@ -43,7 +43,7 @@ evictionSoftGracePeriod:
   memory.available: 90s
 evictionMaxPodGracePeriod: 30
 """
-SYSTEM_USAGE, NORMAL_USAGE, PEAK = 2, 22, 28
+SYSTEM_USAGE, NORMAL_USAGE, PEAK_USAGE = 2, 22, 28
 NEIGHBORS: Pods = {
     "api": {"request": 8, "usage": 10, "priority": 1000},
     "database": {"request": 8, "usage": 7, "priority": 0},
@@ -55,7 +55,7 @@ PODS: Pods = {**NEIGHBORS, "trainer": {"request": 16, "usage": NORMAL_USAGE, "pr
 _GUARANTEED_POD = "database"
 
 
-def priority_class(name: str, value: int) -> str:
+def priority_class_manifest(name: str, value: int) -> str:
     """Return the manifest of a PriorityClass."""
     header = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass"}
     return json.dumps({**header, "metadata": {"name": name}, "value": value})
@@ -87,7 +87,7 @@ def start_node(pods: Pods = PODS, *, name: str = "cluster", age: int = 0) -> Clu
     """
     cluster = Cluster(nodes=1, name=name, transport="memory", config=KUBELET_CONFIG)
     cluster.start_plugin(GPU, devices=4)
-    cluster.apply(priority_class("production", 1000))
+    cluster.apply(priority_class_manifest("production", 1000))
     for pod_name, pod in pods.items():
         cluster.apply(_manifest(pod_name, pod))
     cluster.advance(age)
@@ -97,23 +97,23 @@ def start_node(pods: Pods = PODS, *, name: str = "cluster", age: int = 0) -> Clu
     return cluster
 
 
-def run_night(cluster: Cluster, peak: int = PEAK, seconds: int = 180) -> None:
+def run_night(cluster: Cluster, peak: int = PEAK_USAGE, seconds: int = 180) -> None:
     """Simulate ten minutes in which the memory usage of `trainer` rises to a peak and then drops again.
 
     `peak` is the highest usage, and `seconds` is how long it lasts.
     """
     cluster.advance(30)
-    climb = range(NORMAL_USAGE + 1, min(peak, PEAK))
-    for usage in climb:
+    rising_usages = range(NORMAL_USAGE + 1, min(peak, PEAK_USAGE))
+    for usage in rising_usages:
         cluster.set_usage("trainer", memory=f"{usage}Gi")
         cluster.advance(10)
     cluster.set_usage("trainer", memory=f"{peak}Gi")
     cluster.advance(seconds)
     cluster.set_usage("trainer", memory=f"{NORMAL_USAGE}Gi")
-    cluster.advance(570 - 10 * len(climb) - seconds)
+    cluster.advance(570 - 10 * len(rising_usages) - seconds)
 
 
-def checks_of(cluster: Cluster) -> list[Check]:
+def eviction_checks(cluster: Cluster) -> list[EvictionCheck]:
     """Return the eviction checks that the kubelet has run so far."""
     return read_checks(cluster.history, cluster.position, NODE)
 

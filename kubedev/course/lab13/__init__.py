@@ -8,8 +8,8 @@ from kubedev.course.lab13.nodes import (
     NODE,
     draw_node,
     exclusive_cpus_of,
-    limits,
-    pod_with,
+    limits_only,
+    pod_with_containers,
     start_node,
 )
 from kubedev.course.pod_manifest import pod_manifest
@@ -26,21 +26,21 @@ lesson.add_scenario("unpinned-server")(unpinned_server)
 
 def cover() -> Diagram:
     """Return the lab's cover image, which shows a node on which `trainer` has four exclusive CPUs."""
-    with start_node([pod_with("trainer", main=limits(4, gpus=1))]) as cluster:
-        cluster.apply(pod_with("inference", main=limits(8, gpus=1)))
+    with start_node([pod_with_containers("trainer", main=limits_only(4, gpus=1))]) as cluster:
+        cluster.apply(pod_with_containers("inference", main=limits_only(8, gpus=1)))
         return draw_node(cluster)
 
 
 @lesson.add_explorer("noisy-node")
 def noisy_node() -> Cluster:
     """Return a node with the default CPU Manager policy, where `trainer` shares the CPUs with two other pods."""
-    trainer = pod_with("trainer", main=limits(4, gpus=1))
+    trainer = pod_with_containers("trainer", main=limits_only(4, gpus=1))
     return start_node([trainer, *NEIGHBORS], name="noisy", static=False)
 
 
 def _place_trainer(cpus: int, option: str = "", topology_policy: str = "none") -> Diagram:
     with start_node(option=option, topology_policy=topology_policy) as cluster:
-        cluster.apply(pod_with("trainer", main=limits(cpus, gpus=1)))
+        cluster.apply(pod_with_containers("trainer", main=limits_only(cpus, gpus=1)))
         pod, diagram = cluster.pod("trainer"), draw_node(cluster)
     if pod.phase == "Failed":
         return replace(diagram, title=f"The kubelet rejects `trainer` with {pod.reason}", caption=pod.message)
@@ -52,7 +52,7 @@ def _place_trainer(cpus: int, option: str = "", topology_policy: str = "none") -
     cpus=Slider("CPUs for trainer", 1, 11, value=3),
     whole_cores=Toggle("full-pcpus-only"),
 )
-def cores(cpus: int, whole_cores: bool) -> Diagram:
+def cores_explorer(cpus: int, whole_cores: bool) -> Diagram:
     """Show which CPUs the static policy picks."""
     return _place_trainer(cpus, "full-pcpus-only" if whole_cores else "")
 
@@ -72,7 +72,7 @@ def cores(cpus: int, whole_cores: bool) -> Diagram:
     ),
     topology_policy=Options("Topology Manager policy", ["none", "single-numa-node"], value="none"),
 )
-def options(cpus: int, option: str, topology_policy: str) -> Diagram:
+def options_explorer(cpus: int, option: str, topology_policy: str) -> Diagram:
     """Show how the static policy's options and the Topology Manager's policy change which CPUs are picked."""
     return _place_trainer(cpus, option, topology_policy)
 
@@ -97,7 +97,9 @@ spec:
 def added_proxy() -> Question:
     """Ask whether adding a container without limits affects another container's exclusive CPUs."""
     proxy = {"requests": {"cpu": "100m", "memory": "128Mi"}}
-    with start_node([pod_with("trainer", main=limits(4), proxy=proxy), *NEIGHBORS]) as cluster:
+    with start_node(
+        [pod_with_containers("trainer", main=limits_only(4), proxy=proxy), *NEIGHBORS]
+    ) as cluster:
         counts = tuple(len(exclusive_cpus_of(cluster, "trainer", name)) for name in ("main", "proxy"))
         after = draw_node(cluster, narrow=True)
     return Question(
@@ -129,7 +131,7 @@ def added_proxy() -> Question:
 def where_web_runs() -> Question:
     """Ask what happens to a running container when CPUs leave the shared pool."""
     with start_node([pod_manifest("web", {"cpu": "500m"})]) as cluster:
-        cluster.apply(pod_with("trainer", main=limits(4, gpus=1)))
+        cluster.apply(pod_with_containers("trainer", main=limits_only(4, gpus=1)))
         count = len(cluster.state.kubelets[NODE].cpuset(cluster.pod("web").uid, "main"))
         after = draw_node(cluster, narrow=True)
     return Question(

@@ -5,11 +5,18 @@ from random import Random
 
 from kubedev.api.objects import Container, Pod
 from kubedev.api.quantity import Quantity
-from kubedev.course.lab13.nodes import NEIGHBORS, NODE, exclusive_cpus_of, limits, pod_with, start_node
+from kubedev.course.lab13.nodes import (
+    NEIGHBORS,
+    NODE,
+    exclusive_cpus_of,
+    limits_only,
+    pod_with_containers,
+    start_node,
+)
 from kubedev.course.pod_manifest import GPU
 from kubedev.kubelet.cpu.cpu_manager import guaranteed_cpus
 from kubedev.lab import Cluster, Exercise, Goal, Mistake, Scenario
-from kubedev.views.diagrams.cpusets import split_cores
+from kubedev.views.diagrams.cpusets import partly_owned_cores
 
 __all__ = ["exclusive_cpus", "exclusive_cpus_exercise", "unpinned_server"]
 
@@ -73,7 +80,9 @@ def exclusive_cpus_exercise() -> Exercise:
     def judges_containers_alone(containers: Containers) -> dict[str, int]:
         return {name: exclusive_cpus({name: resources})[name] for name, resources in containers.items()}
 
-    def variant(passes: Callable[[Resources], bool], *, whole: bool = True) -> Callable[[Containers], object]:
+    def wrong_solution(
+        passes: Callable[[Resources], bool], *, require_whole_cpus: bool = True
+    ) -> Callable[[Containers], object]:
         """Return a solution that uses `passes` to decide whether a container meets the conditions for Guaranteed.
 
         If `require_whole_cpus` is false, it rounds a fractional request down instead of giving it no CPUs.
@@ -83,7 +92,8 @@ def exclusive_cpus_exercise() -> Exercise:
             guaranteed = all(map(passes, containers.values()))
             cpus = {name: resources["requests"].get("cpu", 0) for name, resources in containers.items()}
             return {
-                name: n // 1000 if guaranteed and not (whole and n % 1000) else 0 for name, n in cpus.items()
+                name: n // 1000 if guaranteed and not (require_whole_cpus and n % 1000) else 0
+                for name, n in cpus.items()
             }
 
         return count
@@ -109,17 +119,18 @@ def exclusive_cpus_exercise() -> Exercise:
         mistakes=[
             Mistake(judges_containers_alone, "Does the QoS class belong to a container or to the whole pod?"),
             Mistake(
-                variant(
-                    lambda spec: len(spec["limits"]) == 2 and spec["requests"] == spec["limits"], whole=False
+                wrong_solution(
+                    lambda spec: len(spec["limits"]) == 2 and spec["requests"] == spec["limits"],
+                    require_whole_cpus=False,
                 ),
                 "Does a request of 1500 count as a whole number of CPUs?",
             ),
             Mistake(
-                variant(lambda spec: spec["requests"] == spec["limits"]),
+                wrong_solution(lambda spec: spec["requests"] == spec["limits"]),
                 "Requests and limits can be equal because both are missing. Which limits must be there?",
             ),
             Mistake(
-                variant(
+                wrong_solution(
                     lambda spec: "cpu" in spec["limits"] and spec["requests"]["cpu"] == spec["limits"]["cpu"]
                 ),
                 "Is CPU the only resource that counts toward the QoS class?",
@@ -130,24 +141,24 @@ def exclusive_cpus_exercise() -> Exercise:
 
 def _server_manifest(cpu: int | str, metrics: Mapping[str, Mapping[str, int | str]] | None) -> str:
     others = {} if metrics is None else {"metrics": metrics}
-    return pod_with("model-server", main=limits(cpu, "8Gi", gpus=1), **others)
+    return pod_with_containers("model-server", main=limits_only(cpu, "8Gi", gpus=1), **others)
 
 
-def _is_complete(cluster: Cluster) -> bool:
+def _runs_with_gpu_and_metrics(cluster: Cluster) -> bool:
     pod = cluster.pod("model-server")
     containers = {container.name: container for container in pod.containers}
     return pod.phase == "Running" and "metrics" in containers and bool(containers["main"].limits.get(GPU))
 
 
 def _has_whole_cores(cluster: Cluster) -> bool:
-    split = split_cores(cluster.state.kubelets[NODE], cluster.pod("model-server").uid)
+    split = partly_owned_cores(cluster.state.kubelets[NODE], cluster.pod("model-server").uid)
     exclusive = exclusive_cpus_of(cluster, "model-server")
     return bool(exclusive) and not any(exclusive & set(core) for core in split)
 
 
 def unpinned_server() -> Scenario:
     """Have the student find the two reasons why a pod has no exclusive CPUs."""
-    unlimited = {"requests": {"cpu": "100m", "memory": "128Mi"}}
+    without_limits = {"requests": {"cpu": "100m", "memory": "128Mi"}}
 
     def solution(broken: Cluster) -> None:
         # The metrics container needs limits to make the pod Guaranteed.
@@ -179,11 +190,11 @@ def unpinned_server() -> Scenario:
         return lambda broken: broken.kubectl("apply --force -f -", manifest)
 
     return Scenario(
-        start=lambda: start_node([*NEIGHBORS, _server_manifest("2500m", unlimited)], name="broken"),
+        start=lambda: start_node([*NEIGHBORS, _server_manifest("2500m", without_limits)], name="broken"),
         goals=[
             Goal(
                 "`model-server` is running with its GPU and both containers.",
-                _is_complete,
+                _runs_with_gpu_and_metrics,
                 "Keep the containers' names, `main` and `metrics`.",
             ),
             Goal(
@@ -208,10 +219,10 @@ def unpinned_server() -> Scenario:
         ],
         solution=solution,
         mistakes=[
-            recreate(_server_manifest(4, unlimited)),
-            recreate(_server_manifest("2500m", limits("100m", "128Mi"))),
-            recreate(_server_manifest(3, limits("100m", "128Mi"))),
-            recreate(_server_manifest(4, limits(1, "128Mi"))),
+            recreate(_server_manifest(4, without_limits)),
+            recreate(_server_manifest("2500m", limits_only("100m", "128Mi"))),
+            recreate(_server_manifest(3, limits_only("100m", "128Mi"))),
+            recreate(_server_manifest(4, limits_only(1, "128Mi"))),
             recreate(_server_manifest(4, None)),
         ],
     )

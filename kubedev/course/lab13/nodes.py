@@ -9,7 +9,15 @@ from kubedev.lab import Cluster
 from kubedev.views.diagrams.cpusets import draw_cpusets
 from kubedev.views.drawing import Diagram
 
-__all__ = ["NEIGHBORS", "NODE", "draw_node", "exclusive_cpus_of", "limits", "pod_with", "start_node"]
+__all__ = [
+    "NEIGHBORS",
+    "NODE",
+    "draw_node",
+    "exclusive_cpus_of",
+    "limits_only",
+    "pod_with_containers",
+    "start_node",
+]
 
 NODE = "gpu-node-1"
 NEIGHBORS = (pod_manifest("web", {"cpu": "500m"}), pod_manifest("video-encoder", {"cpu": 2}))
@@ -17,12 +25,12 @@ NEIGHBORS = (pod_manifest("web", {"cpu": "500m"}), pod_manifest("video-encoder",
 Resources = Mapping[str, Mapping[str, int | str]]
 
 
-def limits(cpu: int | str, memory: str = "16Gi", gpus: int = 0) -> Resources:
+def limits_only(cpu: int | str, memory: str = "16Gi", gpus: int = 0) -> Resources:
     """Return a container's resources with limits only, so that its requests default to the same amounts."""
     return {"limits": {"cpu": cpu, "memory": memory, **({GPU: gpus} if gpus else {})}}
 
 
-def pod_with(name: str, **containers: Resources) -> str:
+def pod_with_containers(name: str, **containers: Resources) -> str:
     """Return the manifest of a pod. Each keyword argument is a container's name and its resources."""
     spec = [
         {

@@ -6,7 +6,7 @@ from typing import Any
 from kubedev.api.messages import HEALTHY
 from kubedev.cluster.simulation import ClusterError
 from kubedev.cluster.state import ClusterState
-from kubedev.course.lab14.overview import overview
+from kubedev.course.lab14.overview import overview_steps
 from kubedev.course.lab14.packaging import package
 from kubedev.course.lab14.plugin_class import AcmePlugin, Cards, plugin_checklist
 from kubedev.course.lab14.stream import stream_checklist
@@ -19,7 +19,7 @@ __all__ = ["ask", "check", "cover", "explore", "lesson", "package", "ready", "to
 
 lesson = Lesson("14")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
-lesson.add_tour()(overview)
+lesson.add_tour()(overview_steps)
 lesson.add_exercise("AcmePlugin")(plugin_checklist)
 lesson.add_exercise("device_updates")(stream_checklist)
 
@@ -28,7 +28,7 @@ NPU = AcmePlugin.resource
 
 def cover() -> Diagram:
     """Return the lab's cover image, which shows the finished plugin between the kubelet and the hardware."""
-    return overview()[-1].diagram
+    return overview_steps()[-1].diagram
 
 
 def ready(plugin_class: Callable[..., Any], device_updates: Callable[..., Any] | None = None) -> bool:
@@ -52,7 +52,7 @@ def ready(plugin_class: Callable[..., Any], device_updates: Callable[..., Any] |
     return False
 
 
-def _status(state: ClusterState, resource: str) -> tuple[int, int]:
+def _capacity_and_allocatable(state: ClusterState, resource: str) -> tuple[int, int]:
     """Return the first node's (capacity, allocatable) for a resource."""
     node = next(iter(state.store.nodes.values()))
     if resource not in node.capacity:
@@ -65,10 +65,10 @@ def wait_for_list(cluster: Cluster, plugin: Any, timeout: float = 30) -> None:
     devices = plugin.list_and_watch()
     expected = len(devices), sum(device["health"] == HEALTHY for device in devices)
     try:
-        cluster.wait(lambda state: _status(state, plugin.resource) == expected, timeout)
+        cluster.wait(lambda state: _capacity_and_allocatable(state, plugin.resource) == expected, timeout)
     except ClusterError:
         print(f"The plugin's list didn't reach the kubelet within {timeout:g} seconds.")
-    capacity, allocatable = _status(cluster.state, plugin.resource)
+    capacity, allocatable = _capacity_and_allocatable(cluster.state, plugin.resource)
     print(f"{plugin.resource}: capacity {capacity}, allocatable {allocatable}")
 
 
@@ -76,7 +76,7 @@ def _one_card() -> Cards:
     return {"A1": {"path": "/dev/acme0", "status": "ok"}}
 
 
-class _CarefulPlugin(AcmePlugin):
+class _PluginThatTracksCards(AcmePlugin):
     """A plugin that wrongly keeps its own record of which cards are in use."""
 
     def __init__(self, cards: Cards) -> None:
@@ -94,7 +94,7 @@ class _CarefulPlugin(AcmePlugin):
 def careful_plugin() -> Question:
     """Ask what happens if a plugin keeps its own record of allocations."""
     with Cluster(transport="memory") as cluster:
-        cluster.serve_plugin(_CarefulPlugin(_one_card()))
+        cluster.serve_plugin(_PluginThatTracksCards(_one_card()))
         cluster.apply(pod_manifest("monday-job", {NPU: 1}))
         cluster.delete("monday-job")
         cluster.apply(pod_manifest("tuesday-job", {NPU: 1}))
@@ -138,7 +138,7 @@ def one_list() -> Question:
         plugin.serve()
         plugin.register()
         plugin.end_stream()
-        status = _status(cluster.state, NPU)
+        status = _capacity_and_allocatable(cluster.state, NPU)
         plugin.stop()
     return Question(
         "What does the node report a few seconds later?",

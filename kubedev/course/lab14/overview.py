@@ -6,7 +6,7 @@ from kubedev.lab import Cluster, Step
 from kubedev.views.drawing import Canvas, Diagram, Table, spread
 from kubedev.views.drawing.canvas import DeviceMark
 
-__all__ = ["overview"]
+__all__ = ["overview_steps"]
 
 _STEPS = (
     (
@@ -39,21 +39,21 @@ _CALLS = (
 """For each call, the step at which it appears, its y coordinate, its gRPC name and the method that handles it."""
 
 
-def overview() -> list[Step]:
+def overview_steps() -> list[Step]:
     """Return the tour's steps."""
     statuses = {"A1": "ok", "A2": "ok", "A3": "overheated", "A4": "ok"}
     cards = {key: {"path": f"/dev/acme{n}", "status": statuses[key]} for n, key in enumerate(statuses)}
     with Cluster(transport="memory") as cluster:
         cluster.serve_plugin(AcmePlugin(cards))
         cluster.apply(pod_manifest("inference", {AcmePlugin.resource: 1}))
-        taken = cluster.devices_of("inference")
-    return [Step(label, _draw(index, statuses, taken)) for index, (label, _, _) in enumerate(_STEPS)]
+        allocated = cluster.devices_of("inference")
+    return [Step(label, _draw(index, statuses, allocated)) for index, (label, _, _) in enumerate(_STEPS)]
 
 
-def _draw(step: int, statuses: dict[str, str], taken: tuple[str, ...]) -> Diagram:
+def _draw(step: int, statuses: dict[str, str], allocated: tuple[str, ...]) -> Diagram:
     """Draw one step, counting from 0. `statuses` has each card's status, and `allocated` lists the pod's cards."""
     marks: dict[str, DeviceMark] = {
-        serial: "unhealthy" if status != "ok" else "taken" if step == 3 and serial in taken else "free"
+        serial: "unhealthy" if status != "ok" else "taken" if step == 3 and serial in allocated else "free"
         for serial, status in statuses.items()
     }
     canvas = Canvas(height=330)
@@ -65,7 +65,7 @@ def _draw(step: int, statuses: dict[str, str], taken: tuple[str, ...]) -> Diagra
         if step >= 2:
             canvas.device(x, 192, serial, mark)
     if step == 3:
-        canvas.card(12, 232, 156, 46, "inference", f"gets {', '.join(taken)}", icon="pod", color="accent")
+        canvas.card(12, 232, 156, 46, "inference", f"gets {', '.join(allocated)}", icon="pod", color="accent")
 
     canvas.panel(396, 0, 424, 330, "Your device plugin", icon="plugin")
     server = canvas.card(410, 50, 130, 240, "gRPC server", "acme.sock", dashed=not step)
@@ -75,14 +75,14 @@ def _draw(step: int, statuses: dict[str, str], taken: tuple[str, ...]) -> Diagra
     if step:
         start, end = (server.x, 95), (kubelet.right, 95)
         canvas.arrow(start, end, label="Register", color="accent" if step == 1 else "edge")
-    for first, y, call, method in _CALLS:
-        if step >= first:
-            color = "accent" if step == first else "edge"
+    for first_step, y, call, method in _CALLS:
+        if step >= first_step:
+            color = "accent" if step == first_step else "edge"
             canvas.arrow((kubelet.right, y), (server.x, y), label=call, color=color)
             canvas.line((server.x, y), (server.right, y), color=color, dashed=True)
             canvas.arrow((server.right, y), (plugin.x, y), color=color)
             canvas.text(
-                plugin.x + 12, y, method, size=13, mono=True, color="accent" if step == first else "ink"
+                plugin.x + 12, y, method, size=13, mono=True, color="accent" if step == first_step else "ink"
             )
 
     hardware = canvas.panel(846, 0, 206, 330, "Acme cards", icon="node")
@@ -95,6 +95,6 @@ def _draw(step: int, statuses: dict[str, str], taken: tuple[str, ...]) -> Diagra
         canvas.text(
             958, y + 10, statuses[serial], size=13, color="unhealthy" if mark == "unhealthy" else "muted"
         )
-    rows = tuple((call, method) for first, _, call, method in _CALLS if step >= first)
+    rows = tuple((call, method) for first_step, _, call, method in _CALLS if step >= first_step)
     tables = [Table("Calls", ("The kubelet calls", "Your method"), rows)] if rows else []
     return Diagram(canvas, *_STEPS[step][1:], tables=tables)

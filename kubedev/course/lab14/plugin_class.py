@@ -15,7 +15,7 @@ from kubedev.core.plugin import own_plugin
 from kubedev.lab import Checklist, Requirement
 from kubedev.lab.teaching.source import format_value
 
-__all__ = ["AcmePlugin", "Cards", "make_cards", "plugin_checklist", "quoted"]
+__all__ = ["AcmePlugin", "Cards", "format_as_code", "make_cards", "plugin_checklist"]
 
 Cards = dict[str, dict[str, str]]
 """The device file ("path") and the "status" of each card, by serial number."""
@@ -55,7 +55,7 @@ def make_cards() -> Cards:
     }
 
 
-def quoted(value: object) -> str:
+def format_as_code(value: object) -> str:
     """Format a value from the student's code as inline code for a sentence, shortened to 300 characters."""
     text = format_value(value, 10_000).replace("`", "'")
     return f"`{text[:300]}{'…' * (len(text) > 300)}`"
@@ -65,18 +65,20 @@ def _check_resource(cls: _PluginClass) -> str | None:
     resource = getattr(cls(make_cards()), "resource", None)
     if isinstance(resource, str) and is_extended_resource_name(resource):
         return None
-    return f"`resource` is {quoted(resource)}, which the kubelet would reject."
+    return f"`resource` is {format_as_code(resource)}, which the kubelet would reject."
 
 
 def _check_options(cls: _PluginClass) -> str | None:
     options = cls(make_cards()).get_device_plugin_options()
     optional = ("pre_start_required", "get_preferred_allocation_available")
-    if isinstance(options, dict) and all(key in optional and on is False for key, on in options.items()):
+    if isinstance(options, dict) and all(
+        key in optional and enabled is False for key, enabled in options.items()
+    ):
         return None
-    return f"`get_device_plugin_options()` returned {quoted(options)}, but it should return `{{}}`."
+    return f"`get_device_plugin_options()` returned {format_as_code(options)}, but it should return `{{}}`."
 
 
-def _list_problem(plugin: Any, cards: Cards, *, health: bool) -> str | None:
+def _list_problem(plugin: Any, cards: Cards, *, check_health: bool) -> str | None:
     """Describe what is wrong with the plugin's device list, or return None if nothing is."""
     listed = plugin.list_and_watch()
     if hasattr(listed, "__next__"):
@@ -85,19 +87,19 @@ def _list_problem(plugin: Any, cards: Cards, *, health: bool) -> str | None:
         isinstance(device, dict) and device.keys() == {"id", "health"} for device in listed
     ):
         return (
-            f"`list_and_watch()` returned {quoted(listed)}, but it should return a list of dicts "
+            f"`list_and_watch()` returned {format_as_code(listed)}, but it should return a list of dicts "
             'with the keys `"id"` and `"health"`.'
         )
     ids = [device["id"] for device in listed]
     if sorted(ids, key=str) != sorted(cards):
-        return f"The node has the cards {quoted(list(cards))}, but you listed {quoted(ids)}."
-    for device in listed if health else ():
+        return f"The node has the cards {format_as_code(list(cards))}, but you listed {format_as_code(ids)}."
+    for device in listed if check_health else ():
         status = cards[device["id"]]["status"]
         expected = "Healthy" if status == "ok" else "Unhealthy"
         if device["health"] != expected:
             return (
-                f"Card {device['id']} has the status {quoted(status)}. "
-                f"You reported {quoted(device['health'])} instead of {quoted(expected)}."
+                f"Card {device['id']} has the status {format_as_code(status)}. "
+                f"You reported {format_as_code(device['health'])} instead of {format_as_code(expected)}."
             )
     return None
 
@@ -108,7 +110,7 @@ def _check_health_changes(cls: _PluginClass) -> str | None:
     first = plugin.list_and_watch()
     snapshot = deepcopy(first) if isinstance(first, list) else first
     cards["K7"]["status"], cards["B2"]["status"] = "overheated", "ok"
-    if problem := _list_problem(plugin, cards, health=True):
+    if problem := _list_problem(plugin, cards, check_health=True):
         return f"We made K7 fail and B2 recover. {problem}"
     return None if first == snapshot else "The second call changed the list that the first call had returned."
 
@@ -117,7 +119,10 @@ def _response_problem(plugin: Any, ids: list[str], key: str) -> str | None:
     """Describe what is wrong with one part ("envs" or "devices") of the response to `allocate(ids)`, if anything."""
     response, call_text = plugin.allocate(list(ids)), f"`allocate({format_value(ids)})`"
     if not isinstance(response, dict) or not {key} <= response.keys() <= {"envs", "devices"}:
-        return f'{call_text} returned {quoted(response)}, but it should return a dict with `"envs"` and `"devices"`.'
+        return (
+            f"{call_text} returned {format_as_code(response)}, "
+            'but it should return a dict with `"envs"` and `"devices"`.'
+        )
     actual, expected = response[key], AcmePlugin(make_cards()).allocate(ids)[key]
     if key == "envs":
         if isinstance(actual, Mapping) and all(isinstance(t, str) for pair in actual.items() for t in pair):
@@ -128,7 +133,7 @@ def _response_problem(plugin: Any, ids: list[str], key: str) -> str | None:
         isinstance(actual, list) and len(actual) == len(ids) and all(device in actual for device in expected)
     ):
         return None
-    return f'For {call_text}, `"{key}"` is {quoted(actual)}. We expected {quoted(expected)}.'
+    return f'For {call_text}, `"{key}"` is {format_as_code(actual)}. We expected {format_as_code(expected)}.'
 
 
 def _check_allocate_response(cls: _PluginClass, key: str) -> str | None:
@@ -149,14 +154,14 @@ def _check_unknown_id(cls: _PluginClass) -> str | None:
         response = plugin.allocate(["K7", "Z0"])
     except Exception:
         return None
-    return f"The node has no card Z0, but `allocate()` returned {quoted(response)} for it."
+    return f"The node has no card Z0, but `allocate()` returned {format_as_code(response)} for it."
 
 
 def _check_with_kubelet(cls: _PluginClass) -> str | None:
     verdicts, _ = judge(own_plugin(OwnPlugin(lambda: cls(make_cards()))))
     failed = (verdict for verdict in verdicts if verdict.outcome == "broken")
     return next(
-        (f"The check `{failure.duty.key}` failed: {quoted(failure.seen)}" for failure in failed), None
+        (f"The check `{failure.duty.key}` failed: {format_as_code(failure.seen)}" for failure in failed), None
     )
 
 
@@ -192,12 +197,12 @@ def plugin_checklist() -> Checklist:
             ),
             Requirement(
                 "`list_and_watch` lists every card by its serial number.",
-                lambda cls: _list_problem(cls(make_cards()), make_cards(), health=False),
+                lambda cls: _list_problem(cls(make_cards()), make_cards(), check_health=False),
                 "Loop over `self.cards.items()`. Should a failed card be missing, or listed as unhealthy?",
             ),
             Requirement(
                 "Each card is `Healthy` or `Unhealthy`.",
-                lambda cls: _list_problem(cls(make_cards()), make_cards(), health=True),
+                lambda cls: _list_problem(cls(make_cards()), make_cards(), check_health=True),
                 'Only the status `"ok"` means healthy. `Healthy` and `Unhealthy` are case-sensitive.',
             ),
             Requirement(

@@ -9,7 +9,7 @@ from copy import deepcopy
 from dataclasses import dataclass, field
 from typing import Any
 
-from kubedev.course.lab14.plugin_class import AcmePlugin, make_cards, quoted
+from kubedev.course.lab14.plugin_class import AcmePlugin, format_as_code, make_cards
 from kubedev.lab import Checklist, Requirement
 
 __all__ = ["device_updates", "stream_checklist"]
@@ -44,8 +44,8 @@ class _Recording:
     then. For the correct solution, it's [0, 2, 4].
     """
 
-    sent: list[int] = field(default_factory=list)
-    waits: int = 0
+    waits_before_yields: list[int] = field(default_factory=list)
+    wait_count: int = 0
     problem: str | None = None
 
 
@@ -54,26 +54,27 @@ def _record(stream: _Stream) -> _Recording:
     plugin = AcmePlugin(cards)
 
     def wait() -> bool:
-        recording.waits += 1
-        if recording.waits > _MAX_CALLS:
+        recording.wait_count += 1
+        if recording.wait_count > _MAX_CALLS:
             raise _NeverStopsError
-        cards["K7"]["status"] = _STATUSES[min(recording.waits, len(_STATUSES) - 1)]
-        return recording.waits < len(_STATUSES)
+        cards["K7"]["status"] = _STATUSES[min(recording.wait_count, len(_STATUSES) - 1)]
+        return recording.wait_count < len(_STATUSES)
 
     updates = stream(plugin, wait)
     if not isinstance(updates, Iterator):
         recording.problem = (
-            f"Your function returned {quoted(updates)}. It has to send each list with `yield`."
+            f"Your function returned {format_as_code(updates)}. It has to send each list with `yield`."
         )
         return recording
     try:
         for devices in updates:
-            if devices != (current := plugin.list_and_watch()):
+            if devices != (full_list := plugin.list_and_watch()):
                 recording.problem = (
-                    f"You yielded {quoted(deepcopy(devices))}, but the full list was {quoted(current)}."
+                    f"You yielded {format_as_code(deepcopy(devices))}, "
+                    f"but the full list was {format_as_code(full_list)}."
                 )
-            recording.sent.append(recording.waits)
-            if recording.problem or len(recording.sent) > _MAX_CALLS:
+            recording.waits_before_yields.append(recording.wait_count)
+            if recording.problem or len(recording.waits_before_yields) > _MAX_CALLS:
                 break
     except _NeverStopsError:
         pass
@@ -89,7 +90,7 @@ def _requirement(sentence: str, test: Callable[[_Recording], str | None], hint: 
 
 
 def _check_sends_changes(recording: _Recording) -> str | None:
-    missed = (change for waits, change in _CHANGES.items() if waits not in recording.sent)
+    missed = (change for waits, change in _CHANGES.items() if waits not in recording.waits_before_yields)
     return next(
         (f"A card {change} during `wait()`, but you didn't yield a new list." for change in missed), None
     )
@@ -97,17 +98,20 @@ def _check_sends_changes(recording: _Recording) -> str | None:
 
 def _check_sends_nothing_else(recording: _Recording) -> str | None:
     expected = [0, *_CHANGES]
-    if recording.sent == expected:
+    if recording.waits_before_yields == expected:
         return None
-    return f"The list changed twice, so we expected {len(expected)} lists. You yielded {len(recording.sent)}."
+    return (
+        f"The list changed twice, so we expected {len(expected)} lists. "
+        f"You yielded {len(recording.waits_before_yields)}."
+    )
 
 
 def _check_ends_on_disconnect(recording: _Recording) -> str | None:
-    if recording.waits < len(_STATUSES):
+    if recording.wait_count < len(_STATUSES):
         return "Your function stopped calling `wait()` while the kubelet was still connected."
     return (
         "Your function kept going after `wait()` returned `False`."
-        if recording.waits > len(_STATUSES)
+        if recording.wait_count > len(_STATUSES)
         else None
     )
 
@@ -136,7 +140,9 @@ def stream_checklist() -> Checklist:
         requirements=[
             _requirement(
                 "It sends the full list right away.",
-                lambda recording: None if 0 in recording.sent else "You didn't yield a list before `wait()`.",
+                lambda recording: (
+                    None if 0 in recording.waits_before_yields else "You didn't yield a list before `wait()`."
+                ),
                 "Start with `yield plugin.list_and_watch()`.",
             ),
             _requirement(

@@ -7,19 +7,19 @@ from functools import partial
 
 from kubedev.course.lab15.clusters import (
     Gpu,
-    allocated,
-    claim,
+    allocated_devices,
+    claim_manifest,
     gpu_of,
-    manifest,
+    gpu_request,
+    object_manifest,
     pod_with_claim,
-    request,
-    start,
+    start_cluster,
     start_trainer,
 )
 from kubedev.course.lab15.diagram import draw_narrowing
 from kubedev.course.lab15.hardware import draw_counts, draw_gpus
 from kubedev.course.lab15.matching import matching_exercise
-from kubedev.course.lab15.narrowing import narrow
+from kubedev.course.lab15.narrowing import trace_allocation
 from kubedev.course.pod_manifest import pod_manifest
 from kubedev.lab import Choice, Cluster, Goal, Lesson, Options, Question, Scenario, Stepper, Toggle
 from kubedev.views.drawing import Diagram
@@ -28,7 +28,7 @@ __all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
 
 lesson = Lesson("15")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
-lesson.add_explorer("mixed-gpus")(partial(start, device_class=False))
+lesson.add_explorer("mixed-gpus")(partial(start_cluster, device_class=False))
 lesson.add_explorer("counts")(draw_counts)
 lesson.add_exercise("allocate")(matching_exercise)
 
@@ -37,7 +37,7 @@ _MEMORY = Options("Minimum memory", {"Any": 0, "40Gi": 40, "80Gi": 80}, value=40
 
 def cover() -> Diagram:
     """Return the lab's cover image, which shows a claim for the two largest GPUs."""
-    return draw_narrowing(narrow(2, 80, busy=True))
+    return draw_narrowing(trace_allocation(2, 80, with_trainer=True))
 
 
 @lesson.add_explorer(
@@ -45,7 +45,7 @@ def cover() -> Diagram:
 )
 def selectors_explorer(memory: int, model: str) -> Diagram:
     """Draw which devices match a claim for one GPU, in the idle cluster."""
-    return draw_narrowing(narrow(1, memory, model=model))
+    return draw_narrowing(trace_allocation(1, memory, model=model))
 
 
 @lesson.add_explorer(
@@ -53,16 +53,16 @@ def selectors_explorer(memory: int, model: str) -> Diagram:
 )
 def claim_explorer(count: int, memory: int, same_switch: bool) -> Diagram:
     """Draw which devices match a claim for several GPUs, while `trainer` holds one."""
-    return draw_narrowing(narrow(count, memory, same_switch=same_switch, busy=True))
+    return draw_narrowing(trace_allocation(count, memory, same_switch=same_switch, with_trainer=True))
 
 
 @lesson.add_question("which-gpu")
 def which_gpu() -> Question:
     """Ask whether the scheduler ranks the devices that match."""
     fleet = {"gpu-node-1": [Gpu("L4", 24, 0), Gpu("A40", 48, 0), Gpu("H100", 80, 0), Gpu("A100", 40, 0)]}
-    with start(fleet) as cluster:
+    with start_cluster(fleet) as cluster:
         start_trainer(cluster)
-        (taken,) = allocated(cluster, "trainer")
+        (taken,) = allocated_devices(cluster, "trainer")
     return Question(
         "Which GPU does a claim for “at least 40Gi” get?",
         context="This is the only node of another cluster. Its slice lists the GPUs in this order, and all are free.",
@@ -86,12 +86,12 @@ def which_gpu() -> Question:
 @lesson.add_question("second-pod")
 def second_pod() -> Question:
     """Ask what happens if a second pod uses a claim that is already allocated."""
-    with start() as cluster:
+    with start_cluster() as cluster:
         start_trainer(cluster)
         cluster.apply(pod_with_claim("evaluator", "big-gpu"))
         outcome = (
             cluster.pod("evaluator").phase,
-            allocated(cluster, "evaluator") == allocated(cluster, "trainer"),
+            allocated_devices(cluster, "evaluator") == allocated_devices(cluster, "trainer"),
         )
         columns = "CLAIM:.metadata.name,DEVICE:.status.allocation.devices.results[*].device"
         after = cluster.kubectl(
@@ -133,15 +133,15 @@ def second_pod() -> Question:
 def fallback_node() -> Question:
     """Ask whether the order of `firstAvailable` affects the choice of a node."""
     fleet = {"gpu-node-1": [Gpu("A100", 80, 0)], "gpu-node-2": [Gpu("A100", 40, 0), Gpu("A100", 40, 0)]}
-    alternatives = [{"name": "one-large", **request(1, 80)}, {"name": "two-medium", **request(2, 40)}]
+    alternatives = [{"name": "one-large", **gpu_request(1, 80)}, {"name": "two-medium", **gpu_request(2, 40)}]
     devices = {"requests": [{"name": "gpu", "firstAvailable": alternatives}]}
-    with start(fleet) as cluster:
+    with start_cluster(fleet) as cluster:
         allocatable = cluster.node().allocatable
         half = {name: allocatable[name].value() // 2 for name in ("cpu", "memory")}
         cluster.apply(pod_manifest("web", half, node="gpu-node-1"))
-        cluster.apply(manifest("ResourceClaim", "finetune-gpus", {"devices": devices}))
+        cluster.apply(object_manifest("ResourceClaim", "finetune-gpus", {"devices": devices}))
         cluster.apply(pod_with_claim("finetune", "finetune-gpus"))
-        taken = allocated(cluster, "finetune")
+        taken = allocated_devices(cluster, "finetune")
     notes = {"gpu-node-1": "half of its CPU and memory is requested", "gpu-node-2": "it has no pods"}
     return Question(
         "A claim lists one 80Gi GPU first and two 40Gi GPUs second. Which does it get?",
@@ -169,19 +169,19 @@ def fallback_node() -> Question:
 
 
 def _start_broken_cluster() -> Cluster:
-    cluster = start(name="broken")
+    cluster = start_cluster(name="broken")
     start_trainer(cluster)
-    cluster.apply(claim("llm-gpus", count=2, model="H100", match="pcieSwitch"))
+    cluster.apply(claim_manifest("llm-gpus", count=2, model="H100", match="pcieSwitch"))
     cluster.apply(pod_with_claim("llm", "llm-gpus"))
     return cluster
 
 
 def _gpus(cluster: Cluster) -> list[Gpu]:
-    return [gpu for node, name in allocated(cluster, "llm") if (gpu := gpu_of(node, name))]
+    return [gpu for node, name in allocated_devices(cluster, "llm") if (gpu := gpu_of(node, name))]
 
 
 def _replace_claim(cluster: Cluster, *, count: int = 2, memory: int = 40, match: str = "switch") -> None:
-    cluster.kubectl("apply --force -f -", claim("llm-gpus", count=count, memory=memory, match=match))
+    cluster.kubectl("apply --force -f -", claim_manifest("llm-gpus", count=count, memory=memory, match=match))
 
 
 def _take_trainers_gpu(cluster: Cluster) -> None:

@@ -14,13 +14,13 @@ __all__ = [
     "VERSION",
     "Fleet",
     "Gpu",
-    "allocated",
-    "claim",
+    "allocated_devices",
+    "claim_manifest",
     "gpu_of",
-    "manifest",
+    "gpu_request",
+    "object_manifest",
     "pod_with_claim",
-    "request",
-    "start",
+    "start_cluster",
     "start_trainer",
 ]
 
@@ -58,12 +58,12 @@ def gpu_of(node: str, name: str) -> Gpu | None:
     return {f"d{index}": gpu for index, gpu in enumerate(FLEET[node])}.get(name)
 
 
-def manifest(kind: str, name: str, spec: object, version: str = "resource.k8s.io/v1") -> str:
+def object_manifest(kind: str, name: str, spec: object, version: str = "resource.k8s.io/v1") -> str:
     """Return the JSON manifest of a Kubernetes object."""
     return json.dumps({"apiVersion": version, "kind": kind, "metadata": {"name": name}, "spec": spec})
 
 
-def start(fleet: Fleet = FLEET, *, name: str = "cluster", device_class: bool = True) -> Cluster:
+def start_cluster(fleet: Fleet = FLEET, *, name: str = "cluster", device_class: bool = True) -> Cluster:
     """Start a cluster whose nodes offer these GPUs through both a device plugin and a DRA driver.
 
     If `device_class` is true, the DeviceClass "gpu" is created too. The default fleet also gets a network card, so that
@@ -83,11 +83,11 @@ def start(fleet: Fleet = FLEET, *, name: str = "cluster", device_class: bool = T
         cluster.start_driver(_NIC_RESOURCE, _NIC_NODE)
     if device_class:
         selectors = [{"cel": {"expression": f'device.driver == "{DRIVER}"'}}]
-        cluster.apply(manifest("DeviceClass", "gpu", {"selectors": selectors}))
+        cluster.apply(object_manifest("DeviceClass", "gpu", {"selectors": selectors}))
     return cluster
 
 
-def request(count: int = 1, memory: int = 0, model: str = "") -> dict[str, Any]:
+def gpu_request(count: int = 1, memory: int = 0, model: str = "") -> dict[str, Any]:
     """Return the body of a request or subrequest for GPUs that have at least `memory` GiB."""
     expressions = []
     if memory:
@@ -98,30 +98,32 @@ def request(count: int = 1, memory: int = 0, model: str = "") -> dict[str, Any]:
     return {"deviceClassName": "gpu", "allocationMode": "ExactCount", "count": count, "selectors": selectors}
 
 
-def claim(name: str, *, count: int = 1, memory: int = 0, model: str = "", match: str = "") -> str:
+def claim_manifest(name: str, *, count: int = 1, memory: int = 0, model: str = "", match: str = "") -> str:
     """Return the manifest of a ResourceClaim for GPUs.
 
     If `match` names an attribute, such as "switch", all of the GPUs must have the same value for it.
     """
-    requests = [{"name": "gpu", "exactly": request(count, memory, model)}]
+    requests = [{"name": "gpu", "exactly": gpu_request(count, memory, model)}]
     constraints = [{"matchAttribute": f"{DRIVER}/{match}"}] if match else []
-    return manifest("ResourceClaim", name, {"devices": {"requests": requests, "constraints": constraints}})
+    return object_manifest(
+        "ResourceClaim", name, {"devices": {"requests": requests, "constraints": constraints}}
+    )
 
 
 def pod_with_claim(name: str, claim_name: str) -> str:
     """Return the manifest of a pod whose container uses a ResourceClaim."""
     container = {"name": "main", "image": f"example.com/{name}:1", "resources": {"claims": [{"name": "gpu"}]}}
     spec = {"resourceClaims": [{"name": "gpu", "resourceClaimName": claim_name}], "containers": [container]}
-    return manifest("Pod", name, spec, "v1")
+    return object_manifest("Pod", name, spec, "v1")
 
 
 def start_trainer(cluster: Cluster) -> None:
     """Start `trainer` with one GPU of at least 40Gi, as the notebook does."""
-    cluster.apply(claim("big-gpu", memory=40))
+    cluster.apply(claim_manifest("big-gpu", memory=40))
     cluster.apply(pod_with_claim("trainer", "big-gpu"))
 
 
-def allocated(cluster: Cluster, pod: str) -> list[tuple[str, str]]:
+def allocated_devices(cluster: Cluster, pod: str) -> list[tuple[str, str]]:
     """Return (node, device name) for each device that a pod has through its ResourceClaims."""
     uid = cluster.pod(pod).uid
     return [

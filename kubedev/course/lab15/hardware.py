@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from itertools import groupby
 
-from kubedev.course.lab15.clusters import FLEET, RESOURCE, Fleet, Gpu, start
+from kubedev.course.lab15.clusters import FLEET, RESOURCE, Fleet, Gpu, start_cluster
 from kubedev.course.pod_manifest import pod_manifest
 from kubedev.views.drawing import Canvas, Diagram, Table, spread
 
@@ -12,7 +12,7 @@ __all__ = ["draw_counts", "draw_gpus"]
 
 def draw_counts() -> Diagram:
     """Draw a pod that gets an unsuitable GPU from a device plugin, because the scheduler only sees GPU counts."""
-    with start() as cluster:
+    with start_cluster() as cluster:
         cluster.apply(pod_manifest("trainer", {RESOURCE: 1}))
         chosen, (device,) = cluster.pod("trainer").node_name, cluster.devices_of("trainer")
         counts = {node: cluster.node(node).allocatable[RESOURCE].value() for node in FLEET}

@@ -14,12 +14,12 @@ from kubedev.api.objects import Node
 from kubedev.api.types.resource_claims import DeviceClass, ResourceClaim
 from kubedev.api.types.resource_slices import DeviceID, ResourceSlice
 from kubedev.api.versions import find_version
-from kubedev.course.lab15.clusters import DRIVER, VERSION, manifest, request
+from kubedev.course.lab15.clusters import DRIVER, VERSION, gpu_request, object_manifest
 from kubedev.lab import Exercise, Mistake
 from kubedev.scheduler.dra.allocator import Allocator
 from kubedev.views.drawing import Canvas, Diagram, spread
 
-__all__ = ["allocate", "matching_exercise", "simulate"]
+__all__ = ["allocate", "ask_scheduler", "matching_exercise"]
 
 _NODE = "gpu-node-1"
 _Gpus = dict[str, dict[str, int]]
@@ -36,7 +36,7 @@ def allocate(requests: list[int], gpus: _Gpus, in_use: set[str], same_switch: bo
     return None
 
 
-def simulate(requests: list[int], gpus: _Gpus, in_use: set[str], same_switch: bool) -> list[str] | None:
+def ask_scheduler(requests: list[int], gpus: _Gpus, in_use: set[str], same_switch: bool) -> list[str] | None:
     """Turn a test case into a ResourceSlice and a ResourceClaim, and run the scheduler's allocator on them."""
     devices = [
         {
@@ -47,16 +47,22 @@ def simulate(requests: list[int], gpus: _Gpus, in_use: set[str], same_switch: bo
         for name, gpu in gpus.items()
     ]
     pool = {"name": _NODE, "resourceSliceCount": 1}
-    offered = {"driver": DRIVER, "nodeName": _NODE, "pool": pool, "devices": devices}
-    wanted = {
-        "requests": [{"name": f"gpu-{i}", "exactly": request(1, size)} for i, size in enumerate(requests)],
+    slice_spec = {"driver": DRIVER, "nodeName": _NODE, "pool": pool, "devices": devices}
+    claim_devices = {
+        "requests": [
+            {"name": f"gpu-{i}", "exactly": gpu_request(1, size)} for i, size in enumerate(requests)
+        ],
         "constraints": [{"matchAttribute": f"{DRIVER}/switch"}] if same_switch else [],
     }
     allocator = Allocator(
-        (ResourceClaim.parse(json.loads(manifest("ResourceClaim", "gpus", {"devices": wanted}))),),
+        (
+            ResourceClaim.parse(
+                json.loads(object_manifest("ResourceClaim", "gpus", {"devices": claim_devices}))
+            ),
+        ),
         {DeviceID(DRIVER, _NODE, name) for name in in_use},
         {"gpu": DeviceClass("gpu")},
-        [ResourceSlice.parse(json.loads(manifest("ResourceSlice", _NODE, offered)))],
+        [ResourceSlice.parse(json.loads(object_manifest("ResourceSlice", _NODE, slice_spec)))],
         find_version(VERSION).gates,
     )
     results = allocator.allocate(Node(_NODE)).results
@@ -64,14 +70,14 @@ def simulate(requests: list[int], gpus: _Gpus, in_use: set[str], same_switch: bo
 
 
 def _case(
-    requests: list[int], gpus: list[tuple[int, int]], in_use: str = "", same: bool = False
+    requests: list[int], gpus: list[tuple[int, int]], in_use: str = "", same_switch: bool = False
 ) -> dict[str, Any]:
     """Return the arguments for one test case.
 
     `gpus` has a (memory, switch) pair for each GPU, and `in_use` is a space-separated list of GPU names.
     """
     named = {f"d{n}": {"memory": memory, "switch": switch} for n, (memory, switch) in enumerate(gpus)}
-    return {"requests": requests, "gpus": named, "in_use": set(in_use.split()), "same_switch": same}
+    return {"requests": requests, "gpus": named, "in_use": set(in_use.split()), "same_switch": same_switch}
 
 
 def _random_case(random: Random) -> dict[str, Any]:
@@ -128,7 +134,7 @@ def matching_exercise() -> Exercise:
     """Have the student write the allocator's search for GPUs on one node."""
     return Exercise(
         solution=allocate,
-        reference=simulate,
+        reference=ask_scheduler,
         random_case=_random_case,
         examples=[
             _case([40], [(16, 0), (40, 0)]),
@@ -137,9 +143,9 @@ def matching_exercise() -> Exercise:
             _case([40], [(40, 0), (40, 0)], "d0"),
             _case([40, 40], [(40, 0)]),
             _case([40, 40], [(40, 0), (40, 1)]),
-            _case([40, 40], [(40, 0), (40, 1)], same=True),
+            _case([40, 40], [(40, 0), (40, 1)], same_switch=True),
             _case([40, 80], [(80, 0), (40, 0)]),
-            _case([40, 40], [(40, 0), (40, 1), (40, 1)], same=True),
+            _case([40, 40], [(40, 0), (40, 1), (40, 1)], same_switch=True),
         ],
         hints=[
             "Can you list every way to hand out the free GPUs? Try `permutations(free, len(requests))`.",

@@ -2,13 +2,20 @@
 
 from dataclasses import dataclass
 
-from kubedev.course.lab15.clusters import allocated, claim, gpu_of, pod_with_claim, start, start_trainer
+from kubedev.course.lab15.clusters import (
+    allocated_devices,
+    claim_manifest,
+    gpu_of,
+    pod_with_claim,
+    start_cluster,
+    start_trainer,
+)
 from kubedev.scheduler.dra.allocator import Allocator, Search
 from kubedev.scheduler.dra.pools import PoolDevice
 from kubedev.scheduler.dra.selection import find_selector_mismatch
 from kubedev.scheduler.dra.steps import StepOutcome
 
-__all__ = ["CONSTRAINT", "FREE", "Narrowing", "Route", "Rule", "narrow"]
+__all__ = ["NOT_IN_USE", "SAME_SWITCH", "Narrowing", "Route", "Rule", "trace_allocation"]
 
 
 @dataclass(frozen=True)
@@ -19,7 +26,7 @@ class Rule:
     text: str
 
 
-_CLASS, FREE, CONSTRAINT = (
+_CLASS, NOT_IN_USE, SAME_SWITCH = (
     Rule("DeviceClass", "gpu"),
     Rule("Other claims", "not in use"),
     Rule("Constraint", "same switch"),
@@ -51,30 +58,33 @@ class Narrowing:
     rules: tuple[Rule, ...]
     routes: tuple[Route, ...]
 
-    def passed(self, route: Route) -> tuple[Rule, ...]:
+    def rules_passed(self, route: Route) -> tuple[Rule, ...]:
         """Return the rules that a device passed."""
         return self.rules[: self.rules.index(route.stopped_by)] if route.stopped_by else self.rules
 
 
-def narrow(
-    count: int, memory: int, *, model: str = "", same_switch: bool = False, busy: bool = False
+def trace_allocation(
+    count: int, memory: int, *, model: str = "", same_switch: bool = False, with_trainer: bool = False
 ) -> Narrowing:
     """Schedule a pod whose claim asks for `count` GPUs with at least `memory` GiB, and trace each device.
 
-    `same_switch` requires the GPUs to share a PCIe switch. If `busy` is true, the pod `trainer` already holds one GPU.
+    `same_switch` requires the GPUs to share a PCIe switch. If `with_trainer` is true, the pod `trainer` already
+    holds one GPU.
     """
     selectors = {}  # Maps each selector, in the claim's order, to a format string for the property it tests.
     if memory:
         selectors[Rule("Selector", f"memory ≥ {memory}Gi")] = "{0.memory}Gi"
     if model:
         selectors[Rule("Selector", f"model is {model}")] = "{0.model}"
-    with start() as cluster:
-        if busy:
+    with start_cluster() as cluster:
+        if with_trainer:
             start_trainer(cluster)
-        cluster.apply(claim("gpus", count=count, memory=memory, model=model, match="switch" * same_switch))
+        cluster.apply(
+            claim_manifest("gpus", count=count, memory=memory, model=model, match="switch" * same_switch)
+        )
         store = cluster.state.store
         cluster.apply(pod_with_claim("llm", "gpus"))
-        taken, gates = allocated(cluster, "llm"), cluster.state.gates
+        taken, gates = allocated_devices(cluster, "llm"), cluster.state.gates
 
     # The scheduler keeps only its result, so repeat its search on the state from before the pod existed.
     claims = store.resource_claims.values()
@@ -95,7 +105,7 @@ def narrow(
         search = Search.for_node(allocator, node)
         fits = search.run()
         routes += [_route(search, fits, device, selectors, taken) for _, device in search.devices]
-    rules = (_CLASS, *selectors, *[FREE] * busy, *[CONSTRAINT] * same_switch)
+    rules = (_CLASS, *selectors, *[NOT_IN_USE] * with_trainer, *[SAME_SWITCH] * same_switch)
     return Narrowing(count, rules, tuple(routes))
 
 
@@ -106,29 +116,29 @@ def _route(
 
     `fits` is whether that node can satisfy the claim, and `taken` lists the devices that the claim finally got.
     """
-    node, name, wanted = device.id.pool, device.id.device, search.chosen[0]
+    node, name, device_request = device.id.pool, device.id.device, search.chosen[0]
     gpu, in_use = gpu_of(node, name), device.id in search.in_use
-    mismatch = find_selector_mismatch(wanted, device)
+    mismatch = find_selector_mismatch(device_request, device)
     if gpu is None or (mismatch and mismatch.device_class):
         return Route(node, name, in_use, _CLASS, "other driver")
     if mismatch:
         rule, value = list(selectors.items())[mismatch.number]
         return Route(node, name, in_use, rule, value.format(gpu))
     if in_use:
-        return Route(node, name, in_use, FREE, "in use")
+        return Route(node, name, in_use, NOT_IN_USE, "in use")
     if (node, name) in taken:
         return Route(node, name, in_use, None, "allocated", allocated=True)
     if not fits:
         candidates = [
             other
             for _, other in search.devices
-            if other.id not in search.in_use and not find_selector_mismatch(wanted, other)
+            if other.id not in search.in_use and not find_selector_mismatch(device_request, other)
         ]
-        if len(candidates) < wanted.count:
+        if len(candidates) < device_request.count:
             return Route(node, name, in_use, None, "too few here")
-        return Route(node, name, in_use, CONSTRAINT, f"too few on switch {gpu.switch}")
+        return Route(node, name, in_use, SAME_SWITCH, f"too few on switch {gpu.switch}")
     if any(step.device == device.id and step.look is StepOutcome.GIVEN_BACK for step in search.steps):
-        return Route(node, name, in_use, CONSTRAINT, "tried, then given back", given_back=True)
-    if search.find_constraint_mismatch(0, wanted, device):
-        return Route(node, name, in_use, CONSTRAINT, f"on switch {gpu.switch}")
+        return Route(node, name, in_use, SAME_SWITCH, "tried, then given back", given_back=True)
+    if search.find_constraint_mismatch(0, device_request, device):
+        return Route(node, name, in_use, SAME_SWITCH, f"on switch {gpu.switch}")
     return Route(node, name, in_use, None, "not needed" if node == taken[0][0] else "another node won")

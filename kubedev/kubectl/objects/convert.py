@@ -23,9 +23,9 @@ from kubedev.cluster.handlers.apiserver import grace_period
 from kubedev.cluster.recorder import KubernetesEvent, Recording, reference_to
 from kubedev.cluster.state import ClusterState
 from kubedev.cluster.store import Object
-from kubedev.kubectl.objects.dra import device_object_body
+from kubedev.kubectl.objects.dra import dra_object_body
 from kubedev.kubectl.objects.pod_spec import pod_spec
-from kubedev.kubectl.objects.pod_status import conditions, pod_status
+from kubedev.kubectl.objects.pod_status import conditions_to_json, pod_status
 from kubedev.kubectl.objects.values import (
     EPOCH,
     Json,
@@ -108,7 +108,7 @@ def _node(node: Node, manifest: Json, state: ClusterState) -> Json:
         "capacity": to_json_value(node.capacity),
         "allocatable": to_json_value(node.allocatable),
         "conditions": [
-            {"lastHeartbeatTime": heartbeat, **condition} for condition in conditions(node.conditions)
+            {"lastHeartbeatTime": heartbeat, **condition} for condition in conditions_to_json(node.conditions)
         ],
         "images": to_json_value(node.images),
     }
@@ -143,7 +143,7 @@ def _body(obj: Object, manifest: Json, state: ClusterState) -> Json:
             status = {**dig(manifest, "status", {}), "disruptionsAllowed": obj.disruptions_allowed}
             return {"spec": {**spec, "selector": to_json_value(obj.selector)}, "status": status}
         case DeviceClass() | ResourceClaimTemplate() | ResourceClaim() | ResourceSlice():
-            return device_object_body(obj, state.gates)
+            return dra_object_body(obj, state.gates)
         case StorageClass():
             return {
                 "provisioner": obj.provisioner,

@@ -15,10 +15,10 @@ from kubedev.api.types.resource_slices import BasicDevice, Device, ResourceSlice
 from kubedev.api.versions import resource_api_versions
 from kubedev.kubectl.objects.values import Json, node_selector, to_json_value
 
-__all__ = ["device_object_body"]
+__all__ = ["dra_object_body"]
 
 
-def device_object_body(obj: DeviceObject, gates: Collection[str]) -> Json:
+def dra_object_body(obj: DeviceObject, gates: Collection[str]) -> Json:
     """Return a DRA object's `spec` and `status`. Fields that kubedev doesn't simulate are copied from its manifest."""
     v1beta1 = resource_api_versions(gates)[0] == "v1beta1"
     match obj:

@@ -15,56 +15,61 @@ __all__ = ["check_field_types"]
 Schema = Mapping[str, Any]
 """The expected type of each field of an object. The key `*` stands for every field that isn't listed.
 
-A simple field maps to the `Fields` method that reads it, such as `TEXT`. A nested object maps to another schema,
+A simple field maps to the `Fields` method that reads it, such as `STRING`. A nested object maps to another schema,
 and a list of objects maps to `[schema]`. An empty schema accepts any object.
 """
 
 Reader = Callable[[Fields, str], object]
-TEXT: Reader = Fields.text
-TEXTS: Reader = Fields.texts
-TEXT_MAP: Reader = Fields.text_map
+STRING: Reader = Fields.text
+STRING_LIST: Reader = Fields.texts
+STRING_MAP: Reader = Fields.text_map
 INTEGER: Reader = Fields.integer
 BOOLEAN: Reader = Fields.boolean
 
-METADATA: Schema = {"labels": TEXT_MAP, "annotations": TEXT_MAP, "finalizers": TEXTS, "ownerReferences": [{}]}
-REFERENCE: Schema = {"name": TEXT, "key": TEXT, "optional": BOOLEAN}
+METADATA: Schema = {
+    "labels": STRING_MAP,
+    "annotations": STRING_MAP,
+    "finalizers": STRING_LIST,
+    "ownerReferences": [{}],
+}
+REFERENCE: Schema = {"name": STRING, "key": STRING, "optional": BOOLEAN}
 FIELD_SOURCES: Schema = {
-    "fieldRef": {"fieldPath": TEXT},
+    "fieldRef": {"fieldPath": STRING},
     "resourceFieldRef": {
-        "resource": TEXT,
+        "resource": STRING,
         "divisor": lambda fields, key: fields.has(key) and fields.quantity(key),
     },
 }
 PROBE: Schema = {
-    "exec": {"command": TEXTS},
-    "httpGet": {"path": TEXT, "host": TEXT, "scheme": TEXT},
+    "exec": {"command": STRING_LIST},
+    "httpGet": {"path": STRING, "host": STRING, "scheme": STRING},
     "tcpSocket": {},
     "grpc": {},
     **dict.fromkeys(("initialDelaySeconds", "timeoutSeconds", "periodSeconds"), INTEGER),
     **dict.fromkeys(("successThreshold", "failureThreshold"), INTEGER),
 }
 CONTAINER: Schema = {
-    "command": TEXTS,
-    "args": TEXTS,
-    "imagePullPolicy": TEXT,
+    "command": STRING_LIST,
+    "args": STRING_LIST,
+    "imagePullPolicy": STRING,
     "env": [{"valueFrom": {**FIELD_SOURCES, "secretKeyRef": REFERENCE, "configMapKeyRef": REFERENCE}}],
-    "envFrom": [{"prefix": TEXT, "secretRef": REFERENCE, "configMapRef": REFERENCE}],
-    "volumeMounts": [{"name": TEXT, "mountPath": TEXT, "subPath": TEXT, "readOnly": BOOLEAN}],
+    "envFrom": [{"prefix": STRING, "secretRef": REFERENCE, "configMapRef": REFERENCE}],
+    "volumeMounts": [{"name": STRING, "mountPath": STRING, "subPath": STRING, "readOnly": BOOLEAN}],
     "securityContext": {},
     **dict.fromkeys(("livenessProbe", "readinessProbe", "startupProbe"), PROBE),
 }
 POD_SPEC: Schema = {
     "containers": [CONTAINER],
     "initContainers": [CONTAINER],
-    "hostname": TEXT,
-    "readinessGates": [{"conditionType": TEXT}],
+    "hostname": STRING,
+    "readinessGates": [{"conditionType": STRING}],
     "securityContext": {},
     "terminationGracePeriodSeconds": lambda fields, key: fields.integer(key, bits=64),
-    "volumes": [{"*": {}, "name": TEXT, "downwardAPI": {"items": [FIELD_SOURCES]}}],
+    "volumes": [{"*": {}, "name": STRING, "downwardAPI": {"items": [FIELD_SOURCES]}}],
 }
 SELECTOR: Schema = {
-    "matchLabels": TEXT_MAP,
-    "matchExpressions": [{"key": TEXT, "operator": TEXT, "values": TEXTS}],
+    "matchLabels": STRING_MAP,
+    "matchExpressions": [{"key": STRING, "operator": STRING, "values": STRING_LIST}],
 }
 WORKLOAD_SPEC: Schema = {"selector": SELECTOR, "template": {"metadata": METADATA, "spec": POD_SPEC}}
 SCHEMAS: Mapping[str, Schema] = {
@@ -75,11 +80,11 @@ SCHEMAS: Mapping[str, Schema] = {
     },
     "CronJob": {"spec": {"jobTemplate": {"spec": WORKLOAD_SPEC}}},
     "Node": {
-        "spec": {"podCIDR": TEXT, "podCIDRs": TEXTS},
-        "status": {"addresses": [{"type": TEXT, "address": TEXT}], "nodeInfo": {}},
+        "spec": {"podCIDR": STRING, "podCIDRs": STRING_LIST},
+        "status": {"addresses": [{"type": STRING, "address": STRING}], "nodeInfo": {}},
     },
-    "Service": {"spec": {"type": TEXT, "ports": [{"port": INTEGER, "protocol": TEXT}]}},
-    "CSIDriver": {"spec": {"tokenRequests": [{"audience": TEXT}], "volumeLifecycleModes": TEXTS}},
+    "Service": {"spec": {"type": STRING, "ports": [{"port": INTEGER, "protocol": STRING}]}},
+    "CSIDriver": {"spec": {"tokenRequests": [{"audience": STRING}], "volumeLifecycleModes": STRING_LIST}},
 }
 
 

@@ -13,10 +13,10 @@ from kubedev.core.capacity import allocated_resources_status
 from kubedev.kubectl.objects.values import Json, timestamp, to_json_value, without_empty
 from kubedev.kubelet.pods import PodRecord, find_back_off
 
-__all__ = ["conditions", "pod_status"]
+__all__ = ["conditions_to_json", "pod_status"]
 
 
-def conditions(source_conditions: Iterable[Condition]) -> list[Json]:
+def conditions_to_json(source_conditions: Iterable[Condition]) -> list[Json]:
     """Convert the conditions of a pod or a node to JSON."""
     return [
         without_empty(
@@ -53,7 +53,7 @@ def pod_status(pod: Pod, state: ClusterState, recording: Recording) -> Json:
     status = dict(without_empty(status))
     if pod.conditions:
         status["conditions"] = [
-            {"lastProbeTime": None, **condition} for condition in conditions(pod.conditions)
+            {"lastProbeTime": None, **condition} for condition in conditions_to_json(pod.conditions)
         ]
     for container_status in (*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())):
         container_status["imageID"] = ""

@@ -13,7 +13,7 @@ __all__ = [
     "Json",
     "dig",
     "node_selector",
-    "seconds_of",
+    "parse_timestamp",
     "timestamp",
     "to_json_value",
     "without_empty",
@@ -24,7 +24,7 @@ Json = dict[str, Any]
 EPOCH = datetime(2025, 1, 1, tzinfo=UTC).timestamp()
 """The Unix time at which the simulated clock reads zero."""
 
-FIELD_NAMES = {"host_ip": "hostIP", "required": REQUIRED, "preferred": PREFERRED}
+IRREGULAR_JSON_NAMES = {"host_ip": "hostIP", "required": REQUIRED, "preferred": PREFERRED}
 """The JSON names that aren't just the Python name in camelCase."""
 OMITTED_IF_FALSE = frozenset(
     (
@@ -57,7 +57,7 @@ def timestamp(seconds: float | None) -> str | None:
     return datetime.fromtimestamp(moment, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-def seconds_of(stamp: str) -> float:
+def parse_timestamp(stamp: str) -> float:
     """Convert a timestamp back to seconds on the simulated clock."""
     return datetime.fromisoformat(stamp).timestamp() - EPOCH
 
@@ -110,4 +110,4 @@ def without_empty(value: Any) -> Any:
 
 def _camel_case(name: str) -> str:
     first, *rest = name.split("_")
-    return FIELD_NAMES.get(name) or first + "".join(word.title() for word in rest)
+    return IRREGULAR_JSON_NAMES.get(name) or first + "".join(word.title() for word in rest)

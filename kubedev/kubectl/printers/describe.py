@@ -13,13 +13,13 @@ from kubedev.kubectl.printers.formats import go_format
 from kubedev.kubectl.printers.tables import event_interval
 from kubedev.kubectl.printers.text import NONE
 
-__all__ = ["describe_events", "describe_generic", "labels_and_annotations", "multiline"]
+__all__ = ["describe_events", "describe_generic", "labels_and_annotations", "multiline_field"]
 
 ACRONYMS = ("API", "URL", "UID", "OSB", "GUID")
 MAX_ANNOTATION_LENGTH = 140
 
 
-def multiline(title: str, values: Iterable[str]) -> Iterator[str]:
+def multiline_field(title: str, values: Iterable[str]) -> Iterator[str]:
     """Yield one line for each value, with the title in front of the first."""
     for index, value in enumerate(list(values) or [NONE]):
         yield f"\t{value}" if index else f"{title}:\t{value}"
@@ -28,7 +28,7 @@ def multiline(title: str, values: Iterable[str]) -> Iterator[str]:
 def labels_and_annotations(obj: Json) -> Iterator[str]:
     """Yield the Labels and Annotations sections."""
     labels = sorted(dig(obj, "metadata.labels", {}).items())
-    yield from multiline("Labels", (f"{key}={value}" for key, value in labels))
+    yield from multiline_field("Labels", (f"{key}={value}" for key, value in labels))
     lines = []
     for key, value in sorted(dig(obj, "metadata.annotations", {}).items()):
         text, max_length = str(value).removesuffix("\n"), MAX_ANNOTATION_LENGTH - 2
@@ -41,7 +41,7 @@ def labels_and_annotations(obj: Json) -> Iterator[str]:
             ]
         else:
             lines.append(f"{key}: {text}")
-    yield from multiline("Annotations", lines)
+    yield from multiline_field("Annotations", lines)
 
 
 def describe_events(events: Sequence[Json], now: float) -> list[str]:

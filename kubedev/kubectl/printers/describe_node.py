@@ -10,9 +10,9 @@ from kubedev.api.quantity import Quantity
 from kubedev.api.requests import add_lists, pod_requests
 from kubedev.api.versions import POD_LEVEL_RESOURCES
 from kubedev.kubectl.objects.values import Json, dig
-from kubedev.kubectl.printers.describe import labels_and_annotations, multiline
+from kubedev.kubectl.printers.describe import labels_and_annotations, multiline_field
 from kubedev.kubectl.printers.tables import node_roles
-from kubedev.kubectl.printers.text import age, date, quantity
+from kubedev.kubectl.printers.text import format_age, format_date, get_quantity
 
 __all__ = ["describe_node"]
 
@@ -40,16 +40,19 @@ def describe_node(node: Json, pods: Sequence[Json], heartbeat: str | None, now: 
     yield f"Name:\t{name}"
     yield f"Roles:\t{node_roles(node)}"
     yield from labels_and_annotations(node)
-    yield f"CreationTimestamp:\t{date(node['metadata']['creationTimestamp'])}"
+    yield f"CreationTimestamp:\t{format_date(node['metadata']['creationTimestamp'])}"
     taints = sorted(spec.get("taints", ()), key=lambda taint: f"{taint['effect']},{taint['key']}")
-    yield from multiline("Taints", map(_taint, taints))
+    yield from multiline_field("Taints", map(_taint, taints))
     yield f"Unschedulable:\t{str(spec.get('unschedulable', False)).lower()}"
-    yield f"Lease:\n  HolderIdentity:\t{name}\n  AcquireTime:\t<unset>\n  RenewTime:\t{date(heartbeat)}"
+    yield f"Lease:\n  HolderIdentity:\t{name}\n  AcquireTime:\t<unset>\n  RenewTime:\t{format_date(heartbeat)}"
     if "conditions" in status:
         yield "Conditions:\n  Type\tStatus\tLastHeartbeatTime\tLastTransitionTime\tReason\tMessage"
         yield "  ----\t------\t-----------------\t------------------\t------\t-------"
     for condition in status.get("conditions", ()):
-        times = date(condition.get("lastHeartbeatTime")), date(condition.get("lastTransitionTime"))
+        times = (
+            format_date(condition.get("lastHeartbeatTime")),
+            format_date(condition.get("lastTransitionTime")),
+        )
         cells = (
             condition.get("type", ""),
             condition.get("status", ""),
@@ -82,7 +85,7 @@ def _taint(taint: Json) -> str:
 
 def _resources(allocatable: Json, pods: Sequence[Json], now: float) -> Iterator[str]:
     def with_percentage(amounts: ResourceList, name: str) -> str:
-        amount, total = amounts.get(name, Quantity()), quantity(allocatable, name).milli_value()
+        amount, total = amounts.get(name, Quantity()), get_quantity(allocatable, name).milli_value()
         return f"{amount.canonical()} ({int(amount.milli_value() / total * 100) if total else 0}%)"
 
     yield f"Non-terminated Pods:\t({len(pods)} in total)"
@@ -96,7 +99,8 @@ def _resources(allocatable: Json, pods: Sequence[Json], now: float) -> Iterator[
             for name in ("cpu", "memory")
             for resource_list in requests_and_limits
         )
-        yield f"  {metadata['namespace']}\t{metadata['name']}\t\t{shares}\t{age(metadata['creationTimestamp'], now)}"
+        age = format_age(metadata["creationTimestamp"], now)
+        yield f"  {metadata['namespace']}\t{metadata['name']}\t\t{shares}\t{age}"
 
     yield "Allocated resources:\n  (Total limits may be over 100 percent, i.e., overcommitted.)"
     yield "  Resource\tRequests\tLimits\n  --------\t--------\t------"

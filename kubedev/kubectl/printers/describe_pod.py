@@ -4,9 +4,9 @@ from collections.abc import Collection, Iterator
 
 from kubedev.api.versions import DESCRIBE_NAMES_PORTS
 from kubedev.kubectl.objects.values import Json, dig
-from kubedev.kubectl.printers.describe import labels_and_annotations, multiline
+from kubedev.kubectl.printers.describe import labels_and_annotations, multiline_field
 from kubedev.kubectl.printers.formats import go_format
-from kubedev.kubectl.printers.text import NONE, age, date, format_selector, quantity
+from kubedev.kubectl.printers.text import NONE, format_age, format_date, format_selector, get_quantity
 
 __all__ = ["describe_pod", "resource_field_value"]
 
@@ -29,7 +29,7 @@ VOLUME_FIELDS: dict[str, dict[str, tuple[str, object]]] = {
 """The lines to print for each volume source, as {line title: (field name, default value)}."""
 
 
-def describe_pod(pod: Json, now: float, features: Collection[str] = ()) -> Iterator[str]:
+def describe_pod(pod: Json, now: float, gates: Collection[str] = ()) -> Iterator[str]:
     """Yield the lines that describe a pod, except for the Events section.
 
     The output differs between Kubernetes versions, so `gates` must be the cluster's `ClusterState.gates`.
@@ -47,11 +47,11 @@ def describe_pod(pod: Json, now: float, features: Collection[str] = ()) -> Itera
             yield f"{title}:"
             by_name = {entry["name"]: entry for entry in statuses}
             for container in spec[key]:
-                yield from _container(pod, container, by_name.get(container["name"], {}), features)
+                yield from _container(pod, container, by_name.get(container["name"], {}), gates)
     conditions = {condition["type"]: condition["status"] for condition in status.get("conditions", ())}
-    if gates := [dig(gate, "conditionType") for gate in spec.get("readinessGates", ())]:
+    if readiness_gates := [dig(gate, "conditionType") for gate in spec.get("readinessGates", ())]:
         yield "Readiness Gates:\n  Type\tStatus"
-        yield from (f"  {gate} \t{conditions.get(gate, NONE)} " for gate in gates)
+        yield from (f"  {gate} \t{conditions.get(gate, NONE)} " for gate in readiness_gates)
     if conditions:
         yield "Conditions:\n  Type\tStatus"
         yield from (f"  {kind} \t{value} " for kind, value in conditions.items())
@@ -59,15 +59,15 @@ def describe_pod(pod: Json, now: float, features: Collection[str] = ()) -> Itera
     for volume in spec.get("volumes", ()):
         yield from _volume(volume)
     yield f"QoS Class:\t{status['qosClass']}"
-    yield from multiline(
+    yield from multiline_field(
         "Node-Selectors", (f"{k}={v}" for k, v in sorted(spec.get("nodeSelector", {}).items()))
     )
     tolerations = sorted(spec.get("tolerations", ()), key=lambda toleration: toleration.get("key", ""))
-    yield from multiline("Tolerations", map(_toleration, tolerations))
+    yield from multiline_field("Tolerations", map(_toleration, tolerations))
     if constraints := sorted(
         spec.get("topologySpreadConstraints", ()), key=lambda constraint: constraint["topologyKey"]
     ):
-        yield from multiline("Topology Spread Constraints", map(_spread_constraint, constraints))
+        yield from multiline_field("Topology Spread Constraints", map(_spread_constraint, constraints))
 
 
 def _resources(resources: Json, indent: str) -> Iterator[str]:
@@ -90,10 +90,10 @@ def _header(pod: Json, now: float) -> Iterator[str]:
     yield from optional("Runtime Class Name", spec.get("runtimeClassName"))
     yield from optional("Service Account", spec.get("serviceAccountName"))
     yield f"Node:\t{spec['nodeName']}/{status.get('hostIP', '')}" if "nodeName" in spec else f"Node:\t{NONE}"
-    yield from optional("Start Time", date(status["startTime"]) if "startTime" in status else None)
+    yield from optional("Start Time", format_date(status["startTime"]) if "startTime" in status else None)
     yield from labels_and_annotations(pod)
     if "deletionTimestamp" in metadata and status["phase"] not in ("Succeeded", "Failed"):
-        yield f"Status:\tTerminating (lasts {age(metadata['deletionTimestamp'], now)})"
+        yield f"Status:\tTerminating (lasts {format_age(metadata['deletionTimestamp'], now)})"
         yield f"Termination Grace Period:\t{metadata['deletionGracePeriodSeconds']}s"
     else:
         yield f"Status:\t{status['phase']}"
@@ -108,7 +108,7 @@ def _header(pod: Json, now: float) -> Iterator[str]:
     yield from optional("NominatedNodeName", status.get("nominatedNodeName"))
 
 
-def _container(pod: Json, container: Json, status: Json, features: Collection[str]) -> Iterator[str]:
+def _container(pod: Json, container: Json, status: Json, gates: Collection[str]) -> Iterator[str]:
     yield f"  {container['name']}:"
     if status:
         yield "    Container ID:\t"
@@ -117,7 +117,7 @@ def _container(pod: Json, container: Json, status: Json, features: Collection[st
         yield "    Image ID:\t"
     ports = container.get("ports", ())
     for title, key in (("Port", "containerPort"), ("Host Port", "hostPort")):
-        port_list = ", ".join(_port(port, key, features) for port in ports)
+        port_list = ", ".join(_port(port, key, gates) for port in ports)
         yield f"    {title}{'s' if len(ports) > 1 else ''}:\t{port_list or NONE}"
     if profile := dig(container, "securityContext.seccompProfile.type"):
         yield f"    SeccompProfile:\t{profile}"
@@ -145,8 +145,8 @@ def _container(pod: Json, container: Json, status: Json, features: Collection[st
         yield f"      {mount.get('mountPath', '')} from {mount.get('name', '')} ({flags})"
 
 
-def _port(port: Json, key: str, features: Collection[str]) -> str:
-    name = f" ({port['name']})" if port.get("name") and DESCRIBE_NAMES_PORTS in features else ""
+def _port(port: Json, key: str, gates: Collection[str]) -> str:
+    name = f" ({port['name']})" if port.get("name") and DESCRIBE_NAMES_PORTS in gates else ""
     return f"{port.get(key, 0)}/{port['protocol']}{name}"
 
 
@@ -158,9 +158,9 @@ def _state(title: str, state: Json) -> Iterator[str]:
     if name == "terminated":
         yield f"      Exit Code:\t{details['exitCode']}"
     if name != "waiting":
-        yield f"      Started:\t{date(details.get('startedAt'))}"
+        yield f"      Started:\t{format_date(details.get('startedAt'))}"
     if name == "terminated":
-        yield f"      Finished:\t{date(details.get('finishedAt'))}"
+        yield f"      Finished:\t{format_date(details.get('finishedAt'))}"
 
 
 def _probe(probe: Json) -> str:
@@ -222,7 +222,10 @@ def _value_source(pod: Json, container: Json, source: Json) -> str:
 def resource_field_value(container: Json, reference: Json) -> str:
     """Return the value that a `resourceFieldRef` gives an environment variable, in units of its divisor."""
     section, _, name = reference.get("resource", "").partition(".")
-    amount, divisor = quantity(container["resources"].get(section, {}), name), quantity(reference, "divisor")
+    amount, divisor = (
+        get_quantity(container["resources"].get(section, {}), name),
+        get_quantity(reference, "divisor"),
+    )
     return str(-(-amount.milli_value() // (divisor.milli_value() or 1000)))
 
 

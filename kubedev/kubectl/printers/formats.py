@@ -13,34 +13,34 @@ from kubedev.kubectl.command_line import Arguments
 from kubedev.kubectl.errors import KubectlError
 from kubedev.kubectl.objects.values import Json, dig
 from kubedev.kubectl.printers.jsonpath import parse_relaxed_path, parse_template, render
-from kubedev.kubectl.printers.tables import columns
-from kubedev.kubectl.printers.text import NONE, format_labels, table
+from kubedev.kubectl.printers.tables import table_row
+from kubedev.kubectl.printers.text import NONE, format_labels, format_table
 from kubedev.kubectl.resources import BY_KIND
 
-__all__ = ["go_format", "object_name", "print_objects", "sort_objects", "to_yaml"]
+__all__ = ["format_objects", "go_format", "object_name", "sort_objects", "to_yaml"]
 
 FORMATS = "custom-columns,json,jsonpath,name,wide,yaml"
 
 
-def print_objects(items: Sequence[Json], single: bool, arguments: Arguments, now: float) -> str:
+def format_objects(items: Sequence[Json], is_single: bool, arguments: Arguments, now: float) -> str:
     """Format objects in the output format that `-o` selects.
 
-    If `single` is true, `items` has one object, which is printed by itself instead of inside a List.
+    If `is_single` is true, `items` has one object, which is printed by itself instead of inside a List.
     """
     output = arguments.value("output")
     name, _, template = output.partition("=")
     document = {"apiVersion": "v1", "kind": "List", "items": list(items), "metadata": {"resourceVersion": ""}}
-    shown = items[0] if single else document
+    to_print = items[0] if is_single else document
     if output in ("", "wide"):
         return _tables(items, arguments, now)
     if output == "yaml":
-        return to_yaml(shown)
+        return to_yaml(to_print)
     if output == "json":
-        return json.dumps(shown, indent=4, sort_keys=True, ensure_ascii=False) + "\n"
+        return json.dumps(to_print, indent=4, sort_keys=True, ensure_ascii=False) + "\n"
     if output == "name":
         return "".join(f"{object_name(item)}\n" for item in items)
     if name == "jsonpath" and template:
-        return render(parse_template(template), shown)
+        return render(parse_template(template), to_print)
     if name == "jsonpath":
         raise KubectlError("error: template format specified but no template given")
     if name == "custom-columns":
@@ -66,7 +66,7 @@ def _tables(items: Sequence[Json], arguments: Arguments, now: float) -> str:
         rows = []
         for item in group:
             cells, labels = (
-                columns(item, now, arguments.value("output") == "wide"),
+                table_row(item, now, arguments.value("output") == "wide"),
                 dig(item, "metadata.labels", {}),
             )
             if several_kinds and "NAME" in cells:
@@ -77,7 +77,7 @@ def _tables(items: Sequence[Json], arguments: Arguments, now: float) -> str:
             row += [(key.rpartition("/")[2].upper(), labels.get(key, "")) for key in label_columns]
             rows.append([*row, ("LABELS", format_labels(labels))] if arguments.is_on("show-labels") else row)
         headings = [] if arguments.is_on("no-headers") else [[heading for heading, _ in rows[0]]]
-        tables.append(table([*headings, *([cell for _, cell in row] for row in rows)]))
+        tables.append(format_table([*headings, *([cell for _, cell in row] for row in rows)]))
     return ("" if arguments.is_on("no-headers") else "\n").join(tables)
 
 
@@ -95,7 +95,9 @@ def _custom_columns(items: Sequence[Json], spec: str, arguments: Arguments) -> s
         [",".join(map(go_format, found)) if (found := path.find(item)) else NONE for path in paths]
         for item in items
     ]
-    return table(rows if arguments.is_on("no-headers") else [[heading for heading, _, _ in parts], *rows])
+    return format_table(
+        rows if arguments.is_on("no-headers") else [[heading for heading, _, _ in parts], *rows]
+    )
 
 
 def go_format(value: Any) -> str:

@@ -5,15 +5,15 @@ each container and the deletion timestamp. Go: `pkg/printers/internalversion/pri
 """
 
 from kubedev.kubectl.objects.values import Json, dig
-from kubedev.kubectl.printers.text import NONE, age
+from kubedev.kubectl.printers.text import NONE, format_age
 
 __all__ = ["condition_is_true", "pod_columns", "pod_wide_columns"]
 
 
-def condition_is_true(obj: Json, kind: str) -> bool:
+def condition_is_true(obj: Json, condition_type: str) -> bool:
     """Return whether an object has a condition of this type (such as "Ready") whose status is True."""
     return any(
-        (condition["type"], condition["status"]) == (kind, "True")
+        (condition["type"], condition["status"]) == (condition_type, "True")
         for condition in dig(obj, "status.conditions", [])
     )
 
@@ -61,7 +61,9 @@ def pod_columns(pod: Json, now: float) -> Json:
     return {
         "READY": f"{ready}/{len(dig(pod, 'spec.containers', [])) + len(sidecars)}",
         "STATUS": reason,
-        "RESTARTS": f"{restarts} ({age(last_restart, now)} ago)" if restarts and last_restart else restarts,
+        "RESTARTS": f"{restarts} ({format_age(last_restart, now)} ago)"
+        if restarts and last_restart
+        else restarts,
     }
 
 

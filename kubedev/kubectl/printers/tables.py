@@ -7,9 +7,9 @@ from collections.abc import Callable
 
 from kubedev.kubectl.objects.values import Json, dig
 from kubedev.kubectl.printers.pod_columns import pod_columns, pod_wide_columns
-from kubedev.kubectl.printers.text import NONE, age, format_labels, format_selector
+from kubedev.kubectl.printers.text import NONE, format_age, format_labels, format_selector
 
-__all__ = ["columns", "event_interval", "event_source", "node_roles"]
+__all__ = ["event_interval", "event_source", "node_roles", "table_row"]
 
 Columns = tuple[Json, Json]
 """The default columns and the ones that `-o wide` adds, each as a dict from heading to cell."""
@@ -23,14 +23,14 @@ ACCESS_MODES = {
 UNSET, UNKNOWN = "<unset>", "<unknown>"
 
 
-def columns(obj: Json, now: float, wide: bool) -> Json:
+def table_row(obj: Json, now: float, wide: bool) -> Json:
     """Return an object's row as a dict from heading to cell."""
     default, extra = PRINTERS.get(obj["kind"], lambda _obj, _now: ({}, {}))(obj, now)
     name = obj["metadata"]["name"]
     if obj["kind"] == "Event":
         return extra if wide else default
     if "CREATED AT" not in default:
-        default = {**default, "AGE": age(obj["metadata"]["creationTimestamp"], now)}
+        default = {**default, "AGE": format_age(obj["metadata"]["creationTimestamp"], now)}
     return {"NAME": name, **default, **(extra if wide else {})}
 
 
@@ -48,7 +48,7 @@ def event_source(event: Json) -> str:
 
 def event_interval(event: Json, now: float) -> str:
     """Return how long ago an Event last occurred. For a repeated Event, add the count, as in `5s (x3 over 2m)`."""
-    last, first = age(event["lastTimestamp"], now), age(event["firstTimestamp"], now)
+    last, first = format_age(event["lastTimestamp"], now), format_age(event["firstTimestamp"], now)
     return f"{last} (x{event['count']} over {first})" if event["count"] > 1 else last
 
 
@@ -84,7 +84,7 @@ def _node(node: Json, _now: float) -> Columns:
 def _event(event: Json, now: float) -> Columns:
     subject = event["involvedObject"]
     first_columns = {
-        "LAST SEEN": age(event["lastTimestamp"], now),
+        "LAST SEEN": format_age(event["lastTimestamp"], now),
         "TYPE": event["type"],
         "REASON": event["reason"],
         "OBJECT": f"{subject['kind'].lower()}/{subject['name']}",
@@ -94,7 +94,7 @@ def _event(event: Json, now: float) -> Columns:
         "SUBOBJECT": subject.get("fieldPath", ""),
         "SOURCE": event_source(event),
         "MESSAGE": event["message"].strip(),
-        "FIRST SEEN": age(event["firstTimestamp"], now),
+        "FIRST SEEN": format_age(event["firstTimestamp"], now),
         "COUNT": event["count"],
         "NAME": event["metadata"]["name"],
     }
@@ -153,7 +153,7 @@ def _job(job: Json, succeeded: int, now: float) -> Json:
     return {
         "STATUS": "Complete" if complete else "Suspended" if spec["suspend"] else "Running",
         "COMPLETIONS": f"{succeeded}/{spec.get('completions', parallel)}",
-        "DURATION": "" if spec["suspend"] else age(job["metadata"]["creationTimestamp"], now),
+        "DURATION": "" if spec["suspend"] else format_age(job["metadata"]["creationTimestamp"], now),
     }
 
 
@@ -301,5 +301,5 @@ PRINTERS: dict[str, Callable[[Json, float], Columns]] = {
 """The function that computes the columns for each kind. Kinds that aren't listed show only NAME and AGE.
 
 AGE is normally the last default column. To put it elsewhere, a function returns `"AGE": ""` in that position, and
-`columns` fills in the value.
+`table_row` fills in the value.
 """

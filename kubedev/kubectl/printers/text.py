@@ -6,24 +6,24 @@ from itertools import groupby
 from typing import Any
 
 from kubedev.api.quantity import Quantity
-from kubedev.kubectl.objects.values import Json, dig, seconds_of
+from kubedev.kubectl.objects.values import Json, dig, parse_timestamp
 
 __all__ = [
     "NONE",
-    "age",
     "align",
-    "date",
-    "duration",
+    "format_age",
+    "format_date",
+    "format_duration",
     "format_labels",
     "format_selector",
-    "quantity",
-    "table",
+    "format_table",
+    "get_quantity",
 ]
 
 NONE = "<none>"
 
 
-def table(rows: Iterable[Sequence[object]]) -> str:
+def format_table(rows: Iterable[Sequence[object]]) -> str:
     """Format rows as the table that `kubectl get` prints."""
     cells = [[_one_line(str(cell)) for cell in row] for row in rows]
     widths = [max(6, max(map(len, column)) + 3) for column in zip(*cells, strict=True)]
@@ -56,7 +56,7 @@ def align(lines: Iterable[str]) -> str:
     return "".join("".join(row) + "\n" for row in rows)
 
 
-def duration(seconds: float) -> str:
+def format_duration(seconds: float) -> str:
     """Format a duration with two or three digits of precision. Go: `duration.HumanDuration`."""
     total = int(seconds)
     minutes, hours, days = total // 60, total // 3600, total // 86400
@@ -78,12 +78,12 @@ def duration(seconds: float) -> str:
     return f"{days // 365}y"
 
 
-def age(stamp: str | None, now: float) -> str:
+def format_age(stamp: str | None, now: float) -> str:
     """Return how long ago a timestamp was. `now` is the time on the simulated clock."""
-    return duration(now - seconds_of(stamp)) if stamp else "<unknown>"
+    return format_duration(now - parse_timestamp(stamp)) if stamp else "<unknown>"
 
 
-def date(stamp: str | None) -> str:
+def format_date(stamp: str | None) -> str:
     """Format a timestamp as `kubectl describe` does."""
     if not stamp:
         return "Mon, 01 Jan 0001 00:00:00 +0000"
@@ -93,7 +93,7 @@ def date(stamp: str | None) -> str:
     return f"{weekday}, {int(day):02} {month} {year} {time} +0000"
 
 
-def quantity(amounts: Mapping[str, Any], name: str) -> Quantity:
+def get_quantity(amounts: Mapping[str, Any], name: str) -> Quantity:
     """Return the quantity of one resource from a dict such as {"cpu": "2"}, or 0 if it is missing."""
     return Quantity.from_json(amounts.get(name, "0"))
 

@@ -45,12 +45,12 @@ KINDS_BY_LOWERCASE = {kind.lower(): kind for kind in VERSIONS}
 
 
 @dataclass
-class Item:
+class ManifestEntry:
     """One object of a manifest, and the plan for applying it.
 
     Attributes:
         source: The name of the file, for messages.
-        values: The object as JSON.
+        document: The object as JSON.
         obj: The parsed object. It is None for a configuration file, and for a kind that kubedev doesn't simulate.
         pods: The pods of a workload, or the object itself if it is a pod.
         update: The changes to the existing object, or None if the object has to be created.
@@ -60,7 +60,7 @@ class Item:
     """
 
     source: str
-    values: Json
+    document: Json
     obj: Object | None = None
     pods: Sequence[Pod] = ()
     update: Update | None = None
@@ -71,7 +71,7 @@ class Item:
     @property
     def is_configuration(self) -> bool:
         """Whether this object is a KubeletConfiguration or a KubeSchedulerConfiguration."""
-        return (self.values["apiVersion"], self.values["kind"]) in CONFIGURATIONS
+        return (self.document["apiVersion"], self.document["kind"]) in CONFIGURATIONS
 
 
 def apply(client: Client, arguments: Arguments, stdin: str) -> str:
@@ -88,7 +88,9 @@ def apply(client: Client, arguments: Arguments, stdin: str) -> str:
             "error: no objects passed to apply", hint if "-" in arguments.flags["filename"] else ""
         )
     try:
-        items = [_decode(client, arguments, file.source, values) for file in files for values in file.objects]
+        items = [
+            _decode(client, arguments, file.source, document) for file in files for document in file.objects
+        ]
         _check_size(items)
         _admit(client, items)
         for item in items:
@@ -101,58 +103,58 @@ def apply(client: Client, arguments: Arguments, stdin: str) -> str:
     return "".join(f"{line}\n" for line in _report(items, notes))
 
 
-def _decode(client: Client, arguments: Arguments, source: str, values: Json) -> Item:
+def _decode(client: Client, arguments: Arguments, source: str, document: Json) -> ManifestEntry:
     """Parse and validate one object. Errors use the same messages as kubectl and the API server."""
     unset = [
         f"{name} not set"
         for name in ("apiVersion", "kind")
-        if not isinstance(values.get(name), str) or not values[name]
+        if not isinstance(document.get(name), str) or not document[name]
     ]
     if unset:
         problems = unset[0] if len(unset) == 1 else f"[{', '.join(unset)}]"
         raise KubectlError(
             f'error: error validating "{source}": error validating data: {problems}; '
             "if you choose to ignore these errors, turn validation off with --validate=false",
-            header_hint(values),
+            header_hint(document),
         )
-    kind, version = values["kind"], values["apiVersion"]
+    kind, version = document["kind"], document["apiVersion"]
     try:
-        object_type = known_type(values, client.dra_enabled, client.state.gates)
+        object_type = known_type(document, client.dra_enabled, client.state.gates)
     except ValueError:
-        raise _no_such_kind(source, values, version_hint(version, kind, client.state.gates)) from None
+        raise _no_such_kind(source, document, version_hint(version, kind, client.state.gates)) from None
     if is_of_devices(version) and not client.dra_enabled:
-        raise _no_such_kind(source, values, f"The {CLAIMS_GATE} feature gate is off in this cluster.")
+        raise _no_such_kind(source, document, f"The {CLAIMS_GATE} feature gate is off in this cluster.")
     if object_type is None:
         if (intended_kind := KINDS_BY_LOWERCASE.get(kind.lower(), kind)) != kind:
             problem = f'no kind "{kind}" is registered for version "{version}"'
-            raise _bad_request(source, values, problem, f"Write kind: {intended_kind}")
-        return Item(source, values)
-    if not name_of(values) and (prefix := dig(values, "metadata.generateName")):
+            raise _bad_request(source, document, problem, f"Write kind: {intended_kind}")
+        return ManifestEntry(source, document)
+    if not name_of(document) and (prefix := dig(document, "metadata.generateName")):
         raise KubectlError(f"error: from {prefix}: cannot use generate name with apply", "Set metadata.name.")
 
-    if BY_KIND[kind].namespaced and isinstance(values.get("metadata"), dict):
-        namespace = namespace_of(values, arguments)
-        if namespace != dig(values, "metadata.namespace", "default"):
-            values = {**values, "metadata": {**values["metadata"], "namespace": namespace}}
+    if BY_KIND[kind].namespaced and isinstance(document.get("metadata"), dict):
+        namespace = namespace_of(document, arguments)
+        if namespace != dig(document, "metadata.namespace", "default"):
+            document = {**document, "metadata": {**document["metadata"], "namespace": namespace}}
     if kind == "Pod":  # the API server ignores the status of a pod that it receives
-        values = {key: value for key, value in values.items() if key != "status"}
+        document = {key: value for key, value in document.items() if key != "status"}
     try:
-        check_field_types(values)
-        if isinstance(parsed := object_type.parse(values), Workload):
+        check_field_types(document)
+        if isinstance(parsed := object_type.parse(document), Workload):
             pod_from_template(parsed, 0)  # a wrong type in the template is a decoding error too
-        obj, *generated = read(values, object_type, client.dra_enabled, client.state.gates)
+        obj, *generated = read(document, object_type, client.dra_enabled, client.state.gates)
         warnings = (
-            [] if kind == "DaemonSet" else list(notes_on(values, client.dra_enabled, client.state.gates))
+            [] if kind == "DaemonSet" else list(notes_on(document, client.dra_enabled, client.state.gates))
         )
     except RefusedError as error:
-        raise _rejection(source, values, error.problems) from None
+        raise _rejection(source, document, error.problems) from None
     except FieldError as error:
-        raise _wrong_type(source, values, error) from None
+        raise _wrong_type(source, document, error) from None
     except InputError as error:
         raise KubectlError(f"error: {error}") from None
-    item = Item(
+    item = ManifestEntry(
         source,
-        values,
+        document,
         obj,
         [created for created in (obj, *generated) if isinstance(created, Pod)],
         warnings=warnings,
@@ -161,16 +163,16 @@ def _decode(client: Client, arguments: Arguments, source: str, values: Json) -> 
     return item
 
 
-def _no_such_kind(source: str, values: Json, hint: str) -> KubectlError:
-    identity = f'name: "{name_of(values)}" namespace: "{dig(values, "metadata.namespace", "")}"'
+def _no_such_kind(source: str, document: Json, hint: str) -> KubectlError:
+    identity = f'name: "{name_of(document)}" namespace: "{dig(document, "metadata.namespace", "")}"'
     return KubectlError(
-        f'error: resource mapping not found for {identity} from "{source}": no matches for kind "{values["kind"]}" '
-        f'in version "{values["apiVersion"]}"\nensure CRDs are installed first',
+        f'error: resource mapping not found for {identity} from "{source}": no matches for kind "{document["kind"]}" '
+        f'in version "{document["apiVersion"]}"\nensure CRDs are installed first',
         hint,
     )
 
 
-def _rejection(source: str, values: Json, problems: Sequence[Problem]) -> KubectlError:
+def _rejection(source: str, document: Json, problems: Sequence[Problem]) -> KubectlError:
     """Return the API server's error for an invalid object. If it has unknown fields, only those are reported."""
     unknown = sorted(
         (problem for problem in problems if problem.message == "unknown field"),
@@ -180,20 +182,20 @@ def _rejection(source: str, values: Json, problems: Sequence[Problem]) -> Kubect
         problem.advice[0].upper() + problem.advice[1:] for problem in unknown or problems if problem.advice
     )
     if not unknown:
-        return invalid_object(values["kind"], name_of(values), list(map(str, problems)), *hints)
+        return invalid_object(document["kind"], name_of(document), list(map(str, problems)), *hints)
     fields = ", ".join(f'unknown field "{problem.field}"' for problem in unknown)
-    return _bad_request(source, values, f"strict decoding error: {fields}", *hints)
+    return _bad_request(source, document, f"strict decoding error: {fields}", *hints)
 
 
-def _wrong_type(source: str, values: Json, error: FieldError) -> KubectlError:
+def _wrong_type(source: str, document: Json, error: FieldError) -> KubectlError:
     if bad_quantity := re.search(r"quantities must match the regular expression '.*'", error.problem):
         hint = f"{error.field} must be a number with an optional suffix, such as 500m, 2 or 1.5Gi."
-        return _bad_request(source, values, bad_quantity[0], hint)
-    return _bad_request(source, values, f"{error.field}: {error.problem}")
+        return _bad_request(source, document, bad_quantity[0], hint)
+    return _bad_request(source, document, f"{error.field}: {error.problem}")
 
 
-def _bad_request(source: str, values: Json, problem: str, *hints: str) -> KubectlError:
-    kind, version = values["kind"], values["apiVersion"].rpartition("/")[2]
+def _bad_request(source: str, document: Json, problem: str, *hints: str) -> KubectlError:
+    kind, version = document["kind"], document["apiVersion"].rpartition("/")[2]
     return KubectlError(
         f'Error from server (BadRequest): error when creating "{source}": {kind} in version "{version}" '
         f"cannot be handled as a {KINDS_BY_LOWERCASE.get(kind.lower(), kind)}: {problem}",
@@ -201,7 +203,7 @@ def _bad_request(source: str, values: Json, problem: str, *hints: str) -> Kubect
     )
 
 
-def _check_size(items: Sequence[Item]) -> None:
+def _check_size(items: Sequence[ManifestEntry]) -> None:
     pods = [pod for item in items for pod in item.pods]
     if len(pods) + sum(not isinstance(item.obj, Pod) for item in items) > MAX_OBJECTS:
         raise KubectlError(f"error: kubedev can create at most {MAX_OBJECTS} objects at once")
@@ -209,7 +211,7 @@ def _check_size(items: Sequence[Item]) -> None:
         raise KubectlError(f"error: kubedev can run at most {MAX_CONTAINERS} containers in one pod")
 
 
-def _admit(client: Client, items: Sequence[Item]) -> None:
+def _admit(client: Client, items: Sequence[ManifestEntry]) -> None:
     """Check for duplicate names and unknown namespaces, and run admission on each pod."""
     namespaces = {
         namespace.name: namespace.labels
@@ -235,7 +237,7 @@ def _admit(client: Client, items: Sequence[Item]) -> None:
                 "Create the namespace first, by applying an object of kind Namespace.",
             )
         if problems := list(admin_access_problems(item.obj, namespaces.get(reference.namespace, {}))):
-            raise _rejection(item.source, item.values, problems)
+            raise _rejection(item.source, item.document, problems)
         try:
             item.pods = [admit_pod(pod, policies) for pod in item.pods]
         except AdmissionError as error:
@@ -243,7 +245,7 @@ def _admit(client: Client, items: Sequence[Item]) -> None:
             raise KubectlError(f"Error from server (Forbidden): {error_prefix}: {problem}") from None
 
 
-def _plan(client: Client, item: Item, force: bool) -> None:
+def _plan(client: Client, item: ManifestEntry, force: bool) -> None:
     """Plan the update of an object that already exists. With `force`, a rejected update becomes a replacement."""
     if item.obj is None:
         return
@@ -257,15 +259,15 @@ def _plan(client: Client, item: Item, force: bool) -> None:
         item.replaces = existing
 
 
-def _create(client: Client, items: Sequence[Item], files: Sequence[ManifestFile] = ()) -> list[str]:
+def _create(client: Client, items: Sequence[ManifestEntry], files: Sequence[ManifestFile] = ()) -> list[str]:
     """Create objects with a single call to the cluster, and return any warnings about the manifest as a whole."""
     if not any(item.obj or item.is_configuration for item in items):
         return []
     # Skip custom resources, because this kubectl wouldn't be able to get or delete them later.
     objects = tuple(
-        item.values
+        item.document
         for item in items
-        if not is_custom_workload(item.values["apiVersion"], item.values["kind"])
+        if not is_custom_workload(item.document["apiVersion"], item.document["kind"])
     )
     is_whole_file = len(files) == 1 and files[0].objects == objects
     text = (
@@ -285,7 +287,7 @@ def _create(client: Client, items: Sequence[Item], files: Sequence[ManifestFile]
     return [note for note in loaded.notes if not about_one_object.match(note)]
 
 
-def _update(client: Client, items: Sequence[Item]) -> list[str]:
+def _update(client: Client, items: Sequence[ManifestEntry]) -> list[str]:
     """Update or replace the objects that already exist, and return any warnings."""
     cluster, updates = client.cluster, [item.update for item in items if item.update]
     if events := [event for update in updates for event in update.events]:
@@ -313,10 +315,10 @@ def _update(client: Client, items: Sequence[Item]) -> list[str]:
     return notes + _create(Client(cluster), replaced)
 
 
-def _report(items: Sequence[Item], notes: Sequence[str]) -> Iterator[str]:
+def _report(items: Sequence[ManifestEntry], notes: Sequence[str]) -> Iterator[str]:
     """Yield the lines to print: each object's warnings and result, followed by `notes`."""
     for item in items:
-        kind, name = item.values["kind"], name_of(item.values)
+        kind, name = item.document["kind"], name_of(item.document)
         warnings = item.warnings if item.update is None or item.update.changed else []
         warnings = [*warnings, *(item.update.warnings if item.update else ())]
         yield from (f"Warning: {text}" for text in warnings)

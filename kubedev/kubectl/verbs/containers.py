@@ -5,7 +5,7 @@ import re
 from kubedev.api.objects import Pod
 from kubedev.api.types.cluster_objects import Workload
 from kubedev.cluster.state import process_env
-from kubedev.kubectl.client import Client, not_found
+from kubedev.kubectl.client import Client, not_found_message
 from kubedev.kubectl.command_line import Arguments
 from kubedev.kubectl.errors import KubectlError
 from kubedev.kubectl.objects.values import Json, dig
@@ -217,7 +217,7 @@ def _find_pod(client: Client, arguments: Arguments) -> Pod:
     resource = find_resource(type_name) if type_name else BY_KIND["Pod"]
     found = client.find(resource, arguments.namespace, name)
     if found is None:
-        raise LookupError(not_found(resource, name))
+        raise LookupError(not_found_message(resource, name))
     if isinstance(found, Workload):
         pods = sorted(owned_pods(found, client.state), key=lambda pod: pod.phase != "Running")
         if not pods:
@@ -243,7 +243,7 @@ def _default_container(pod: Pod) -> tuple[str, str]:
 def _check_reachable(client: Client, pod: Pod) -> None:
     """Raise KubectlError if the pod's node is gone, or if its kubelet is cut off from the API server."""
     if pod.node_name not in client.state.store.nodes:
-        raise KubectlError(not_found(BY_KIND["Node"], pod.node_name))
+        raise KubectlError(not_found_message(BY_KIND["Node"], pod.node_name))
     if pod.node_name in client.state.silent:
         raise KubectlError(
             "Error from server: error dialing backend: i/o timeout",

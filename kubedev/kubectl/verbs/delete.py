@@ -32,7 +32,7 @@ def delete(client: Client, arguments: Arguments, stdin: str) -> str:
     grace_seconds = _grace_period(arguments)
     selection = select(client, arguments, arguments.words, stdin)
     by_selector = arguments.is_on("all") or arguments.value("selector") or arguments.value("field-selector")
-    if not selection.named and not by_selector:
+    if not selection.by_name and not by_selector:
         raise KubectlError("error: resource(s) were provided, but no name was specified")
     if BY_KIND["Event"] in selection.resources:
         raise KubectlError(
@@ -40,7 +40,7 @@ def delete(client: Client, arguments: Arguments, stdin: str) -> str:
         )
     if arguments.is_on("ignore-not-found"):
         selection.missing.clear()
-    if not selection.items and not selection.named:
+    if not selection.items and not selection.by_name:
         return "No resources found\n"
 
     objects = [client.from_json(item) for item in selection.items]
@@ -55,7 +55,7 @@ def delete(client: Client, arguments: Arguments, stdin: str) -> str:
         if resource.namespaced and DELETE_NAMES_NAMESPACE in client.state.gates:
             outcome += f" from {reference.namespace} namespace"
         lines.append(f'{resource.singular_name} "{obj.name}" {outcome}')
-    return selection.finish(
+    return selection.raise_if_missing(
         "".join(f"{line}\n" for line in (*lines, *(f"Warning: {text}" for text in warnings)))
     )
 

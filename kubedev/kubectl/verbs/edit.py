@@ -149,9 +149,9 @@ def _set_unschedulable(client: Client, arguments: Arguments, unschedulable: bool
     events: list[e.Event] = []
     for node in _targets(client, arguments, words, ("Node",)):
         assert isinstance(node, Node)
-        already = node.unschedulable == unschedulable
-        lines.append(f"node/{node.name} {'already ' if already else ''}{verb}ed")
-        events += [] if already else [e.NodePatched(node.name, unschedulable=unschedulable)]
+        is_unchanged = node.unschedulable == unschedulable
+        lines.append(f"node/{node.name} {'already ' if is_unchanged else ''}{verb}ed")
+        events += [] if is_unchanged else [e.NodePatched(node.name, unschedulable=unschedulable)]
     return _apply_and_report(client, events, lines)
 
 
@@ -184,9 +184,9 @@ def _targets(
             raise KubectlError(
                 f"error: this command doesn't support {resource.plural}", f"It works on {supported}."
             )
-    if not (selection.named or arguments.is_on("all") or arguments.value("selector")):
+    if not (selection.by_name or arguments.is_on("all") or arguments.value("selector")):
         raise KubectlError("error: resource(s) were provided, but no name was specified")
-    selection.finish("")
+    selection.raise_if_missing("")
     return [obj for obj in map(client.from_json, selection.items) if isinstance(obj, Pod | Node | Namespace)]
 
 

@@ -11,9 +11,9 @@ from kubedev.kubectl.objects.values import Json, dig, timestamp
 from kubedev.kubectl.printers.describe import describe_events, describe_generic
 from kubedev.kubectl.printers.describe_node import describe_node
 from kubedev.kubectl.printers.describe_pod import describe_pod
-from kubedev.kubectl.printers.formats import print_objects, sort_objects, to_yaml
+from kubedev.kubectl.printers.formats import format_objects, sort_objects, to_yaml
 from kubedev.kubectl.printers.tables import event_interval
-from kubedev.kubectl.printers.text import align, table
+from kubedev.kubectl.printers.text import align, format_table
 from kubedev.kubectl.resources import BY_KIND, RESOURCES, find_resource
 from kubedev.kubectl.selection import Selection, select
 
@@ -33,13 +33,13 @@ def get(client: Client, arguments: Arguments, stdin: str) -> str:
     items = selection.items
     if arguments.is_on("ignore-not-found"):
         selection.missing.clear()
-    if not items and (selection.named or arguments.is_on("ignore-not-found")):
-        return selection.finish("")
+    if not items and (selection.by_name or arguments.is_on("ignore-not-found")):
+        return selection.raise_if_missing("")
     if not items and is_table:
         return _nothing_found(selection, arguments)
     if expression := arguments.value("sort-by"):
         items = sort_objects(items, expression)
-    return selection.finish(print_objects(items, selection.single, arguments, client.state.now))
+    return selection.raise_if_missing(format_objects(items, selection.is_single, arguments, client.state.now))
 
 
 def _nothing_found(selection: Selection, arguments: Arguments) -> str:
@@ -59,15 +59,15 @@ def describe(client: Client, arguments: Arguments, stdin: str) -> str:
                 f"For other types, use kubectl get {resource.plural} -o yaml.",
             )
     items = selection.items
-    if selection.single and selection.missing and arguments.words:  # try the name as a prefix
+    if selection.is_single and selection.missing and arguments.words:  # try the name as a prefix
         prefix = arguments.words[-1].rpartition("/")[2]
         candidates = client.list_json(selection.resources[0], arguments.namespace)
         if items := [item for item in candidates if item["metadata"]["name"].startswith(prefix)]:
             selection.missing.clear()
-    if not items and not selection.named:
+    if not items and not selection.by_name:
         return _nothing_found(selection, arguments)
     all_events = client.events() if arguments.is_on("show-events", default=True) else None
-    return selection.finish("\n\n".join(_describe(client, item, all_events) for item in items))
+    return selection.raise_if_missing("\n\n".join(_describe(client, item, all_events) for item in items))
 
 
 def _describe(client: Client, obj: Json, all_events: list[Json] | None) -> str:
@@ -127,7 +127,7 @@ def events(client: Client, arguments: Arguments, _stdin: str) -> str:
     if arguments.value("output") == "wide":
         raise KubectlError("error: kubectl events has no wide output", "Use kubectl get events -o wide.")
     if arguments.value("output"):
-        return print_objects(found, False, arguments, now)
+        return format_objects(found, False, arguments, now)
     rows = (
         []
         if arguments.is_on("no-headers")
@@ -137,7 +137,7 @@ def events(client: Client, arguments: Arguments, _stdin: str) -> str:
         subject = "{kind}/{name}".format_map(event["involvedObject"])
         cells = event_interval(event, now), event["type"], event["reason"], subject, event["message"].strip()
         rows.append([event["metadata"]["namespace"], *cells])
-    return table(rows if all_namespaces else (row[1:] for row in rows))
+    return format_table(rows if all_namespaces else (row[1:] for row in rows))
 
 
 def version(client: Client, arguments: Arguments, _stdin: str) -> str:
@@ -174,4 +174,4 @@ def api_resources(client: Client, arguments: Arguments, _stdin: str) -> str:
         for resource in RESOURCES
         if client.dra_enabled or resource.group != "resource.k8s.io"
     ]
-    return table([("NAME", "SHORTNAMES", "APIVERSION", "NAMESPACED", "KIND"), *rows])
+    return format_table([("NAME", "SHORTNAMES", "APIVERSION", "NAMESPACED", "KIND"), *rows])

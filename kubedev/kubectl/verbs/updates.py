@@ -35,26 +35,26 @@ POD_IS_IMMUTABLE = (
     "tolerations),`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)"
 )
 RECREATE_HINT = "To replace it, delete it first with kubectl delete {} {}, or apply it with --force."
-IMMUTABLE = "Invalid value: ...: field is immutable"
+FIELD_IS_IMMUTABLE = "Invalid value: ...: field is immutable"
 IMMUTABLE_FIELDS: Mapping[str, Mapping[str, str]] = {
     **{
-        kind: {"spec.selector": IMMUTABLE}
+        kind: {"spec.selector": FIELD_IS_IMMUTABLE}
         for kind in ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet")
     },
-    "Job": {"spec.template": IMMUTABLE, "spec.completions": IMMUTABLE},
+    "Job": {"spec.template": FIELD_IS_IMMUTABLE, "spec.completions": FIELD_IS_IMMUTABLE},
     "PriorityClass": {
         "value": "Forbidden: may not be changed in an update.",
-        "preemptionPolicy": IMMUTABLE,
+        "preemptionPolicy": FIELD_IS_IMMUTABLE,
     },
-    "ResourceClaim": {"spec": IMMUTABLE},
-    "ResourceClaimTemplate": {"spec": IMMUTABLE},
-    "ResourceSlice": dict.fromkeys(("spec.driver", "spec.nodeName", "spec.pool.name"), IMMUTABLE),
+    "ResourceClaim": {"spec": FIELD_IS_IMMUTABLE},
+    "ResourceClaimTemplate": {"spec": FIELD_IS_IMMUTABLE},
+    "ResourceSlice": dict.fromkeys(("spec.driver", "spec.nodeName", "spec.pool.name"), FIELD_IS_IMMUTABLE),
     "StorageClass": {
         **{
             name: f"Forbidden: updates to {name} are forbidden."
             for name in ("parameters", "provisioner", "reclaimPolicy")
         },
-        "volumeBindingMode": IMMUTABLE,
+        "volumeBindingMode": FIELD_IS_IMMUTABLE,
     },
 }
 """For each kind, the fields that an update may not change, and the API server's error message for each.

@@ -6,7 +6,7 @@ import pytest
 
 from kubedev.course import lab05 as lab
 from kubedev.course.lab05.exercises import topology_hints
-from kubedev.course.lab05.machines import exclusive_pod, kubelet_yaml, placement_in
+from kubedev.course.lab05.machines import exclusive_pod_manifest, kubelet_yaml, read_placement
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster
 
@@ -16,9 +16,11 @@ def test_only_a_policy_moves_the_third_replica_next_to_its_gpu(policy, cpu_nodes
     with Cluster(transport="memory", config=kubelet_yaml(policy)) as cluster:
         cluster.start_plugin(GPU, devices=4, numa=2)
         for name in lab.REPLICAS:
-            cluster.apply(exclusive_pod(name, {"cpu": 2, GPU: 1}))
+            cluster.apply(exclusive_pod_manifest(name, {"cpu": 2, GPU: 1}))
         assert [cluster.devices_of(name) for name in lab.REPLICAS] == [("d0",), ("d1",), ("d2",)]
-        assert [placement_in(cluster, name).memory for name in lab.REPLICAS] == [{node} for node in cpu_nodes]
+        assert [read_placement(cluster, name).pod_memory_nodes for name in lab.REPLICAS] == [
+            {node} for node in cpu_nodes
+        ]
     for name, node, gpu in zip(lab.REPLICAS, cpu_nodes, ("d0", "d1", "d2"), strict=True):
         (table,) = lab.explore("replicas", pod=name, policy=policy).diagram.tables
         *cpus, device = [row for row in table.rows if row[3] == f"used by {name}"]

@@ -4,7 +4,7 @@ import pytest
 
 from kubedev.cluster.machine import POLICIES
 from kubedev.course import lab06 as lab
-from kubedev.course.lab05.machines import exclusive_pod
+from kubedev.course.lab05.machines import exclusive_pod_manifest
 from kubedev.course.lab06.combinations import TRAINER, busy_machine
 from kubedev.course.lab06.exercises import merge_hints
 from kubedev.course.lab06.questions import start_busy_cluster
@@ -58,7 +58,7 @@ def test_the_example_in_the_exercise():
 def test_the_idle_node_admits_more_cpus_or_shared_ones(cpus, solved):
     scenario = lab.lesson.scenarios["idle-node"]()
     with scenario.start() as broken:
-        broken.kubectl("apply --force -f -", stdin=exclusive_pod("trainer", {"cpu": cpus, GPU: 3}))
+        broken.kubectl("apply --force -f -", stdin=exclusive_pod_manifest("trainer", {"cpu": cpus, GPU: 3}))
         assert all(scenario.progress(broken)) is solved
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from kubedev import Cluster
 from kubedev.course import lab07
-from kubedev.course.lab07.pods import Spec, allocate_pod, trainer_manifest
+from kubedev.course.lab07.pods import ContainerSpec, allocate_pod, trainer_manifest
 from kubedev.course.lab07.records import WARMUP_POD, start_trainer
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.kubelet.config import KubeletConfig
@@ -30,8 +30,8 @@ def test_idle_gpus_become_free_only_when_the_pod_is_deleted():
 
 def test_sidecar_reuses_a_gpu_and_does_not_pass_it_on():
     warmup, embedder, main = allocate_pod(
-        [WARMUP_POD[0], Spec("embedder", "sidecar", 1), WARMUP_POD[1]], 4
-    ).turns
+        [WARMUP_POD[0], ContainerSpec("embedder", "sidecar", 1), WARMUP_POD[1]], 4
+    ).per_container
     assert embedder.devices | main.devices < warmup.devices
     assert not embedder.devices & main.devices
 
@@ -69,7 +69,7 @@ def test_reusable_gpus_on_two_numa_nodes_get_the_pod_rejected(warmup, reason):
     config = KubeletConfig(topology_manager_policy="restricted")
     with Cluster(nodes=1, transport="memory", config=config) as cluster:
         cluster.start_plugin(GPU, devices=4, numa=2)
-        cluster.apply(trainer_manifest([Spec("warmup", "init", warmup), WARMUP_POD[1]]))
+        cluster.apply(trainer_manifest([ContainerSpec("warmup", "init", warmup), WARMUP_POD[1]]))
         assert cluster.pod("trainer").reason == reason
         assert len(cluster.devices_of("trainer")) == warmup  # so it wasn't warmup that failed
 

@@ -6,7 +6,7 @@ import pytest
 
 from kubedev import Cluster
 from kubedev.course import lab08
-from kubedev.course.lab08.clusters import NODE, corrupt, start_cluster
+from kubedev.course.lab08.clusters import NODE, corrupt_checkpoint, start_cluster
 from kubedev.course.lab08.exercises import restore_allocations
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.views.diagrams.restart import read_restart
@@ -52,12 +52,12 @@ def test_exited_init_container_gets_the_running_app_stopped():
     with start_cluster(inference=True) as cluster:
         cluster.restart_kubelet()
         assert {one.name for one in cluster.state.containers.values() if one.phase == "running"} == {"main"}
-        assert read_restart(cluster.history, NODE).pods[1].stopped == ("download",)
+        assert read_restart(cluster.history, NODE).pods[1].stopped_containers == ("download",)
 
 
 def test_reboot_with_a_corrupted_checkpoint_starts_the_container_without_devices():
     with start_cluster() as cluster:
-        cluster.restart_kubelet(reboot=True, checkpoint=corrupt(cluster.checkpoint()))
+        cluster.restart_kubelet(reboot=True, checkpoint=corrupt_checkpoint(cluster.checkpoint()))
         assert (cluster.pod("trainer").phase, cluster.devices_of("trainer")) == ("Running", ())
 
 

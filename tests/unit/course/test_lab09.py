@@ -8,7 +8,14 @@ import pytest
 
 from kubedev import cluster_from
 from kubedev.course import lab09 as lab
-from kubedev.course.lab09.clusters import TRAINER, decide, make_node, nodes_of, requests, start_cluster
+from kubedev.course.lab09.clusters import (
+    TRAINER,
+    make_node,
+    make_requests,
+    nodes_of,
+    run_scheduling_cycle,
+    start_cluster,
+)
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.views.diagrams.fits import draw_fits
 
@@ -57,8 +64,8 @@ def test_cluster_has_enough_in_total_but_not_on_one_node(cluster):
 
 
 def test_smaller_requests_fit_where_the_notes_say(cluster):
-    assert decide(requests(4, 16, 1), nodes_of(cluster)).node_name == "gpu-node-3"
-    assert decide(requests(2, 16, 2), nodes_of(cluster)).node_name == "gpu-node-1"
+    assert run_scheduling_cycle(make_requests(4, 16, 1), nodes_of(cluster)).node_name == "gpu-node-3"
+    assert run_scheduling_cycle(make_requests(2, 16, 2), nodes_of(cluster)).node_name == "gpu-node-1"
 
 
 def test_taint_causes_a_retry_and_hides_the_shortages(cluster):
@@ -89,7 +96,7 @@ def test_uncordoning_reveals_the_cpu_shortage():
 
 def test_exercise_rejects_a_smaller_trainer():
     with lab.explore("stuck-trainer") as broken:
-        broken.kubectl("apply --force -f -", pod_manifest("trainer", requests(4, 16, 1)))
+        broken.kubectl("apply --force -f -", pod_manifest("trainer", make_requests(4, 16, 1)))
         assert broken.pod("trainer").phase == "Running"
         assert not lab.check(broken).passed
 
@@ -116,7 +123,9 @@ def test_cards_hold_for_unusual_amounts_and_names():
     request = {"cpu": "1000250m", "memory": "100M", "example.com/a-device-with-a-very-long-name": 64}
     nodes = [make_node({"cpu": "100m"}, {"cpu": 4, "memory": "1Gi", "pods": 1})]
     for width in (480, 1052):
-        diagram = draw_fits(decide(request, nodes), nodes, "No room", width=width, message=width > 480)
+        diagram = draw_fits(
+            run_scheduling_cycle(request, nodes), nodes, "No room", width=width, show_message=width > 480
+        )
         assert diagram.layout_problems() == []
     assert "0.1 + 1000.25 > 4" in diagram.tables[0].rows[0]
     assert "Too many pods" in diagram.graph
@@ -126,7 +135,7 @@ def test_large_cluster_shows_three_cards_and_says_so():
     with start_cluster([], nodes=6) as large:
         large.cordon("gpu-node-6")
         nodes = nodes_of(large)
-    diagram = draw_fits(decide({GPU: 5}, nodes), nodes, "No room")
+    diagram = draw_fits(run_scheduling_cycle({GPU: 5}, nodes), nodes, "No room")
     texts = [text for text, _ in diagram.canvas.texts]
     assert [text for text in texts if text.startswith("gpu-node")] == [
         "gpu-node-1",

@@ -8,7 +8,7 @@ import pytest
 
 from kubedev import Cluster
 from kubedev.course import lab10 as lab
-from kubedev.course.gpu_jobs import PodSketch, decide, make_node
+from kubedev.course.gpu_jobs import PodSketch, make_node, run_scheduling_cycle
 from kubedev.course.lab10.profiles import gpu_score
 from kubedev.course.pod_manifest import GPU
 from kubedev.views.diagrams.scheduling.cycle import draw_cycle
@@ -35,15 +35,15 @@ def test_question_has_kubernetes_answer(name, answer):
 
 
 def test_an_empty_node_scores_87_for_an_eighth_of_its_cpu_and_memory():
-    graph = lab.cycle("Default", gpus=2).graph
+    graph = lab.cycle_explorer("Default", gpus=2).graph
     points = {plugin: value for plugin, _, value in graph.in_edges("gpu-node-3", data="points") if value}
     assert points == {"TaintToleration": 300, "NodeResourcesBalancedAllocation": 100, "NodeResourcesFit": 87}
 
 
 @pytest.mark.parametrize(("strategy", "most"), [("Default", 2), ("MostAllocated by GPUs", 8)])
 def test_number_of_small_pods_that_leave_room_for_the_trainer(strategy, most):
-    assert "default/trainer" in lab.strategies(strategy, pods=most, gpus=2).graph
-    assert "default/trainer" not in lab.strategies(strategy, pods=most + 1, gpus=2).graph
+    assert "default/trainer" in lab.strategies_explorer(strategy, pods=most, gpus=2).graph
+    assert "default/trainer" not in lab.strategies_explorer(strategy, pods=most + 1, gpus=2).graph
 
 
 def run_plugin_cells(score):
@@ -81,9 +81,9 @@ def test_the_manuals_plugin_filters_out_a_busy_node(capsys):
 def test_diagrams_hold_for_other_clusters(count, gpus):
     pods = [PodSketch("a-pod-with-a-very-long-name-" * 2 + "0", gpus // 2)]
     nodes = [make_node(pods if n < count else [], gpus, n) for n in range(1, count + 1)]
-    decision = decide(PodSketch("another-pod-with-a-long-name", 1), nodes)
+    decision = run_scheduling_cycle(PodSketch("another-pod-with-a-long-name", 1), nodes)
     cycle = draw_cycle(decision, nodes, GPU, "Cycle")
-    for diagram in (cycle, draw_placement(nodes, GPU, "Placement", waiting=decision.pod)):
+    for diagram in (cycle, draw_placement(nodes, GPU, "Placement", pending_pod=decision.pod)):
         assert diagram.layout_problems() == []
         assert len(diagram.tables[0].rows) == count
         assert any(f"of the {count} nodes" in text for text, _ in diagram.canvas.texts) == (count > 8)

@@ -8,7 +8,14 @@ import pytest
 
 from kubedev import Cluster
 from kubedev.course import lab12 as lab
-from kubedev.course.lab12.night import PODS, checks_of, priority_class, rank_pods, run_night, start_node
+from kubedev.course.lab12.night import (
+    PODS,
+    eviction_checks,
+    priority_class_manifest,
+    rank_pods,
+    run_night,
+    start_node,
+)
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.views.diagrams.eviction.ranking import draw_ranking
 
@@ -21,12 +28,14 @@ def _answers_go_to_a_temporary_folder(tmp_path, monkeypatch):
 
 
 def evictions(cluster):
-    return [(check.eviction.pod, check.eviction.seconds) for check in checks_of(cluster) if check.eviction]
+    return [
+        (check.eviction.pod, check.eviction.seconds) for check in eviction_checks(cluster) if check.eviction
+    ]
 
 
 def test_the_trainer_is_evicted_before_the_best_effort_pod():
     with lab.explore("last-night") as cluster:
-        checks = checks_of(cluster)
+        checks = eviction_checks(cluster)
         crossed = [check.at for check in checks if check.crossed]
         assert evictions(cluster) == [("trainer", 30)]
         assert next(check.at for check in checks if check.eviction) == crossed[0] + 90
@@ -84,13 +93,13 @@ def test_a_request_that_fits_or_a_priority_protects_the_trainer(request_gib, pri
     if priority:
         manifest["spec"]["priorityClassName"] = priority
     with lab.explore("next-night") as tonight:
-        tonight.apply(priority_class("own", 5))
+        tonight.apply(priority_class_manifest("own", 5))
         tonight.kubectl("apply --force -f -", json.dumps(manifest))
         assert lab.check(tonight).passed == passes
 
 
 def test_the_title_names_the_hard_threshold_when_it_is_crossed():
-    assert "hard threshold" in lab.spike(peak=31, seconds=20).title
+    assert "hard threshold" in lab.spike_explorer(peak=31, seconds=20).title
 
 
 def test_the_soft_threshold_is_far_from_both_ends_of_the_axis():

@@ -4,7 +4,7 @@ import pytest
 
 from kubedev import Cluster
 from kubedev.course import lab13 as lab
-from kubedev.course.lab13.nodes import exclusive_cpus_of, limits, pod_with, start_node
+from kubedev.course.lab13.nodes import exclusive_cpus_of, limits_only, pod_with_containers, start_node
 from kubedev.kubectl import KubectlError
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.cpu.cpu_topology import CPUTopology
@@ -21,7 +21,7 @@ def read(cluster, pod, file):
 
 
 def trainer(cpus):
-    return pod_with("trainer", main=limits(cpus, gpus=1))
+    return pod_with_containers("trainer", main=limits_only(cpus, gpus=1))
 
 
 def test_by_default_a_request_is_a_weight_and_a_limit_is_a_quota():
@@ -95,8 +95,8 @@ def test_the_diagram_holds_for_other_machines(nodes, cores, threads):
     )
     with Cluster(transport="memory", config=config) as cluster:
         assert cluster.cpusets().layout_problems() == []
-        cluster.apply(pod_with("trainer", main=limits(3)))
-        cluster.apply(pod_with("x" * 60, **{f"worker-{n}": {} for n in range(10)}))
+        cluster.apply(pod_with_containers("trainer", main=limits_only(3)))
+        cluster.apply(pod_with_containers("x" * 60, **{f"worker-{n}": {} for n in range(10)}))
         diagram = cluster.cpusets("trainer")
     assert diagram.layout_problems() == []
     assert len(diagram.tables[0].rows) == 11

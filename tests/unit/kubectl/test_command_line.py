@@ -11,7 +11,7 @@ from kubedev import Cluster, load_ipython_extension
 from kubedev.kubectl import KubectlError
 from kubedev.kubectl.command_line import split_words
 from kubedev.kubectl.commands import COMMANDS
-from kubedev.kubectl.printers.text import duration
+from kubedev.kubectl.printers.text import format_duration
 from kubedev.kubectl.resources import RESOURCES
 from tests.support.kubectl_scenario import apply, pod
 
@@ -104,7 +104,7 @@ def test_flag_spellings_and_type_names_are_equivalent(busy):
     ],
 )
 def test_ages_keep_two_or_three_digits(seconds, text):
-    assert duration(seconds) == text
+    assert format_duration(seconds) == text
 
 
 def test_output_is_displayed_without_quotes_and_with_control_characters_escaped(cluster):

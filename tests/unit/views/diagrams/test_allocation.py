@@ -9,11 +9,11 @@ import pytest
 
 from kubedev.api.messages import Device
 from kubedev.core.plugin import make_devices
-from kubedev.course.lab04.decide import Situation
+from kubedev.course.lab04.allocation_case import AllocationCase
 from kubedev.views.diagrams.allocation import draw_allocation
 from kubedev.views.diagrams.device_flow import push_apart
 
-BUSY = Situation(needed=3, affinity=0b01, in_use=("d0", "d1"), unhealthy=("d7",))
+BUSY = AllocationCase(needed=3, affinity=0b01, in_use=("d0", "d1"), unhealthy=("d7",))
 
 
 def route(diagram, device):
@@ -34,7 +34,7 @@ def random_situation(random):
 
     affinity = random.choice([None, 1, random.randrange(1, 2**numa)])
     needed = random.randint(1, len(devices))
-    return Situation(
+    return AllocationCase(
         needed,
         affinity,
         devices,
@@ -75,7 +75,7 @@ def test_device_without_topology_is_taken_last():
     ("change", "message"),
     [
         ({"needed": 6}, "Requested: 6, Available: 5"),
-        ({"fails": True}, "device plugin GetPreferredAllocation rpc failed"),
+        ({"preference_fails": True}, "device plugin GetPreferredAllocation rpc failed"),
         ({"unhealthy": [f"d{n}" for n in range(8)]}, "no healthy devices present"),
         ({"devices": (), "in_use": ()}, "no healthy devices present"),
     ],
@@ -95,7 +95,7 @@ def test_failed_allocate_call_allocates_nothing():
 
 
 def test_large_node_says_that_it_is_summarized_and_keeps_every_device():
-    diagram = Situation(20, 1, make_devices(64, 8)).draw()
+    diagram = AllocationCase(20, 1, make_devices(64, 8)).draw()
     assert "summary" in words(diagram)
     assert len(diagram.tables[0].rows) == 64
     assert "summary" not in words(BUSY.draw())
@@ -103,7 +103,7 @@ def test_large_node_says_that_it_is_summarized_and_keeps_every_device():
 
 def test_awkward_ids_stay_text_and_stay_distinct():
     ids = ["All", "<script>alert(1)</script>", "GPU-8f6c0d2e-1111", "GPU-8f6c0d2e-2222"]
-    diagram = Situation(2, devices=[Device(id_) for id_ in ids]).draw()
+    diagram = AllocationCase(2, devices=[Device(id_) for id_ in ids]).draw()
     assert "<script>" not in diagram._repr_html_()
     assert diagram.graph.in_degree("Allocated") == 2
     assert [row[0].partition(": ")[2] for row in diagram.tables[0].rows] == sorted(ids)

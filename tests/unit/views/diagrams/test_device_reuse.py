@@ -4,11 +4,15 @@ from random import Random
 
 import pytest
 
-from kubedev.course.lab07.pods import Spec, allocate_pod
+from kubedev.course.lab07.pods import ContainerSpec, allocate_pod
 from kubedev.course.pod_manifest import GPU
 from kubedev.views.diagrams.device_reuse import draw_device_reuse
 
-POD = [Spec("warmup", "init", 3), Spec("embedder", "sidecar", 1), Spec("main", "app", 1)]
+POD = [
+    ContainerSpec("warmup", "init", 3),
+    ContainerSpec("embedder", "sidecar", 1),
+    ContainerSpec("main", "app", 1),
+]
 
 
 def count(graph, outcome):
@@ -18,7 +22,7 @@ def count(graph, outcome):
 def random_containers(random, most):
     kinds = random.choices(["init", "sidecar"], k=random.randint(0, 4)) + ["app"] * random.randint(1, 2)
     names = random.choice(["c", "a-container-with-a-very-long-name"])
-    return [Spec(f"{names}-{n}", kind, random.randint(0, most)) for n, kind in enumerate(kinds)]
+    return [ContainerSpec(f"{names}-{n}", kind, random.randint(0, most)) for n, kind in enumerate(kinds)]
 
 
 def test_graph_tells_reused_idle_and_free_devices_apart():

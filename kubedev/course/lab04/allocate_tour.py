@@ -13,9 +13,9 @@ from kubedev.views.drawing import Box, Canvas, Color, Diagram, Icon, Table
 if TYPE_CHECKING:
     import networkx as nx
 
-__all__ = ["VARIABLE", "handover_steps"]
+__all__ = ["ENV_VAR", "allocate_tour_steps"]
 
-VARIABLE = "NVIDIA_VISIBLE_DEVICES"
+ENV_VAR = "NVIDIA_VISIBLE_DEVICES"
 
 _HEIGHT = 330
 _COMPONENTS: dict[str, tuple[Box, Icon]] = {
@@ -56,7 +56,7 @@ def _kubelet_commands(cluster: Cluster) -> Iterator[object]:
     return (event.effect for event in events if isinstance(event, FromKubelet))
 
 
-def handover_steps() -> list[Step]:
+def allocate_tour_steps() -> list[Step]:
     """Follow the settings for two GPUs from the plugin to the container."""
     with Cluster(nodes=1, transport="memory") as cluster:
         cluster.start_plugin(GPU, devices=8, preferred_allocation=False)
@@ -69,11 +69,11 @@ def handover_steps() -> list[Step]:
     response = allocations["main"][GPU].alloc_resp
     start = [effect for effect in effects if isinstance(effect, StartContainer)][-1]
 
-    response_rows = [("envs", f"{name}={value}") for name, value in response.envs if name == VARIABLE]
+    response_rows = [("envs", f"{name}={value}") for name, value in response.envs if name == ENV_VAR]
     response_rows += [("mounts", f"{mount.host_path} at {mount.container_path}") for mount in response.mounts]
     response_rows += [("devices", ", ".join(device.host_path for device in response.devices))]
     container_lines = [
-        f"{VARIABLE}={dict(start.envs)[VARIABLE]}",
+        f"{ENV_VAR}={dict(start.envs)[ENV_VAR]}",
         *(f"{path}/" for _, path, _ in start.mounts),
     ]
     container_lines.append("  ".join(path for _, path, _ in start.devices))
@@ -101,10 +101,16 @@ def _draw(
 
     canvas = Canvas(height=_HEIGHT)
     canvas.panel(0, 0, canvas.width, _HEIGHT, "Node gpu-node-1", icon="node")
-    acting = ("kubelet", "Device plugin", "kubelet", "Container runtime")[step - 1]
+    active_component = ("kubelet", "Device plugin", "kubelet", "Container runtime")[step - 1]
     for name, (box, icon) in _COMPONENTS.items():
         canvas.card(
-            box.x, box.y, box.width, box.height, name, icon=icon, color="accent" if name == acting else None
+            box.x,
+            box.y,
+            box.width,
+            box.height,
+            name,
+            icon=icon,
+            color="accent" if name == active_component else None,
         )
     plugin, kubelet, runtime = (box for box, _ in _COMPONENTS.values())
     canvas.arrow(

@@ -20,11 +20,11 @@ from kubedev.course.pod_manifest import GPU
 from kubedev.views.diagrams.allocation import draw_allocation
 from kubedev.views.drawing import Diagram
 
-__all__ = ["Situation"]
+__all__ = ["AllocationCase"]
 
 
 @dataclass(frozen=True)
-class Situation:
+class AllocationCase:
     """A request for GPUs, and everything that the kubelet's choice depends on.
 
     `needed` is the number of GPUs requested, and `affinity` is a bit mask of NUMA nodes. `reusable` lists the GPUs that
@@ -42,7 +42,7 @@ class Situation:
     reusable: Collection[str] = ()
     no_topology: Collection[str] = ()
     preferred: Collection[str] = ()
-    fails: bool = False
+    preference_fails: bool = False
 
     def state(self) -> DeviceManagerState:
         """Return the device manager's state before the request."""
@@ -54,13 +54,15 @@ class Situation:
             )
             for device in self.devices
         ]
-        state = with_plugin(DeviceManagerState(), GPU, listed, preferred=bool(self.preferred) or self.fails)
+        state = with_plugin(
+            DeviceManagerState(), GPU, listed, preferred=bool(self.preferred) or self.preference_fails
+        )
         return replace(state, allocated_devices={GPU: frozenset((*self.in_use, *self.reusable))})
 
     def decide(self) -> DevicesToAllocate:
         """Return the kubelet's decision."""
         answer: Answer = PreferredAllocationResponse((tuple(sorted(self.preferred)),))
-        if self.fails:
+        if self.preference_fails:
             answer = RpcError("Unknown", "the GPU driver is not responding")
         request = DeviceRequest("trainer", "main", GPU, self.needed)
         conversation = devices_to_allocate(self.state(), request, frozenset(self.reusable), self.affinity)
