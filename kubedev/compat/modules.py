@@ -200,6 +200,7 @@ MOVED: dict[str, str] = {
     "kubedev.views.devices.duties": "kubedev.compat.old_views.devices.plugin_checks",
     "kubedev.views.devices.tray": "kubedev.compat.old_views.devices.device_reuse",
     "kubedev.views.document": "kubedev.views.patches",
+    "kubedev.views.grammar": "kubedev.views.layout",
     "kubedev.views.images": "kubedev.course.images",
     "kubedev.views.images.__main__": "kubedev.course.images",
     "kubedev.views.masks": "kubedev.views.formatting",

@@ -24,7 +24,7 @@ from kubedev.lab.run.actions import line_of_code, perform_action
 from kubedev.lab.run.panel_forms import forms, note_on_manifest, note_on_plugin
 from kubedev.lab.run.panel_state import PanelState
 from kubedev.lab.run.player import Player
-from kubedev.views.live.captions import tick
+from kubedev.views.live.captions import timeline_label
 from kubedev.views.live.diagram import cluster_picture
 from kubedev.views.picture import Picture
 from kubedev.views.style import WIDTH
@@ -52,7 +52,7 @@ def draw_cluster(cluster: PanelState, step: int, node: str = "", status: bool = 
 
     `node` names the node to show in detail. If `status` is false, the capacity and allocatable counts are hidden.
     """
-    return cluster_picture(cluster.history[step].state, node, status=status, controls=CONTROLS)
+    return cluster_picture(cluster.history[step].state, node, show_status=status, interactive=CONTROLS)
 
 
 def draw_path(lab: PanelState, step: int, width: int = WIDE, node: str = "", status: bool = True) -> Picture:
@@ -74,7 +74,7 @@ def draw_path(lab: PanelState, step: int, width: int = WIDE, node: str = "", sta
         mode=lab._shown_mode,
         node=node,
         controls=controls,
-        status=status,
+        show_status=status,
     )
     picture = path_picture(scene, width)
     return replace(picture, sentence=picture.sentence.partition(": ")[2] or picture.sentence)
@@ -151,7 +151,7 @@ class Panel(Stage):
             return
         self._player.stop()
         self._jobs.close(timeout=0)
-        with self._writing:
+        with self._lock:
             self.put(len(self.frames), (), mode="closed" if self.lab._shown_as_closed else "paused")
 
     def without_kernel(self, start: int | None = None) -> dict[str, str]:
@@ -202,7 +202,7 @@ class Panel(Stage):
         kind: Kind = "you"
         if new_messages[-1].key == "health-set":
             kind = "healthy" if ("health", HEALTHY) in new_messages[-1].values else "health"
-        return Frame(picture, kind, tick(new_messages[-1]), clock)
+        return Frame(picture, kind, timeline_label(new_messages[-1]), clock)
 
     def _mode(self) -> Mode:
         mode = self.lab._shown_mode
@@ -210,7 +210,7 @@ class Panel(Stage):
 
     def _send_new_frames(self, all_frames: bool = True) -> None:
         """Send the new frames to the page. To send only the newest frame, pass False."""
-        with self._writing:
+        with self._lock:
             while not self._try_add_frames(all_frames):
                 pass  # The cluster switched to another history meanwhile.
         self._links.follow(done.action for done in self.lab.actions)
@@ -272,7 +272,7 @@ class Panel(Stage):
         from kubedev.views.graph_picture import graph_picture
         from kubedev.views.graphs import holdings_graph
 
-        with self._writing:
+        with self._lock:
             state = self._states[min(frame_index, len(self._states) - 1)] if self._states else self.lab.state
         return graph_picture(holdings_graph(state), self._width)
 
@@ -391,7 +391,7 @@ class Panel(Stage):
 
     def _redraw(self) -> None:
         """Draw every frame again, because the width or the selected node has changed."""
-        with self._writing:
+        with self._lock:
             self.put(0, [self._frame(step) for step in self._frame_steps])
 
 

@@ -26,7 +26,7 @@ from kubedev.lab.teaching.question import AskedQuestion, Data
 from kubedev.lab.teaching.tour import Tour
 from kubedev.views.diagrams.list_and_watch.timeline import Timeline
 from kubedev.views.drawing import Diagram
-from kubedev.views.svg import inline, standalone
+from kubedev.views.svg import inline_svg, standalone_svg
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import frames_html
 
@@ -107,8 +107,8 @@ def _panel_data(panel: Panel) -> dict[str, Any]:
         {
             "title": "" if picture.title == ui_text("live.title") else picture.title,
             "caption": picture.sentence,
-            "svg": inline(picture, controls=False),
-            "file": standalone(picture, "light"),
+            "svg": inline_svg(picture, show_controls=False),
+            "file": standalone_svg(picture, "light"),
         }
         for picture in pictures
     ]

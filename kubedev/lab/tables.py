@@ -4,8 +4,8 @@ from collections.abc import Iterable, Sequence
 from html import escape
 from typing import Any
 
-from kubedev.views.grammar import Card, Facts, picture
-from kubedev.views.parts.listing import Entry, Listing
+from kubedev.views.layout import Card, HiddenTable, build_picture
+from kubedev.views.parts.listing import Listing, ListingRow
 from kubedev.views.widgets.live import LivePicture
 
 __all__ = ["Rows", "listed"]
@@ -41,8 +41,10 @@ def listed(title: str, sentence: str, heads: str, rows: Iterable[Sequence[Any]])
     `sentence` is the caption, and `heads` has the column headings, separated by `|`. A float from 0 to 1 is drawn
     as a bar.
     """
-    entries = [Entry(tuple(each if isinstance(each, float) else str(each) for each in row)) for row in rows]
+    entries = [
+        ListingRow(tuple(each if isinstance(each, float) else str(each) for each in row)) for row in rows
+    ]
     names = [head.strip() for head in heads.split("|")]
-    facts = Facts(Listing(*entries, caption=title, heads=names).tables()[0])
-    shown = Listing(Entry(tuple(names), quiet=True), *entries)
-    return LivePicture(picture(title, sentence, Card("", shown, facts)))
+    facts = HiddenTable(Listing(*entries, caption=title, headings=names).tables()[0])
+    shown = Listing(ListingRow(tuple(names), dimmed=True), *entries)
+    return LivePicture(build_picture(title, sentence, Card("", shown, facts)))

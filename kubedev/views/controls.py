@@ -16,10 +16,10 @@ __all__ = [
     "Button",
     "Choice",
     "Control",
+    "ControlSpec",
     "Entry",
     "Slider",
     "Value",
-    "What",
     "as_json",
     "control_size",
     "make_action",
@@ -35,9 +35,9 @@ _SLIDER_WIDTH = 130.0
 _ENTRY_WIDTH = 150.0
 
 
-def make_action(do: str, **about: Value) -> Action:
+def make_action(do: str, **arguments: Value) -> Action:
     """Return the action named `do`, with arguments such as a device, pod or node."""
-    return (("do", do), *about.items())
+    return (("do", do), *arguments.items())
 
 
 def as_json(action: Action | str) -> str:
@@ -91,7 +91,7 @@ class Entry:
     action: Action
 
 
-What = Button | Choice | Slider | Entry
+ControlSpec = Button | Choice | Slider | Entry
 """Any of the four types of control."""
 
 
@@ -108,7 +108,7 @@ class Control:
     y: float
     width: float
     height: float
-    what: What
+    what: ControlSpec
     tooltip: str = ""
 
     @property
@@ -134,17 +134,24 @@ class Control:
         return {"kind": self.kind, "width": self.width, "height": self.height, **fields}
 
 
-def control_size(what: What) -> tuple[float, float]:
+def control_size(control: ControlSpec) -> tuple[float, float]:
     """Return a control's width and height in pixels."""
-    match what:
+    match control:
         case Button():
-            return max(34.0, text_width(what.label, SIZE_TEXT, bold=what.primary) + _PADDING), HEIGHT
+            return max(34.0, text_width(control.label, SIZE_TEXT, bold=control.primary) + _PADDING), HEIGHT
         case Choice():
-            return max((text_width(option) for option in what.options), default=20.0) + _PADDING + 14, HEIGHT
-        case Slider():
-            extreme_values = (what.low, what.high, what.low + what.step, what.high - what.step)
             return max(
-                text_width(f"{what.label} {end:g}") for end in extreme_values
+                (text_width(option) for option in control.options), default=20.0
+            ) + _PADDING + 14, HEIGHT
+        case Slider():
+            extreme_values = (
+                control.low,
+                control.high,
+                control.low + control.step,
+                control.high - control.step,
+            )
+            return max(
+                text_width(f"{control.label} {end:g}") for end in extreme_values
             ) + 12 + _SLIDER_WIDTH, HEIGHT
         case Entry():
-            return max(_ENTRY_WIDTH, text_width(what.label) + _PADDING), HEIGHT
+            return max(_ENTRY_WIDTH, text_width(control.label) + _PADDING), HEIGHT

@@ -3,10 +3,10 @@
 from kubedev.kubelet.topology.bitmask import nodes_of
 from kubedev.views.texts import ui_text
 
-__all__ = ["mask_words", "natural_list", "natural_sort_key"]
+__all__ = ["format_mask", "natural_list", "natural_sort_key"]
 
 
-def mask_words(mask: int | None) -> str:
+def format_mask(mask: int | None) -> str:
     """Format a NUMA mask as a set of nodes, such as `{0,1}`. None means any node."""
     if mask is None:
         return ui_text("mask.any")

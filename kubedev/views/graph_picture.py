@@ -6,8 +6,8 @@ from statistics import fmean
 from typing import TYPE_CHECKING, Any
 
 from kubedev.views.formatting import natural_sort_key
-from kubedev.views.grammar import Block, Card, Facts, Part, picture
-from kubedev.views.graphs import layered
+from kubedev.views.graphs import assign_layers
+from kubedev.views.layout import Block, Card, HiddenTable, Part, build_picture
 from kubedev.views.picture import Box, Line, Look, Mark, Picture, Table, Text
 from kubedev.views.style import WIDTH, text_width
 from kubedev.views.texts import ui_text
@@ -33,12 +33,12 @@ def graph_picture(graph: "nx.DiGraph", width: float = WIDTH) -> Picture:
         ui_text("graph.nodes"), (ui_text("graph.name"), ui_text("graph.about")), tuple(_rows(graph))
     )
     edges = tuple((str(source), str(target)) for source, target in graph.edges())
-    facts = (
-        Facts(nodes),
-        Facts(Table(ui_text("graph.edges"), (ui_text("graph.from"), ui_text("graph.to")), edges)),
+    tables = (
+        HiddenTable(nodes),
+        HiddenTable(Table(ui_text("graph.edges"), (ui_text("graph.from"), ui_text("graph.to")), edges)),
     )
-    body = Card("", _Columns(graph, columns), *facts)
-    return picture(ui_text("graph.title"), ui_text("graph.sentence", counts=counts), body, width)
+    body = Card("", _Columns(graph, columns), *tables)
+    return build_picture(ui_text("graph.title"), ui_text("graph.sentence", counts=counts), body, width)
 
 
 def _rows(graph: "nx.DiGraph") -> Iterator[tuple[str, str]]:
@@ -48,7 +48,7 @@ def _rows(graph: "nx.DiGraph") -> Iterator[tuple[str, str]]:
 
 def _columns(graph: "nx.DiGraph") -> dict[str, list[Hashable]]:
     """Group the nodes by kind, in the graph's order. Sort each column so that nodes are close to their successors."""
-    layers, kinds = layered(graph), dict(graph.nodes(data="kind"))
+    layers, kinds = assign_layers(graph), dict(graph.nodes(data="kind"))
     deepest_layer: dict[str, int] = {}
     columns: dict[str, list[Hashable]] = {}
     for node in sorted(graph, key=lambda node: natural_sort_key(str(node))):
@@ -57,14 +57,14 @@ def _columns(graph: "nx.DiGraph") -> dict[str, list[Hashable]]:
         deepest_layer[kind] = max(deepest_layer.get(kind, 0), layers[node])
     ordered = [columns[kind] for kind in sorted(columns, key=lambda kind: deepest_layer[kind])]
     for left, right in zip(ordered[-2::-1], ordered[:0:-1], strict=True):
-        place = {node: n for n, node in enumerate(right)}
-        left.sort(key=lambda node: _mean_position(place, graph.successors(node)))
+        row_of = {node: n for n, node in enumerate(right)}
+        left.sort(key=lambda node: _mean_position(row_of, graph.successors(node)))
     return {kind: columns[kind] for kind in sorted(columns, key=lambda kind: deepest_layer[kind])}
 
 
-def _mean_position(place: Mapping[Hashable, int], nodes: Iterator[Hashable]) -> float:
-    found = [place[node] for node in nodes if node in place]
-    return fmean(found) if found else float(len(place))
+def _mean_position(row_of: Mapping[Hashable, int], nodes: Iterator[Hashable]) -> float:
+    found = [row_of[node] for node in nodes if node in row_of]
+    return fmean(found) if found else float(len(row_of))
 
 
 class _Columns(Part):
@@ -72,10 +72,10 @@ class _Columns(Part):
 
     def __init__(self, graph: "nx.DiGraph", columns: Mapping[str, Sequence[Hashable]]) -> None:
         self.graph = graph
-        self.columns = {kind: self._shown(nodes) for kind, nodes in columns.items()}
-        self.left_out = {kind: len(nodes) - len(self.columns[kind]) for kind, nodes in columns.items()}
+        self.columns = {kind: self._visible_nodes(nodes) for kind, nodes in columns.items()}
+        self.omitted_counts = {kind: len(nodes) - len(self.columns[kind]) for kind, nodes in columns.items()}
 
-    def _shown(self, nodes: Sequence[Hashable]) -> list[Hashable]:
+    def _visible_nodes(self, nodes: Sequence[Hashable]) -> list[Hashable]:
         chosen = sorted(nodes, key=lambda node: not self.graph.in_degree(node))[:_MAX_BOXES]
         return [node for node in nodes if node in chosen]
 
@@ -93,20 +93,20 @@ class _Columns(Part):
             ]
         )
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         return sum(map(self._column_width, self.columns)) + 60 * (len(self.columns) - 1)
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         widths = [self._column_width(kind) for kind in self.columns]
         gap = min(260.0, (width - sum(widths)) / max(1, len(widths) - 1))
         lefts = list(accumulate((column_width + gap for column_width in widths), initial=0.0))
         rows = max(
-            (len(nodes) + bool(self.left_out[kind]) for kind, nodes in self.columns.items()), default=0
+            (len(nodes) + bool(self.omitted_counts[kind]) for kind, nodes in self.columns.items()), default=0
         )
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:
             tops = {kind: self._top(kind, rows) for kind in self.columns}
-            places = {
+            box_positions = {
                 node: (x + left, y + tops[kind] + _ROW_PITCH * n, column_width)
                 for (kind, nodes), left, column_width in zip(
                     self.columns.items(), lefts, widths, strict=False
@@ -114,19 +114,19 @@ class _Columns(Part):
                 for n, node in enumerate(nodes)
             }
             for source, target in self.graph.edges():
-                if source in places and target in places:
-                    (ax, ay, column_width), (bx, by, _) = places[source], places[target]
+                if source in box_positions and target in box_positions:
+                    (ax, ay, column_width), (bx, by, _) = box_positions[source], box_positions[target]
                     ends = ((ax + column_width, ay + _BOX_HEIGHT / 2), (bx, by + _BOX_HEIGHT / 2))
                     yield Line(f"{key}/{source}/{target}", ends)
             for (kind, nodes), left in zip(self.columns.items(), lefts, strict=False):
                 yield Text(f"{key}/head/{kind}", x + left, y + 14, kind, tone="muted", bold=True)
-                if self.left_out[kind]:
-                    words, at = (
-                        ui_text("frame.more", count=self.left_out[kind]),
+                if self.omitted_counts[kind]:
+                    note, note_top = (
+                        ui_text("frame.more", count=self.omitted_counts[kind]),
                         tops[kind] + _ROW_PITCH * len(nodes),
                     )
-                    yield Text(f"{key}/more/{kind}", x + left, y + at + 17, words, tone="muted")
-            for node, (left, top, column_width) in places.items():
+                    yield Text(f"{key}/more/{kind}", x + left, y + note_top + 17, note, tone="muted")
+            for node, (left, top, column_width) in box_positions.items():
                 place = (left, top, column_width, _BOX_HEIGHT)
                 yield Box(f"{key}/{node}", *place, self._label(node), look=self._look(node), centred=True)
 
@@ -134,11 +134,14 @@ class _Columns(Part):
 
     def _top(self, kind: str, rows: int) -> float:
         """Return the y coordinate of a column's first box. Shorter columns are centered vertically."""
-        return _HEADING_HEIGHT + _ROW_PITCH * (rows - len(self.columns[kind]) - bool(self.left_out[kind])) / 2
+        return (
+            _HEADING_HEIGHT
+            + _ROW_PITCH * (rows - len(self.columns[kind]) - bool(self.omitted_counts[kind])) / 2
+        )
 
     def _look(self, node: Hashable) -> Look:
         attributes: dict[str, Any] = self.graph.nodes[node]
         return "impossible" if "unhealthy" in str(attributes.get("condition", "")) else "plain"
 
-    def about(self) -> str:
+    def alt_text(self) -> str:
         return ", ".join(self.columns)

@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 
 __all__ = [
     "allocation_graph",
+    "assign_layers",
     "holdings_graph",
-    "layered",
     "life_cycle_graph",
     "machine_graph",
     "messages_graph",
@@ -80,14 +80,22 @@ def _role(pod: Pod | None, container: str) -> str:
 
 def _known_devices(state: DeviceManagerState) -> Iterable[tuple[str, str]]:
     """Return the (resource, device) pairs that are listed or allocated, in order and without duplicates."""
-    listed = [(resource, device) for resource, known in state.all_devices.items() for device in known]
+    listed = [
+        (resource, device)
+        for resource, resource_devices in state.all_devices.items()
+        for device in resource_devices
+    ]
     allocated = [(holding.resource, holding.device) for holding in who_holds(state)]
     return dict.fromkeys([*listed, *allocated])
 
 
 def _device_name(node: str, device: str, resource: str, state: DeviceManagerState) -> str:
     """Return a device's name in the graph. It includes the resource if another resource on the node has the same ID."""
-    others = [name for name, known in state.all_devices.items() if device in known and name != resource]
+    others = [
+        name
+        for name, resource_devices in state.all_devices.items()
+        if device in resource_devices and name != resource
+    ]
     return f"device {node} {device}" + f" ({resource})" * bool(others)
 
 
@@ -96,8 +104,8 @@ def life_cycle_graph(transitions: Mapping[tuple[str, str], str]) -> "nx.MultiDiG
     import networkx as nx
 
     graph = nx.MultiDiGraph()
-    for (state, event), to in transitions.items():
-        graph.add_edge(state, to, key=event, event=event)
+    for (state, event), next_state in transitions.items():
+        graph.add_edge(state, next_state, key=event, event=event)
     return graph
 
 
@@ -153,8 +161,8 @@ def machine_graph(config: KubeletConfig, devices: DeviceManagerState | None = No
     for node in config.numa.nodes:
         if not graph.in_degree(f"NUMA node {node}"):
             graph.add_edge("machine", f"NUMA node {node}")
-    for resource, known in (devices.all_devices if devices else {}).items():
-        for device in known.values():
+    for resource, resource_devices in (devices.all_devices if devices else {}).items():
+        for device in resource_devices.values():
             name = f"device {device.id}"
             graph.add_node(name, kind="device", resource=resource, health=device.health)
             for numa_node in device.numa_nodes or ():
@@ -179,7 +187,7 @@ def messages_graph(state: ClusterState) -> "nx.MultiDiGraph":
     return graph
 
 
-def layered(graph: "nx.DiGraph") -> dict[Hashable, int]:
+def assign_layers(graph: "nx.DiGraph") -> dict[Hashable, int]:
     """Return each node's layer, starting from 0.
 
     In a DAG, a node's layer is one more than that of its deepest predecessor. In any other graph, the layer is the

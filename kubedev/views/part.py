@@ -10,22 +10,22 @@ from functools import lru_cache
 from itertools import accumulate
 from typing import Literal
 
-from kubedev.views.controls import Control, What, control_size
+from kubedev.views.controls import Control, ControlSpec, control_size
 from kubedev.views.picture import Mark, Table, Text
-from kubedev.views.style import SIZE_TEXT, flow, text_width
+from kubedev.views.style import SIZE_TEXT, text_width, wrap_text
 
 __all__ = [
-    "Around",
     "Block",
-    "Facts",
-    "Kept",
-    "Knob",
+    "CachedPart",
+    "ControlPart",
+    "HiddenTable",
+    "Label",
     "Part",
     "Space",
-    "Words",
+    "Wrapper",
     "line_height",
-    "stacked",
-    "word",
+    "stack_blocks",
+    "text_mark",
 ]
 
 _MIN_WRAP_WIDTH = 90.0  # Text that wraps in fewer pixels than this is hard to read.
@@ -44,29 +44,29 @@ class Part:
 
     __slots__ = ()
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         """Lay out the part for `width`. The keys of its marks start with `key`."""
         raise NotImplementedError
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         """Return the minimum width. If less room is available, the part should get a row of its own."""
         return 0.0
 
-    def wish(self) -> float:
+    def preferred_width(self) -> float:
         """Return the preferred width."""
-        return self.least()
+        return self.min_width()
 
     def parts(self) -> tuple["Part", ...]:
         """Return the child parts."""
         return ()
 
-    def says(self) -> str:
+    def cell_text(self) -> str:
         """Return the part's contents as text for a table cell."""
-        return " ".join(text for part in self.parts() if (text := part.says()))
+        return " ".join(text for part in self.parts() if (text := part.cell_text()))
 
-    def about(self) -> str:
+    def alt_text(self) -> str:
         """Return a description of the part for the diagram's alt text."""
-        return ", ".join(text for part in self.parts() if (text := part.about()))
+        return ", ".join(text for part in self.parts() if (text := part.alt_text()))
 
     def tables(self) -> tuple[Table, ...]:
         """Return the part's data as tables."""
@@ -78,24 +78,24 @@ def line_height(size: int = SIZE_TEXT) -> float:
     return float(round(size * 1.29))
 
 
-class Kept(Part):
+class CachedPart(Part):
     """The base class for parts that cache their layout and marks, because later diagrams may reuse them."""
 
     def __init__(self) -> None:
-        self._laid: dict[tuple[float, str], Block] = {}
+        self._layouts: dict[tuple[float, str], Block] = {}
 
-    def lay(self, width: float, key: str) -> Block:
-        if (width, key) not in self._laid:
-            block = self._lay(width, key)
-            marks = lru_cache(4)(lambda *place: tuple(block.draw(*place)))
-            self._laid[width, key] = Block(block.height, lambda x, y, height: iter(marks(x, y, height)))
-        return self._laid[width, key]
+    def layout(self, width: float, key: str) -> Block:
+        if (width, key) not in self._layouts:
+            block = self._layout(width, key)
+            marks = lru_cache(4)(lambda *arguments: tuple(block.draw(*arguments)))
+            self._layouts[width, key] = Block(block.height, lambda x, y, height: iter(marks(x, y, height)))
+        return self._layouts[width, key]
 
-    def _lay(self, width: float, key: str) -> Block:
+    def _layout(self, width: float, key: str) -> Block:
         raise NotImplementedError
 
 
-class Around(Part):
+class Wrapper(Part):
     """The base class for wrappers, which delegate to a single child part by default."""
 
     def __init__(self, part: Part) -> None:
@@ -104,18 +104,18 @@ class Around(Part):
     def parts(self) -> tuple[Part, ...]:
         return (self.part,)
 
-    def lay(self, width: float, key: str) -> Block:
-        return self.part.lay(width, key)
+    def layout(self, width: float, key: str) -> Block:
+        return self.part.layout(width, key)
 
-    def least(self) -> float:
-        return self.part.least()
+    def min_width(self) -> float:
+        return self.part.min_width()
 
-    def wish(self) -> float:
-        return self.part.wish()
+    def preferred_width(self) -> float:
+        return self.part.preferred_width()
 
 
 @dataclass(frozen=True, slots=True)
-class Words(Part):
+class Label(Part):
     """Text that wraps and is never truncated.
 
     `tone` is the name of its color, and `key` identifies it from one step of the diagram to the next.
@@ -130,30 +130,30 @@ class Words(Part):
     tooltip: str = ""
     key: str = ""
 
-    def lay(self, width: float, key: str) -> Block:
-        lines = flow(self.text, width, self.size, bold=self.bold, mono=self.mono)
-        step, x_offset = (
+    def layout(self, width: float, key: str) -> Block:
+        lines = wrap_text(self.text, width, self.size, bold=self.bold, mono=self.mono)
+        line_step, x_offset = (
             line_height(self.size),
             {"start": 0.0, "middle": width / 2, "end": width}[self.anchor],
         )
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:
             for number, line in enumerate(lines):
-                name = f"{self.key or key}/{number}" if number else self.key or key
+                line_key = f"{self.key or key}/{number}" if number else self.key or key
                 yield Text(
-                    name, x + x_offset, y + step * number + step * 0.74, line,
+                    line_key, x + x_offset, y + line_step * number + line_step * 0.74, line,
                     self.size, self.tone, self.bold, self.mono, self.anchor, self.tooltip,
                 )  # fmt: skip
 
-        return Block(step * len(lines), draw)
+        return Block(line_step * len(lines), draw)
 
-    def least(self) -> float:
-        return min(_MIN_WRAP_WIDTH, self.wish())
+    def min_width(self) -> float:
+        return min(_MIN_WRAP_WIDTH, self.preferred_width())
 
-    def wish(self) -> float:
+    def preferred_width(self) -> float:
         return text_width(self.text, self.size, bold=self.bold, mono=self.mono) + 1
 
-    def says(self) -> str:
+    def cell_text(self) -> str:
         return self.text
 
 
@@ -161,23 +161,23 @@ class Words(Part):
 class Space(Part):
     """Empty space. `high` is its height in a column, and `wide` is its width in a row, both in pixels."""
 
-    high: float = 0.0
-    wide: float = 0.0
+    height: float = 0.0
+    width: float = 0.0
 
-    def lay(self, width: float, key: str) -> Block:
-        return Block(self.high, lambda _x, _y, _height: iter(()))
+    def layout(self, width: float, key: str) -> Block:
+        return Block(self.height, lambda _x, _y, _height: iter(()))
 
-    def least(self) -> float:
-        return self.wide
+    def min_width(self) -> float:
+        return self.width
 
 
 @dataclass(frozen=True, slots=True)
-class Facts(Part):
+class HiddenTable(Part):
     """A table that accompanies the diagram without being drawn. It holds the details and numbers that don't fit."""
 
     table: Table
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         return Block(0, lambda _x, _y, _height: iter(()))
 
     def tables(self) -> tuple[Table, ...]:
@@ -185,28 +185,28 @@ class Facts(Part):
 
 
 @dataclass(frozen=True, slots=True)
-class Knob(Part):
+class ControlPart(Part):
     """A part that shows a control at its natural width. `what` is the control, such as a `Button`."""
 
-    what: What
+    control: ControlSpec
     key: str = ""
     tooltip: str = ""
 
-    def lay(self, width: float, key: str) -> Block:
-        natural_width, control_height = control_size(self.what)
+    def layout(self, width: float, key: str) -> Block:
+        natural_width, control_height = control_size(self.control)
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:
             yield Control(
-                self.key or key, x, y, min(natural_width, width), control_height, self.what, self.tooltip
+                self.key or key, x, y, min(natural_width, width), control_height, self.control, self.tooltip
             )
 
         return Block(control_height, draw)
 
-    def least(self) -> float:
-        return control_size(self.what)[0]
+    def min_width(self) -> float:
+        return control_size(self.control)[0]
 
 
-def stacked(blocks: Sequence[Block], gap: float) -> Block:
+def stack_blocks(blocks: Sequence[Block], gap: float) -> Block:
     """Stack blocks vertically into one block. A block with no height doesn't get a gap either."""
     tops = [0.0, *accumulate(block.height + gap * (block.height > 0) for block in blocks)]
     last = max((n for n, block in enumerate(blocks) if block.height), default=-1)
@@ -219,7 +219,7 @@ def stacked(blocks: Sequence[Block], gap: float) -> Block:
     return Block(total, draw)
 
 
-def word(
+def text_mark(
     key: str,
     x: float,
     y: float,

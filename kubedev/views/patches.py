@@ -12,9 +12,17 @@ from itertools import pairwise
 from typing import TypedDict
 
 from kubedev.views.picture import Mark, Picture, Table
-from kubedev.views.svg import fragment, place
+from kubedev.views.svg import fragment, translation
 
-__all__ = ["Document", "JsonDocument", "JsonPatch", "document", "patch", "patches", "to_json"]
+__all__ = [
+    "Document",
+    "JsonDocument",
+    "JsonPatch",
+    "make_patch",
+    "make_patches",
+    "render_document",
+    "to_json",
+]
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +68,7 @@ class JsonPatch(TypedDict, total=False):
     whole: JsonDocument
 
 
-def document(picture: Picture) -> Document:
+def render_document(picture: Picture) -> Document:
     """Render a diagram. Raises ValueError if two marks have the same key, which is a bug in the drawing code."""
     marks = tuple(map(_render_mark, picture.marks))
     keys = [key for key, _, _ in marks]
@@ -74,7 +82,7 @@ def document(picture: Picture) -> Document:
 
 @lru_cache(4096)  # Most marks don't change from one step to the next.
 def _render_mark(mark: Mark) -> tuple[str, str, str]:
-    return mark.key, place(mark), fragment(mark)
+    return mark.key, translation(mark), fragment(mark)
 
 
 def to_json(doc: Document) -> JsonDocument:
@@ -83,7 +91,7 @@ def to_json(doc: Document) -> JsonDocument:
     return {"head": _head(doc), "marks": [list(mark) for mark in doc.marks], "tables": tables}
 
 
-def patch(old: Document, new: Document) -> JsonPatch:
+def make_patch(old: Document, new: Document) -> JsonPatch:
     """Return the patch that turns `old` into `new`."""
     if _columns(old) != _columns(new):
         return {"whole": to_json(new)}
@@ -96,16 +104,16 @@ def patch(old: Document, new: Document) -> JsonPatch:
     if changed := list(_changed_marks(retained, new)):
         out["set"] = changed
     if rows := [
-        d for i, (a, b) in enumerate(zip(old.tables, new.tables, strict=True)) if (d := _rows(i, a, b))
+        d for i, (a, b) in enumerate(zip(old.tables, new.tables, strict=True)) if (d := _row_change(i, a, b))
     ]:
         out["rows"] = rows
     return out
 
 
-def patches(pictures: Sequence[Picture]) -> tuple[JsonDocument, list[JsonPatch]]:
+def make_patches(pictures: Sequence[Picture]) -> tuple[JsonDocument, list[JsonPatch]]:
     """Return the first diagram as a whole document, and a patch for each of the others."""
-    documents = [document(picture) for picture in pictures]
-    steps = [patch(a, b) for a, b in pairwise(documents)]
+    documents = [render_document(picture) for picture in pictures]
+    steps = [make_patch(a, b) for a, b in pairwise(documents)]
     return to_json(documents[0]), steps
 
 
@@ -141,7 +149,7 @@ def _changed_marks(retained: dict[str, tuple[str, str]], new: Document) -> Itera
         previous = key
 
 
-def _rows(index: int, old: Table, new: Table) -> list[object] | None:
+def _row_change(index: int, old: Table, new: Table) -> list[object] | None:
     if old.rows == new.rows:
         return None
     shorter = min(len(old.rows), len(new.rows))

@@ -33,8 +33,8 @@ __all__ = [
     "Point",
     "Table",
     "Text",
-    "legend",
-    "table",
+    "legend_marks",
+    "make_table",
 ]
 
 Point = tuple[float, float]
@@ -228,16 +228,16 @@ class Picture:
     width: float = WIDTH
 
 
-def table(name: str, columns: str, rows: Iterable[tuple[str, ...]]) -> Table:
+def make_table(name: str, columns: str, rows: Iterable[tuple[str, ...]]) -> Table:
     """Return a table whose caption and headings come from `texts/en.toml`.
 
     `name` and each word in `columns` are keys in that file, without the prefix `table.`.
     """
-    heads = tuple(ui_text(f"table.{column}") for column in columns.split())
-    return Table(ui_text(f"table.{name}"), heads, tuple(rows))
+    headings = tuple(ui_text(f"table.{column}") for column in columns.split())
+    return Table(ui_text(f"table.{name}"), headings, tuple(rows))
 
 
-def legend(
+def legend_marks(
     key: str, x: float, y: float, states: tuple[DeviceState, ...], *, preferred: bool = False
 ) -> list[Mark]:
     """Return a legend with each state's symbol and name, in a row that starts at `x` on the baseline `y`."""

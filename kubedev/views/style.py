@@ -15,23 +15,23 @@ from kubedev.views.texts import ui_text
 __all__ = [
     "FONT",
     "MONO",
-    "ON_A_NODE",
+    "NODE_LEGEND_STATES",
     "PALETTE",
     "PILL_PADDING",
     "RADIUS_BOX",
     "RADIUS_CELL",
     "RADIUS_PANEL",
-    "SIZE_HEAD",
+    "SIZE_HEADING",
     "SIZE_TEXT",
     "SIZE_TITLE",
     "WIDTH",
     "DeviceState",
     "Theme",
-    "colour",
-    "fit",
-    "flow",
     "text_width",
-    "wrap",
+    "theme_color",
+    "truncate",
+    "wrap_and_truncate",
+    "wrap_text",
 ]
 
 Theme = Literal["light", "dark"]
@@ -63,7 +63,7 @@ MONO = "ui-monospace,'SF Mono',Menlo,Consolas,'DejaVu Sans Mono',monospace"
 WIDTH = 1080
 """The default width of a diagram. It matches a JupyterLab output in a window that is 1280 pixels wide."""
 SIZE_TITLE = 20
-SIZE_HEAD = 16
+SIZE_HEADING = 16
 SIZE_TEXT = 14
 """The smallest text size. It is 14 px in a notebook, and 16 px on a slide that scales the diagram to 1240 px."""
 RADIUS_CELL = 9
@@ -89,11 +89,16 @@ class DeviceState(Enum):
         return ui_text(f"state.{self.value}")
 
 
-ON_A_NODE = (DeviceState.FREE, DeviceState.ALLOCATED, DeviceState.UNHEALTHY, DeviceState.UNHEALTHY_IN_USE)
+NODE_LEGEND_STATES = (
+    DeviceState.FREE,
+    DeviceState.ALLOCATED,
+    DeviceState.UNHEALTHY,
+    DeviceState.UNHEALTHY_IN_USE,
+)
 """The states that appear in the legend of a node's devices."""
 
 
-def colour(name: str, theme: Theme) -> str:
+def theme_color(name: str, theme: Theme) -> str:
     """Return a named color for a theme, as `#rrggbb`."""
     light, dark = PALETTE[name]
     return light if theme == "light" else dark
@@ -122,7 +127,9 @@ def text_width(text: str, size: float = SIZE_TEXT, *, bold: bool = False, mono: 
     return hundredths * size / 100 * (_BOLD_FACTOR if bold and not mono else 1)
 
 
-def fit(text: str, width: float, size: float = SIZE_TEXT, *, bold: bool = False, mono: bool = False) -> str:
+def truncate(
+    text: str, width: float, size: float = SIZE_TEXT, *, bold: bool = False, mono: bool = False
+) -> str:
     """Truncate `text` with an ellipsis if it doesn't fit in the given width."""
     if text_width(text, size, bold=bold, mono=mono) <= width:
         return text
@@ -132,21 +139,27 @@ def fit(text: str, width: float, size: float = SIZE_TEXT, *, bold: bool = False,
     return prefix.rstrip() + "…"
 
 
-def wrap(
-    text: str, width: float, lines: int, size: float = SIZE_TEXT, *, bold: bool = False, mono: bool = False
+def wrap_and_truncate(
+    text: str,
+    width: float,
+    max_lines: int,
+    size: float = SIZE_TEXT,
+    *,
+    bold: bool = False,
+    mono: bool = False,
 ) -> Sequence[str]:
     """Wrap `text` at spaces, and truncate what doesn't fit. `lines` is the maximum number of lines."""
     words = text.split()
     wrapped: list[str] = []
-    while words and len(wrapped) < lines:
+    while words and len(wrapped) < max_lines:
         word_count = 1
         while word_count < len(words) and (
             text_width(" ".join(words[: word_count + 1]), size, bold=bold, mono=mono) <= width
         ):
             word_count += 1
-        if len(wrapped) == lines - 1:
+        if len(wrapped) == max_lines - 1:
             word_count = len(words)
-        wrapped.append(fit(" ".join(words[:word_count]), width, size, bold=bold, mono=mono))
+        wrapped.append(truncate(" ".join(words[:word_count]), width, size, bold=bold, mono=mono))
         words = words[word_count:]
     return wrapped
 
@@ -157,7 +170,7 @@ def _is_break_point(before: str, after: str) -> bool:
 
 
 @lru_cache(4096)  # Most text doesn't change from one step to the next.
-def flow(
+def wrap_text(
     text: str, width: float, size: float = SIZE_TEXT, *, bold: bool = False, mono: bool = False
 ) -> tuple[str, ...]:
     """Wrap `text` at spaces into as many lines as it needs. Split a word only if it is wider than a whole line."""

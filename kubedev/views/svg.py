@@ -34,19 +34,28 @@ from kubedev.views.style import (
     RADIUS_BOX,
     RADIUS_CELL,
     RADIUS_PANEL,
-    SIZE_HEAD,
+    SIZE_HEADING,
     SIZE_TEXT,
     SIZE_TITLE,
     DeviceState,
     Theme,
-    colour,
-    flow,
     text_width,
+    theme_color,
+    wrap_text,
 )
 
-__all__ = ["fragment", "hatch", "inline", "place", "placed", "standalone", "style_sheet", "theme_sheet"]
+__all__ = [
+    "fragment",
+    "hatch_path",
+    "inline_svg",
+    "positioned_fragment",
+    "standalone_svg",
+    "style_sheet",
+    "theme_sheet",
+    "translation",
+]
 
-_EDGE = 1.5  # Padding, so that strokes at the edge aren't clipped. picture.js uses the same value.
+_EDGE_PADDING = 1.5  # Keeps strokes at the edge from being clipped. picture.js uses the same value.
 _MARGIN = 20
 _LABEL_TONES = {
     DeviceState.FREE: "free",
@@ -60,7 +69,8 @@ _LABEL_TONES = {
 _CELL_CLASSES = {DeviceState.RESERVED: "free dash", DeviceState.WITHHELD: "dead t-line"}
 _RULES = f"""
 .kd text{{font-family:{FONT};font-size:{SIZE_TEXT}px;fill:$ink}}
-.kd .b{{font-weight:600}}.kd .m{{font-family:{MONO}}}.kd .h{{font-size:{SIZE_HEAD}px}}.kd .x{{font-size:{SIZE_TITLE}px}}
+.kd .b{{font-weight:600}}.kd .m{{font-family:{MONO}}}
+.kd .h{{font-size:{SIZE_HEADING}px}}.kd .x{{font-size:{SIZE_TITLE}px}}
 .kd .panel{{fill:$panel}}
 .kd .box{{fill:$card;stroke:$line;stroke-width:1.2}}
 .kd .lit{{stroke:$accent;stroke-width:2.5}}
@@ -115,7 +125,7 @@ def style_sheet(theme: Theme | None = None) -> str:
         f".kd .t-{name}{{fill:${name}}}.kd .o-{name}{{stroke:${name}}}" for name in names
     )
     for name in names:
-        value = f"var(--kd-{name})" if theme is None else colour(name, theme)
+        value = f"var(--kd-{name})" if theme is None else theme_color(name, theme)
         rules = rules.replace(f"${name}", value)
     # A `Drawing` sets its own text sizes and colors, and it also needs the color accent-soft.
     if theme is None:
@@ -124,7 +134,7 @@ def style_sheet(theme: Theme | None = None) -> str:
     return rules.replace("\n", "")
 
 
-def place(mark: Mark) -> str:
+def translation(mark: Mark) -> str:
     """Return a mark's translation as "x y", or an empty string if the mark uses absolute coordinates."""
     if isinstance(mark, Line | Dots | Drawing):
         return ""
@@ -165,47 +175,56 @@ def fragment(mark: Mark) -> str:
     return _group(mark, content)
 
 
-def placed(mark: Mark) -> str:
+def positioned_fragment(mark: Mark) -> str:
     """Return the SVG for a mark, translated to its position."""
-    where = place(mark)
+    offset = translation(mark)
     drawn = fragment(mark)
-    return drawn.replace("<g", f'<g transform="translate({where})"', 1) if where else drawn
+    return drawn.replace("<g", f'<g transform="translate({offset})"', 1) if offset else drawn
 
 
-def inline(picture: Picture, *, controls: bool = True) -> str:
+def inline_svg(picture: Picture, *, show_controls: bool = True) -> str:
     """Return a diagram as an `<svg>` element, for a page that includes `theme_sheet` and `style_sheet`.
 
     If `controls` is false, the controls are left out and their space stays empty.
     """
-    edge = _numbers(-_EDGE, -_EDGE, picture.width + 2 * _EDGE, picture.height + 2 * _EDGE)
-    size = f'viewBox="{edge}"'
-    marks = "".join(placed(mark) for mark in _visible_marks(picture, controls=controls))
+    bounds = _numbers(
+        -_EDGE_PADDING, -_EDGE_PADDING, picture.width + 2 * _EDGE_PADDING, picture.height + 2 * _EDGE_PADDING
+    )
+    view_box = f'viewBox="{bounds}"'
+    marks = "".join(
+        positioned_fragment(mark) for mark in _visible_marks(picture, show_controls=show_controls)
+    )
     return (
-        f'<svg class="kd" xmlns="http://www.w3.org/2000/svg" {size} role="img" '
+        f'<svg class="kd" xmlns="http://www.w3.org/2000/svg" {view_box} role="img" '
         f'aria-label="{escape(picture.alt)}">{marks}</svg>'
     )
 
 
-def standalone(picture: Picture, theme: Theme, *, controls: bool = False) -> str:
+def standalone_svg(picture: Picture, theme: Theme, *, show_controls: bool = False) -> str:
     """Return a diagram as a complete SVG file in one theme, with its title, caption and description.
 
     Controls don't work in a file, so they are left out unless `controls` is true.
     """
-    inner = picture.width
-    lines = flow(picture.sentence, inner, SIZE_TEXT + 1)
+    content_width = picture.width
+    lines = wrap_text(picture.sentence, content_width, SIZE_TEXT + 1)
     top = 46 + 22 * len(lines)
-    width, height = inner + 2 * _MARGIN, picture.height + top + 2 * _MARGIN
+    width, height = content_width + 2 * _MARGIN, picture.height + top + 2 * _MARGIN
     heading = (
         f'<text y="{SIZE_TITLE}" class="b" style="font-size:{SIZE_TITLE}px">{escape(picture.title)}</text>'
     )
     for row, line in enumerate(lines):
         heading += f'<text y="{48 + 22 * row}" class="t-muted" style="font-size:15px">{escape(line)}</text>'
-    marks = "\n".join(placed(mark) for mark in _visible_marks(picture, controls=controls))
+    marks = "\n".join(
+        positioned_fragment(mark) for mark in _visible_marks(picture, show_controls=show_controls)
+    )
     sheet = style_sheet(theme)
     # A `Drawing` refers to its colors by CSS variables.
     if any(isinstance(mark, Drawing) for mark in picture.marks):
         sheet = (
-            style_sheet() + ".kd{" + "".join(f"--kd-{name}:{colour(name, theme)};" for name in PALETTE) + "}"
+            style_sheet()
+            + ".kd{"
+            + "".join(f"--kd-{name}:{theme_color(name, theme)};" for name in PALETTE)
+            + "}"
         )
     return (
         f'<svg class="kd" xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {_numbers(width, height)}" '
@@ -213,14 +232,14 @@ def standalone(picture: Picture, theme: Theme, *, controls: bool = False) -> str
         f'aria-label="{escape(picture.alt)}">\n'
         f"<title>{escape(picture.title)}</title><desc>{escape(picture.alt)}</desc>\n"
         f"<style>{sheet}</style>\n"
-        f'<rect width="100%" height="100%" fill="{colour("ground", theme)}"/>\n'
+        f'<rect width="100%" height="100%" fill="{theme_color("ground", theme)}"/>\n'
         f'<g transform="translate({_MARGIN} {_MARGIN})">{heading}</g>\n'
         f'<g transform="translate({_MARGIN} {_MARGIN + top})">\n{marks}\n</g>\n</svg>\n'
     )
 
 
-def _visible_marks(picture: Picture, *, controls: bool) -> list[Mark]:
-    return [mark for mark in picture.marks if controls or not isinstance(mark, Control)]
+def _visible_marks(picture: Picture, *, show_controls: bool) -> list[Mark]:
+    return [mark for mark in picture.marks if show_controls or not isinstance(mark, Control)]
 
 
 def _group(mark: Mark, content: str) -> str:
@@ -240,15 +259,15 @@ def _group(mark: Mark, content: str) -> str:
 
 
 def _rect(x: float, y: float, width: float, height: float, radius: float, style: str) -> str:
-    place = f' x="{_number(x)}" y="{_number(y)}"' if x or y else ""
+    position = f' x="{_number(x)}" y="{_number(y)}"' if x or y else ""
     size = f'width="{_number(width)}" height="{_number(height)}" rx="{_number(radius)}"'
-    return f'<rect{place} {size} class="{style}"/>'
+    return f'<rect{position} {size} class="{style}"/>'
 
 
 def _text(text: str, x: float, y: float, style: str, anchor: str = "start") -> str:
-    place = f' x="{_number(x)}"' * bool(x) + f' y="{_number(y)}"' * bool(y)
-    where = "" if anchor == "start" else f' text-anchor="{anchor}"'
-    return f'<text{place}{where} class="{style}">{escape(text, quote=False)}</text>'
+    position = f' x="{_number(x)}"' * bool(x) + f' y="{_number(y)}"' * bool(y)
+    anchor_attribute = "" if anchor == "start" else f' text-anchor="{anchor}"'
+    return f'<text{position}{anchor_attribute} class="{style}">{escape(text, quote=False)}</text>'
 
 
 def _text_class(mark: Text) -> str:
@@ -256,7 +275,7 @@ def _text_class(mark: Text) -> str:
         [f"t-{mark.tone}"]
         + ["b"] * mark.bold
         + ["m"] * mark.mono
-        + ["h"] * (mark.size == SIZE_HEAD)
+        + ["h"] * (mark.size == SIZE_HEADING)
         + ["x"] * (mark.size == SIZE_TITLE)
     )
     return " ".join(names)
@@ -287,7 +306,7 @@ def _cell(mark: Cell) -> str:
     radius = min(RADIUS_CELL, size * 0.22)
     out = _rect(0, 0, size, size, radius, f"cell {state}")
     if mark.state in (DeviceState.UNHEALTHY, DeviceState.UNHEALTHY_IN_USE):
-        out += f'<path d="{hatch(size)}" class="hatch"/>'
+        out += f'<path d="{hatch_path(size)}" class="hatch"/>'
         inset = size * 0.22 if mark.label or mark.state is DeviceState.UNHEALTHY_IN_USE else 0
         if inset:
             fill = "t-allocated" if mark.state is DeviceState.UNHEALTHY_IN_USE else "t-card"
@@ -298,9 +317,9 @@ def _cell(mark: Cell) -> str:
         out += _text(mark.label, size / 2, size / 2 + 5, f"b t-{_LABEL_TONES[mark.state]}", "middle")
     scale = _number(min(1.0, max(0.6, size / 36)))
     if mark.state is DeviceState.REUSABLE:
-        turn = "M4-4A5.5 5.5 0 1 0 5.5 0M5-8V-3H0"
+        arrow = "M4-4A5.5 5.5 0 1 0 5.5 0M5-8V-3H0"
         out += (
-            f'<path transform="translate({_numbers(size - 1, 2)}) scale({scale})" d="{turn}" class="again"/>'
+            f'<path transform="translate({_numbers(size - 1, 2)}) scale({scale})" d="{arrow}" class="again"/>'
         )
     if mark.starred:
         star = "M0-8 2-2.6 7.7-2.5 3.2 1 4.7 6.5 0 3.3-4.7 6.5-3.2 1-7.7-2.5-2-2.6Z"
@@ -310,7 +329,7 @@ def _cell(mark: Cell) -> str:
     return out
 
 
-def hatch(size: float) -> str:
+def hatch_path(size: float) -> str:
     """Return path data for diagonal hatching in a square.
 
     We don't use an SVG pattern because it needs an ID, and IDs would clash on a page with several diagrams.
@@ -366,26 +385,26 @@ def _band(mark: Band) -> str:
 
 def _control(mark: Control) -> str:
     """Return a static drawing of a control. A disabled button is faded."""
-    middle, base = mark.height / 2, mark.height / 2 + 5
+    middle, baseline = mark.height / 2, mark.height / 2 + 5
     background = _rect(0, 0, mark.width, mark.height, 7, "ctl")
     match mark.what:
         case Button(label, _, primary, disabled):
             style = "b t-on-accent" if primary else ""
             background = _rect(0, 0, mark.width, mark.height, 7, "ctl primary" if primary else "ctl")
-            drawn = background + _text(label, mark.width / 2, base, style, "middle")
+            drawn = background + _text(label, mark.width / 2, baseline, style, "middle")
             return f'<g class="off">{drawn}</g>' if disabled else drawn
         case Choice(_, _, value, _):
             chevron = f'<path d="M{_numbers(mark.width - 17, middle - 2)}l4 4 4-4" class="chevron"/>'
-            return background + _text(value, 9, base, "") + chevron
+            return background + _text(value, 9, baseline, "") + chevron
         case Entry(label, value, _):
-            return background + _text(value or label, 9, base, "" if value else "t-muted")
+            return background + _text(value or label, 9, baseline, "" if value else "t-muted")
         case Slider() as slider:
             left = text_width(slider.words) + 12
-            share = (slider.value - slider.low) / ((slider.high - slider.low) or 1)
-            at = left + 7 + (mark.width - left - 14) * min(1.0, max(0.0, share))
+            fraction = (slider.value - slider.low) / ((slider.high - slider.low) or 1)
+            thumb_x = left + 7 + (mark.width - left - 14) * min(1.0, max(0.0, fraction))
             return (
-                _text(slider.words, 0, base, "")
+                _text(slider.words, 0, baseline, "")
                 + f'<path d="M{_numbers(left, middle)}H{_number(mark.width)}" class="faint"/>'
-                + f'<path d="M{_numbers(left, middle)}H{_number(at)}" class="strong"/>'
-                + f'<circle cx="{_number(at)}" cy="{_number(middle)}" r="7" class="t-accent"/>'
+                + f'<path d="M{_numbers(left, middle)}H{_number(thumb_x)}" class="strong"/>'
+                + f'<circle cx="{_number(thumb_x)}" cy="{_number(middle)}" r="7" class="t-accent"/>'
             )

@@ -10,12 +10,10 @@ from pathlib import Path
 __all__ = ["TEXTS", "MissingTextWarning", "templates", "ui_text"]
 
 FILE = Path(__file__).parents[1] / "texts" / "en.toml"
-RELEASED_FILE = Path(__file__).parents[1] / "compat" / "texts.toml"
+COMPAT_FILE = Path(__file__).parents[1] / "compat" / "texts.toml"
 
 TEXTS: dict[str, str] = {
-    key: text
-    for file in (RELEASED_FILE, FILE)
-    for key, text in tomllib.loads(file.read_text("utf-8")).items()
+    key: text for file in (COMPAT_FILE, FILE) for key, text in tomllib.loads(file.read_text("utf-8")).items()
 }
 """The templates by key, in the syntax of `str.format`."""
 
@@ -36,9 +34,11 @@ def ui_text(key: str, **values: object) -> str:
     return template.format(**values)
 
 
-def templates(room: str) -> dict[str, str]:
+def templates(prefix: str) -> dict[str, str]:
     """Return the templates that share a key prefix, keyed by the rest of the key.
 
     `room` is the prefix. For example, "stage" selects "stage.still" and returns it under the key "still".
     """
-    return {key.removeprefix(f"{room}."): text for key, text in TEXTS.items() if key.startswith(f"{room}.")}
+    return {
+        key.removeprefix(f"{prefix}."): text for key, text in TEXTS.items() if key.startswith(f"{prefix}.")
+    }

@@ -12,7 +12,7 @@ from itertools import count
 import pytest
 
 from kubedev.compat.old_views.devices.timeline import Sample, Timeline, timeline_picture
-from kubedev.views.patches import document, to_json
+from kubedev.views.patches import render_document, to_json
 from kubedev.views.path.path import path_picture
 from kubedev.views.path.state import DeviceView, MessageView, ResourceView
 from kubedev.views.picture import Picture
@@ -71,5 +71,5 @@ def test_updating_a_diagram(benchmark, measure, name, size):
         label = f"one event in the {name} diagram with {size} devices"
         goal = 100 if size == 64 else None  # ten events per second
         measure(f"Diagrams: time for {label}", median_wall_time(event, 100), REFERENCE_LOOP, at_most=goal)
-        whole = Baseline("the whole diagram", len(json.dumps(to_json(document(stage.picture)))))
+        whole = Baseline("the whole diagram", len(json.dumps(to_json(render_document(stage.picture)))))
         measure(f"Diagrams: data sent for {label}", statistics.median(sent), whole, unit="bytes")

@@ -8,7 +8,7 @@ from playwright.sync_api import Browser, Page
 from kubedev.views.path.path import path_picture
 from kubedev.views.path.state import PathState
 from kubedev.views.picture import Picture
-from kubedev.views.svg import inline
+from kubedev.views.svg import inline_svg
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import frames_html
 from kubedev.views.widgets.page import loader_script
@@ -134,7 +134,7 @@ def test_patches_applied_in_the_browser_match_pythons_drawing(chromium: Browser)
                 other.innerHTML = wanted;
                 return [keyed(document.querySelector('.kd-stage svg')), keyed(other.querySelector('svg'))];
             }""",
-            inline(pictures[-1]),
+            inline_svg(pictures[-1]),
         )
         assert drawn == wanted
 

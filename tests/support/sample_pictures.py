@@ -105,7 +105,7 @@ def sample_path() -> PathState:
         pods=pods,
         messages=tuple(_message(number) for number in range(1, len(_LOG) + 1)),
         focus="web",
-        cached=2,
+        bound=2,
     )
 
 

@@ -10,7 +10,7 @@ from kubedev.compat.old_lab.node import numa
 from kubedev.compat.old_views.node.machine_scene import machine_board, machine_part
 from kubedev.compat.old_views.node.numa import numa_picture
 from kubedev.lab.session import Lab
-from kubedev.views.grammar import picture
+from kubedev.views.layout import build_picture
 from kubedev.views.picture import Picture
 
 STATES = ("free", "in use", "sick", "not listed")
@@ -71,7 +71,7 @@ def board(
     """Draw the machine with a NUMA mask. `clicks` says which value a click on a device gives its control."""
     actions = {device: f"{device}:{value}" for device, value in _with_current_states(clicks or {}).items()}
     plain = numa_picture(machine_board(machine.kubelet, mask))
-    return picture(plain.title, plain.sentence, machine_part(machine.kubelet, mask, actions))
+    return build_picture(plain.title, plain.sentence, machine_part(machine.kubelet, mask, actions))
 
 
 def draw_answers(machines: Mapping[str, current.Machine], **asked: int) -> Picture:

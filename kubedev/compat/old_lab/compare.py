@@ -7,7 +7,7 @@ from kubedev.compat.old_views.path.fork import End, Event, fork_picture
 from kubedev.lab.run.lookup import devices_of, find_pod
 from kubedev.lab.session import Lab
 from kubedev.views.parts.cells import Device
-from kubedev.views.path.device_labels import device_state, device_words, numa_text
+from kubedev.views.path.device_labels import device_state, device_tooltip, numa_text
 from kubedev.views.path.scene import path_state
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
@@ -92,7 +92,7 @@ def _end(name: str, about: str, history: History, shared: int, pod: str) -> End:
     numbers = [pair for r in resources for pair in _numbers(r.capacity, r.allocatable)]
     numbers.append((ui_text("fork.pod-holds", pod=pod), held or "–"))
     devices = tuple(
-        Device(d.id, device_state(d), f"{name}/{d.id}", numa_text(d.numa), d.owner, tooltip=device_words(d))
+        Device(d.id, device_state(d), f"{name}/{d.id}", numa_text(d.numa), d.owner, tooltip=device_tooltip(d))
         for r in resources
         for d in r.devices
     )

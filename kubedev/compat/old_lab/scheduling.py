@@ -36,7 +36,7 @@ from kubedev.scheduler.plugins.resource_scores import ResourceSpec, Strategy, Ut
 from kubedev.scheduler.scheduler_state import snapshot_of
 from kubedev.scheduler.status import SUCCESS
 from kubedev.views.controls import Button, make_action
-from kubedev.views.part import Knob
+from kubedev.views.part import ControlPart
 from kubedev.views.picture import Picture
 from kubedev.views.style import WIDTH
 from kubedev.views.texts import ui_text
@@ -233,7 +233,7 @@ def play(queue: Sequence[Pod], nodes: Sequence[NodeInfo], resource: str) -> Turn
 
     def draw(chosen: tuple[str, ...]) -> Picture:
         if len(chosen) < len(queue):
-            leave = Knob(Button(ui_text("play.skip"), make_action("skip")))
+            leave = ControlPart(Button(ui_text("play.skip"), make_action("skip")))
             shown = fits_picture(
                 decide(queue[len(chosen)], there(chosen)), there(chosen), None, WIDTH, "bind", leave
             )

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 from kubedev.compat.old_views.devices.timeline import Timeline
 from kubedev.kubelet.topology.hints import ResourceHints
 from kubedev.scheduler.plugins.resource_scores import UtilizationPoint, broken_linear
-from kubedev.views.formatting import mask_words
-from kubedev.views.style import FONT, WIDTH, Theme, colour
+from kubedev.views.formatting import format_mask
+from kubedev.views.style import FONT, WIDTH, Theme, theme_color
 from kubedev.views.texts import ui_text
 
 if TYPE_CHECKING:
@@ -29,12 +29,12 @@ def timeline_figure(timeline: Timeline, theme: Theme = "light") -> "Figure":
     times = [*(sample.at for sample in timeline.samples), timeline.now]
     for name, tone, dash in (("capacity", "muted", "dot"), ("allocatable", "accent", "solid")):
         values = [getattr(sample, name) for sample in timeline.samples]
-        line = {"shape": "hv", "color": colour(tone, theme), "dash": dash, "width": 2.5}
+        line = {"shape": "hv", "color": theme_color(tone, theme), "dash": dash, "width": 2.5}
         figure.add_scatter(
             x=times, y=[*values, *values[-1:]], name=ui_text(f"timeline.{name}"), mode="lines", line=line
         )
     at = [message[0] for message in timeline.messages]
-    marker = {"symbol": "circle", "size": 9, "color": colour("ink", theme)}
+    marker = {"symbol": "circle", "size": 9, "color": theme_color("ink", theme)}
     texts = [message[1] for message in timeline.messages]
     words = ui_text("timeline.messages.row")
     figure.add_scatter(
@@ -44,7 +44,7 @@ def timeline_figure(timeline: Timeline, theme: Theme = "light") -> "Figure":
         figure.add_vrect(
             x0=stop,
             x1=until,
-            fillcolor=colour("wash", theme),
+            fillcolor=theme_color("wash", theme),
             layer="below",
             line_width=0,
             annotation_text=ui_text("timeline.grace"),
@@ -64,9 +64,9 @@ def hints_figure(resources: Sequence[ResourceHints], theme: Theme = "light") -> 
     row = min(60, 420 / max(1, len(resources)))
     figure = _figure(ui_text("hints.title"), theme, round(180 + row * len(resources)))
     shown = [resource for resource in resources if resource.masks]
-    masks = [mask_words(verdict.counts.mask) for verdict in shown[0].masks] if shown else []
+    masks = [format_mask(verdict.counts.mask) for verdict in shown[0].masks] if shown else []
     steps = ("line", "line", "edge", "preferred")
-    scale = [[part, colour(steps[i], theme)] for i in range(4) for part in (i / 4, (i + 1) / 4)]
+    scale = [[part, theme_color(steps[i], theme)] for i in range(4) for part in (i / 4, (i + 1) / 4)]
     figure.add_heatmap(
         x=masks,
         y=[resource.resource for resource in shown],
@@ -81,7 +81,7 @@ def hints_figure(resources: Sequence[ResourceHints], theme: Theme = "light") -> 
         showscale=False,
     )
     for words, step in (("hints.preferred", 3), ("hints.not preferred", 2), ("hints.no-hint", 0)):
-        marker = {"symbol": "square", "size": 14, "color": colour(steps[step], theme)}
+        marker = {"symbol": "square", "size": 14, "color": theme_color(steps[step], theme)}
         figure.add_scatter(x=[None], y=[None], mode="markers", name=ui_text(words), marker=marker)
     figure.update_xaxes(title=ui_text("hints.masks"), nticks=8, tickangle=0)
     figure.update_yaxes(autorange="reversed")
@@ -126,8 +126,8 @@ def explosion_figure(
             text=words,
             name=ui_text(name),
             mode="lines+markers",
-            marker={"symbol": symbol, "size": 11, "color": colour(tone, theme)},
-            line={"color": colour(tone, theme), "width": 2},
+            marker={"symbol": symbol, "size": 11, "color": theme_color(tone, theme)},
+            line={"color": theme_color(tone, theme), "width": 2},
             hovertemplate="%{text}<br>%{y:.3s} s<extra></extra>",
         )
     figure.update_xaxes(title=ui_text("explosion.permutations"), type="log", dtick=1, exponentformat="power")
@@ -138,7 +138,7 @@ def explosion_figure(
         tickvals=seconds,
         ticktext=["10 µs", "1 ms", "1 s", "1 min", "1 h"],
     )
-    figure.update_layout(legend={"x": 0.02, "y": 0.98, "bgcolor": colour("ground", theme)})
+    figure.update_layout(legend={"x": 0.02, "y": 0.98, "bgcolor": theme_color("ground", theme)})
     return figure
 
 
@@ -152,7 +152,7 @@ def shape_figure(shape: Sequence[tuple[int, int]], theme: Theme = "light") -> "F
         ("MostAllocated", "unhealthy", "dash", across),
         (ui_text("shape.own"), "accent", "solid", [broken_linear(points, u) for u in across]),
     ):
-        line = {"color": colour(tone, theme), "dash": dash, "width": 3}
+        line = {"color": theme_color(tone, theme), "dash": dash, "width": 3}
         figure.add_scatter(x=across, y=scores, name=name, line=line)
     figure.update_xaxes(title=ui_text("shape.across"), range=[0, 101])
     figure.update_yaxes(title=ui_text("shape.up"), range=[-3, 104])
@@ -162,15 +162,15 @@ def shape_figure(shape: Sequence[tuple[int, int]], theme: Theme = "light") -> "F
 def _figure(title: str, theme: Theme, height: int) -> "Figure":
     from plotly.graph_objects import Figure, Layout
 
-    ink, line = colour("ink", theme), colour("line", theme)
+    ink, line = theme_color("ink", theme), theme_color("line", theme)
     axis = {"gridcolor": line, "zerolinecolor": line, "linecolor": line}
     layout = Layout(
         title={"text": title, "font": {"size": 20}},
         width=WIDTH,
         height=height,
         font={"family": FONT, "size": 14, "color": ink},
-        paper_bgcolor=colour("ground", theme),
-        plot_bgcolor=colour("ground", theme),
+        paper_bgcolor=theme_color("ground", theme),
+        plot_bgcolor=theme_color("ground", theme),
         margin={"l": 90, "r": 40, "t": 60, "b": 60},
         xaxis=axis,
         yaxis=axis,

@@ -7,12 +7,12 @@ from typing import Any
 import traitlets
 
 from kubedev.views.texts import templates, ui_text
-from kubedev.views.widgets.page import InPage, loader_script
+from kubedev.views.widgets.page import SharedAssetsWidget, loader_script
 
 __all__ = ["Question", "room_html"]
 
 
-class Question(InPage):
+class Question(SharedAssetsWidget):
     """A question with its choices; `tell(what, value)` is called when the reader chooses, locks or unlocks.
 
     `card` is all that is shown: question, rows (name, choices), answers (by name), locked, and what was seen.

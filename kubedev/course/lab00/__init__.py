@@ -102,7 +102,10 @@ def pod_on_unhealthy_device() -> Question:
             Choice(("Running", True), "Nothing"),
         ],
         answer=outcome,
-        explanation="**The pod keeps running, and it keeps d0.** The kubelet only stops giving d0 to new pods.",
+        explanation=(
+            "**The pod keeps running, and it keeps d0.** The only change is that the kubelet won't give d0 "
+            "to any new pod."
+        ),
     )
 
 

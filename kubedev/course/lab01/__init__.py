@@ -54,7 +54,7 @@ def lifetime_tour() -> list[Step]:
             "This is the pod that you created. `load-model` has exited, but the reservation doesn't shrink.",
         ),
         (
-            "Another one",
+            "Second init",
             cpu_pod(INIT_CONTAINERS, APP_CONTAINERS),
             "Init containers run one at a time, so only the largest one counts",
             "Add a second init container, `migrate`. It starts after `load-model` exits, so the peak is still 8.",
@@ -106,7 +106,8 @@ def sidecar_first() -> Question:
         answer=pod_requests(pod)["cpu"].value(),
         explanation=(
             "**A sidecar also counts during the init containers that come after it.** `proxy` is already running "
-            "when `load-model` starts, so that phase needs 1 + 6 CPUs. If you swapped the two, the pod would reserve 6."
+            "when `load-model` starts, so that phase needs 1 + 6 CPUs. "
+            "If `load-model` were listed before `proxy`, the pod would reserve only 6."
         ),
         after=draw_pod_lifetime(pod, width=500),
     )
@@ -138,7 +139,9 @@ def qos_of_a_gpu_pod() -> Question:
         context="A training pod has a single container, and these are all of its resources.",
         data=pods.GPU_ONLY,
         choices=[
-            Choice("Guaranteed", "Guaranteed", "The request equals the limit, but not for CPU or memory."),
+            Choice(
+                "Guaranteed", "Guaranteed", "The GPU request equals its limit, but only CPU and memory count."
+            ),
             Choice(
                 "Burstable", "Burstable", "A Burstable pod has at least one CPU or memory request or limit."
             ),

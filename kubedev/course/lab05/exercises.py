@@ -215,7 +215,7 @@ def still_slow() -> Scenario:
             Goal(
                 "The kubelet knows that d0 and d1 are on NUMA node 0, and that d2 and d3 are on NUMA node 1.",
                 _reports_actual_numa_nodes,
-                "The kubelet has recorded every GPU under NUMA node -1. What does the plugin need to report?",
+                "The kubelet lists every GPU under NUMA node -1, which means unknown. What should the plugin report?",
             ),
             Goal(
                 "`trainer` is running with its exclusive CPUs and its GPU on the same NUMA node.",

@@ -60,7 +60,9 @@ def allocatable_after_a_restart() -> Question:
         choices=[
             Choice(0, "0 GPUs"),
             Choice(
-                2, "2 GPUs", "The kubelet knows that `trainer` holds two GPUs, but not whether any GPU works."
+                2,
+                "2 GPUs",
+                "The kubelet knows that `trainer` holds two GPUs, but it can't tell yet which GPUs work.",
             ),
             Choice(4, "4 GPUs", "The file lists four GPUs, but that list could be out of date."),
         ],
@@ -170,7 +172,9 @@ def finished_init_container() -> Question:
             ),
             Choice(("trainer",), "Only `trainer`"),
             Choice(
-                (), "Neither", "The only container in `trainer` is running, so it skips the device checks."
+                (),
+                "Neither",
+                "The only container in `trainer` is running, so the kubelet doesn't check its devices.",
             ),
         ],
         answer=running,
@@ -230,7 +234,7 @@ def corrupted_checkpoint() -> Question:
             Choice(
                 ("Running", "Running", False),
                 "Both run, always on different GPUs",
-                "Only the checkpoint told the kubelet which GPUs `trainer` has.",
+                "The checkpoint was the kubelet's only record of which GPUs `trainer` has.",
             ),
             Choice(("Running", "Running", True), "Both run, possibly on the same GPUs"),
         ],

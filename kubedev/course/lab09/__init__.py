@@ -107,9 +107,7 @@ def three_nodes_explorer(cpus: int, gpus: int, memory: int, tainted: frozenset[s
     else:
         title = f"{request_text}, and no node can take it"
         reasons = sum(len(node.reasons) for node in verdicts)
-        caption = (
-            f"The scheduler found {reasons} reasons on {len(nodes)} nodes, and the message counts each kind."
-        )
+        caption = f"The scheduler found {reasons} reasons on {len(nodes)} nodes. The message counts the nodes for each reason."
     return draw_fits(decision, nodes, title, caption, resources=RESOURCES)
 
 
@@ -141,7 +139,7 @@ def memory_in_use() -> Question:
     allocatable = nodes[0].allocatable.memory >> 30
     rows = [
         ("Requested by cache", requested, "other"),
-        ("Really used by cache", used, "reusable"),
+        ("Actually used by cache", used, "reusable"),
         ("Requested by batch-job", new_request, "accent"),
     ]
     return Question(
@@ -159,7 +157,8 @@ def memory_in_use() -> Question:
         ],
         answer=scheduled,
         explanation=f"**The scheduler adds up requests and never looks at usage.** {requested} + {new_request} is less "
-        f"than {allocatable}, so the pod fits. If it then uses what it requested, the node runs out of memory.",
+        f"than {allocatable}, so `batch-job` fits. "
+        "If it then uses all of the memory that it requested, the node runs out.",
         after=draw_fits(
             run_scheduling_cycle(request, nodes), nodes, "The pod fits", width=480, show_message=False
         ),
@@ -213,7 +212,7 @@ def message_with_a_taint() -> Question:
     decision = run_scheduling_cycle(TRAINER, after)
     verdicts = read_node_fits(decision, after)
     return Question(
-        "After the taint, how many nodes does the message count as short of CPU?",
+        "Once gpu-node-2 is tainted, how many nodes does the message report as short of CPU?",
         context="Before the taint, the message said `2 Insufficient cpu`, for gpu-node-1 and gpu-node-2. "
         "`trainer` doesn't tolerate the taint, and gpu-node-2 is just as full as before.",
         choices=[
@@ -226,5 +225,5 @@ def message_with_a_taint() -> Question:
         answer=sum("Insufficient cpu" in node.reasons for node in verdicts),
         explanation="**The scheduler stops at the first filter that a node fails.** The taint filter comes before "
         "Fits, so the taint replaces both of gpu-node-2's earlier reasons.",
-        after=draw_fits(decision, after, "The taint hides both shortages of gpu-node-2"),
+        after=draw_fits(decision, after, "The taint hides both shortages on gpu-node-2"),
     )

@@ -211,7 +211,7 @@ def after_reconfiguring() -> Question:
             Choice(
                 "later",
                 "It starts after the scheduler has repacked the sweep",
-                "The scheduler doesn't repack.",
+                "The scheduler never rearranges running pods.",
             ),
             Choice("never", "It stays Pending"),
         ],

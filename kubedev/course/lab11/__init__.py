@@ -77,7 +77,7 @@ def victim_search_tour() -> list[Step]:
         (
             "Remove",
             "First, remove every pod with a lower priority",
-            "Only `chat-api` stays, and `hotfix` fits. If it didn't, the scheduler would give up on this node.",
+            "Only `chat-api` stays, and `hotfix` fits. If it still didn't fit, the scheduler would give up on this node.",
         ),
         (
             "fine-tune",
@@ -147,18 +147,18 @@ def one_victim_or_three() -> Question:
             Choice(
                 ("gpu-node-1",),
                 "gpu-node-1",
-                "It has fewer victims and a smaller sum, but those only break ties.",
+                "It has fewer victims and a smaller sum of priorities, but those rules only break ties.",
             ),
             Choice(("gpu-node-2",), "gpu-node-2"),
             Choice(
                 ("gpu-node-1", "gpu-node-2"),
                 "Either one",
-                "Both would free 6 GPUs, but their victims' priorities differ.",
+                "Preemption would free 6 GPUs on either node, but the victims' priorities differ.",
             ),
         ],
         answer=preemption.tied,
-        explanation="**The most important victim decides.** The scheduler preempts three pods with priority 400 "
-        "rather than one with priority 500. It doesn't consider how much work they lose.",
+        explanation="**The scheduler first compares each node's highest-priority victim.** It preempts three pods "
+        "with priority 400 rather than one with priority 500. It doesn't consider how much work they lose.",
         after=draw_node_choice(
             pod.pod(), nodes, preemption, GPU, f"The scheduler chooses {preemption.node_name}"
         ),
@@ -221,11 +221,11 @@ def retries_explorer(interval: int, gpus: int) -> Diagram:
     history = wait_for_gpus(gpus, interval)
     free_at, bound_at = history.deletions[-1], history.attempts[-1].time
     title = f"trainer is scheduled after {bound_at:g} seconds, on attempt {len(history.attempts)}"
-    caption = f"Enough GPUs are free after {free_at:g} seconds"
-    caption += (
-        f", but the pod's backoff lasts another {format_count(round(bound_at - free_at), 'second')}."
+    caption = (
+        f"Enough GPUs are free after {free_at:g} seconds, "
+        f"but the pod's backoff lasts another {format_count(round(bound_at - free_at), 'second')}."
         if bound_at > free_at
-        else ", and the pod is tried right away."
+        else f"Enough GPUs are free after {free_at:g} seconds, and the pod is tried right away."
     )
     return draw_retries(history, title, caption)
 
@@ -253,7 +253,7 @@ def quiet_cluster() -> Question:
         answer=sum(0 < attempt.time <= 240 for attempt in history.attempts),
         explanation="**Backoff is a minimum wait, not a retry interval.** Without an event, the pod stays in "
         "Unschedulable. As a safety net, the scheduler does retry pods that have been there for more than five "
-        "minutes, and it looks for them every 30 seconds. That's the attempt after 330 seconds in the diagram.",
+        "minutes, and it looks for them every 30 seconds. The diagram shows that retry at 330 seconds.",
         after=draw_retries(
             history, "Without an event, the second attempt comes after more than five minutes"
         ),

@@ -77,7 +77,7 @@ def _random_case(random: Random) -> dict[str, Any]:
 def _draw_case(case: Mapping[str, Any], expected: Sequence[str], _actual: object) -> Diagram:
     canvas, node = Canvas(560), _node(case["pods"], case["allocatable"])
     slot = min(130, 556 / case["allocatable"])
-    canvas.text(2, 10, f"The node's victims have dashed outlines. {PRIORITY_LEGEND}", size=13, color="muted")
+    canvas.text(2, 10, f"The victims have dashed outlines. {PRIORITY_LEGEND}", size=13, color="muted")
     draw_node_row(canvas, 2, 28, slot, node, GPU, victim_uids=expected, show_priorities=True)
     canvas.text(2, 96, "The new pod", size=13, color="muted")
     pod = PodSketch("hotfix", case["request"], priority=case["priority"]).pod()
@@ -115,7 +115,7 @@ def choose_victims_exercise() -> Exercise:
         ],
         ordered=False,
         hints=[
-            "Keep a running total of GPUs. What is it with just the new pod and those that can't be preempted?",
+            "Keep a running total of the GPUs in use. Start with the new pod and the pods that can't be preempted.",
             '`sorted(lower, key=lambda pod: -pod["priority"])` puts the highest priority first.',
             "If a pod fits back in, add its GPUs to the total. Otherwise it is a victim, and the loop continues.",
         ],
@@ -215,7 +215,7 @@ def priority_without_preemption() -> Scenario:
                 "Read the part of its latest event that starts with `preemption:`.",
             ),
             Goal(
-                "The scheduler made the room by preempting a pod.",
+                "The scheduler made room by preempting a pod.",
                 lambda cluster: "Preempted" in cluster.kubectl("events"),
                 f"Deleting a pod yourself doesn't count. {start_over}",
             ),

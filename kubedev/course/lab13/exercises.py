@@ -127,7 +127,7 @@ def exclusive_cpus_exercise() -> Exercise:
             ),
             Mistake(
                 wrong_solution(lambda spec: spec["requests"] == spec["limits"]),
-                "Requests and limits can be equal because both are missing. Which limits must be there?",
+                "Requests and limits are also equal if both are missing. Which limits does a Guaranteed pod need?",
             ),
             Mistake(
                 wrong_solution(

@@ -14,7 +14,7 @@ from kubedev.lab.run.branches import Branches
 from kubedev.lab.run.lookup import find_pod, node_name
 
 if TYPE_CHECKING:
-    from kubedev.views.diagrams.eviction.record import Check
+    from kubedev.views.diagrams.eviction.record import EvictionCheck
     from kubedev.views.drawing import Diagram
 
 __all__ = ["Amount", "ResourceUsageActions"]
@@ -172,7 +172,7 @@ class ResourceUsageActions(Branches):
             )
         return draw_cpusets(self.state.kubelets[node_name(self.state, found.node_name)], found.uid)
 
-    def _eviction_checks(self, node: str) -> "list[Check]":
+    def _eviction_checks(self, node: str) -> "list[EvictionCheck]":
         from kubedev.views.diagrams.eviction.record import read_checks
 
         checks = read_checks(self.history, self.position, node_name(self.state, node))

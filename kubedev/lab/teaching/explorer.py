@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from kubedev.lab.teaching.controls import Control
 from kubedev.views.drawing import Diagram
-from kubedev.views.drawing.card import folded_html, heading_html
+from kubedev.views.drawing.card import details_html, heading_html
 from kubedev.views.lesson.page import lesson_card
 
 if TYPE_CHECKING:
@@ -85,7 +85,7 @@ class Explorer:
         if more := self._controls_html(more=True):
             # The extra controls come after the "More options" toggle and not inside it, so that the toggle
             # stays in the first row.
-            controls += folded_html("More options", "") + f'<div class="kdl-controls">{more}</div>'
+            controls += details_html("More options", "") + f'<div class="kdl-controls">{more}</div>'
         problem = f'<div class="kdl-error" role="alert">{escape(error)}</div>' if error else ""
         note = (
             '<div class="kdl-waiting" role="status" hidden>The diagram is waiting for Python. '

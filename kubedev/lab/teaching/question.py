@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from kubedev.lab import progress_file
 from kubedev.views.drawing import WIDTH, Diagram, text_width
 from kubedev.views.drawing.card import heading_html
-from kubedev.views.drawing.markup import block_html, inline_html, plain
+from kubedev.views.drawing.markup import block_html, inline_html, strip_markup
 from kubedev.views.lesson.page import lesson_card
 
 if TYPE_CHECKING:
@@ -94,12 +94,12 @@ class AskedQuestion:
             (
                 candidate
                 for candidate in question.choices
-                if label in (candidate.label, plain(candidate.label))
+                if label in (candidate.label, strip_markup(candidate.label))
             ),
             None,
         )
         if choice is None:
-            labels = ", ".join(repr(plain(candidate.label)) for candidate in question.choices)
+            labels = ", ".join(repr(strip_markup(candidate.label)) for candidate in question.choices)
             raise ValueError(f"unknown choice {label!r} (choose from {labels})")
         is_correct = choice is question.correct
         progress_file.save_answer(self.key, {"answer": choice.label})
@@ -108,7 +108,7 @@ class AskedQuestion:
         if self._widget is not None:
             self._widget.html = self._answered_html()
         verdict = "Correct." if is_correct else f"Correct answer: {question.correct.label}"
-        return plain("\n".join(filter(None, (verdict, choice.feedback, question.explanation))))
+        return strip_markup("\n".join(filter(None, (verdict, choice.feedback, question.explanation))))
 
     def html(self, *, reveal: bool = False) -> str:
         """Return the HTML of the unanswered question. If `reveal` is true, show the correct answer, as a slide does."""
@@ -131,8 +131,10 @@ class AskedQuestion:
         data = [
             item.description if isinstance(item, Diagram) else item.rstrip() for item in _items(question.data)
         ]
-        choices = "\n".join(f"( ) {plain(choice.label)}" for choice in question.choices)
-        return "\n\n".join(filter(None, (plain(question.prompt), plain(question.context), *data, choices)))
+        choices = "\n".join(f"( ) {strip_markup(choice.label)}" for choice in question.choices)
+        return "\n\n".join(
+            filter(None, (strip_markup(question.prompt), strip_markup(question.context), *data, choices))
+        )
 
 
 @dataclass(frozen=True)
@@ -187,9 +189,9 @@ class _Card:
                 f'<div class="kdl-choice{" kdl-correct" * is_correct}"><label><input type="radio" name="choice"{state}>'
                 f"<span>{inline_html(choice.label)}</span></label>{tag}</div>"
             )
-        widest = max(text_width(plain(choice.label), 15, bold=True) for choice in question.choices)
+        widest = max(text_width(strip_markup(choice.label), 15, bold=True) for choice in question.choices)
         stacked = (widest + _CHOICE_PADDING) * len(question.choices) > available_width
-        label = escape(plain(question.prompt))
+        label = escape(strip_markup(question.prompt))
         return f'<div class="kdl-choices{" kdl-long" * stacked}" role="radiogroup" aria-label="{label}">{choices}</div>'
 
     def _explanation(self) -> str:

@@ -6,8 +6,8 @@ from html import escape
 from typing import Literal
 
 from kubedev.views.drawing import Diagram
-from kubedev.views.drawing.card import folded_html, heading_html
-from kubedev.views.drawing.markup import block_html, inline_html, plain
+from kubedev.views.drawing.card import details_html, heading_html
+from kubedev.views.drawing.markup import block_html, inline_html, strip_markup
 from kubedev.views.lesson.page import lesson_card
 
 __all__ = ["CheckResult", "Fact", "Status"]
@@ -118,18 +118,18 @@ class CheckResult:
         for index, hint in reversed(list(enumerate(self.hints))):
             hints = f'<div class="kdl-hint"><b>Hint</b><div>{block_html(hint)}</div></div>{hints}'
             if index or not self._shows_first_hint:
-                hints = folded_html("Another hint" if index else "Show a hint", hints)
+                hints = details_html("Another hint" if index else "Show a hint", hints)
         summary = "Compare with our solution" if self.passed else "Show the solution"
-        solution = folded_html(summary, f"<pre>{escape(self.solution)}</pre>") if self.solution else ""
+        solution = details_html(summary, f"<pre>{escape(self.solution)}</pre>") if self.solution else ""
         return f'<div class="kdl-help">{hints}{solution}</div>' if hints or solution else ""
 
     def __repr__(self) -> str:
-        lines = [plain(self.title), plain(self.message)]
-        lines += [f"[{'x' if met else ' '}] {plain(goal)}" for goal, met in self.goals]
+        lines = [strip_markup(self.title), strip_markup(self.message)]
+        lines += [f"[{'x' if met else ' '}] {strip_markup(goal)}" for goal, met in self.goals]
         lines.append(self.case_title)
         for fact in self.facts:
-            text = "\n".join(filter(None, (fact.shown_code, plain(fact.sentence))))
+            text = "\n".join(filter(None, (fact.shown_code, strip_markup(fact.sentence))))
             lines.append(f"  {fact.label + ':':<10}" + text.replace("\n", "\n" + " " * 12))
         if self._shows_first_hint:
-            lines.append(f"Hint: {plain(self.hints[0])}")
+            lines.append(f"Hint: {strip_markup(self.hints[0])}")
         return "\n".join(filter(None, lines))

@@ -9,7 +9,7 @@ from typing import Any
 
 from nbconvert.preprocessors import Preprocessor
 
-from kubedev.views.widgets.stage import recording
+from kubedev.views.widgets.stage import with_saved_frames
 
 __all__ = ["Recordings"]
 
@@ -28,5 +28,5 @@ class Recordings(Preprocessor):
                 view = data.pop(_WIDGET_VIEW_MIME)
                 saved_state = models.get(view["model_id"], {}).get("state", {}).get("whole", {})
                 if "steps" in saved_state:
-                    data["text/html"] = recording(data["text/html"], saved_state)
+                    data["text/html"] = with_saved_frames(data["text/html"], saved_state)
         return nb, resources

@@ -21,7 +21,7 @@ from kubedev.tools.slides.deck import markdown_html
 from kubedev.tools.slides.images import bare_svg, render
 from kubedev.tools.slides.visuals import Chart, Figure, Listing, Prose, Slide
 from kubedev.views.drawing.colors import COLORS
-from kubedev.views.drawing.markup import plain, spans
+from kubedev.views.drawing.markup import split_spans, strip_markup
 
 __all__ = ["write_pptx"]
 
@@ -142,7 +142,7 @@ def _set_text(
 ) -> None:
     for paragraph, text in zip(_new_paragraphs(shape, len(texts)), texts, strict=True):
         paragraph.space_after = Pt(size / 2 if len(texts) > 1 else 0)
-        for piece, is_bold, is_code in spans(text, bold):
+        for piece, is_bold, is_code in split_spans(text, bold):
             _add_run(paragraph, piece, size, color, bold=is_bold, mono=is_code)
 
 
@@ -194,7 +194,7 @@ def _add_prose(shapes: Any, html: str, box: Box) -> None:
     rows = [re.findall(r"<t[hd]\b[^>]*>(.*?)</t[hd]>", row, re.S) for row in html.split("</tr>")[:-1]]
     if not rows:
         texts = _paragraphs(re.sub(r"</?code>", "`", html))
-        size = 28 if len(plain("".join(texts))) < 650 else 24
+        size = 28 if len(strip_markup("".join(texts))) < 650 else 24
         _set_text(shapes.add_textbox(*_to_emu(box)), texts, size)
         return
     table = shapes.add_table(len(rows), max(map(len, rows)), *_to_emu(box)).table

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 
 from nbformat import NotebookNode
 
-from kubedev.views.drawing.markup import plain
+from kubedev.views.drawing.markup import strip_markup
 
 __all__ = [
     "Section",
@@ -80,7 +80,7 @@ def shorten_list_items(block: str) -> str:
 
     def shorten(item: re.Match[str]) -> str:
         text = " ".join(item[2].split())
-        return item[1] + _SENTENCE.findall(text)[0] if len(plain(text)) > _MAX_ITEM_LENGTH else item[0]
+        return item[1] + _SENTENCE.findall(text)[0] if len(strip_markup(text)) > _MAX_ITEM_LENGTH else item[0]
 
     return block if block.startswith("```") else _LIST_ITEM.sub(shorten, block)
 
@@ -145,7 +145,7 @@ def _split_at_headings(cell: NotebookNode) -> Iterator[tuple[re.Match[str] | Non
 
 def select_section_numbers(sections: Sequence[Section], selection: str) -> frozenset[int]:
     """Return the section numbers for a list such as "1,3-4,summary". Raises UnknownSectionError."""
-    headings = {section.number: plain(section.heading) for section in sections if section.level == 2}
+    headings = {section.number: strip_markup(section.heading) for section in sections if section.level == 2}
     numbers: set[int] = set()
     for item in (item.strip() for item in selection.split(",")):
         if span := re.fullmatch(r"(\d+)(?:-(\d+))?", item):

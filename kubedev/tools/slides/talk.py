@@ -34,7 +34,7 @@ from kubedev.tools.slides.sections import (
     without_links,
 )
 from kubedev.tools.slides.visuals import Chart, Figure, Prose, Slide, Visual
-from kubedev.views.drawing.markup import plain
+from kubedev.views.drawing.markup import strip_markup
 
 __all__ = ["Talk", "can_be_talk", "plan_talk", "split_chart_title"]
 
@@ -332,7 +332,7 @@ class _Planner:
             s
             for other in closest
             for s in cell_sentences([cells[other]])
-            if words.lower() in plain(s).lower()
+            if words.lower() in strip_markup(s).lower()
         )
         return as_headline(next(matching, ""))
 

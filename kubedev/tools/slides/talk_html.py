@@ -6,7 +6,7 @@ from string import ascii_uppercase
 
 from kubedev.tools.slides.deck import chart_script, highlighted, markdown_html, page_html
 from kubedev.tools.slides.visuals import Chart, Figure, Listing, Slide, Visual
-from kubedev.views.drawing.markup import inline_html, plain
+from kubedev.views.drawing.markup import inline_html, strip_markup
 
 __all__ = ["talk_html"]
 
@@ -14,7 +14,7 @@ __all__ = ["talk_html"]
 def talk_html(slides: Sequence[Slide], minutes: int = 0, *, notes: bool = True) -> str:
     """Return the HTML page of a talk. `minutes` is the planned duration, for the timer in the speaker view."""
     sections = "".join(_slide_html(slide, notes=notes) for slide in slides)
-    title = next((plain(slide.headline) for slide in slides if slide.kind == "title"), "kubedev")
+    title = next((strip_markup(slide.headline) for slide in slides if slide.kind == "title"), "kubedev")
     return page_html(title, f"<section>{sections}</section>", minutes, talk=True)
 
 

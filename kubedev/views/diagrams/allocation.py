@@ -16,22 +16,22 @@ from kubedev.views.formatting import natural_list
 
 __all__ = ["draw_allocation"]
 
-_COLUMNS = {
+_SETS_BY_COLUMN_X = {
     100: ("All",),
     256: ("Reusable", "Healthy", "Not considered", "Unhealthy"),
     422: ("In use", "Available"),
     596: ("Aligned", "Unaligned", "No topology"),
 }
 _OUTCOME_X = 874
-_ORDER = [*(name for names in _COLUMNS.values() for name in names), "Allocated", "Not needed"]
+_ORDER = [*(name for names in _SETS_BY_COLUMN_X.values() for name in names), "Allocated", "Not needed"]
 _SIDE_NOTES = {
     "Not considered": "the decision doesn't depend on these",
     "Unhealthy": "reported by the plugin",
     "In use": "held by other containers",
     "Not needed": "free for other pods",
 }
-_OUTLINES: Mapping[str, Color] = {"Reusable": "reusable", "Aligned": "mask", "Allocated": "accent"}
-_RIBBONS: Mapping[str, Color] = {
+_OUTLINE_COLORS: Mapping[str, Color] = {"Reusable": "reusable", "Aligned": "mask", "Allocated": "accent"}
+_RIBBON_COLORS: Mapping[str, Color] = {
     "free": "free-flow",
     "other": "other-flow",
     "unhealthy": "unhealthy-flow",
@@ -50,15 +50,15 @@ def draw_allocation(
     story = AllocationStory(decision, state, affinity)
     flow = DeviceFlow(story.routes)
     stacks = _lay_out(story, flow)
-    name = pod or decision.request.container
+    pod_name = pod or decision.request.container
 
     def ribbon_color(device: str, _source: Stack, _target: Stack) -> Color:
-        return "accent-flow" if device in story.allocated else _RIBBONS[story.mark(device)]
+        return "accent-flow" if device in story.allocated else _RIBBON_COLORS[story.mark(device)]
 
     canvas = Canvas()
     flow.draw_ribbons(canvas, ribbon_color)
     for stack in stacks.values():
-        _draw_set(canvas, story, flow, stack, name)
+        _draw_set(canvas, story, flow, stack, pod_name)
     if not flow.summarized:
         _draw_numa_brackets(canvas, story, flow, stacks["All"])
     if decision.error:
@@ -71,7 +71,11 @@ def draw_allocation(
             None,
         )
         _draw_rejection(
-            canvas, decision.error, name, flow.box(last_stack or stacks["All"]), linked=last_stack is not None
+            canvas,
+            decision.error,
+            pod_name,
+            flow.box(last_stack or stacks["All"]),
+            with_arrow=last_stack is not None,
         )
     elif story.allocated:
         _draw_steps(canvas, story, flow, stacks["Allocated"])
@@ -97,7 +101,7 @@ def _lay_out(story: AllocationStory, flow: DeviceFlow) -> dict[str, Stack]:
         name: Stack(name, [device for device in devices if device in ids], _headroom(name))
         for name, ids in story.sets.items()
     }
-    for x, names in _COLUMNS.items():
+    for x, names in _SETS_BY_COLUMN_X.items():
         flow.add_column(x, [stacks[name] for name in names if name in stacks])
     _make_room_for_notes(flow, stacks)
 
@@ -106,7 +110,7 @@ def _lay_out(story: AllocationStory, flow: DeviceFlow) -> dict[str, Stack]:
         reusable = stacks["Reusable"]
         below = [_extent(flow, stack).y for stack in stacks.values() if stack.x > reusable.x]
         reusable.top = min([reusable.top, *(top - flow.box(reusable).height - 4 for top in below)])
-        flow.add_column(max(_COLUMNS), [Stack("lane", reused, boxed=False)])
+        flow.add_column(max(_SETS_BY_COLUMN_X), [Stack("lane", reused, boxed=False)])
     outcomes = [stacks[name] for name in ("Allocated", "Not needed") if name in stacks]
     for stack in outcomes:
         stack.devices = sorted(stack.devices, key=flow.current_y)
@@ -120,7 +124,7 @@ def _lay_out(story: AllocationStory, flow: DeviceFlow) -> dict[str, Stack]:
 
 def _headroom(name: str) -> float:
     """Return the space that a set needs above it for its labels."""
-    return 58 if name in _COLUMNS[max(_COLUMNS)] else 52 if name == "Available" else 34
+    return 58 if name in _SETS_BY_COLUMN_X[max(_SETS_BY_COLUMN_X)] else 52 if name == "Available" else 34
 
 
 def _extent(flow: DeviceFlow, stack: Stack) -> Box:
@@ -128,7 +132,7 @@ def _extent(flow: DeviceFlow, stack: Stack) -> Box:
     box = flow.box(stack)
     if stack.name in _SIDE_NOTES:
         return Box.around(box.cx, box.cy, box.width, max(box.height, 44))
-    above = 42 if stack.name in _COLUMNS[max(_COLUMNS)] else 24
+    above = 42 if stack.name in _SETS_BY_COLUMN_X[max(_SETS_BY_COLUMN_X)] else 24
     bottom = max(box.bottom, box.cy + 36) if stack.name == "Allocated" else box.bottom
     return Box(box.x, box.y - above, box.width, bottom - box.y + above)
 
@@ -148,29 +152,36 @@ def _draw_set(canvas: Canvas, story: AllocationStory, flow: DeviceFlow, stack: S
         return "taken" if stack.name == "Allocated" else story.mark(device)
 
     starred = story.decision.sets.preferred if stack.name not in ("All", "Healthy") else frozenset()
-    box = flow.draw_stack(canvas, stack, mark_of, color=_OUTLINES.get(stack.name), starred=starred)
+    box = flow.draw_stack(canvas, stack, mark_of, color=_OUTLINE_COLORS.get(stack.name), starred=starred)
     label = f"{stack.name} ({len(stack.devices)})"
     if stack.name in _SIDE_NOTES:
         x, top = box.right + 11, box.cy - 9
         canvas.text(x, top, label, bold=True, color="unhealthy" if stack.name == "Unhealthy" else "ink")
         canvas.text(x, box.cy + 10, _SIDE_NOTES[stack.name], size=13, color="muted")
-    elif stack.name in _COLUMNS[max(_COLUMNS)]:
+    elif stack.name in _SETS_BY_COLUMN_X[max(_SETS_BY_COLUMN_X)]:
         canvas.text(box.cx, box.y - 31, label, bold=True, anchor="middle")
         nodes = sorted({node for device in stack.devices for node in story.numa_nodes(device)})
-        place = f"on {len(nodes)} NUMA nodes" if len(nodes) > 3 else f"on NUMA {', '.join(map(str, nodes))}"
+        location = (
+            f"on {len(nodes)} NUMA nodes" if len(nodes) > 3 else f"on NUMA {', '.join(map(str, nodes))}"
+        )
         canvas.text(
-            box.cx, box.y - 13, place if nodes else "NUMA unknown", size=13, color="muted", anchor="middle"
+            box.cx, box.y - 13, location if nodes else "NUMA unknown", size=13, color="muted", anchor="middle"
         )
     else:
         canvas.text(
-            box.cx, box.y - 14, label, bold=True, color=_OUTLINES.get(stack.name, "ink"), anchor="middle"
+            box.cx,
+            box.y - 14,
+            label,
+            bold=True,
+            color=_OUTLINE_COLORS.get(stack.name, "ink"),
+            anchor="middle",
         )
     if stack.name == "Allocated":
         x, y = box.right + 11, max(box.cy - 12, box.y + 16)
         canvas.icon(x + 13, y, "pod", color="accent")
         canvas.text(x + 33, y, pod, bold=True, color="accent", max_width=WIDTH - x - 33)
-        gets = f"gets this {story.noun}" if len(stack.devices) == 1 else f"gets these {story.noun}s"
-        canvas.text(x, y + 26, gets, size=13, color="muted")
+        note = f"gets this {story.noun}" if len(stack.devices) == 1 else f"gets these {story.noun}s"
+        canvas.text(x, y + 26, note, size=13, color="muted")
 
 
 def _draw_numa_brackets(canvas: Canvas, story: AllocationStory, flow: DeviceFlow, stack: Stack) -> None:
@@ -188,24 +199,27 @@ def _draw_numa_brackets(canvas: Canvas, story: AllocationStory, flow: DeviceFlow
 def _draw_steps(canvas: Canvas, story: AllocationStory, flow: DeviceFlow, allocated: Stack) -> None:
     """Put a numbered label on the ribbons of the devices that each step picked."""
     pills = sorted(
-        ((flow.middle(allocated, step.taken)[1], number, step) for number, step in enumerate(story.steps, 1)),
+        (
+            (flow.ribbon_midpoint(allocated, step.taken)[1], number, step)
+            for number, step in enumerate(story.steps, 1)
+        ),
         key=lambda pill: pill[0],
     )
     middles = push_apart([y for y, _, _ in pills], [28] * len(pills), [1] * len(pills))
     for (_, number, step), y in zip(pills, middles, strict=True):
         label = f"{number}. " * (len(pills) > 1) + story.step_label(step)
         color = step.rule if step.rule in ("preferred", "reusable") else "accent"
-        canvas.pill(flow.middle(allocated, step.taken)[0], y, label, color=color)
+        canvas.pill(flow.ribbon_midpoint(allocated, step.taken)[0], y, label, color=color)
 
 
-def _draw_rejection(canvas: Canvas, error: str, pod: str, source: Box, *, linked: bool) -> None:
+def _draw_rejection(canvas: Canvas, error: str, pod: str, source: Box, *, with_arrow: bool) -> None:
     """Draw the kubelet's error message at the same height as the last set that the kubelet built."""
     left, width = 748, WIDTH - 748
-    text = Canvas().paragraph(0, 0, width - 32, error, size=13, mono=True)
-    top = max(source.cy - 44 - text.height / 2, 0)
-    if linked:
+    text_box = Canvas().paragraph(0, 0, width - 32, error, size=13, mono=True)
+    top = max(source.cy - 44 - text_box.height / 2, 0)
+    if with_arrow:
         canvas.arrow((source.right + 6, source.cy), (left - 6, source.cy), color="unhealthy", dashed=True)
-    canvas.card(left, top, width, text.height + 88, color="unhealthy", tinted=True)
+    canvas.card(left, top, width, text_box.height + 88, color="unhealthy", tinted=True)
     canvas.verdict(left + 26, top + 27, good=False)
     canvas.text(left + 44, top + 27, f"Rejected: {pod}", size=15, bold=True, max_width=width - 56)
     canvas.text(left + 16, top + 56, "The pod's status message includes:", size=13, color="muted")

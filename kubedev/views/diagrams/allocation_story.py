@@ -33,7 +33,17 @@ _SETS = {
 }
 """Maps each set to its parent set and its color, in drawing order."""
 
-_NUMBERS = {1: "one", 2: "two", 3: "three", 4: "four", 5: "five", 6: "six", 7: "seven", 8: "eight", 9: "nine"}
+_NUMBER_WORDS = {
+    1: "one",
+    2: "two",
+    3: "three",
+    4: "four",
+    5: "five",
+    6: "six",
+    7: "seven",
+    8: "eight",
+    9: "nine",
+}
 
 
 def device_noun(resource: str) -> str:
@@ -42,10 +52,10 @@ def device_noun(resource: str) -> str:
 
 
 def _number_word(count: int) -> str:
-    return _NUMBERS.get(count, str(count))
+    return _NUMBER_WORDS.get(count, str(count))
 
 
-def _name_nodes(nodes: Iterable[int]) -> str:
+def _numa_nodes_text(nodes: Iterable[int]) -> str:
     *first, last = [str(node) for node in sorted(set(nodes))] or [""]
     if not last:
         return "a NUMA node of the affinity"
@@ -122,7 +132,10 @@ class AllocationStory:
             for device in sorted(
                 devices.difference(*(self.sets[part] for part in parts)), key=natural_sort_key
             ):
-                node, mark = self._node(device), "taken" if device in self.allocated else self.mark(device)
+                node, mark = (
+                    self._graph_node(device),
+                    "taken" if device in self.allocated else self.mark(device),
+                )
                 graph.add_node(
                     node, layer=layer + 1, label=device, mark=mark, numa_nodes=self.numa_nodes(device)
                 )
@@ -135,7 +148,7 @@ class AllocationStory:
                 graph.add_node(
                     name, layer=last, label=f"{name} ({len(devices)})", devices=devices, color=color
                 )
-                nodes = map(self._node, sorted(devices, key=natural_sort_key))
+                nodes = map(self._graph_node, sorted(devices, key=natural_sort_key))
                 graph.add_edges_from(((node, name) for node in nodes), color=color)
         return graph
 
@@ -146,7 +159,10 @@ class AllocationStory:
 
         paths = nx.single_source_shortest_path(self.graph, "All")
         devices = sorted(self.sets["All"], key=natural_sort_key)
-        return {d: [*paths[self._node(d)][:-1], *self.graph.successors(self._node(d))] for d in devices}
+        return {
+            d: [*paths[self._graph_node(d)][:-1], *self.graph.successors(self._graph_node(d))]
+            for d in devices
+        }
 
     def numa_nodes(self, device: str) -> tuple[int, ...]:
         """Return the NUMA nodes that the plugin reported for a device."""
@@ -217,7 +233,7 @@ class AllocationStory:
             return "Take both" if len(step.taken) == 2 else f"Take all {count}"
         return f"Take {count}" if first else f"Take {count} more"
 
-    def _node(self, device: str) -> str:
+    def _graph_node(self, device: str) -> str:
         return f"device {device}" if device in self.sets else device
 
     @property
@@ -226,30 +242,30 @@ class AllocationStory:
 
     @property
     def _affinity_text(self) -> str:
-        return _name_nodes(nodes_of(self.affinity or 0))
+        return _numa_nodes_text(nodes_of(self.affinity or 0))
 
     def _explain(self, step: Step) -> str:
         taken, noun = list_devices(step.taken, self.noun), self.noun
-        kubelet = "The kubelet" if step is self.steps[0] else "Then it"
+        subject = "The kubelet" if step is self.steps[0] else "Then it"
         count, offered = _number_word(len(step.taken)), len(step.offered)
         if step.rule == "reusable":
             return f"The kubelet reuses {taken} from the pod's init containers."
         if step.rule == "preferred":
-            return f"{kubelet} takes {taken}, which the plugin prefers."
+            return f"{subject} takes {taken}, which the plugin prefers."
         if step.rule == "aligned" and step.taken == step.offered:
-            which = {1: f"the only available {noun}", 2: f"both available {noun}s"}
-            return f"{kubelet} takes {which.get(offered, f'all {count} available {noun}s')} on {self._affinity_text}."
+            phrases = {1: f"the only available {noun}", 2: f"both available {noun}s"}
+            return f"{subject} takes {phrases.get(offered, f'all {count} available {noun}s')} on {self._affinity_text}."
         if step.rule == "no affinity" and self.affinity is None:
             if step.taken == step.offered:
-                return f"{kubelet} takes {taken}, because nothing else is available."
+                return f"{subject} takes {taken}, because nothing else is available."
             source = f"from the available {noun}s, without regard to NUMA nodes"
         else:
             source = {
                 "aligned": f"from {self._affinity_text}",
-                "unaligned": f"from {_name_nodes(n for device in step.taken for n in self.numa_nodes(device))}",
+                "unaligned": f"from {_numa_nodes_text(n for device in step.taken for n in self.numa_nodes(device))}",
                 "no affinity": f"from the {noun}s whose NUMA node is unknown",
             }[step.rule]
-        return f"{kubelet} takes {count}{' more' * (step is not self.steps[0])} {source}."
+        return f"{subject} takes {count}{' more' * (step is not self.steps[0])} {source}."
 
     def _why_rejected(self) -> str:
         sets, noun = self.decision.sets, self.noun

@@ -13,11 +13,11 @@ from kubedev.views.drawing import WIDTH, Canvas, Diagram, Table, text_width
 if TYPE_CHECKING:
     import networkx as nx
 
-__all__ = ["ContainerCPUs", "draw_cpusets", "read_cpusets", "split_cores"]
+__all__ = ["ContainerCPUs", "draw_cpusets", "partly_owned_cores", "read_cpusets"]
 
 _MAX_ROWS, _MAX_DETAILED_CPUS = 8, 16
 _NARROW_WIDTH, _HARDWARE_WIDTH = 496, 492
-_ROW, _ROWS_TOP = 42, 104
+_ROW_HEIGHT, _ROWS_TOP = 42, 104
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +58,7 @@ def _cores(kubelet: KubeletState) -> dict[int, list[list[int]]]:
     }
 
 
-def split_cores(kubelet: KubeletState, pod_uid: str) -> list[list[int]]:
+def partly_owned_cores(kubelet: KubeletState, pod_uid: str) -> list[list[int]]:
     """Return the cores on which the pod has some of the CPUs to itself, but not all of them."""
     pod_cpus = frozenset[int]().union(*kubelet.reconciled_cpus().assignments.get(pod_uid, {}).values())
     return [
@@ -79,10 +79,12 @@ def draw_cpusets(
     """
     rows = sorted(read_cpusets(kubelet), key=lambda row: (row.pod_uid != pod_uid, not row.exclusive))
     cores, hardware = _cores(kubelet), read_hardware(kubelet, pod_uid)
-    small = kubelet.config.cpus_of_machine.num_cpus <= _MAX_DETAILED_CPUS and len(cores) <= MAX_DETAILED_NODES
+    is_small_machine = (
+        kubelet.config.cpus_of_machine.num_cpus <= _MAX_DETAILED_CPUS and len(cores) <= MAX_DETAILED_NODES
+    )
     canvas = Canvas(_NARROW_WIDTH if narrow else WIDTH)
-    left = _HARDWARE_WIDTH + 28 if small and not narrow else 0
-    height = max(_ROWS_TOP + _ROW * min(len(rows), _MAX_ROWS) + 8, BOARD_HEIGHT + 50 if left else 0)
+    left = _HARDWARE_WIDTH + 28 if is_small_machine and not narrow else 0
+    height = max(_ROWS_TOP + _ROW_HEIGHT * min(len(rows), _MAX_ROWS) + 8, BOARD_HEIGHT + 50 if left else 0)
     if left:
         canvas.panel(0, 0, left - 12, height, "The machine", icon="node")
         draw_hardware(canvas, 8, 42, _HARDWARE_WIDTH, hardware)
@@ -91,21 +93,21 @@ def draw_cpusets(
 
     legend = [("accent-flow", "shared")] if any(not row.exclusive for row in rows) else []
     legend += [("taken", "exclusive")] * any(row.exclusive and row.pod_uid == pod_uid for row in rows)
-    others = "exclusive to another pod" if pod_uid else "exclusive"
-    legend += [("other", others)] * any(row.exclusive and row.pod_uid != pod_uid for row in rows)
+    others_label = "exclusive to another pod" if pod_uid else "exclusive"
+    legend += [("other", others_label)] * any(row.exclusive and row.pod_uid != pod_uid for row in rows)
     legend += [("unknown", "reserved for the system")] * bool(kubelet.cpus.policy)
-    end = canvas.legend(4, height + 18, legend)
-    if split_cores(kubelet, pod_uid):
-        x, y = (4, end.bottom + 14) if narrow else (end.right + 22, end.cy)
+    legend_box = canvas.legend(4, height + 18, legend)
+    if partly_owned_cores(kubelet, pod_uid):
+        x, y = (4, legend_box.bottom + 14) if narrow else (legend_box.right + 22, legend_box.cy)
         canvas.rect(x, y - 8, 16, 16, stroke="unhealthy", stroke_width=2.4, radius=4)
         canvas.text(x + 26, y, "a core that the pod only has part of", size=13, color="muted")
 
-    finding, caption = _describe(kubelet, rows, pod_uid)
+    default_title, caption = _describe(kubelet, rows, pod_uid)
     if len(rows) > _MAX_ROWS:
         caption += f" The diagram shows {_MAX_ROWS} of {len(rows)} containers, and the table has them all."
     table = tuple((row.name, _kind(row), format_cpus(row.cpus)) for row in rows)
     tables = [Table("Containers", ("Container", "CPUs", "cpuset"), table)]
-    return Diagram(canvas, title or finding, caption, tables=tables, graph=_graph(rows))
+    return Diagram(canvas, title or default_title, caption, tables=tables, graph=_graph(rows))
 
 
 def _kind(row: ContainerCPUs) -> str:
@@ -135,10 +137,10 @@ def _draw_grid(
     pod_uid: str,
     bottom: float,
 ) -> None:
-    cores, split = _cores(kubelet), split_cores(kubelet, pod_uid)
+    cores, partial_cores = _cores(kubelet), partly_owned_cores(kubelet, pod_uid)
     reserved = kubelet.cpus.policy.reserved if kubelet.cpus.policy else frozenset()
-    label = 128 if canvas.width - x < 600 else 200
-    lefts, size = _columns(cores, x + label + 14, canvas.width - x - label - 24)
+    label_width = 128 if canvas.width - x < 600 else 200
+    lefts, size = _columns(cores, x + label_width + 14, canvas.width - x - label_width - 24)
     step, gap = min((bottom - _ROWS_TOP) / max(len(rows), 1), 72), min(2, size / 8)
     canvas.text(x + 14, 85, "CPUs, by core", size=13, color="muted")
     for node, node_cores in cores.items():
@@ -146,7 +148,7 @@ def _draw_grid(
         name = f"NUMA node {node}" if end - start > 110 else str(node)
         canvas.text((start + end) / 2, 56, name, size=13, color="muted", anchor="middle")
         for core in node_cores:
-            stroke, weight = ("unhealthy", 2.4) if core in split else ("line", 1)
+            stroke, weight = ("unhealthy", 2.4) if core in partial_cores else ("line", 1)
             canvas.rect(
                 lefts[core[0]],
                 70,
@@ -165,11 +167,16 @@ def _draw_grid(
         y, is_highlighted = _ROWS_TOP + step * (index + 0.5) - 3, row.pod_uid == pod_uid
         pod, _, container = row.name.partition("/")
         canvas.text(
-            x + 14, y - 8, pod, bold=True, color="accent" if is_highlighted else "ink", max_width=label - 4
+            x + 14,
+            y - 8,
+            pod,
+            bold=True,
+            color="accent" if is_highlighted else "ink",
+            max_width=label_width - 4,
         )
         summary = f"{len(row.cpus)} exclusive" if row.exclusive else f"{len(row.cpus)} shared"
         summary = f"{container}: {summary}" if container else summary
-        canvas.text(x + 14, y + 10, summary, size=13, color="muted", max_width=label - 2)
+        canvas.text(x + 14, y + 10, summary, size=13, color="muted", max_width=label_width - 2)
         fill = ("accent" if is_highlighted else "muted") if row.exclusive else "accent-flow"
         bar_height = step * (0.7 if row.exclusive else 0.36)
         with canvas.group(tooltip=f"{row.name}: {format_cpus(row.cpus)}"):
@@ -199,8 +206,8 @@ def _describe(kubelet: KubeletState, rows: Sequence[ContainerCPUs], pod_uid: str
     if not pod_cpus:
         return f"`{name}` has no exclusive CPUs", pool
     title = f"`{name}` has {count_text(len(pod_cpus), 'cpu')} to itself"
-    if split := split_cores(kubelet, pod_uid):
-        title += f", but it shares {'a core' if len(split) == 1 else f'{len(split)} cores'}"
+    if partial_cores := partly_owned_cores(kubelet, pod_uid):
+        title += f", but it shares {'a core' if len(partial_cores) == 1 else f'{len(partial_cores)} cores'}"
     return title, f"No other pod may use the cpuset {format_cpus(pod_cpus)}. {pool}"
 
 

@@ -18,10 +18,10 @@ __all__ = ["DeviceFlow", "Stack", "count_of", "list_devices", "push_apart"]
 MAX_RIBBONS = 10
 """With more devices than this, devices that go the same way share a ribbon."""
 
-MAX_MARKS = 64
+MAX_SQUARES = 64
 """With more devices than this, a stack no longer shows a square for each one."""
 
-_ROW, _PADDING, _SUMMARY_HEIGHT, _SMALL_CELL = 32, 4, 240, 15
+_ROW_HEIGHT, _PADDING, _SUMMARY_HEIGHT, _SMALL_CELL = 32, 4, 240, 15
 
 
 def count_of(count: int, noun: str) -> str:
@@ -36,7 +36,7 @@ def list_devices(devices: Collection[str], noun: str) -> str:
     return listed if len(listed) <= 24 and not {"`", "*"} & set(listed) else count_of(len(devices), noun)
 
 
-def push_apart(wanted: Sequence[float], sizes: Sequence[float], weights: Sequence[float]) -> list[float]:
+def push_apart(ideal_tops: Sequence[float], sizes: Sequence[float], weights: Sequence[float]) -> list[float]:
     """Move items vertically just enough that they don't overlap, keeping their order. Return each item's new top.
 
     `wanted` has each item's ideal top, and `sizes` has its height. Items with a greater weight move less. This is
@@ -44,7 +44,7 @@ def push_apart(wanted: Sequence[float], sizes: Sequence[float], weights: Sequenc
     """
     offsets = [sum(sizes[:index]) for index in range(len(sizes))]
     pools: list[tuple[float, float, int]] = []
-    for top, offset, weight in zip(wanted, offsets, weights, strict=True):
+    for top, offset, weight in zip(ideal_tops, offsets, weights, strict=True):
         position, members = top - offset, 1
         while pools and pools[-1][0] > position:
             other, other_weight, others = pools.pop()
@@ -76,14 +76,14 @@ class DeviceFlow:
     def __init__(self, devices: Iterable[str]) -> None:
         ids = sorted(devices, key=natural_sort_key)
         self.summarized = len(ids) > MAX_RIBBONS
-        self.unit = _SUMMARY_HEIGHT / len(ids) if self.summarized else _ROW
+        self.device_height = _SUMMARY_HEIGHT / len(ids) if self.summarized else _ROW_HEIGHT
         self.stacks: list[Stack] = []
-        self._marked = len(ids) <= MAX_MARKS
-        self._per_row = math.ceil(_SMALL_CELL / self.unit) if self._marked else 1
+        self._shows_squares = len(ids) <= MAX_SQUARES
+        self._per_row = math.ceil(_SMALL_CELL / self.device_height) if self._shows_squares else 1
         self._width = max(42, _SMALL_CELL * self._per_row + 2 * _PADDING)
         self._routes: dict[str, list[Stack]] = {device: [] for device in ids}
         widest = max((text_width(device, 13, bold=True) for device in ids), default=0)
-        self._size = 28 if widest <= 26 else 30
+        self._square_size = 28 if widest <= 26 else 30
         self._numbered = widest > 28
         self.labels = {device: str(n) if self._numbered else device for n, device in enumerate(ids, 1)}
 
@@ -103,13 +103,18 @@ class DeviceFlow:
         """Return the outline of a stack."""
         rows = math.ceil(len(stack.devices) / self._per_row)
         if not stack.boxed:
-            return Box(stack.x - self._width / 2, stack.top, self._width, len(stack.devices) * self.unit)
-        height = max(rows * self._per_row * self.unit, _SMALL_CELL if stack.devices else _ROW)
+            return Box(
+                stack.x - self._width / 2, stack.top, self._width, len(stack.devices) * self.device_height
+            )
+        height = max(rows * self._per_row * self.device_height, _SMALL_CELL if stack.devices else _ROW_HEIGHT)
         return Box(stack.x - self._width / 2, stack.top, self._width, height + 2 * _PADDING)
 
     def y(self, stack: Stack, device: str) -> float:
         """Return the y coordinate at which a device's ribbon meets a stack."""
-        return self.box(stack).cy + (stack.devices.index(device) - (len(stack.devices) - 1) / 2) * self.unit
+        return (
+            self.box(stack).cy
+            + (stack.devices.index(device) - (len(stack.devices) - 1) / 2) * self.device_height
+        )
 
     def current_y(self, device: str) -> float:
         """Return a device's y coordinate in the last stack that it was added to."""
@@ -118,14 +123,14 @@ class DeviceFlow:
 
     def add_column(self, x: float, stacks: Sequence[Stack]) -> None:
         """Place stacks from top to bottom, so that the ribbons that flow into them are as horizontal as possible."""
-        wanted: list[float] = []
+        ideal_tops: list[float] = []
         sizes = [self.box(stack).height + stack.headroom for stack in stacks]
         centers = [fmean(map(self.current_y, stack.devices)) if stack.devices else None for stack in stacks]
         for index, stack in enumerate(stacks):
             center = next((c for c in (*centers[index:], *reversed(centers)) if c is not None), 0)
-            wanted.append(center - self.box(stack).height / 2 - stack.headroom)
+            ideal_tops.append(center - self.box(stack).height / 2 - stack.headroom)
         weights = [len(stack.devices) ** 2 or 0.01 for stack in stacks]
-        for stack, top in zip(stacks, push_apart(wanted, sizes, weights), strict=True):
+        for stack, top in zip(stacks, push_apart(ideal_tops, sizes, weights), strict=True):
             stack.x, stack.top = x, top + stack.headroom
             self.stacks.append(stack)
             for device in stack.devices:
@@ -136,7 +141,7 @@ class DeviceFlow:
         for stack in self.stacks:
             stack.top += distance
 
-    def middle(self, target: Stack, devices: Collection[str]) -> tuple[float, float]:
+    def ribbon_midpoint(self, target: Stack, devices: Collection[str]) -> tuple[float, float]:
         """Return the point halfway along the ribbons on which these devices arrive in a stack."""
         sources = {
             d: self._routes[d][self._routes[d].index(target) - 1] for d in target.devices if d in devices
@@ -170,7 +175,7 @@ class DeviceFlow:
     def _draw_ribbon(
         self, canvas: Canvas, source: Stack, target: Stack, devices: list[str], color: Color
     ) -> None:
-        half = len(devices) * self.unit / 2
+        half = len(devices) * self.device_height / 2
         y0, y1 = (fmean(self.y(stack, device) for device in devices) for stack in (source, target))
         left, right, middle = self.box(source).right, self.box(target).x, (source.x + target.x) / 2
         start, end = source.x - 0.5, target.x + 0.5  # the overlap hides the seam between two ribbons
@@ -203,16 +208,16 @@ class DeviceFlow:
                 dashed=not stack.devices,
             )
         rows = math.ceil(len(stack.devices) / self._per_row)
-        for index, device in enumerate(stack.devices if self._marked else ()):
+        for index, device in enumerate(stack.devices if self._shows_squares else ()):
             if self.summarized:
                 row, column = divmod(index, self._per_row)
                 x = box.cx + (column - (self._per_row - 1) / 2) * _SMALL_CELL
-                y = box.cy + (row - (rows - 1) / 2) * self._per_row * self.unit
+                y = box.cy + (row - (rows - 1) / 2) * self._per_row * self.device_height
                 canvas.device(x, y, device, mark_of(device), size=_SMALL_CELL - 4)
                 continue
             y = self.y(stack, device)
             with canvas.group(key=f"{stack.name}/{device}"):
-                canvas.device(box.cx, y, self.labels[device], mark_of(device), size=self._size)
+                canvas.device(box.cx, y, self.labels[device], mark_of(device), size=self._square_size)
             if device in starred:
                 with canvas.group(tooltip=f"The plugin prefers {device}."):
                     canvas.circle(box.x - 1, y, 8.5)

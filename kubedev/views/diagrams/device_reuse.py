@@ -226,7 +226,7 @@ def _draw_sources(canvas: Canvas, flow: DeviceFlow, stack: Stack, turn: Turn) ->
     """Label the ribbons that flow into a container. Each label is moved down until it overlaps no other text."""
     for verb, devices, color in (("Reuse", turn.reused, "reusable"), ("Take", turn.new, "free")):
         if devices:
-            (x, y), label = flow.middle(stack, devices), f"{verb} {len(devices)}"
+            (x, y), label = flow.ribbon_midpoint(stack, devices), f"{verb} {len(devices)}"
             width = text_width(label, 13, bold=True) + 18
             while any(Box.around(x, y, width, 38).overlaps(box) for _, box in canvas.texts):
                 y += 2
@@ -237,10 +237,10 @@ def _draw_outcome(canvas: Canvas, flow: DeviceFlow, stack: Stack, turns: Sequenc
     mark, color = _OUTCOMES[stack.name]
     box = flow.draw_stack(canvas, stack, lambda _: mark, color=color)
     users = [turn.name for turn in turns if turn.kind != "init" and turn.devices]
-    by = " and ".join(users)
+    user_names = " and ".join(users)
     note = {
-        _IN_USE: f"by {by}"
-        if len(users) <= 2 and len(by) <= 20
+        _IN_USE: f"by {user_names}"
+        if len(users) <= 2 and len(user_names) <= 20
         else f"by {count_of(len(users), 'container')}",
         _IDLE: "until the pod ends",
         _FREE: "for other pods",
@@ -288,18 +288,18 @@ def _describe(turn: Turn, noun: str) -> str:
 
 
 def _table(turns: Sequence[Turn], flow: DeviceFlow) -> Table:
-    def listed(devices: frozenset[str]) -> str:
+    def format_devices(devices: frozenset[str]) -> str:
         numbered = {d for d in devices if not flow.summarized and flow.labels.get(d, d) != d}
         return natural_list(tuple(f"{flow.labels[d]}: {d}" if d in numbered else d for d in devices))
 
-    heads = ("Container", "Kind", "Asks for", "Reuses", "Takes", "Reusable afterward", "Free afterward")
+    headings = ("Container", "Kind", "Asks for", "Reuses", "Takes", "Reusable afterward", "Free afterward")
     rows = tuple(
         (
             turn.name,
             turn.kind,
             str(turn.requested),
-            *map(listed, (turn.reused, turn.new, turn.reusable, turn.free)),
+            *map(format_devices, (turn.reused, turn.new, turn.reusable, turn.free)),
         )
         for turn in turns
     )
-    return Table("Each container's turn", heads, rows)
+    return Table("Each container's turn", headings, rows)

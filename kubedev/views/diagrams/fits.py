@@ -15,7 +15,7 @@ from kubedev.views.drawing import WIDTH, Box, Canvas, Diagram, Point, Table, spr
 if TYPE_CHECKING:
     import networkx as nx
 
-__all__ = ["NodeFit", "Sum", "draw_fits", "read_node_fits"]
+__all__ = ["NodeFit", "ResourceComparison", "draw_fits", "read_node_fits"]
 
 FITS_PLUGIN = "NodeResourcesFit"
 MAX_CARDS = 3
@@ -30,7 +30,7 @@ _MAX_TICKS = 24
 
 
 @dataclass(frozen=True, slots=True)
-class Sum:
+class ResourceComparison:
     """The comparison for one resource on one node, in the scheduler's units (millicores, bytes or devices).
 
     `requested` is the total of the pods already on the node, and `request` is the new pod's amount. `short` is true
@@ -41,7 +41,7 @@ class Sum:
     requested: int
     request: int
     allocatable: int
-    short: bool
+    insufficient: bool
 
     @property
     def unit(self) -> tuple[int, str]:
@@ -51,7 +51,7 @@ class Sum:
         amounts = (self.requested, self.request, self.allocatable)
         return next(unit for unit in _BYTE_UNITS if not any(4 * amount % unit[0] for amount in amounts))
 
-    def number(self, amount: int) -> str:
+    def format_amount(self, amount: int) -> str:
         """Format an amount without its unit."""
         return f"{(Decimal(amount) / self.unit[0]).normalize():f}"
 
@@ -60,13 +60,13 @@ class Sum:
         """The comparison, such as `14 + 4 > 16`."""
         if self.request <= 0:
             return "not requested"
-        terms = f"{self.number(self.requested)} + {self.number(self.request)}"
-        return f"{terms} {'>' if self.short else '≤'} {self.number(self.allocatable)}{self.unit[1]}"
+        terms = f"{self.format_amount(self.requested)} + {self.format_amount(self.request)}"
+        return f"{terms} {'>' if self.insufficient else '≤'} {self.format_amount(self.allocatable)}{self.unit[1]}"
 
     @property
     def shortfall(self) -> str:
         """The amount that is missing, with its unit."""
-        return self.number(self.requested + self.request - self.allocatable) + self.unit[1]
+        return self.format_amount(self.requested + self.request - self.allocatable) + self.unit[1]
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +77,7 @@ class NodeFit:
     """
 
     name: str
-    sums: tuple[Sum, ...]
+    comparisons: tuple[ResourceComparison, ...]
     reasons: tuple[str, ...]
     checked: bool
 
@@ -86,7 +86,7 @@ class NodeFit:
         """The verdict in a few words."""
         if not self.checked:
             return "Fits is skipped."
-        if any(usage.short for usage in self.sums):
+        if any(comparison.insufficient for comparison in self.comparisons):
             return "The pod doesn't fit."
         return "A later filter fails." if self.reasons else "The pod fits."
 
@@ -94,22 +94,38 @@ class NodeFit:
 def read_node_fits(
     decision: Decision, nodes: Sequence[NodeInfo], resources: Sequence[str] = ()
 ) -> list[NodeFit]:
-    """Return each node's result, with a `Sum` for each of `resources` and for every resource that the pod requests."""
+    """Return each node's result. It covers `resources`, plus every other resource that the pod requests."""
     request = compute_pod_resource_request(decision.pod)
     shortages = [{shortage.resource_name for shortage in fits(request, info)} for info in nodes]
     names = dict.fromkeys([*resources, *(name for name, _ in wanted(request))])
     results = []
-    for info, short in zip(nodes, shortages, strict=True):
-        sums = [
-            Sum(name, info.requested.get(name), request.get(name), info.allocatable.get(name), name in short)
+    for info, insufficient_resources in zip(nodes, shortages, strict=True):
+        comparisons = [
+            ResourceComparison(
+                name,
+                info.requested.get(name),
+                request.get(name),
+                info.allocatable.get(name),
+                name in insufficient_resources,
+            )
             for name in names
         ]
         if not names or any(PODS in node_shortages for node_shortages in shortages):
-            sums.append(Sum(PODS, len(info.pods), 1, info.allocatable.allowed_pod_number, PODS in short))
+            comparisons.append(
+                ResourceComparison(
+                    PODS,
+                    len(info.pods),
+                    1,
+                    info.allocatable.allowed_pod_number,
+                    PODS in insufficient_resources,
+                )
+            )
         status = decision.status(info.name)
         answers = decision.answers(info.name)
         checked = any(answer.plugin == FITS_PLUGIN and answer.status is not None for answer in answers)
-        results.append(NodeFit(info.name, tuple(sums), tuple(status.reasons) if status else (), checked))
+        results.append(
+            NodeFit(info.name, tuple(comparisons), tuple(status.reasons) if status else (), checked)
+        )
     return results
 
 
@@ -121,15 +137,15 @@ def draw_fits(
     *,
     resources: Sequence[str] = (),
     width: float = WIDTH,
-    message: bool = True,
+    show_message: bool = True,
 ) -> Diagram:
     """Draw a card for each of up to three nodes. A resource has the same scale on every card.
 
     Each of `resources` gets a bar even if the pod doesn't request it. If `message` is true, the scheduler's event
     message appears below the cards, with arrows to it from each node's reasons.
     """
-    verdicts = read_node_fits(decision, nodes, resources)
-    shown = _pick_cards(verdicts, min(MAX_CARDS, max(int(width // 340), 1)))
+    node_fits = read_node_fits(decision, nodes, resources)
+    shown = _pick_nodes(node_fits, min(MAX_CARDS, max(int(width // 340), 1)))
     canvas = Canvas(width)
     legend = [
         ("other", "other pods"),
@@ -137,28 +153,28 @@ def draw_fits(
         ("unhealthy", "shortfall"),
     ]
     top = _draw_legend(canvas, legend)
-    if len(shown) < len(verdicts):
-        note = f"These are {len(shown)} of the {len(verdicts)} nodes. The table has all of them."
+    if len(shown) < len(node_fits):
+        note = f"These are {len(shown)} of the {len(node_fits)} nodes. The table has all of them."
         top = canvas.paragraph(0, top - 4, width, note, size=13, color="muted").bottom + 8
     card_width = (width - 16 * (len(shown) - 1)) / max(len(shown), 1)
     pill_rows = [_pill_rows(node.reasons, card_width - 8) for node in shown]
-    bars_height = 54 + _ROW_HEIGHT * max((len(node.sums) for node in shown), default=0)
+    bars_height = 54 + _ROW_HEIGHT * max((len(node.comparisons) for node in shown), default=0)
     height = bars_height + 22 + _PILL_STEP * (max([1, *map(len, pill_rows)]) - 1)
     scales = _scales(shown, card_width - 32)
     arrow_starts: list[tuple[str, Point]] = []
     for index, (node, rows) in enumerate(zip(shown, pill_rows, strict=True)):
         card = Box(index * (card_width + 16), top, card_width, height)
         _draw_card(canvas, card, node, scales)
-        arrow_starts += _draw_reasons(canvas, card, rows, with_lines=message and not decision.node_name)
-    if message:
+        arrow_starts += _draw_reasons(canvas, card, rows, with_lines=show_message and not decision.node_name)
+    if show_message:
         _draw_message(canvas, top + height + 58, decision, arrow_starts)
     alt = " ".join([f"{title}.", *(f"{node.name}: {', '.join(node.reasons) or 'fits'}." for node in shown)])
     return Diagram(
-        canvas, title, caption, alt=alt, tables=[_table(verdicts)], graph=_graph(decision, verdicts)
+        canvas, title, caption, alt=alt, tables=[_table(node_fits)], graph=_graph(decision, node_fits)
     )
 
 
-def _pick_cards(nodes: Sequence[NodeFit], max_cards: int) -> list[NodeFit]:
+def _pick_nodes(nodes: Sequence[NodeFit], max_cards: int) -> list[NodeFit]:
     """Choose the nodes to draw, and prefer those with reasons that no earlier node has."""
     first_with = {node.reasons: index for index, node in reversed(list(enumerate(nodes)))}
     ranked = sorted(range(len(nodes)), key=lambda index: first_with[nodes[index].reasons] != index)
@@ -181,15 +197,15 @@ def _draw_legend(canvas: Canvas, entries: Sequence[tuple[str, str]]) -> float:
     return y + 20
 
 
-def _scales(nodes: Sequence[NodeFit], room: float) -> dict[str, float]:
+def _scales(nodes: Sequence[NodeFit], available_width: float) -> dict[str, float]:
     """Return pixels per unit for each resource, so that the longest bar fits and nothing is cut off."""
     scales: dict[str, float] = {}
-    for usage in (usage for node in nodes for usage in node.sums):
+    for comparison in (comparison for node in nodes for comparison in node.comparisons):
         scale = min(
-            room * (1 - _OVERFLOW_SHARE) / max(usage.allocatable, 1),
-            room / max(usage.requested + usage.request, 1),
+            available_width * (1 - _OVERFLOW_SHARE) / max(comparison.allocatable, 1),
+            available_width / max(comparison.requested + comparison.request, 1),
         )
-        scales[usage.resource] = min(scale, scales.get(usage.resource, scale))
+        scales[comparison.resource] = min(scale, scales.get(comparison.resource, scale))
     return scales
 
 
@@ -203,65 +219,76 @@ def _draw_card(canvas: Canvas, card: Box, node: NodeFit, scales: dict[str, float
         card.right - 16, card.y + 25, node.verdict, size=13, color=color, bold=True, anchor="end"
     )
     canvas.text(card.x + 46, card.y + 25, node.name, size=16, bold=True, max_width=verdict.x - card.x - 52)
-    for row, usage in enumerate(node.sums):
+    for row, comparison in enumerate(node.comparisons):
         area = Box(card.x + 16, card.y + 73 + _ROW_HEIGHT * row, card.width - 32, 24)
         with canvas.group(opacity=None if node.checked else 0.35):
-            _draw_bar(canvas, area, usage, scales[usage.resource])
-        _draw_labels(canvas, area, usage, node.checked)
+            _draw_bar(canvas, area, comparison, scales[comparison.resource])
+        _draw_labels(canvas, area, comparison, node.checked)
 
 
-def _draw_bar(canvas: Canvas, area: Box, usage: Sum, scale: float) -> None:
+def _draw_bar(canvas: Canvas, area: Box, comparison: ResourceComparison, scale: float) -> None:
     def segment(start: int, end: int, color: str) -> None:
         if end > start:
             canvas.rect(area.x + start * scale, area.y, (end - start) * scale, area.height, fill=color)
 
-    total = usage.requested + usage.request
-    limit = area.x + max(usage.allocatable, 0) * scale
+    total = comparison.requested + comparison.request
+    limit = area.x + max(comparison.allocatable, 0) * scale
     canvas.rect(area.x, area.y, limit - area.x, area.height, fill="panel", stroke="line", stroke_width=1)
-    segment(0, usage.requested, "other")
-    segment(usage.requested, min(total, usage.allocatable), "accent")
-    segment(max(usage.requested, usage.allocatable), total, "unhealthy")
-    if usage.resource not in (CPU, MEMORY, EPHEMERAL_STORAGE, PODS) and total <= _MAX_TICKS and scale >= 8:
+    segment(0, comparison.requested, "other")
+    segment(comparison.requested, min(total, comparison.allocatable), "accent")
+    segment(max(comparison.requested, comparison.allocatable), total, "unhealthy")
+    if (
+        comparison.resource not in (CPU, MEMORY, EPHEMERAL_STORAGE, PODS)
+        and total <= _MAX_TICKS
+        and scale >= 8
+    ):
         for unit in range(1, total):
             canvas.rect(area.x + unit * scale - 0.75, area.y, 1.5, area.height, fill="card")
     canvas.rect(limit - 1.5, area.y - 4, 3, area.height + 8, fill="ink")
 
 
-def _draw_labels(canvas: Canvas, area: Box, usage: Sum, checked: bool) -> None:
+def _draw_labels(canvas: Canvas, area: Box, comparison: ResourceComparison, checked: bool) -> None:
     overflow = area.width * _OVERFLOW_SHARE
-    y, line = area.y - 13, area.right - overflow
-    short = checked and usage.short
-    label = _LABELS.get(usage.resource, usage.resource)
-    name = canvas.text(area.x, y, label, size=13, bold=True, max_width=(line - area.x) / 2)
-    color = "unhealthy" if short else "muted"
-    room = line - name.right - 10
+    y, limit_x = area.y - 13, area.right - overflow
+    insufficient = checked and comparison.insufficient
+    label = _LABELS.get(comparison.resource, comparison.resource)
+    name = canvas.text(area.x, y, label, size=13, bold=True, max_width=(limit_x - area.x) / 2)
+    color = "unhealthy" if insufficient else "muted"
+    available_width = limit_x - name.right - 10
     # Long numbers also use the space of the shortfall label.
-    if text_width(usage.arithmetic, 13, bold=short) > room + 2:
-        room += overflow
+    if text_width(comparison.arithmetic, 13, bold=insufficient) > available_width + 2:
+        available_width += overflow
         canvas.text(
-            area.right, y, usage.arithmetic, size=13, color=color, bold=short, anchor="end", max_width=room
+            area.right,
+            y,
+            comparison.arithmetic,
+            size=13,
+            color=color,
+            bold=insufficient,
+            anchor="end",
+            max_width=available_width,
         )
         return
-    canvas.text(line - 6, y, usage.arithmetic, size=13, color=color, bold=short, anchor="end")
-    if short:
-        missing = f"{usage.shortfall} short"
-        canvas.text(line + 8, y, missing, size=13, color=color, bold=True, max_width=overflow + 4)
-    elif checked and usage.request > 0:
-        canvas.icon(line + 17, area.cy, "check", color="free", scale=0.7)
+    canvas.text(limit_x - 6, y, comparison.arithmetic, size=13, color=color, bold=insufficient, anchor="end")
+    if insufficient:
+        missing = f"{comparison.shortfall} short"
+        canvas.text(limit_x + 8, y, missing, size=13, color=color, bold=True, max_width=overflow + 4)
+    elif checked and comparison.request > 0:
+        canvas.icon(limit_x + 17, area.cy, "check", color="free", scale=0.7)
 
 
-def _pill_width(reason: str, room: float) -> float:
-    return min(text_width(reason, 13) + 16, room)
+def _pill_width(reason: str, available_width: float) -> float:
+    return min(text_width(reason, 13) + 16, available_width)
 
 
-def _pill_rows(reasons: Sequence[str], room: float) -> list[list[str]]:
+def _pill_rows(reasons: Sequence[str], available_width: float) -> list[list[str]]:
     rows: list[list[str]] = []
     for reason in reasons:
         if (
             not rows
-            or sum(_pill_width(other_reason, room) + 6 for other_reason in rows[-1])
-            + _pill_width(reason, room)
-            > room
+            or sum(_pill_width(other_reason, available_width) + 6 for other_reason in rows[-1])
+            + _pill_width(reason, available_width)
+            > available_width
         ):
             rows.append([])
         rows[-1].append(reason)
@@ -272,10 +299,10 @@ def _draw_reasons(
     canvas: Canvas, card: Box, rows: list[list[str]], with_lines: bool
 ) -> list[tuple[str, Point]]:
     """Draw a node's reasons on its card's bottom edge. Return the point at which each one's arrow starts."""
-    room = card.width - 8
+    available_width = card.width - 8
     pills: list[tuple[str, Box]] = []
     for index, row in enumerate(rows):
-        widths = [_pill_width(reason, room) for reason in row]
+        widths = [_pill_width(reason, available_width) for reason in row]
         x = card.cx - (sum(widths) + 6 * (len(row) - 1)) / 2
         for reason, width in zip(row, widths, strict=True):
             pills.append((reason, Box(x, card.bottom - 12 - _PILL_STEP * (len(rows) - 1 - index), width, 24)))
@@ -291,7 +318,13 @@ def _draw_reasons(
     for reason, pill in pills:
         canvas.rect(pill.x, pill.y, pill.width, 24, fill="unhealthy-soft", stroke="unhealthy", radius=12)
         canvas.text(
-            pill.cx, pill.cy, reason, size=13, color="unhealthy", anchor="middle", max_width=room - 12
+            pill.cx,
+            pill.cy,
+            reason,
+            size=13,
+            color="unhealthy",
+            anchor="middle",
+            max_width=available_width - 12,
         )
     return arrow_starts
 
@@ -316,10 +349,10 @@ def _draw_message(
     prefix = f"0/{decision.num_all_nodes} nodes are available:"
     head = f"{prefix} {', '.join(parts.values())}."
     left = 156 + text_width(prefix, 14, mono=True) + 8
-    room = canvas.width - left - 16 * len(parts)
-    as_chips = decision.message.startswith(head) and 0 < len(parts) <= min(_MAX_CHIPS, room // 130)
+    available_width = canvas.width - left - 16 * len(parts)
+    as_chips = decision.message.startswith(head) and 0 < len(parts) <= min(_MAX_CHIPS, available_width // 130)
     widths = _shrink_to_fit(
-        [text_width(part, 14, bold=True, mono=True) + 18 for part in parts.values()], room
+        [text_width(part, 14, bold=True, mono=True) + 18 for part in parts.values()], available_width
     )
     rest = decision.message.removeprefix(head).strip() if as_chips else decision.message
 
@@ -352,22 +385,22 @@ def _draw_event_name(canvas: Canvas, top: float, name: str, color: str) -> None:
     canvas.text(16, top + 47, "event message", size=13, color="muted")
 
 
-def _shrink_to_fit(wanted_widths: Sequence[float], room: float) -> list[float]:
+def _shrink_to_fit(wanted_widths: Sequence[float], available_width: float) -> list[float]:
     """Return the widths, with the largest ones reduced until their total fits in the available room."""
     for index, width in enumerate(sorted(wanted_widths)):
-        equal_share = room / (len(wanted_widths) - index)
+        equal_share = available_width / (len(wanted_widths) - index)
         if width > equal_share:
             return [min(wanted_width, equal_share) for wanted_width in wanted_widths]
-        room -= width
+        available_width -= width
     return list(wanted_widths)
 
 
 def _table(nodes: Sequence[NodeFit]) -> Table:
-    resources = tuple(usage.resource for node in nodes[:1] for usage in node.sums)
+    resources = tuple(comparison.resource for node in nodes[:1] for comparison in node.comparisons)
     rows = tuple(
         (
             node.name,
-            *(usage.arithmetic for usage in node.sums),
+            *(comparison.arithmetic for comparison in node.comparisons),
             node.verdict,
             ", ".join(node.reasons) or "none",
         )

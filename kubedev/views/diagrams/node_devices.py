@@ -66,7 +66,7 @@ class NodeDevices:
         return cls(node, devices, capacity, info.allocatable.get(resource), info.requested.get(resource))
 
     @property
-    def room(self) -> int:
+    def requestable(self) -> int:
         """The number of devices that the scheduler still lets new pods request."""
         return max(self.allocatable - self.requested, 0)
 
@@ -77,9 +77,9 @@ def draw_node_devices(
     caption: str = "",
     *,
     width: float = 480,
-    counts: bool = True,
+    show_counts: bool = True,
     control: str | None = None,
-    show_room: bool = False,
+    show_requestable: bool = False,
 ) -> Diagram:
     """Draw a node's GPUs.
 
@@ -88,12 +88,12 @@ def draw_node_devices(
         control: In an interactive diagram, the name of the control that a click on a device sets.
         show_room: Whether to add a line that shows how many more devices the scheduler can hand out.
     """
-    height = (300 if counts else 170) + (40 if show_room else 0)
+    height = (300 if show_counts else 170) + (40 if show_requestable else 0)
     canvas = Canvas(width, height)
     canvas.panel(0, 0, width, height, f"Node {node.node}", icon="node")
-    room = width - 28
-    shown = node.devices[: int(room // _MARK_STEP)]
-    as_cards = len(shown) * _CARD_STEP <= room
+    available_width = width - 28
+    shown = node.devices[: int(available_width // _MARK_STEP)]
+    as_cards = len(shown) * _CARD_STEP <= available_width
     centers = spread(len(shown), 14, width - 14, max_step=124 if as_cards else 44)
     for device, x in zip(shown, centers, strict=True):
         if as_cards:
@@ -101,16 +101,16 @@ def draw_node_devices(
             _draw_note(canvas, x, device)
         else:
             canvas.device(x, 84, device.id, device.mark, control=control)
-    complete = len(shown) == len(node.devices)
+    shows_all = len(shown) == len(node.devices)
     if not shown:
         canvas.text(width / 2, 84, "The plugin reports no devices.", color="muted", anchor="middle")
-    elif not complete:
+    elif not shows_all:
         note = f"These are the first {len(shown)} of {len(node.devices)} devices."
         canvas.text(width / 2, 128, note, size=13, color="muted", anchor="middle")
-    if counts:
-        _draw_counts(canvas, node, centers if complete else (), 44 if as_cards else 15)
-    if show_room:
-        result = f"= room for {node.room}" if node.requested <= node.allocatable else "leaves no room"
+    if show_counts:
+        _draw_counts(canvas, node, centers if shows_all else (), 44 if as_cards else 15)
+    if show_requestable:
+        result = f"= room for {node.requestable}" if node.requested <= node.allocatable else "leaves no room"
         line = f"Scheduler: {node.allocatable} allocatable \N{MINUS SIGN} {node.requested} requested {result}"
         canvas.text(width / 2, height - 24, line, color="accent", bold=True, anchor="middle")
     rows = tuple((d.id, "healthy" if d.healthy else "unhealthy", d.pod or "none") for d in node.devices)
@@ -125,7 +125,7 @@ def _draw_note(canvas: Canvas, x: float, device: DeviceUse) -> None:
         canvas.text(x, 128 + 18 * row, text, size=13, color=color, anchor="middle", max_width=_CARD_STEP - 6)
 
 
-def _draw_counts(canvas: Canvas, node: NodeDevices, centers: Sequence[float], half: float) -> None:
+def _draw_counts(canvas: Canvas, node: NodeDevices, centers: Sequence[float], half_width: float) -> None:
     """Draw the free, allocatable and capacity counts, each with brackets under the devices that it includes."""
     free = [device.mark == "free" for device in node.devices]
     rows = (
@@ -141,7 +141,7 @@ def _draw_counts(canvas: Canvas, node: NodeDevices, centers: Sequence[float], ha
             if inside
         ]
         for run in runs:
-            canvas.bracket(run[0] - half, run[-1] + half, y, color=color)
+            canvas.bracket(run[0] - half_width, run[-1] + half_width, y, color=color)
         longest = max(runs, key=len, default=[canvas.width / 2])
         x = min(max((longest[0] + longest[-1]) / 2, 70), canvas.width - 70)
         canvas.text(x, y + 15, label, color=color, bold=color == "free", anchor="middle")

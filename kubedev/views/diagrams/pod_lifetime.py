@@ -12,7 +12,7 @@ from kubedev.api.objects import Pod, ResourceList
 from kubedev.api.requests import Role, pod_arithmetic
 from kubedev.views.drawing import WIDTH, Box, Canvas, Color, Diagram, Table, text_width
 
-__all__ = ["Lifetime", "Phase", "Share", "draw_pod_lifetime", "read_lifetime"]
+__all__ = ["Contribution", "Lifetime", "Phase", "draw_pod_lifetime", "read_lifetime"]
 
 INIT, SIDECAR, APP, OVERHEAD = "init container", "sidecar", "app container", "overhead"
 MAX_CONTAINERS = 8
@@ -20,11 +20,11 @@ MAX_CONTAINERS = 8
 
 _KINDS = {Role.INIT: INIT, Role.SIDECAR: SIDECAR, Role.CONTAINER: APP}
 _COLORS: dict[str, Color] = {INIT: "reusable", SIDECAR: "preferred", APP: "accent", OVERHEAD: "muted"}
-_ROW, _CHART_HEIGHT = 23, 190
+_ROW_HEIGHT, _CHART_HEIGHT = 23, 190
 
 
 @dataclass(frozen=True)
-class Share:
+class Contribution:
     """The request of one container, or the pod's overhead. `amount` is in the unit given by `Lifetime.unit`."""
 
     name: str
@@ -37,12 +37,12 @@ class Phase:
     """A period in which the same containers are running."""
 
     label: str
-    shares: tuple[Share, ...]
+    contributions: tuple[Contribution, ...]
 
     @property
     def total(self) -> float:
         """The sum of the requests during this phase."""
-        return round(sum(share.amount for share in self.shares), 9)
+        return round(sum(contribution.amount for contribution in self.contributions), 9)
 
 
 @dataclass(frozen=True)
@@ -60,16 +60,18 @@ class Lifetime:
     request: float
 
     @property
-    def shares(self) -> list[Share]:
+    def contributions(self) -> list[Contribution]:
         """The pod's overhead, if it has any, followed by its containers in starting order."""
-        return list(dict.fromkeys(share for phase in self.phases for share in phase.shares))
+        return list(
+            dict.fromkeys(contribution for phase in self.phases for contribution in phase.contributions)
+        )
 
     @property
     def peak(self) -> Phase:
         """The phase that sets the effective request. In a tie, it is the latest one."""
         return max(reversed(self.phases), key=lambda phase: phase.total)
 
-    def words(self, amount: float) -> str:
+    def format_amount(self, amount: float) -> str:
         """Return an amount with its unit, such as `2 CPUs`."""
         unit = self.unit.removesuffix("s") if amount == 1 else self.unit
         return f"{_number(amount)} {unit}"
@@ -80,11 +82,11 @@ class Lifetime:
         for phase in self.phases:
             label = f"{phase.label}: {_number(phase.total)}"
             graph.add_node(phase.label, kind="phase", label=label, amount=phase.total, layer=1)
-            for share in phase.shares:
-                kind = "overhead" if share.kind == OVERHEAD else "container"
-                label = f"{share.name}: {_number(share.amount)}"
-                graph.add_node(share.name, kind=kind, label=label, amount=share.amount, layer=0)
-                graph.add_edge(share.name, phase.label)
+            for contribution in phase.contributions:
+                kind = "overhead" if contribution.kind == OVERHEAD else "container"
+                label = f"{contribution.name}: {_number(contribution.amount)}"
+                graph.add_node(contribution.name, kind=kind, label=label, amount=contribution.amount, layer=0)
+                graph.add_edge(contribution.name, phase.label)
         label = f"Effective request: {_number(self.request)}"
         graph.add_node("effective request", kind="pod", label=label, amount=self.request, layer=2)
         graph.add_edge(self.peak.label, "effective request")
@@ -114,47 +116,57 @@ def read_lifetime(pod: Pod, resource: str = CPU) -> Lifetime:
 
     unit, size = _unit(resource, amount(arithmetic.total))
     overhead = amount(arithmetic.overhead, size)
-    long_running = [Share("pod overhead", OVERHEAD, overhead)] if overhead else []
+    long_running = [Contribution("pod overhead", OVERHEAD, overhead)] if overhead else []
     phases, apps = [], []
     for step in arithmetic.steps:
-        share = Share(step.container, _KINDS[step.role], amount(step.requests, size))
+        contribution = Contribution(step.container, _KINDS[step.role], amount(step.requests, size))
         if step.role is Role.CONTAINER:
-            apps.append(share)
+            apps.append(contribution)
             continue
         verb = "starts" if step.role is Role.SIDECAR else "runs"
-        phases.append(Phase(f"{share.name} {verb}", (*long_running, share)))
+        phases.append(Phase(f"{contribution.name} {verb}", (*long_running, contribution)))
         if step.role is Role.SIDECAR:
-            long_running.append(share)
+            long_running.append(contribution)
     phases.append(Phase("The app runs", (*long_running, *apps)))
     return Lifetime(pod.name, resource, unit, tuple(phases), amount(arithmetic.total, size))
 
 
-def _summarize(life: Lifetime) -> Lifetime:
+def _summarize(lifetime: Lifetime) -> Lifetime:
     """Keep only the largest startup phase and the app's phase, with one block per kind of container."""
 
     def merged(phase: Phase) -> Phase:
-        shares = []
+        contributions = []
         for kind in (OVERHEAD, SIDECAR, INIT, APP):
-            if same_kind := [share for share in phase.shares if share.kind == kind]:
+            if same_kind := [
+                contribution for contribution in phase.contributions if contribution.kind == kind
+            ]:
                 name = same_kind[0].name if len(same_kind) == 1 else f"{len(same_kind)} {kind}s"
-                shares.append(Share(name, kind, sum(share.amount for share in same_kind)))
-        return Phase(phase.label, tuple(shares))
+                contributions.append(
+                    Contribution(name, kind, sum(contribution.amount for contribution in same_kind))
+                )
+        return Phase(phase.label, tuple(contributions))
 
-    main_phases = [*sorted(life.phases[:-1], key=lambda phase: phase.total)[-1:], life.phases[-1]]
-    return Lifetime(life.pod, life.resource, life.unit, tuple(map(merged, main_phases)), life.request)
+    main_phases = [*sorted(lifetime.phases[:-1], key=lambda phase: phase.total)[-1:], lifetime.phases[-1]]
+    return Lifetime(
+        lifetime.pod, lifetime.resource, lifetime.unit, tuple(map(merged, main_phases)), lifetime.request
+    )
 
 
-def _title_and_caption(life: Lifetime) -> tuple[str, str]:
-    request, running = life.words(life.request), life.phases[-1]
-    if not life.request:
-        return f"{life.pod} doesn't reserve any {life.unit}", "None of its containers has a request."
-    terms = [f"{_number(share.amount)} for {share.name}" for share in life.peak.shares if share.amount]
-    listed = " + ".join(terms)
-    if life.peak is running:
-        return f"The pod reserves {request}, its total while the app runs", f"That is {listed}."
+def _title_and_caption(lifetime: Lifetime) -> tuple[str, str]:
+    request, running = lifetime.format_amount(lifetime.request), lifetime.phases[-1]
+    if not lifetime.request:
+        return f"{lifetime.pod} doesn't reserve any {lifetime.unit}", "None of its containers has a request."
+    terms = [
+        f"{_number(contribution.amount)} for {contribution.name}"
+        for contribution in lifetime.peak.contributions
+        if contribution.amount
+    ]
+    terms_text = " + ".join(terms)
+    if lifetime.peak is running:
+        return f"The pod reserves {request}, its total while the app runs", f"That is {terms_text}."
     return (
         f"The pod reserves {request}, although it needs only {_number(running.total)} while the app runs",
-        f"The peak comes during startup: {listed}.",
+        f"The peak comes during startup: {terms_text}.",
     )
 
 
@@ -165,72 +177,82 @@ def draw_pod_lifetime(
     title: str = "",
     caption: str = "",
     width: float = WIDTH,
-    scale_to: float = 0,
-    rows: int = 0,
+    min_axis_top: float = 0,
+    min_rows: int = 0,
 ) -> Diagram:
     """Draw when each container runs, and stack up their requests below.
 
     To give several diagrams the same layout, pass `scale_to` and `rows`. The vertical axis goes up to at least
     `scale_to`, and `rows` is the minimum number of container rows.
     """
-    full = read_lifetime(pod, resource)
+    full_lifetime = read_lifetime(pod, resource)
     containers = len(pod.containers) + len(pod.init_containers)
     narrow = width < WIDTH
-    too_many = containers > MAX_CONTAINERS or (narrow and len(full.phases) > 3)
-    life = _summarize(full) if too_many else full
+    too_many = containers > MAX_CONTAINERS or (narrow and len(full_lifetime.phases) > 3)
+    lifetime = _summarize(full_lifetime) if too_many else full_lifetime
 
     canvas = Canvas(width)
-    highest = max(life.request, scale_to) or 1
+    highest = max(lifetime.request, min_axis_top) or 1
     left = 12 + max(text_width(_number(tick), 13) for tick in _ticks(highest)) if narrow else 150
-    step = (width - left) / (len(life.phases) + (0.3 if narrow else 1))
-    edges = [left + step * n for n in range(len(life.phases))] + [width]
-    top = 44 + _ROW * max(rows, len(life.shares)) + 34
+    step = (width - left) / (len(lifetime.phases) + (0.3 if narrow else 1))
+    edges = [left + step * n for n in range(len(lifetime.phases))] + [width]
+    top = 44 + _ROW_HEIGHT * max(min_rows, len(lifetime.contributions)) + 34
     chart = Box(left, top, width - left, _CHART_HEIGHT)
     for x in edges[:-1]:
         canvas.line((x, 30), (x, chart.bottom), color="line", width=1, dashed=True)
-    _draw_phases(canvas, life, edges)
-    _draw_containers(canvas, life, edges)
-    _draw_stacks(canvas, life, edges, chart, highest)
+    _draw_phases(canvas, lifetime, edges)
+    _draw_containers(canvas, lifetime, edges)
+    _draw_stacks(canvas, lifetime, edges, chart, highest)
     if not narrow:
-        for y, name, note in ((56, "Containers", "in starting order"), (chart.cy, "Requests", life.unit)):
+        for y, name, note in ((56, "Containers", "in starting order"), (chart.cy, "Requests", lifetime.unit)):
             canvas.text(0, y, name, bold=True)
             canvas.text(0, y + 19, note, size=13, color="muted")
 
-    finding, reason = _title_and_caption(life)
+    default_title, default_caption = _title_and_caption(lifetime)
     if too_many:
-        reason += (
+        default_caption += (
             f" This summary groups the {containers} containers and shows only the largest startup phase."
         )
     table_rows = tuple(
-        (phase.label, ", ".join(share.name for share in phase.shares), full.words(phase.total))
-        for phase in full.phases
+        (
+            phase.label,
+            ", ".join(contribution.name for contribution in phase.contributions),
+            full_lifetime.format_amount(phase.total),
+        )
+        for phase in full_lifetime.phases
     )
     table = Table(f"Requests for {resource}", ("Phase", "Counted", "Total"), table_rows)
-    return Diagram(canvas, title or finding, caption or reason, tables=[table], graph=full.graph())
+    return Diagram(
+        canvas,
+        title or default_title,
+        caption or default_caption,
+        tables=[table],
+        graph=full_lifetime.graph(),
+    )
 
 
-def _draw_phases(canvas: Canvas, life: Lifetime, edges: list[float]) -> None:
+def _draw_phases(canvas: Canvas, lifetime: Lifetime, edges: list[float]) -> None:
     canvas.line((edges[0], 30), (edges[-1], 30), color="edge", width=1.6, arrow=True)
-    for phase, x, end in zip(life.phases, edges, edges[1:], strict=False):
+    for phase, x, end in zip(lifetime.phases, edges, edges[1:], strict=False):
         canvas.circle(x, 30, 4.5, fill="ink")
         canvas.text(x, 11, phase.label, size=13, bold=True, max_width=end - x - 8)
 
 
-def _draw_containers(canvas: Canvas, life: Lifetime, edges: list[float]) -> None:
-    for row, share in enumerate(life.shares):
-        during = [n for n, phase in enumerate(life.phases) if share in phase.shares]
-        x, end, y = edges[during[0]] + 1, edges[during[-1] + 1] - 1, 44 + _ROW * row
-        color = _COLORS[share.kind]
-        canvas.rect(x, y, end - x, _ROW - 4, fill=f"{color}-soft", stroke=color, radius=5)
-        name = canvas.text(x + 8, y + 9.5, share.name, size=13, bold=True, max_width=end - x - 14)
+def _draw_containers(canvas: Canvas, lifetime: Lifetime, edges: list[float]) -> None:
+    for row, contribution in enumerate(lifetime.contributions):
+        phase_indexes = [n for n, phase in enumerate(lifetime.phases) if contribution in phase.contributions]
+        x, end, y = edges[phase_indexes[0]] + 1, edges[phase_indexes[-1] + 1] - 1, 44 + _ROW_HEIGHT * row
+        color = _COLORS[contribution.kind]
+        canvas.rect(x, y, end - x, _ROW_HEIGHT - 4, fill=f"{color}-soft", stroke=color, radius=5)
+        name = canvas.text(x + 8, y + 9.5, contribution.name, size=13, bold=True, max_width=end - x - 14)
         notes = {
             INIT: ["init, exits", "init"],
             SIDECAR: ["sidecar, keeps running", SIDECAR],
             APP: [APP, "app"],
             OVERHEAD: ["counts the whole time"],
-        }[share.kind]
-        room = end - name.right - 16
-        if note := next((note for note in notes if text_width(note, 13) <= room), ""):
+        }[contribution.kind]
+        available_width = end - name.right - 16
+        if note := next((note for note in notes if text_width(note, 13) <= available_width), ""):
             canvas.text(end - 8, y + 9.5, note, size=13, color="muted", anchor="end")
 
 
@@ -241,23 +263,23 @@ def _ticks(top: float) -> list[float]:
     return [step * n for n in range(int(top / step + 1e-9) + 1)]
 
 
-def _draw_stacks(canvas: Canvas, life: Lifetime, edges: list[float], chart: Box, top: float) -> None:
-    def level(amount: float) -> float:
+def _draw_stacks(canvas: Canvas, lifetime: Lifetime, edges: list[float], chart: Box, top: float) -> None:
+    def y_of(amount: float) -> float:
         return chart.bottom - chart.height * amount / top
 
-    line = level(life.request)
-    canvas.rect(chart.x, line, chart.width, chart.bottom - line, fill="panel")
+    request_y = y_of(lifetime.request)
+    canvas.rect(chart.x, request_y, chart.width, chart.bottom - request_y, fill="panel")
     for tick in _ticks(top):
-        canvas.line((chart.x - 4, level(tick)), (chart.x, level(tick)), color="edge", width=1)
-        canvas.text(chart.x - 9, level(tick), _number(tick), size=13, color="muted", anchor="end")
-    for phase, x, end in zip(life.phases, edges, edges[1:], strict=False):
-        middle, reached = (x + end) / 2, 0.0
-        for share in (share for share in phase.shares if share.amount):
-            y, height = level(reached + share.amount), chart.height * share.amount / top
-            reached += share.amount
-            label = f"{share.name}: {_number(share.amount)}"
+        canvas.line((chart.x - 4, y_of(tick)), (chart.x, y_of(tick)), color="edge", width=1)
+        canvas.text(chart.x - 9, y_of(tick), _number(tick), size=13, color="muted", anchor="end")
+    for phase, x, end in zip(lifetime.phases, edges, edges[1:], strict=False):
+        middle, stacked_amount = (x + end) / 2, 0.0
+        for contribution in (contribution for contribution in phase.contributions if contribution.amount):
+            y, height = y_of(stacked_amount + contribution.amount), chart.height * contribution.amount / top
+            stacked_amount += contribution.amount
+            label = f"{contribution.name}: {_number(contribution.amount)}"
             with canvas.group(tooltip=label):
-                color, gap = _COLORS[share.kind], min(1, height / 4)
+                color, gap = _COLORS[contribution.kind], min(1, height / 4)
                 canvas.rect(
                     x + 1.5,
                     y + gap,
@@ -268,25 +290,27 @@ def _draw_stacks(canvas: Canvas, life: Lifetime, edges: list[float], chart: Box,
                     radius=3,
                 )
                 if height >= 15:
-                    label = label if text_width(label, 13, bold=True) < end - x else _number(share.amount)
+                    label = (
+                        label if text_width(label, 13, bold=True) < end - x else _number(contribution.amount)
+                    )
                     canvas.text(middle, y + height / 2, label, size=13, bold=True, anchor="middle")
-        is_peak = phase is life.peak and life.request > 0
+        is_peak = phase is lifetime.peak and lifetime.request > 0
         total = f"{_number(phase.total)} (peak)" if is_peak else _number(phase.total)
         color = "ink" if is_peak else "muted"
         canvas.text(middle, chart.bottom + 15, total, color=color, bold=is_peak, anchor="middle")
     if chart.x > 100:  # There is a margin for row labels.
         canvas.text(chart.x - 24, chart.bottom + 15, "Total", size=13, color="muted", anchor="end")
 
-    unused = life.request - life.phases[-1].total
-    note = f"{life.words(unused)} reserved but no longer needed"
+    unused = lifetime.request - lifetime.phases[-1].total
+    note = f"{lifetime.format_amount(unused)} reserved but no longer needed"
     if chart.height * unused / top >= 18:
         note = note if text_width(note, 14, bold=True) < edges[-1] - edges[-2] - 8 else "still reserved"
-        middle, y = (edges[-2] + edges[-1]) / 2, level(life.request - unused / 2)
+        middle, y = (edges[-2] + edges[-1]) / 2, y_of(lifetime.request - unused / 2)
         canvas.text(middle, y, note, color="unhealthy", bold=True, anchor="middle")
-        if y - line >= 26:
-            canvas.line((middle, y - 11), (middle, line + 3), color="unhealthy", arrow=True)
-            canvas.line((middle, y + 11), (middle, 2 * y - line - 2), color="unhealthy", arrow=True)
+        if y - request_y >= 26:
+            canvas.line((middle, y - 11), (middle, request_y + 3), color="unhealthy", arrow=True)
+            canvas.line((middle, y + 11), (middle, 2 * y - request_y - 2), color="unhealthy", arrow=True)
     canvas.line((chart.x, chart.bottom), (chart.right, chart.bottom), color="edge", width=1.2)
-    canvas.line((chart.x, line), (chart.right, line), color="ink", width=3)
-    label = f"Effective request: {life.words(life.request)}"
-    canvas.text(chart.right, line - 14, label, size=15, bold=True, anchor="end")
+    canvas.line((chart.x, request_y), (chart.right, request_y), color="ink", width=3)
+    label = f"Effective request: {lifetime.format_amount(lifetime.request)}"
+    canvas.text(chart.right, request_y - 14, label, size=15, bold=True, anchor="end")

@@ -18,7 +18,7 @@ __all__ = ["Handshake", "draw_registration", "handshake_graph", "read_handshake"
 
 _PLUGIN_X, _KUBELET_X, _NOTES_X = 326, 680, 728
 _MIDDLE = (_PLUGIN_X + _KUBELET_X) / 2
-_ROWS = {
+_STEP_Y = {
     "serve": 66,
     "register": 110,
     "check": 156,
@@ -65,34 +65,49 @@ def read_handshake(history: History, node: str, sockets: Collection[str] = ()) -
     `sockets` lists the files in the kubelet's socket directory. Pass it for an external plugin, because the history
     doesn't record when such a plugin creates its socket.
     """
+    # Unanswered Register calls by ID, each with the ID of the client that the kubelet created for the plugin.
     open_calls: dict[int, tuple[int, Handshake]] = {}
-    latest, client = None, None
+    latest, awaited_client = None, None
     for step in range(history.first + 1, len(history)):
         state = history[step].state
         match history[step].event:
-            case OnKubelet(where, PluginRegistering(number, request)) if where == node:
+            case OnKubelet(event_node, PluginRegistering(register_id, request)) if event_node == node:
                 serving = request.endpoint in (*sockets, *state.sockets.get(node, ()))
-                open_calls[number] = state.kubelets[node].next_client - 1, Handshake(request, serving)
-            case FromKubelet(where, Ask(call_id, call)) if where == node:
+                open_calls[register_id] = state.kubelets[node].next_client - 1, Handshake(request, serving)
+            case FromKubelet(event_node, Ask(call_id, call)) if event_node == node:
                 conversation = state.kubelets[node].talks.get(call_id)
                 if (
                     conversation
                     and isinstance(conversation.about, PluginRegistering)
                     and conversation.about.register_id in open_calls
                 ):
-                    own, handshake = open_calls[conversation.about.register_id]
+                    client_id, handshake = open_calls[conversation.about.register_id]
                     calls = (*handshake.calls, call.method)
                     open_calls[conversation.about.register_id] = (
-                        own,
+                        client_id,
                         replace(handshake, calls=calls, serving=len(calls) > 1),
                     )
-            case FromKubelet(where, Reply(number, _, error)) if where == node and number in open_calls:
-                client, handshake = open_calls.pop(number)
+            case FromKubelet(event_node, Reply(register_id, _, error)) if (
+                event_node == node and register_id in open_calls
+            ):
+                awaited_client, handshake = open_calls.pop(register_id)
                 latest = replace(handshake, error=error)
-            case OnKubelet(where, ListReceived(own, devices)) if latest and (where, own) == (node, client):
-                latest, client = replace(latest, devices=devices), None
-            case OnKubelet(where, StreamEnded(own, why)) if latest and (where, own) == (node, client):
-                latest, client = replace(latest, stream_error=why), None
+            case OnKubelet(event_node, ListReceived(client_id, devices)) if latest and (
+                event_node,
+                client_id,
+            ) == (
+                node,
+                awaited_client,
+            ):
+                latest, awaited_client = replace(latest, devices=devices), None
+            case OnKubelet(event_node, StreamEnded(client_id, stream_error)) if latest and (
+                event_node,
+                client_id,
+            ) == (
+                node,
+                awaited_client,
+            ):
+                latest, awaited_client = replace(latest, stream_error=stream_error), None
     if latest is None:
         raise ValueError(f"no plugin has called Register on {node} yet")
     return latest
@@ -104,17 +119,17 @@ def handshake_graph(handshake: Handshake) -> "nx.DiGraph[str]":
     Each step has the attributes `layer` (its number), `kind` (its sender), `socket`, `explanation` and `failed`.
     """
     graph: nx.DiGraph[str] = nx.DiGraph()
-    failed, steps = handshake.failed_step, _explanations(handshake)
+    failed_step, steps = handshake.failed_step, _explanations(handshake)
     for number, (name, explanation) in enumerate(steps.items(), 1):
-        bad = name == failed or (name == "reply" and handshake.error is not None)
+        has_failed = name == failed_step or (name == "reply" and handshake.error is not None)
         graph.add_node(
             name,
             layer=number,
             kind="plugin" if name in ("serve", "register", "list") else "kubelet",
             socket=KUBELET_SOCKET if name in ("register", "check", "reply") else handshake.request.endpoint,
             explanation=explanation,
-            failed=bad,
-            color="unhealthy" if bad else None,
+            failed=has_failed,
+            color="unhealthy" if has_failed else None,
         )
     nx.add_path(graph, steps)
     for device in handshake.devices or ():
@@ -125,13 +140,13 @@ def handshake_graph(handshake: Handshake) -> "nx.DiGraph[str]":
 
 
 def _explanations(handshake: Handshake) -> dict[str, str]:
-    failed, steps = handshake.failed_step, {}
+    failed_step, steps = handshake.failed_step, {}
     if handshake.serving:
         steps["serve"] = "The plugin starts its gRPC server first."
     steps["register"] = "The plugin sends its resource name, API version, and socket name."
-    if failed == "check":
+    if failed_step == "check":
         steps["check"] = "The kubelet rejects the request without contacting the plugin."
-    elif failed == "dial":
+    elif failed_step == "dial":
         steps["dial"] = (
             f"Nothing answers on the plugin's socket. The kubelet gives up after {DIAL_TIMEOUT:g} seconds."
         )
@@ -139,7 +154,7 @@ def _explanations(handshake: Handshake) -> dict[str, str]:
         steps["dial"] = f"The kubelet dials the plugin's socket and waits up to {DIAL_TIMEOUT:g} seconds."
         steps["options"] = (
             "The kubelet asks for the plugin's options and gets an error."
-            if failed == "options"
+            if failed_step == "options"
             else "The kubelet asks which optional calls the plugin supports."
         )
     if handshake.error is not None:
@@ -189,19 +204,19 @@ def _title_and_caption(handshake: Handshake) -> tuple[str, str]:
 def draw_registration(handshake: Handshake) -> Diagram:
     """Draw the whole handshake, with the socket directory on the left and a sentence next to each step."""
     graph, canvas = handshake_graph(handshake), Canvas()
-    steps: dict[str, Mapping[str, Any]] = {name: graph.nodes[name] for name in _ROWS if name in graph}
+    steps: dict[str, Mapping[str, Any]] = {name: graph.nodes[name] for name in _STEP_Y if name in graph}
     _draw_directory(canvas, handshake)
-    bottom = _BOTTOM if handshake.error is None else _ROWS["reply"] + 22
+    bottom = _BOTTOM if handshake.error is None else _STEP_Y["reply"] + 22
     for x in (_PLUGIN_X, _KUBELET_X):
         canvas.line((x, 40), (x, bottom), color="line", width=2)
     canvas.card(_PLUGIN_X - 70, 0, 184, 42, "Device plugin", icon="plugin")
     canvas.card(_KUBELET_X - 62, 0, 128, 42, "kubelet", icon="kubelet")
-    top = _ROWS["register"]
+    top = _STEP_Y["register"]
     canvas.rect(
         _KUBELET_X - 6,
         top,
         12,
-        _ROWS["reply"] + 4 - top,
+        _STEP_Y["reply"] + 4 - top,
         fill="line",
         stroke="ink",
         stroke_width=1.2,
@@ -210,14 +225,14 @@ def draw_registration(handshake: Handshake) -> Diagram:
     if handshake.devices is not None:
         _draw_open_stream(canvas)
     for name, step in steps.items():
-        y = _ROWS[name]
+        y = _STEP_Y[name]
         color = "unhealthy" if step["failed"] else "ink" if step["socket"] == KUBELET_SOCKET else "accent"
         _draw_step(canvas, handshake, name, y, color)
         canvas.line((_KUBELET_X + 18, y), (_NOTES_X - 16, y), color="line", width=1, dashed=True)
         canvas.badge(_NOTES_X, y, step["layer"], color=color, filled=True)
-        room = canvas.width - _NOTES_X - 20
-        height = Canvas().paragraph(0, 0, room, step["explanation"], size=13.5).height
-        canvas.paragraph(_NOTES_X + 20, y - height / 2, room, step["explanation"], size=13.5)
+        max_width = canvas.width - _NOTES_X - 20
+        height = Canvas().paragraph(0, 0, max_width, step["explanation"], size=13.5).height
+        canvas.paragraph(_NOTES_X + 20, y - height / 2, max_width, step["explanation"], size=13.5)
     if handshake.error is not None:
         _draw_error(canvas, str(RpcError("Unknown", handshake.error)))
     canvas.rect(0, _BOTTOM, 0, 0)  # keeps the height the same when a registration fails
@@ -237,49 +252,57 @@ def draw_registration(handshake: Handshake) -> Diagram:
 def _draw_step(canvas: Canvas, handshake: Handshake, name: str, y: float, color: Color) -> None:
     request, failed = handshake.request, color == "unhealthy"
 
-    def label(text: str, *, mono: bool = False, bold: bool = True) -> None:
-        room = _KUBELET_X - _PLUGIN_X - 36
+    def draw_label(text: str, *, mono: bool = False, bold: bool = True) -> None:
+        max_width = _KUBELET_X - _PLUGIN_X - 36
         canvas.text(
-            _MIDDLE, y - 14, text, size=13, color=color, bold=bold, mono=mono, anchor="middle", max_width=room
+            _MIDDLE,
+            y - 14,
+            text,
+            size=13,
+            color=color,
+            bold=bold,
+            mono=mono,
+            anchor="middle",
+            max_width=max_width,
         )
 
-    def call_plugin(color: Color) -> None:
+    def draw_call_to_plugin(color: Color) -> None:
         canvas.line((_KUBELET_X - 7, y), (_PLUGIN_X + 12, y), color=color, width=2, arrow=True)
         if name == "dial" and failed:
             canvas.verdict(_PLUGIN_X, y, good=False)
         else:
-            _plugin_socket(canvas, _PLUGIN_X, y)
+            _draw_plugin_socket(canvas, _PLUGIN_X, y)
 
     match name:
         case "serve":
             canvas.line(
                 (_PLUGIN_X - 12, y), (268, y), (268, 105), (238, 105), color=color, width=1.2, dashed=True
             )
-            _plugin_socket(canvas, _PLUGIN_X, y)
+            _draw_plugin_socket(canvas, _PLUGIN_X, y)
             canvas.text(_PLUGIN_X + 18, y, "creates its socket", size=13, color=color, bold=True)
         case "register":
-            label(f"Register({request.resource_name}, {request.version}, …)", mono=True, bold=False)
+            draw_label(f"Register({request.resource_name}, {request.version}, …)", mono=True, bold=False)
             canvas.line((_PLUGIN_X, y), (_KUBELET_X - 13, y), color=color, width=2, arrow=True)
-            _kubelet_socket(canvas, _KUBELET_X, y)
+            _draw_kubelet_socket(canvas, _KUBELET_X, y)
         case "check":
             reason = "invalid resource name" if request.version == VERSION else "unsupported API version"
             canvas.text(_KUBELET_X - 18, y, reason, size=13, color=color, bold=True, anchor="end")
             canvas.verdict(_KUBELET_X, y, good=False)
         case "dial":
-            label("can't connect" if failed else "connects")
-            call_plugin(color)
+            draw_label("can't connect" if failed else "connects")
+            draw_call_to_plugin(color)
         case "options":
-            label("GetDevicePluginOptions()", mono=True)
-            call_plugin(color)
+            draw_label("GetDevicePluginOptions()", mono=True)
+            draw_call_to_plugin(color)
             _draw_response(canvas, y + 27, "error" if failed else "options", color)
         case "reply":
-            label("Register returns an error" if failed else "Register returns")
+            draw_label("Register returns an error" if failed else "Register returns")
             canvas.line(
                 (_KUBELET_X - 7, y), (_PLUGIN_X + 3, y), color=color, width=1.5, dashed=True, arrow=True
             )
         case "stream":
-            label("ListAndWatch()", mono=True)
-            call_plugin(color)
+            draw_label("ListAndWatch()", mono=True)
+            draw_call_to_plugin(color)
         case "list" if handshake.devices is None:
             _draw_response(canvas, y, "the stream ends" if handshake.stream_error else "no list yet", color)
         case "list":
@@ -287,11 +310,11 @@ def _draw_step(canvas: Canvas, handshake: Handshake, name: str, y: float, color:
 
 
 def _draw_response(canvas: Canvas, y: float, text: str, color: Color) -> None:
-    _draw_broken_arrow(canvas, y, text_width(text, 13), color)
+    _draw_arrow_with_gap(canvas, y, text_width(text, 13), color)
     canvas.text(_MIDDLE, y, text, size=13, color=color, anchor="middle")
 
 
-def _draw_broken_arrow(canvas: Canvas, y: float, gap: float, color: Color) -> None:
+def _draw_arrow_with_gap(canvas: Canvas, y: float, gap: float, color: Color) -> None:
     canvas.line((_PLUGIN_X + 7, y), (_MIDDLE - gap / 2 - 8, y), color=color, width=1.5, dashed=True)
     canvas.line(
         (_MIDDLE + gap / 2 + 8, y), (_KUBELET_X - 8, y), color=color, width=1.5, dashed=True, arrow=True
@@ -299,7 +322,7 @@ def _draw_broken_arrow(canvas: Canvas, y: float, gap: float, color: Color) -> No
 
 
 def _draw_open_stream(canvas: Canvas) -> None:
-    top = _ROWS["stream"]
+    top = _STEP_Y["stream"]
     canvas.rect(_PLUGIN_X, top, _KUBELET_X - _PLUGIN_X, _BOTTOM - top, fill="accent-soft")
     for x in (_PLUGIN_X, _KUBELET_X):
         canvas.rect(x - 5, top, 10, _BOTTOM - top, fill="accent", radius=2)
@@ -313,18 +336,18 @@ def _draw_list(canvas: Canvas, y: float, devices: tuple[Device, ...]) -> None:
         _draw_response(canvas, y, "an empty list", "accent")
         return
     shown = devices if len(devices) <= _MAX_DEVICES else devices[:4]
-    more = f"and {len(devices) - len(shown):,} more" if len(shown) < len(devices) else ""
-    marks = 35 * len(shown)
-    width = marks + (text_width(more, 13) + 6 if more else 0)
+    omitted_note = f"and {len(devices) - len(shown):,} more" if len(shown) < len(devices) else ""
+    squares_width = 35 * len(shown)
+    width = squares_width + (text_width(omitted_note, 13) + 6 if omitted_note else 0)
     left = _MIDDLE - width / 2
-    _draw_broken_arrow(canvas, y, width, "accent")
-    for device, x in zip(shown, spread(len(shown), left, left + marks), strict=True):
+    _draw_arrow_with_gap(canvas, y, width, "accent")
+    for device, x in zip(shown, spread(len(shown), left, left + squares_width), strict=True):
         canvas.device(x, y, device.id, "free" if device.health == HEALTHY else "unhealthy", size=29)
-    canvas.text(left + marks + 6, y, more, size=13, color="accent")
+    canvas.text(left + squares_width + 6, y, omitted_note, size=13, color="accent")
 
 
 def _draw_error(canvas: Canvas, error: str) -> None:
-    left, top = _PLUGIN_X - 40, _ROWS["stream"] - 4
+    left, top = _PLUGIN_X - 40, _STEP_Y["stream"] - 4
     width = canvas.width - left
     height = Canvas().paragraph(0, 0, width - 32, error, size=13, mono=True).height
     canvas.rect(left, top, width, height + 50, fill="unhealthy-soft", stroke="unhealthy", radius=10)
@@ -332,12 +355,12 @@ def _draw_error(canvas: Canvas, error: str) -> None:
     canvas.paragraph(left + 16, top + 35, width - 32, error, size=13, mono=True)
 
 
-def _plugin_socket(canvas: Canvas, x: float, y: float) -> None:
+def _draw_plugin_socket(canvas: Canvas, x: float, y: float) -> None:
     canvas.circle(x, y, 8, stroke="accent", stroke_width=2.2)
     canvas.circle(x, y, 3, fill="accent")
 
 
-def _kubelet_socket(canvas: Canvas, x: float, y: float) -> None:
+def _draw_kubelet_socket(canvas: Canvas, x: float, y: float) -> None:
     canvas.path("M0 -9l9 9l-9 9l-9 -9z", fill="card", stroke="ink", stroke_width=2, at=(x, y))
     canvas.circle(x, y, 2.4, fill="ink")
 
@@ -354,7 +377,7 @@ def _draw_directory(canvas: Canvas, handshake: Handshake) -> None:
         10, 84, 224, 74, fill="card" if serving else "panel", stroke=color, radius=9, dashed=not serving
     )
     if serving:
-        _plugin_socket(canvas, 29, 105)
+        _draw_plugin_socket(canvas, 29, 105)
     else:
         canvas.circle(29, 105, 8, fill="panel", stroke=color, dashed=True)
     canvas.text(
@@ -368,7 +391,7 @@ def _draw_directory(canvas: Canvas, handshake: Handshake) -> None:
     canvas.paragraph(46, 115, 184, note, size=13, color="muted")
 
     canvas.rect(10, 168, 224, 74, stroke="edge", stroke_width=1.2, radius=9)
-    _kubelet_socket(canvas, 29, 189)
+    _draw_kubelet_socket(canvas, 29, 189)
     canvas.text(46, 189, KUBELET_SOCKET, size=13, bold=True, mono=True)
     canvas.paragraph(
         46, 199, 184, "The kubelet listens here.\nThe plugin is the client.", size=13, color="muted"

@@ -18,13 +18,13 @@ from kubedev.kubelet.events import Answered, ListReceived
 from kubedev.views.drawing import Box, Canvas, Color, Diagram, Point, Table, spread
 from kubedev.views.drawing.surface import Anchor
 
-__all__ = ["Transition", "draw_registration_states", "life_cycle", "trace_registration"]
+__all__ = ["Transition", "draw_registration_states", "life_cycle_graph", "trace_registration"]
 
 Transition = tuple[Phase, str]
 """A key of `PLUGIN_PHASES`: a phase, and the event that happens in it."""
 
 _START, _END = "Not registered", "Removed"
-_NAMES: dict[Phase, str] = {
+_STATE_NAMES: dict[Phase, str] = {
     "dialing": "Dialing",
     "asking options": "Getting options",
     "connected": "Connected",
@@ -63,10 +63,10 @@ _TITLES = {
     "Dead, undetected": "The plugin is gone, but the kubelet still counts its devices",
     "Superseded": "A newer registration supersedes the older one",
 }
-_MAIN_PATH_Y, _RARE_TOP = 140, 250
+_MAIN_PATH_Y, _RARE_STATES_TOP = 140, 250
 
 
-def life_cycle() -> "nx.MultiDiGraph[str]":
+def life_cycle_graph() -> "nx.MultiDiGraph[str]":
     """Return the transition table as a graph. Each edge's key is its event, and its `label` describes it.
 
     The table's "absent" phase becomes two nodes, "Not registered" and "Removed".
@@ -74,8 +74,8 @@ def life_cycle() -> "nx.MultiDiGraph[str]":
     graph: nx.MultiDiGraph[str] = nx.MultiDiGraph()
     graph.add_nodes_from(_MAIN_PATH)
     for (phase, event), after in PLUGIN_PHASES.items():
-        source = _NAMES.get(phase, _START)
-        target = _NAMES.get(after, _START if phase in ("dialing", "asking options") else _END)
+        source = _STATE_NAMES.get(phase, _START)
+        target = _STATE_NAMES.get(after, _START if phase in ("dialing", "asking options") else _END)
         graph.add_edge(source, target, event, label=_LABELS[phase, event].replace("\n", " "), phase=phase)
     for name in graph:
         graph.nodes[name]["layer"] = _MAIN_PATH.index(name if name in _MAIN_PATH else "Disconnected")
@@ -108,10 +108,10 @@ def trace_registration(history: History, node: str) -> list[Transition]:
     return path
 
 
-def _node_status(devices: int) -> dict[str, tuple[int, int]]:
+def _node_status(device_count: int) -> dict[str, tuple[int, int]]:
     """Return the capacity and allocatable that a node with one plugin reports, by the state of the registration."""
     resource = "example.com/gpu"
-    connected = with_plugin(DeviceManagerState(), resource, make_devices(devices))
+    connected = with_plugin(DeviceManagerState(), resource, make_devices(device_count))
     stopped, _ = stream_ended(connected, connected.endpoints[resource], now=0)
     moments = {
         "Connected": (connected, 0.0),
@@ -122,15 +122,18 @@ def _node_status(devices: int) -> dict[str, tuple[int, int]]:
     return {name: (c.capacity.get(resource, 0), c.allocatable.get(resource, 0)) for name, c in counts.items()}
 
 
-def draw_registration_states(path: Sequence[Transition], devices: int = 4, caption: str = "") -> Diagram:
+def draw_registration_states(path: Sequence[Transition], device_count: int = 4, caption: str = "") -> Diagram:
     """Draw the state graph. The transitions in `path` and the resulting state are blue."""
-    graph, canvas = life_cycle(), Canvas(height=420)
-    edges = {(data["phase"], event): (a, b) for a, b, event, data in graph.edges(keys=True, data=True)}
+    graph, canvas = life_cycle_graph(), Canvas(height=420)
+    edges = {
+        (data["phase"], event): (source, target)
+        for source, target, event, data in graph.edges(keys=True, data=True)
+    }
     current = edges[path[-1]][1] if path else _START
     graph.nodes[current]["color"] = "accent"
-    boxes = _place(graph, canvas.width)
+    boxes = _place_states(graph, canvas.width)
 
-    canvas.rect(490, _RARE_TOP, canvas.width - 490, 168, fill="panel", radius=14)
+    canvas.rect(490, _RARE_STATES_TOP, canvas.width - 490, 168, fill="panel", radius=14)
     note = "These rare states occur only after a second registration for the same resource."
     canvas.text(504, 402, note, size=13, color="muted")
     for transition, (source, target) in edges.items():
@@ -138,14 +141,14 @@ def draw_registration_states(path: Sequence[Transition], devices: int = 4, capti
             graph.edges[source, target, transition[1]]["color"] = "accent"
         if source != target or source == "Connected":
             on_main_path = (source, target) in pairwise(_MAIN_PATH) and transition[1] != "replaced"
-            plain = "unhealthy" if target == _START else "ink" if on_main_path else "muted"
+            default_color = "unhealthy" if target == _START else "ink" if on_main_path else "muted"
             route = _route(transition, boxes[source], boxes[target])
-            _draw_edge(canvas, route, _LABELS[transition], "accent" if transition in path else plain)
-    status = _node_status(devices)
+            _draw_edge(canvas, route, _LABELS[transition], "accent" if transition in path else default_color)
+    status = _node_status(device_count)
     if _RESTART in path:
         status["Disconnected"] = (0, 0)  # the checkpoint has the resource's name but no devices
     for name, box in boxes.items():
-        _draw_state(canvas, name, box, name == current, status.get(name), devices)
+        _draw_state(canvas, name, box, name == current, status.get(name), device_count)
     note = (
         "Blue shows the path of one registration. The numbers are for a node with no other plugin. "
         "The table also lists the events that don't change the state."
@@ -156,25 +159,25 @@ def draw_registration_states(path: Sequence[Transition], devices: int = 4, capti
         (a, _LABELS[key].replace("\n", " "), b, "yes" if key in path else "") for key, (a, b) in edges.items()
     )
     title = _TITLES[current]
-    taken = ", then ".join(dict.fromkeys(edges[transition][1] for transition in path)) or current
+    visited_states = ", then ".join(dict.fromkeys(edges[transition][1] for transition in path)) or current
     return Diagram(
         canvas,
         title,
         caption,
-        alt=f"The state graph of a registration. This one went to {taken}.",
+        alt=f"The state graph of a registration. This one went to {visited_states}.",
         tables=[Table("Transitions", ("From", "Event", "To", "Taken"), rows)],
         graph=graph,
     )
 
 
-def _place(graph: "nx.MultiDiGraph[str]", width: float) -> dict[str, Box]:
+def _place_states(graph: "nx.MultiDiGraph[str]", width: float) -> dict[str, Box]:
     centers = (49, 237, 411, 588, 788, width - 61)
     boxes = {}
     for name, layer in graph.nodes(data="layer", default=0):
         if name in _MAIN_PATH:
             boxes[name] = Box.around(centers[layer], _MAIN_PATH_Y, *((96, 96) if layer < 3 else (120, 108)))
-    for rare, name in enumerate(sorted(graph.nodes - boxes.keys())):
-        boxes[name] = Box.around(centers[graph.nodes[name]["layer"]] + 36, 302 + 58 * rare, 160, 38)
+    for row, name in enumerate(sorted(graph.nodes - boxes.keys())):
+        boxes[name] = Box.around(centers[graph.nodes[name]["layer"]] + 36, 302 + 58 * row, 160, 38)
     return boxes
 
 
@@ -188,58 +191,85 @@ class _Route:
     from_dot: bool = False
 
 
-def _route(transition: Transition, a: Box, b: Box) -> _Route:
+def _route(transition: Transition, source: Box, target: Box) -> _Route:
     """Route an edge from box `a` to box `b` so that it crosses no other edge."""
     if transition == _RESTART:
-        x = b.x + 30
-        return _Route([(x, b.y - 38), (x, b.y - 2)], (x, b.y - 46), from_dot=True)
-    if a == b:
-        top = a.y - 38
+        x = target.x + 30
+        return _Route([(x, target.y - 38), (x, target.y - 2)], (x, target.y - 46), from_dot=True)
+    if source == target:
+        top = source.y - 38
         return _Route(
-            [(a.cx - 26, a.y), (a.cx - 26, top), (a.cx + 26, top), (a.cx + 26, a.y - 2)], (a.cx, top - 6)
+            [
+                (source.cx - 26, source.y),
+                (source.cx - 26, top),
+                (source.cx + 26, top),
+                (source.cx + 26, source.y - 2),
+            ],
+            (source.cx, top - 6),
         )
     if transition == ("stopped", "replaced"):
-        x, top = a.right - 28, a.y - 28
-        return _Route([(x, a.y), (x, top), (b.cx, top), (b.cx, b.y - 2)], ((x + b.cx) / 2, top - 5))
-    if a.cy == b.cy and a.x < b.x:
-        return _Route([(a.right + 2, a.cy), (b.x - 3, b.cy)], ((a.right + b.x) / 2, a.cy - 9))
-    if a.cy == b.cy:  # Failures lead back to the start. The later one is routed around the earlier one.
-        x, y = (b.cx + 16, a.bottom + 56) if transition[0] == "dialing" else (b.cx - 16, a.bottom + 110)
-        return _Route([a.south, (a.cx, y), (x, y), (x, b.bottom)], ((a.cx + b.cx + 16) / 2, y - 5))
-    lower = max(a.cy, b.cy) > _RARE_TOP + 80
-    if a.cy < b.cy:
-        x = a.x + (22 if lower else 52)
-        return _Route([(x, a.bottom), (x, b.cy), (b.x - 3, b.cy)], (x + 12, b.cy - 5), "start")
-    if b.x < a.right:
-        x = b.cx + 10
-        return _Route([(x, a.y), (x, b.bottom + 3)], (x + 10, b.bottom + 46), "start")
-    x = b.x + (96 if lower else 62)
-    return _Route([a.east, (x, a.cy), (x, b.bottom + 3)], (a.right + 10, a.cy - 5), "start")
+        x, top = source.right - 28, source.y - 28
+        return _Route(
+            [(x, source.y), (x, top), (target.cx, top), (target.cx, target.y - 2)],
+            ((x + target.cx) / 2, top - 5),
+        )
+    if source.cy == target.cy and source.x < target.x:
+        return _Route(
+            [(source.right + 2, source.cy), (target.x - 3, target.cy)],
+            ((source.right + target.x) / 2, source.cy - 9),
+        )
+    if (
+        source.cy == target.cy
+    ):  # Failures lead back to the start. The later one is routed around the earlier one.
+        x, y = (
+            (target.cx + 16, source.bottom + 56)
+            if transition[0] == "dialing"
+            else (target.cx - 16, source.bottom + 110)
+        )
+        return _Route(
+            [source.south, (source.cx, y), (x, y), (x, target.bottom)],
+            ((source.cx + target.cx + 16) / 2, y - 5),
+        )
+    is_lower_row = max(source.cy, target.cy) > _RARE_STATES_TOP + 80
+    if source.cy < target.cy:
+        x = source.x + (22 if is_lower_row else 52)
+        return _Route(
+            [(x, source.bottom), (x, target.cy), (target.x - 3, target.cy)], (x + 12, target.cy - 5), "start"
+        )
+    if target.x < source.right:
+        x = target.cx + 10
+        return _Route([(x, source.y), (x, target.bottom + 3)], (x + 10, target.bottom + 46), "start")
+    x = target.x + (96 if is_lower_row else 62)
+    return _Route(
+        [source.east, (x, source.cy), (x, target.bottom + 3)], (source.right + 10, source.cy - 5), "start"
+    )
 
 
 def _draw_edge(canvas: Canvas, route: _Route, label: str, color: Color) -> None:
-    taken, stroke = color == "accent", "edge" if color == "muted" else color
-    canvas.line(*route.points, color=stroke, width=3 if taken else 1.6, arrow=True, radius=18)
+    is_on_path, stroke = color == "accent", "edge" if color == "muted" else color
+    canvas.line(*route.points, color=stroke, width=3 if is_on_path else 1.6, arrow=True, radius=18)
     if route.from_dot:
         canvas.circle(*route.points[0], 5, fill=stroke)
     x, bottom = route.label_at
     for row, line in enumerate(reversed(label.split("\n"))):
-        canvas.text(x, bottom - 8 - 16 * row, line, size=13, color=color, bold=taken, anchor=route.anchor)
+        canvas.text(
+            x, bottom - 8 - 16 * row, line, size=13, color=color, bold=is_on_path, anchor=route.anchor
+        )
 
 
 def _draw_state(
-    canvas: Canvas, name: str, box: Box, current: bool, status: tuple[int, int] | None, devices: int
+    canvas: Canvas, name: str, box: Box, is_current: bool, status: tuple[int, int] | None, device_count: int
 ) -> None:
     canvas.rect(
         box.x,
         box.y,
         box.width,
         box.height,
-        fill="accent-soft" if current else "card",
-        stroke="accent" if current else "edge",
-        stroke_width=3 if current else 1.6,
+        fill="accent-soft" if is_current else "card",
+        stroke="accent" if is_current else "edge",
+        stroke_width=3 if is_current else 1.6,
         radius=20 if status else box.height / 2,
-        dashed=name not in _MAIN_PATH and not current,
+        dashed=name not in _MAIN_PATH and not is_current,
     )
     if status is None:
         lines = name.split() if name in _MAIN_PATH else [name]
@@ -248,14 +278,14 @@ def _draw_state(
         return
     capacity, allocatable = status
     canvas.text(box.cx, box.y + 19, name, bold=True, anchor="middle")
-    marks = devices if devices <= 4 else 1
-    left = box.x if devices <= 4 else box.x - 44
-    for x in spread(marks, left, box.right, 22):
+    square_count = device_count if device_count <= 4 else 1
+    left = box.x if device_count <= 4 else box.x - 44
+    for x in spread(square_count, left, box.right, 22):
         canvas.device(
             x, box.y + 45, mark="free" if allocatable else "unhealthy" if capacity else "unknown", size=17
         )
-    if devices > 4:
-        canvas.text(box.cx - 6, box.y + 45, f"× {devices}", size=13, color="muted")
+    if device_count > 4:
+        canvas.text(box.cx - 6, box.y + 45, f"× {device_count}", size=13, color="muted")
     for y, label, count in ((71, "capacity", capacity), (89, "allocatable", allocatable)):
         canvas.text(box.x + 12, box.y + y, label, size=13, color="muted")
         canvas.text(box.right - 12, box.y + y, str(count), size=13, bold=True, anchor="end")

@@ -24,7 +24,7 @@ class Snapshot:
     healthy: tuple[str, ...]
     allocated: tuple[str, ...]
     allocatable: int
-    plugin_runs: bool
+    plugin_running: bool
 
 
 @dataclass(frozen=True)
@@ -37,7 +37,7 @@ class PodOutcome:
 
     name: str
     devices: tuple[str, ...]
-    stopped: tuple[str, ...]
+    stopped_containers: tuple[str, ...]
     error: str
     phase: str
 
@@ -154,12 +154,12 @@ def read_restart(history: History, node: str, resource: str = "") -> Restart:
             f"(choose from: {', '.join(known) or 'none'})"
         )
 
-    end, returned = len(history) - 1, False
+    end, plugin_returned = len(history) - 1, False
     for n in range(start + 1, len(history)):
         event, state = events[n], history[n].state
         if isinstance(event, e.OnKubelet) and event.node == node and isinstance(event.event, ListReceived):
-            returned = returned or resource in state.kubelets[node].devices.all_devices
-        if returned and not state.pending:
+            plugin_returned = plugin_returned or resource in state.kubelets[node].devices.all_devices
+        if plugin_returned and not state.pending:
             end = n
             break
     after = history[end].state
@@ -174,6 +174,6 @@ def read_restart(history: History, node: str, resource: str = "") -> Restart:
         _snapshot(before, node, resource),
         _snapshot(restored, node, resource),
         _snapshot(after, node, resource),
-        returned,
+        plugin_returned,
         _outcomes([before, restored, after], node, resource),
     )

@@ -8,21 +8,26 @@ from kubedev.core.checkpoint import CORRUPTED, CheckpointData, checksum, unmarsh
 from kubedev.views.diagrams.restart import PodOutcome, Restart, Snapshot
 from kubedev.views.drawing import WIDTH, Canvas, Color, DeviceMark, Diagram, Table
 
-__all__ = ["STAGES", "draw_restart"]
+__all__ = ["COLUMN_COUNT", "draw_restart"]
 
-STAGES = 5
+COLUMN_COUNT = 5
 """The number of columns. They show the old kubelet, the downtime, the checkpoint, admission and the plugin's return."""
 
 MAX_PODS, MAX_DEVICES, MAX_ENTRIES = 4, 6, 2
 _COLUMN_EDGES = (150, 336, 470, 664, 858, WIDTH)
-_ROW, _LISTING_WIDTH = 27, 752
+_ROW_HEIGHT, _LISTING_WIDTH = 27, 752
 
 _Line = tuple[str, Color | None, str]
 """A line of the file's listing, with the color and the text of its annotation."""
 
 
 def draw_restart(
-    restart: Restart, *, stages: int = STAGES, title: str = "", caption: str = "", masked: bool = False
+    restart: Restart,
+    *,
+    columns: int = COLUMN_COUNT,
+    title: str = "",
+    caption: str = "",
+    hide_answers: bool = False,
 ) -> Diagram:
     """Draw a kubelet restart.
 
@@ -32,30 +37,32 @@ def draw_restart(
     canvas = Canvas()
     pods = sorted(restart.pods, key=lambda pod: (not pod.error, not pod.devices))
     shown = pods[:MAX_PODS]
-    plugin_y = 58 + _ROW * (1 + len(shown))
+    plugin_y = 58 + _ROW_HEIGHT * (1 + len(shown))
     kubelet_y = plugin_y + 34
     bottom = kubelet_y + 66
 
-    if stages > 1:
+    if columns > 1:
         canvas.rect(
             _COLUMN_EDGES[1], 32, _COLUMN_EDGES[2] - _COLUMN_EDGES[1], bottom - 32, fill="unhealthy-soft"
         )
-    _draw_header(canvas, restart, stages, bottom)
-    _draw_allocatable(canvas, restart, stages, 58, masked)
+    _draw_header(canvas, restart, columns, bottom)
+    _draw_allocatable(canvas, restart, columns, 58, hide_answers)
     for row, pod in enumerate(shown, 1):
-        _draw_pod(canvas, restart, pod, stages, 58 + _ROW * row)
-    _draw_plugin(canvas, restart, stages, plugin_y)
-    _draw_kubelet(canvas, restart, stages, kubelet_y, masked)
-    _draw_file(canvas, restart, stages, bottom, masked)
+        _draw_pod(canvas, restart, pod, columns, 58 + _ROW_HEIGHT * row)
+    _draw_plugin(canvas, restart, columns, plugin_y)
+    _draw_kubelet(canvas, restart, columns, kubelet_y, hide_answers)
+    _draw_file(canvas, restart, columns, bottom, hide_answers)
 
-    finding, reason = _title_and_caption(restart)
+    default_title, default_caption = _title_and_caption(restart)
     if len(pods) > len(shown):
-        reason += f" The diagram shows {len(shown)} of {len(pods)} pods, and the table lists them all."
+        default_caption += (
+            f" The diagram shows {len(shown)} of {len(pods)} pods, and the table lists them all."
+        )
     return Diagram(
         canvas,
-        title or finding,
-        caption or reason,
-        tables=() if masked else _tables(restart),
+        title or default_title,
+        caption or default_caption,
+        tables=() if hide_answers else _tables(restart),
         graph=restart.graph(),
     )
 
@@ -66,14 +73,15 @@ def _title_and_caption(restart: Restart) -> tuple[str, str]:
     if rejected:
         first = rejected[0]
         subject = f"{first.name} fails" if len(rejected) == 1 else f"{len(rejected)} pods fail"
-        if "no healthy devices present" not in first.error or not first.stopped:
+        if "no healthy devices present" not in first.error or not first.stopped_containers:
             return (
                 f"{subject} admission after {event}",
                 f"The kubelet says about `{first.name}`: {first.error}",
             )
         return (
             f"{subject} after {event}, because no device is known to be healthy yet",
-            f"The `{first.stopped[0]}` container of `{first.name}` isn't running, so the kubelet checks its devices.",
+            f"The `{first.stopped_containers[0]}` container of `{first.name}` isn't running, "
+            "so the kubelet checks its devices.",
         )
     holders = [pod for pod in restart.pods if pod.devices]
     if holders and not restart.restored.allocated:
@@ -117,7 +125,7 @@ def _tables(restart: Restart) -> list[Table]:
     ]
 
 
-def _draw_header(canvas: Canvas, restart: Restart, stages: int, bottom: float) -> None:
+def _draw_header(canvas: Canvas, restart: Restart, columns: int, bottom: float) -> None:
     labels = (
         "Before",
         "Node is down" if restart.reboot else "Kubelet is down",
@@ -127,9 +135,9 @@ def _draw_header(canvas: Canvas, restart: Restart, stages: int, bottom: float) -
     )
     canvas.line((_COLUMN_EDGES[0], 32), (WIDTH, 32), color="line", width=1.6, arrow=True)
     canvas.line(
-        (_COLUMN_EDGES[0], 32), (min(_COLUMN_EDGES[stages], WIDTH - 10), 32), color="accent", width=2.4
+        (_COLUMN_EDGES[0], 32), (min(_COLUMN_EDGES[columns], WIDTH - 10), 32), color="accent", width=2.4
     )
-    for n, label in enumerate(labels[:stages]):
+    for n, label in enumerate(labels[:columns]):
         canvas.line((_COLUMN_EDGES[n], 32), (_COLUMN_EDGES[n], bottom), color="line", width=1, dashed=True)
         canvas.text(_COLUMN_EDGES[n], 10, label, size=13, color="unhealthy" if n == 1 else "ink", bold=True)
         if n == 1:
@@ -139,87 +147,92 @@ def _draw_header(canvas: Canvas, restart: Restart, stages: int, bottom: float) -
 
 
 def _draw_bar(
-    canvas: Canvas, y: float, start: int, end: int, stages: int, label: str, color: Color | None
+    canvas: Canvas, y: float, start: int, end: int, columns: int, label: str, color: Color | None
 ) -> None:
     """Draw a bar between two columns. A bar without a color is dashed, to show that something is absent."""
-    if start >= stages:
+    if start >= columns:
         return
-    x, width = _COLUMN_EDGES[start] + 1, _COLUMN_EDGES[min(end, stages)] - _COLUMN_EDGES[start] - 2
+    x, width = _COLUMN_EDGES[start] + 1, _COLUMN_EDGES[min(end, columns)] - _COLUMN_EDGES[start] - 2
     fill = f"{color}-soft" if color else "ground"
     canvas.rect(x, y - 10.5, width, 21, fill=fill, stroke=color or "edge", radius=6, dashed=not color)
     canvas.text(x + 9, y, label, size=13, color=color or "muted", max_width=width - 14)
 
 
-def _draw_allocatable(canvas: Canvas, restart: Restart, stages: int, y: float, masked: bool) -> None:
+def _draw_allocatable(canvas: Canvas, restart: Restart, columns: int, y: float, hide_answers: bool) -> None:
     canvas.text(0, y, "Node status", bold=True)
     for start, end, snapshot in ((0, 2, restart.before), (2, 4, restart.restored), (4, 5, restart.after)):
-        if masked and start == 2:
-            _draw_bar(canvas, y, start, end, stages, "allocatable: ?", None)
+        if hide_answers and start == 2:
+            _draw_bar(canvas, y, start, end, columns, "allocatable: ?", None)
         else:
             color = "accent" if snapshot.allocatable else "unhealthy"
-            _draw_bar(canvas, y, start, end, stages, f"allocatable: {snapshot.allocatable}", color)
+            _draw_bar(canvas, y, start, end, columns, f"allocatable: {snapshot.allocatable}", color)
 
 
-def _draw_pod(canvas: Canvas, restart: Restart, pod: PodOutcome, stages: int, y: float) -> None:
+def _draw_pod(canvas: Canvas, restart: Restart, pod: PodOutcome, columns: int, y: float) -> None:
     canvas.icon(9, y, "pod", scale=0.65)
     canvas.text(24, y, pod.name, bold=True, max_width=_COLUMN_EDGES[0] - 32)
     devices = ", ".join(pod.devices) if len(pod.devices) <= 2 else f"{len(pod.devices)} devices"
     running = f"running with {devices}" if devices else "running"
     if restart.reboot:
-        _draw_bar(canvas, y, 0, 1, stages, running, "free")
-        _draw_bar(canvas, y, 1, 3, stages, "containers are gone", None)
+        _draw_bar(canvas, y, 0, 1, columns, running, "free")
+        _draw_bar(canvas, y, 1, 3, columns, "containers are gone", None)
     else:
-        _draw_bar(canvas, y, 0, 3, stages, running, "free")
-    if stages > 3:
+        _draw_bar(canvas, y, 0, 3, columns, running, "free")
+    if columns > 3:
         if pod.error:
-            label = "rejected, and stays Failed" if stages > 4 else "rejected"
+            label = "rejected, and stays Failed" if columns > 4 else "rejected"
         else:
-            label = "admitted" + (", starts again" if restart.reboot else ", keeps running") * (stages > 4)
-        _draw_bar(canvas, y, 3, 5, stages, f"  {label}", "unhealthy" if pod.error else "free")
+            label = "admitted" + (", starts again" if restart.reboot else ", keeps running") * (columns > 4)
+        _draw_bar(canvas, y, 3, 5, columns, f"  {label}", "unhealthy" if pod.error else "free")
         canvas.verdict(_COLUMN_EDGES[3], y, good=not pod.error)
 
 
-def _draw_plugin(canvas: Canvas, restart: Restart, stages: int, y: float) -> None:
+def _draw_plugin(canvas: Canvas, restart: Restart, columns: int, y: float) -> None:
     canvas.icon(9, y, "plugin", scale=0.65)
     canvas.text(24, y, "Device plugin", bold=True)
-    before = ("registered", "free") if restart.before.plugin_runs else ("not running", None)
-    _draw_bar(canvas, y, 0, 1, stages, *before)
-    waiting = "running, but not registered" if restart.restored.plugin_runs else "not running"
-    if stages == 2 and restart.restored.plugin_runs:
-        waiting = "disconnected"
-    _draw_bar(canvas, y, 1, 4 if restart.plugin_returned else 5, stages, waiting, None)
-    if restart.plugin_returned and stages > 4:
-        _draw_bar(canvas, y, 4, 5, stages, "registered again", "free")
+    before = ("registered", "free") if restart.before.plugin_running else ("not running", None)
+    _draw_bar(canvas, y, 0, 1, columns, *before)
+    waiting_label = "running, but not registered" if restart.restored.plugin_running else "not running"
+    if columns == 2 and restart.restored.plugin_running:
+        waiting_label = "disconnected"
+    _draw_bar(canvas, y, 1, 4 if restart.plugin_returned else 5, columns, waiting_label, None)
+    if restart.plugin_returned and columns > 4:
+        _draw_bar(canvas, y, 4, 5, columns, "registered again", "free")
         canvas.arrow((_COLUMN_EDGES[4] + 60, y + 11), (_COLUMN_EDGES[4] + 60, y + 33), color="free")
         canvas.text(_COLUMN_EDGES[4] + 72, y + 22, "ListAndWatch", size=13, color="muted", mono=True)
 
 
-def _draw_kubelet(canvas: Canvas, restart: Restart, stages: int, y: float, masked: bool) -> None:
+def _draw_kubelet(canvas: Canvas, restart: Restart, columns: int, y: float, hide_answers: bool) -> None:
     canvas.icon(9, y + 2, "kubelet", scale=0.65)
     canvas.text(24, y + 2, "kubelet", bold=True)
     canvas.text(_COLUMN_EDGES[0] - 8, y + 20, "healthy", size=13, color="muted", anchor="end")
     canvas.text(_COLUMN_EDGES[0] - 8, y + 48, "allocated", size=13, color="muted", anchor="end")
     canvas.rect(_COLUMN_EDGES[0] + 1, y, _COLUMN_EDGES[1] - _COLUMN_EDGES[0] - 2, 66, stroke="edge", radius=9)
     _draw_memory(canvas, _COLUMN_EDGES[0], y, restart.before)
-    if stages > 1:
+    if columns > 1:
         middle = (_COLUMN_EDGES[1] + _COLUMN_EDGES[2]) / 2
         canvas.paragraph(
             middle, y + 14, 110, "Its memory is lost.", size=13, color="unhealthy", anchor="middle"
         )
-    if stages > 2:
+    if columns > 2:
         canvas.rect(
-            _COLUMN_EDGES[2] + 1, y, _COLUMN_EDGES[stages] - _COLUMN_EDGES[2] - 2, 66, stroke="edge", radius=9
+            _COLUMN_EDGES[2] + 1,
+            y,
+            _COLUMN_EDGES[columns] - _COLUMN_EDGES[2] - 2,
+            66,
+            stroke="edge",
+            radius=9,
         )
-    for column in range(2, stages):
+    for column in range(2, columns):
         if column < 4:
-            _draw_memory(canvas, _COLUMN_EDGES[column], y, restart.restored, masked)
+            _draw_memory(canvas, _COLUMN_EDGES[column], y, restart.restored, hide_answers)
         else:
             _draw_memory(canvas, _COLUMN_EDGES[column], y, restart.after)
 
 
-def _draw_memory(canvas: Canvas, x: float, y: float, snapshot: Snapshot, masked: bool = False) -> None:
+def _draw_memory(canvas: Canvas, x: float, y: float, snapshot: Snapshot, hide_answers: bool = False) -> None:
     """Draw the healthy and allocated devices that the kubelet has in memory."""
-    if masked:
+    if hide_answers:
         canvas.text(x + 18, y + 19, "?", color="muted", bold=True)
     else:
         _draw_devices(canvas, x + 10, y + 19, snapshot.healthy, "free")
@@ -262,8 +275,8 @@ def _listing(data: CheckpointData) -> list[_Line]:
     ]
 
 
-def _draw_file(canvas: Canvas, restart: Restart, stages: int, top: float, masked: bool) -> None:
-    x, y, is_read = _COLUMN_EDGES[0] - 110, top + 32, stages > 2
+def _draw_file(canvas: Canvas, restart: Restart, columns: int, top: float, hide_answers: bool) -> None:
+    x, y, is_read = _COLUMN_EDGES[0] - 110, top + 32, columns > 2
     data = (
         None if restart.checkpoint is None or restart.read_error else unmarshal_checkpoint(restart.checkpoint)
     )
@@ -286,7 +299,7 @@ def _draw_file(canvas: Canvas, restart: Restart, stages: int, top: float, masked
             canvas.rect(x - 6, middle - 9.5, _LISTING_WIDTH + 6, 19, fill=f"{color}-soft")
             canvas.rect(x - 6, middle - 9.5, 3, 19, fill=color)
         canvas.text(x, middle, text, size=13, mono=True, max_width=_LISTING_WIDTH - 4)
-        if is_read and not (masked and color == "reusable"):
+        if is_read and not (hide_answers and color == "reusable"):
             canvas.text(
                 x + _LISTING_WIDTH + 8, middle, note, size=13, color=color or "muted", bold=bool(color)
             )

@@ -10,15 +10,15 @@ from kubedev.views.drawing.colors import COLORS, Color
 from kubedev.views.drawing.geometry import Box, Point
 from kubedev.views.drawing.icons import ICONS, Icon
 from kubedev.views.drawing.surface import Anchor, Surface
-from kubedev.views.style import RADIUS_BOX, RADIUS_PANEL, fit, text_width
-from kubedev.views.svg import hatch
+from kubedev.views.style import RADIUS_BOX, RADIUS_PANEL, text_width, truncate
+from kubedev.views.svg import hatch_path
 
-__all__ = ["MARKS", "Canvas", "DeviceMark"]
+__all__ = ["DEVICE_STYLES", "Canvas", "DeviceMark"]
 
 DeviceMark = Literal["free", "taken", "other", "unhealthy", "unhealthy-taken", "reusable", "unknown"]
 """How to draw a device. "taken" means allocated to the pod of interest, and "other" means allocated to another pod."""
 
-MARKS: dict[str, tuple[Color, Color, Color, str]] = {
+DEVICE_STYLES: dict[str, tuple[Color, Color, Color, str]] = {
     "free": ("card", "free", "free", "free"),
     "taken": ("accent", "accent", "on-accent", "allocated"),
     "other": ("muted", "muted", "on-accent", "used by another pod"),
@@ -29,7 +29,7 @@ MARKS: dict[str, tuple[Color, Color, Color, str]] = {
 }
 """Mark -> (fill, outline, label color, what the mark means)."""
 
-_FAN = "M0 0Q9 0 8.4 8.6M0 0Q4.5 7.8 -3.3 11.5M0 0Q-4.5 7.8 -11.6 2.9"
+_FAN_BLADES = "M0 0Q9 0 8.4 8.6M0 0Q4.5 7.8 -3.3 11.5M0 0Q-4.5 7.8 -11.6 2.9"
 
 
 def _soft(color: Color) -> Color:
@@ -49,13 +49,15 @@ class Canvas(Surface):
         if name not in ICONS:
             raise ValueError(f"unknown icon {name!r} (choose from {', '.join(ICONS)})")
         outline, solid = ICONS[name]
-        hardware = {"cpu": (48, 48), "memory": (68, 30)}.get(name)
+        hardware_size = {"cpu": (48, 48), "memory": (68, 30)}.get(name)
         if outline:
-            fill, weight = ("card", 1.4) if hardware else ("none", 2.6 if name in ("check", "cross") else 1.9)
+            fill, weight = (
+                ("card", 1.4) if hardware_size else ("none", 2.6 if name in ("check", "cross") else 1.9)
+            )
             self.path(outline, fill=fill, stroke=color, stroke_width=weight, at=(x, y), scale=scale)
         if solid:
-            self.path(solid, fill="line" if hardware else color, at=(x, y), scale=scale)
-        width, height = hardware or (28, 28)
+            self.path(solid, fill="line" if hardware_size else color, at=(x, y), scale=scale)
+        width, height = hardware_size or (28, 28)
         return self._add("", Box.around(x, y, width * scale, height * scale))
 
     def panel(
@@ -218,13 +220,13 @@ class Canvas(Surface):
         `control` is for explorers, which are diagrams with controls such as sliders and lists. It names the control
         that is set to this device's label when the device is clicked.
         """
-        if mark not in MARKS:
-            raise ValueError(f"unknown device mark {mark!r} (choose from {', '.join(MARKS)})")
-        fill, outline, ink, meaning = MARKS[mark]
+        if mark not in DEVICE_STYLES:
+            raise ValueError(f"unknown device mark {mark!r} (choose from {', '.join(DEVICE_STYLES)})")
+        fill, outline, ink, meaning = DEVICE_STYLES[mark]
         box, radius = Box.around(x, y, size, size), size * 0.26
         tooltip = f"{label}: {meaning}" if label else meaning
         bold = text_width(label, 13, bold=True) <= size - 3  # "d10" only fits in the regular weight
-        shown = fit(label, size - 1, 13, bold=bold) if size >= 24 else ""
+        shown = truncate(label, size - 1, 13, bold=bold) if size >= 24 else ""
         with (
             self.clickable(control, label, tooltip) if control else nullcontext(),
             self.group(tooltip=tooltip, key=key),
@@ -242,7 +244,7 @@ class Canvas(Surface):
                 dashed=dashed,
             )
             if mark in ("unhealthy", "unhealthy-taken"):
-                self.path(hatch(size), stroke="unhealthy", opacity=0.65, at=(box.x, box.y))
+                self.path(hatch_path(size), stroke="unhealthy", opacity=0.65, at=(box.x, box.y))
                 if shown or mark == "unhealthy-taken":
                     plate = Box.around(
                         x, y, max(size / 2, min(text_width(shown, 13) + 5, size - 2)), size / 2
@@ -282,7 +284,7 @@ class Canvas(Surface):
             self.path("M-4 -3h4v56", stroke=outline, stroke_width=2, at=(box.x, box.y))
             self.circle(x + 20, y, 15, stroke=outline, stroke_width=1.3)
             for scale in (1, -1):
-                self.path(_FAN, stroke=outline, stroke_width=1.3, at=(x + 20, y), scale=scale)
+                self.path(_FAN_BLADES, stroke=outline, stroke_width=1.3, at=(x + 20, y), scale=scale)
             self.circle(x + 20, y, 3, fill=outline)
             self.device(x - 18, y, label, mark)
         ink = "unhealthy" if mark.startswith("unhealthy") else "accent" if is_allocated else "muted"
@@ -299,7 +301,7 @@ class Canvas(Surface):
             needed = 26 + text_width(meaning, 13)
             if left > x and left + needed > limit:
                 left, middle = x, middle + 24
-            if sample in MARKS:
+            if sample in DEVICE_STYLES:
                 self.device(left + 9, middle, mark=sample, size=16)  # type: ignore[arg-type]
             else:
                 self.rect(left, middle - 7, 19, 14, fill=sample, radius=2)

@@ -9,7 +9,7 @@ from kubedev.views.drawing.markup import block_html, inline_html
 from kubedev.views.picture import Table
 from kubedev.views.style import FONT, MONO
 
-__all__ = ["card_html", "card_style", "folded_html", "heading_html", "table_html"]
+__all__ = ["card_html", "card_style", "details_html", "heading_html", "table_html"]
 
 # Jupyter strips styles and drawings from an untrusted notebook, such as one that was run on another machine.
 # Our style sheet hides this note, so it is visible only in that case.
@@ -44,7 +44,7 @@ def heading_html(title: str, caption: str = "") -> str:
     return heading + (f'<div class="kdl-caption">{block_html(caption)}</div>' if caption else "")
 
 
-def folded_html(summary: str, body: str) -> str:
+def details_html(summary: str, body: str) -> str:
     """Return a collapsed `<details>` element, which shows `body` after a click on `summary`."""
     return f"<details><summary>{escape(summary)}</summary>{body}</details>"
 

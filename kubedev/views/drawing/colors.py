@@ -5,7 +5,7 @@ from functools import cache
 
 from kubedev.views.style import PALETTE, Theme
 
-__all__ = ["COLORS", "Color", "paint", "resolve_colors", "theme_variables"]
+__all__ = ["COLORS", "Color", "paint_value", "resolve_colors", "theme_variables"]
 
 Color = str
 """A key of `COLORS`, or "none"."""
@@ -34,7 +34,7 @@ wide bands in flow diagrams.
 """
 
 
-def paint(color: Color) -> str:
+def paint_value(color: Color) -> str:
     """Return the value of a `fill` or `stroke` attribute for a color name."""
     if color == "none":
         return color

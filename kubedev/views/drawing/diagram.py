@@ -6,10 +6,10 @@ from html import escape
 from typing import TYPE_CHECKING, Any
 
 from kubedev.views.drawing.canvas import Canvas
-from kubedev.views.drawing.card import card_html, folded_html, heading_html, table_html
+from kubedev.views.drawing.card import card_html, details_html, heading_html, table_html
 from kubedev.views.drawing.colors import resolve_colors
 from kubedev.views.drawing.graph_view import draw_graph
-from kubedev.views.drawing.markup import plain
+from kubedev.views.drawing.markup import strip_markup
 from kubedev.views.drawing.surface import element
 from kubedev.views.picture import Table
 from kubedev.views.style import Theme
@@ -46,7 +46,7 @@ class Diagram:
     @property
     def description(self) -> str:
         """The alt text."""
-        return self.alt or plain(f"{self.title}\n{self.caption}").strip()
+        return self.alt or strip_markup(f"{self.title}\n{self.caption}").strip()
 
     def as_graph(self) -> "Diagram":
         """Return a diagram of the graph behind this one."""
@@ -100,9 +100,9 @@ class Diagram:
 
     def other_views_html(self) -> str:
         """Return the graph view and the table view, each in a collapsed section."""
-        views = "" if self.graph is None else folded_html("Show as a graph", self.as_graph().drawing_html())
+        views = "" if self.graph is None else details_html("Show as a graph", self.as_graph().drawing_html())
         if self.tables:
-            views += folded_html("Show as a table", "".join(map(table_html, self.tables)))
+            views += details_html("Show as a table", "".join(map(table_html, self.tables)))
         return f'<div class="kdl-views">{views}</div>' if views else ""
 
     def _repr_html_(self) -> str:
@@ -110,4 +110,6 @@ class Diagram:
         return card_html("diagram", body)
 
     def __repr__(self) -> str:
-        return "\n".join(part for part in (plain(self.title), plain(self.caption), self.alt) if part)
+        return "\n".join(
+            part for part in (strip_markup(self.title), strip_markup(self.caption), self.alt) if part
+        )

@@ -3,7 +3,7 @@
 from collections.abc import Hashable, Mapping
 from typing import TYPE_CHECKING, Any
 
-from kubedev.views.drawing.canvas import MARKS, Canvas
+from kubedev.views.drawing.canvas import DEVICE_STYLES, Canvas
 from kubedev.views.drawing.colors import COLORS
 from kubedev.views.drawing.geometry import Box, layers_of, spread
 from kubedev.views.drawing.icons import ICONS
@@ -35,7 +35,7 @@ def draw_graph(graph: "nx.Graph[Any]", width: float = WIDTH) -> Canvas:
             data = graph.nodes[node]
             needed = text_width(_label(node, data), 13) + (46 if data.get("kind") in ICONS else 24)
             boxes[node] = Box.around(
-                x, y, 30 if data.get("mark") in MARKS else min(needed, available_width), 30
+                x, y, 30 if data.get("mark") in DEVICE_STYLES else min(needed, available_width), 30
             )
     canvas = Canvas(width)
     for source, target, data in graph.edges(data=True):
@@ -69,7 +69,7 @@ def _draw_edge(canvas: Canvas, source: Box, target: Box, data: Mapping[str, Any]
 
 
 def _draw_node(canvas: Canvas, box: Box, label: str, data: Mapping[str, Any]) -> None:
-    if data.get("mark") in MARKS:
+    if data.get("mark") in DEVICE_STYLES:
         canvas.device(box.cx, box.cy, label, data["mark"])
         return
     color = data["color"] if data.get("color") in COLORS else None

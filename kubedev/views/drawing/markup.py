@@ -3,30 +3,30 @@
 import re
 from html import escape
 
-__all__ = ["block_html", "inline_html", "plain", "spans"]
+__all__ = ["block_html", "inline_html", "split_spans", "strip_markup"]
 
 _INLINE = re.compile(r"`([^`]+)`|\*\*([^*]+)\*\*")
 
 
-def spans(text: str, bold: bool = False) -> list[tuple[str, bool, bool]]:
+def split_spans(text: str, bold: bool = False) -> list[tuple[str, bool, bool]]:
     """Split a line of markup into (text, is bold, is code) pieces."""
     pieces, position = [], 0
     for match in _INLINE.finditer(text):
         pieces.append((text[position : match.start()], bold, False))
-        pieces += [(match[1], bold, True)] if match[1] else spans(match[2], bold=True)
+        pieces += [(match[1], bold, True)] if match[1] else split_spans(match[2], bold=True)
         position = match.end()
     return [piece for piece in (*pieces, (text[position:], bold, False)) if piece[0]]
 
 
-def plain(text: str) -> str:
+def strip_markup(text: str) -> str:
     """Return the text without its markup."""
-    return "".join(piece for piece, _, _ in spans(text))
+    return "".join(piece for piece, _, _ in split_spans(text))
 
 
 def inline_html(text: str) -> str:
     """Convert one paragraph to HTML. Everything other than the markup is escaped."""
     html = ""
-    for piece, bold, code in spans(text):
+    for piece, bold, code in split_spans(text):
         part = f"<code>{escape(piece)}</code>" if code else escape(piece)
         html += f"<b>{part}</b>" if bold else part
     return html

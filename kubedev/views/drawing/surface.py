@@ -11,10 +11,10 @@ from html import escape
 from itertools import combinations
 from typing import Literal
 
-from kubedev.views.drawing.colors import Color, paint
+from kubedev.views.drawing.colors import Color, paint_value
 from kubedev.views.drawing.geometry import Box, Point
-from kubedev.views.drawing.markup import spans
-from kubedev.views.style import FONT, MONO, fit, flow, text_width
+from kubedev.views.drawing.markup import split_spans
+from kubedev.views.style import FONT, MONO, text_width, truncate, wrap_text
 
 __all__ = ["MIN_TEXT_SIZE", "WIDTH", "Anchor", "Surface", "element"]
 
@@ -203,7 +203,7 @@ class Surface:
 
         Text wider than `max_width` ends with an ellipsis, and its tooltip has the whole text.
         """
-        shown = text if max_width is None else fit(text, max_width, size, bold=bold, mono=mono)
+        shown = text if max_width is None else truncate(text, max_width, size, bold=bold, mono=mono)
         return self._text_line(
             x, y, [(shown, bold, mono)], size, color, anchor, text if shown != text else ""
         )
@@ -229,7 +229,7 @@ class Surface:
         lines = [
             line
             for part in text.split("\n")
-            for line in _wrap([(part, bold, True)] if mono else spans(part, bold), width, size)
+            for line in _wrap([(part, bold, True)] if mono else split_spans(part, bold), width, size)
         ]
         boxes = [
             self._text_line(x, y + step * (row + 0.5), line, size, color, anchor)
@@ -320,7 +320,7 @@ class Surface:
             x=x,
             y=y + size * 0.36,
             font_size=size,
-            fill=paint(color),
+            fill=paint_value(color),
             text_anchor=None if anchor == "start" else anchor,
             style="white-space:pre" if "  " in words or words[0] == " " else None,
         )
@@ -328,9 +328,9 @@ class Surface:
 
 
 def _style(fill: Color, stroke: Color, stroke_width: float, dashed: bool) -> dict[str, str]:
-    style = {"fill": paint(fill)}
+    style = {"fill": paint_value(fill)}
     if stroke != "none":
-        style |= {"stroke": paint(stroke), "stroke_width": _number(stroke_width)}
+        style |= {"stroke": paint_value(stroke), "stroke_width": _number(stroke_width)}
     return style | {"stroke_dasharray": "4 5"} if dashed else style
 
 
@@ -346,7 +346,7 @@ def _wrap(pieces: list[_Span], width: float, size: float) -> list[list[_Span]]:
             if token.isspace():
                 words.append([(" ", bold, mono)])
                 continue
-            first, *rest = flow(token, width, size, bold=bold, mono=mono)
+            first, *rest = wrap_text(token, width, size, bold=bold, mono=mono)
             words[-1].append((first, bold, mono))
             words += [[(part, bold, mono)] for part in rest]
     lines: list[list[_Span]] = [[]]

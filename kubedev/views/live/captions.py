@@ -7,7 +7,7 @@ from kubedev.cluster.state import ClusterState, Message
 from kubedev.console import escape_control_chars
 from kubedev.views.texts import TEXTS, ui_text
 
-__all__ = ["Caption", "MessageLog", "arrow_label", "caption_of", "node_of", "tick"]
+__all__ = ["Caption", "MessageLog", "arrow_label", "caption_of", "node_of", "timeline_label"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,19 +26,19 @@ class Caption:
         return self.source if self.source == self.target else f"{self.source} → {self.target}"
 
 
-def caption_of(state: ClusterState, message: Message, status: bool = True) -> Caption:
+def caption_of(state: ClusterState, message: Message, show_status: bool = True) -> Caption:
     """Describe a message. If `status` is false, leave out the node's capacity and allocatable."""
     kind, _, name = message.target.partition("/")
     pod = state.store.pods.get(name.rpartition("/")[0]) if kind == "container" else None
-    return _caption(message, pod.name if pod else "", status)
+    return _caption(message, pod.name if pod else "", show_status)
 
 
 @lru_cache(4096)  # Each message appears again in the table of every later step.
-def _caption(message: Message, pod: str, status: bool) -> Caption:
+def _caption(message: Message, pod: str, show_status: bool) -> Caption:
     values = {"node": node_of(message), "pod": pod, **_values(message)}
     key = f"caption.{message.key}"
     variants = {
-        f"{key}.hidden": not status,
+        f"{key}.hidden": not show_status,
         f"{key}.dial": values.get("method") == "Dial",
         f"{key}.one": values.get("count") == "1",
         f"{key}.plain": any(not value and f"{{{name}}}" in TEXTS[key] for name, value in values.items()),
@@ -63,7 +63,7 @@ def arrow_label(message: Message) -> str:
     return _text_if_defined(f"arrow.{message.key}", message)
 
 
-def tick(message: Message) -> str:
+def timeline_label(message: Message) -> str:
     """Return the timeline label for a message that was caused by the user, or else an empty string."""
     return _text_if_defined(f"tick.{message.key}", message)
 

@@ -4,7 +4,7 @@ from kubedev.api.objects import Pod
 from kubedev.views.controls import make_action
 from kubedev.views.drawing import Box, Canvas, Color
 from kubedev.views.live.facts import status_of, why_not_running
-from kubedev.views.live.sheet import Sheet
+from kubedev.views.live.scene import Scene
 from kubedev.views.texts import ui_text
 
 __all__ = ["RIGHT", "draw_control_plane"]
@@ -12,54 +12,66 @@ __all__ = ["RIGHT", "draw_control_plane"]
 RIGHT = 330
 """The x coordinate of the control plane's right edge."""
 
-_CARD, _CARD_WIDTH, _TOP = 14, RIGHT - 28, 48
-_X, _WIDTH = _CARD + 10, _CARD_WIDTH - 20
+_CARD_X, _CARD_WIDTH, _TOP = 14, RIGHT - 28, 48
+_ROW_X, _ROW_WIDTH = _CARD_X + 10, _CARD_WIDTH - 20
 _BELOW_SERVER = 96  # The room for two arrows, the scheduler and the panel's margin.
 _MAX_STRETCH = 420  # Next to a taller node, the scheduler stays near the top, where it is on screen.
 _MAX_PODS, _MAX_RESOURCES, _MAX_SEGMENTS = 4, 2, 8
 _PHASE_COLORS: dict[str, Color] = {"Running": "free", "Pending": "reusable", "Failed": "unhealthy"}
 
 
-def draw_control_plane(sheet: Sheet, node: str, height: float) -> tuple[Box, float]:
+def draw_control_plane(scene: Scene, node: str, height: float) -> tuple[Box, float]:
     """Draw the control plane, and return the API server's box and the actual height. `height` is the minimum."""
-    sheet.button("add_pod", RIGHT - 14, 24, "add-pod", make_action("add_pod"))
-    y = _draw_status(sheet, node, _TOP + 44) if node else _TOP + 44
-    bottom = max(_draw_pods(sheet, y) + 4, min(height, _MAX_STRETCH) - _BELOW_SERVER)
+    scene.add_button("add_pod", RIGHT - 14, 24, "add-pod", make_action("add_pod"))
+    y = _draw_status(scene, node, _TOP + 44) if node else _TOP + 44
+    bottom = max(_draw_pods(scene, y) + 4, min(height, _MAX_STRETCH) - _BELOW_SERVER)
     height = max(height, bottom + _BELOW_SERVER)
-    server = Box(_CARD, _TOP, _CARD_WIDTH, bottom - _TOP)
-    with sheet.part("api-server", behind=True) as canvas:
-        title, color = ui_text("component.store"), sheet.highlight("store")
+    server = Box(_CARD_X, _TOP, _CARD_WIDTH, bottom - _TOP)
+    with scene.part("api-server", behind=True) as canvas:
+        title, color = ui_text("component.store"), scene.highlight_color("store")
         canvas.card(server.x, server.y, server.width, server.height, title, icon="api-server", color=color)
     top = server.bottom + 40
-    with sheet.part("scheduler") as canvas:
-        title, color = ui_text("component.scheduler"), sheet.highlight("scheduler")
-        canvas.card(_CARD, top, _CARD_WIDTH, 44, title, icon="scheduler", color=color)
-    middle, down, up = server.bottom + 20, _CARD + 30, _CARD + 154
+    with scene.part("scheduler") as canvas:
+        title, color = ui_text("component.scheduler"), scene.highlight_color("scheduler")
+        canvas.card(_CARD_X, top, _CARD_WIDTH, 44, title, icon="scheduler", color=color)
+    middle, down, up = server.bottom + 20, _CARD_X + 30, _CARD_X + 154
     watch, bind = ui_text("live.link.watch"), ui_text("live.link.bind")
-    sheet.arrow(
-        "store", "scheduler", (down, server.bottom), (down, top), at=(down + 50, middle), room=90, idle=watch
+    scene.draw_arrow(
+        "store",
+        "scheduler",
+        (down, server.bottom),
+        (down, top),
+        label_at=(down + 50, middle),
+        label_width=90,
+        idle_label=watch,
     )
-    sheet.arrow(
-        "scheduler", "store", (up, top), (up, server.bottom), at=(up + 70, middle), room=130, idle=bind
+    scene.draw_arrow(
+        "scheduler",
+        "store",
+        (up, top),
+        (up, server.bottom),
+        label_at=(up + 70, middle),
+        label_width=130,
+        idle_label=bind,
     )
-    with sheet.part("control-plane", behind=True) as canvas:
+    with scene.part("control-plane", behind=True) as canvas:
         canvas.panel(0, 0, RIGHT, height, ui_text("live.control-plane"))
     return server, height
 
 
-def _draw_status(sheet: Sheet, node: str, top: float) -> float:
+def _draw_status(scene: Scene, node: str, top: float) -> float:
     """Draw the capacity and allocatable from the Node's status, and return the y coordinate below them."""
-    numbers = status_of(sheet.state, node) if sheet.status else {}
-    shown = list(numbers.items())[:_MAX_RESOURCES]
-    note = "" if numbers else ui_text("live.no-resources" if sheet.status else "live.hidden")
-    if len(numbers) > len(shown):
-        note = ui_text("live.more-resources", count=len(numbers))
+    counts = status_of(scene.state, node) if scene.show_status else {}
+    shown = list(counts.items())[:_MAX_RESOURCES]
+    note = "" if counts else ui_text("live.no-resources" if scene.show_status else "live.hidden")
+    if len(counts) > len(shown):
+        note = ui_text("live.more-resources", count=len(counts))
     single_resource = len(shown) == 1
     height = 28 + (38 if single_resource else 56) * len(shown) + (18 if note else 0)
-    updated = sheet.message is not None and (sheet.message.key, sheet.message.node) == ("node-status", node)
-    left, right, y = _X + 10, _X + _WIDTH - 10, top + 15
-    with sheet.part("status") as canvas:
-        canvas.rect(_X, top, _WIDTH, height, fill="accent-soft" if updated else "panel", radius=8)
+    updated = scene.message is not None and (scene.message.key, scene.message.node) == ("node-status", node)
+    left, right, y = _ROW_X + 10, _ROW_X + _ROW_WIDTH - 10, top + 15
+    with scene.part("status") as canvas:
+        canvas.rect(_ROW_X, top, _ROW_WIDTH, height, fill="accent-soft" if updated else "panel", radius=8)
         canvas.text(
             left,
             y,
@@ -102,32 +114,36 @@ def _draw_bar(canvas: Canvas, x: float, y: float, count: int, total: int, color:
         canvas.rect(left, y - 5, width / total - 3, 10, fill=fill, stroke=stroke, stroke_width=1, radius=2)
 
 
-def _draw_pods(sheet: Sheet, y: float) -> float:
-    pods = list(sheet.state.store.pods.values())
+def _draw_pods(scene: Scene, y: float) -> float:
+    pods = list(scene.state.store.pods.values())
     if not pods:
-        return sheet.note("pods/none", _X + 10, y + 8, ui_text("live.no-pods"), _WIDTH) + 8
-    current = dict(sheet.message.values).get("pod") if sheet.message else None
-    most_relevant = sorted(pods, key=lambda pod: (pod.name != current, pod.phase == "Running"))[:_MAX_PODS]
+        return scene.draw_note("pods/none", _ROW_X + 10, y + 8, ui_text("live.no-pods"), _ROW_WIDTH) + 8
+    current_pod = dict(scene.message.values).get("pod") if scene.message else None
+    most_relevant = sorted(pods, key=lambda pod: (pod.name != current_pod, pod.phase == "Running"))[
+        :_MAX_PODS
+    ]
     chosen = {pod.uid for pod in most_relevant}
     for pod in (pod for pod in pods if pod.uid in chosen):
-        _draw_pod(sheet, pod, y, pod.name == current)
+        _draw_pod(scene, pod, y, pod.name == current_pod)
         y += 46
     if len(pods) > len(chosen):
-        y = sheet.note("pods/more", _X + 10, y, ui_text("live.more-pods", count=len(pods)), _WIDTH - 10)
+        y = scene.draw_note(
+            "pods/more", _ROW_X + 10, y, ui_text("live.more-pods", count=len(pods)), _ROW_WIDTH - 10
+        )
     return y
 
 
-def _draw_pod(sheet: Sheet, pod: Pod, y: float, current: bool) -> None:
+def _draw_pod(scene: Scene, pod: Pod, y: float, is_current: bool) -> None:
     name = pod.name if pod.namespace == "default" else f"{pod.namespace}/{pod.name}"
     phase = "Terminating" if pod.deletion_timestamp is not None else pod.phase or "Pending"
     status_text = ui_text("live.phase-on", phase=phase, node=pod.node_name) if pod.node_name else phase
-    available_width = _WIDTH - (108 if sheet.controls else 44)
-    with sheet.part(f"pod/{name}", tooltip=why_not_running(pod)[1]) as canvas:
-        canvas.rect(_X, y, _WIDTH, 42, fill="accent-soft" if current else "panel", radius=8)
-        canvas.icon(_X + 19, y + 21, "pod", scale=0.75)
-        canvas.text(_X + 36, y + 13, name, size=13, bold=True, max_width=available_width)
+    available_width = _ROW_WIDTH - (108 if scene.interactive else 44)
+    with scene.part(f"pod/{name}", tooltip=why_not_running(pod)[1]) as canvas:
+        canvas.rect(_ROW_X, y, _ROW_WIDTH, 42, fill="accent-soft" if is_current else "panel", radius=8)
+        canvas.icon(_ROW_X + 19, y + 21, "pod", scale=0.75)
+        canvas.text(_ROW_X + 36, y + 13, name, size=13, bold=True, max_width=available_width)
         canvas.text(
-            _X + 36,
+            _ROW_X + 36,
             y + 30,
             status_text,
             size=13,
@@ -135,4 +151,6 @@ def _draw_pod(sheet: Sheet, pod: Pod, y: float, current: bool) -> None:
             max_width=available_width,
         )
     target = f"{pod.namespace}/{pod.name}"
-    sheet.button(f"delete/{name}", _X + _WIDTH - 6, y + 21, "delete", make_action("delete", pod=target))
+    scene.add_button(
+        f"delete/{name}", _ROW_X + _ROW_WIDTH - 6, y + 21, "delete", make_action("delete", pod=target)
+    )

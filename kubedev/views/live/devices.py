@@ -5,26 +5,26 @@ from collections.abc import Iterable, Sequence
 
 from kubedev.views.controls import Action, make_action
 from kubedev.views.drawing import spread, text_width
-from kubedev.views.drawing.canvas import MARKS
+from kubedev.views.drawing.canvas import DEVICE_STYLES
 from kubedev.views.live.facts import DeviceFacts
-from kubedev.views.live.sheet import Sheet
+from kubedev.views.live.scene import Scene
 from kubedev.views.texts import ui_text
 
-__all__ = ["MARK_STEP", "are_numbered", "draw_cards", "draw_marks", "fit_on_cards", "holdings_text"]
+__all__ = ["SQUARE_STEP", "are_numbered", "draw_cards", "draw_squares", "fit_on_cards", "holdings_text"]
 
 _MAX_CARDS = 5
-MARK_STEP = 36
+SQUARE_STEP = 36
 """The distance between the centers of two small device squares, in pixels."""
 
 
 def fit_on_cards(resource: str, devices: Sequence[DeviceFacts]) -> bool:
     """Return whether to draw the devices as graphics cards, which is only done for a few GPUs with short IDs."""
-    short = all(text_width(device.id, 13, bold=True) <= 28 for device in devices)
-    return "gpu" in resource and len(devices) <= _MAX_CARDS and short
+    has_short_ids = all(text_width(device.id, 13, bold=True) <= 28 for device in devices)
+    return "gpu" in resource and len(devices) <= _MAX_CARDS and has_short_ids
 
 
 def draw_cards(
-    sheet: Sheet,
+    scene: Scene,
     node: str,
     resource: str,
     devices: Sequence[DeviceFacts],
@@ -39,7 +39,9 @@ def draw_cards(
     centers = spread(len(devices), left, right, max_step=124)
     for device, label, x in zip(devices, _labels(devices), centers, strict=True):
         key = f"device/{node}/{resource}/{device.id}"
-        with sheet.part(key, tooltip=_tooltip(device), action=_toggle(node, resource, device)) as canvas:
+        with scene.part(
+            key, tooltip=_tooltip(device), action=_toggle_health_action(node, resource, device)
+        ) as canvas:
             canvas.gpu(x, y, label, device.mark)
             pods = ", ".join(dict.fromkeys(holder.partition("/")[0] for holder in device.holders))
             notes = [(pods, "accent")] if pods else []
@@ -49,8 +51,8 @@ def draw_cards(
     return centers
 
 
-def draw_marks(
-    sheet: Sheet,
+def draw_squares(
+    scene: Scene,
     node: str,
     resource: str,
     devices: Sequence[DeviceFacts],
@@ -63,9 +65,11 @@ def draw_marks(
     for index, (device, label) in enumerate(zip(devices, _labels(devices), strict=True)):
         row, column = divmod(index, per_row)
         key = f"device/{node}/{resource}/{device.id}"
-        with sheet.part(key, tooltip=_tooltip(device), action=_toggle(node, resource, device)) as canvas:
+        with scene.part(
+            key, tooltip=_tooltip(device), action=_toggle_health_action(node, resource, device)
+        ) as canvas:
             bottom = canvas.device(
-                left + 15 + MARK_STEP * column, top + 15 + MARK_STEP * row, label, device.mark, size=32
+                left + 15 + SQUARE_STEP * column, top + 15 + SQUARE_STEP * row, label, device.mark, size=32
             ).bottom
     return bottom
 
@@ -98,10 +102,12 @@ def _labels(devices: Sequence[DeviceFacts]) -> list[str]:
 
 def _tooltip(device: DeviceFacts) -> str:
     key = "live.device.held" if device.holders else "live.device"
-    return ui_text(key, id=device.id, state=MARKS[device.mark][3], holders=" and ".join(device.holders))
+    return ui_text(
+        key, id=device.id, state=DEVICE_STYLES[device.mark][3], holders=" and ".join(device.holders)
+    )
 
 
-def _toggle(node: str, resource: str, device: DeviceFacts) -> Action:
+def _toggle_health_action(node: str, resource: str, device: DeviceFacts) -> Action:
     return make_action(
         "set_health", node=node, resource=resource, device=device.id, healthy=not device.healthy
     )

@@ -87,7 +87,7 @@ def why_not_running(pod: Pod) -> tuple[str, str]:
     return next(((condition.reason, condition.message) for condition in unscheduled), ("", ""))
 
 
-def tables_of(state: ClusterState, status: bool) -> tuple[Table, ...]:
+def tables_of(state: ClusterState, show_status: bool) -> tuple[Table, ...]:
     """Return tables of the devices, pods and messages. If `status` is true, add the nodes' capacity and allocatable."""
     nodes = node_names(state)
     devices = (
@@ -100,15 +100,15 @@ def tables_of(state: ClusterState, status: bool) -> tuple[Table, ...]:
         (pod.name, pod.phase or "Pending", pod.node_name, ": ".join(filter(None, why_not_running(pod))))
         for pod in state.store.pods.values()
     )
-    captions = (caption_of(state, message, status) for message in state.messages)
+    captions = (caption_of(state, message, show_status) for message in state.messages)
     messages = ((str(caption.number), caption.source, caption.target, caption.text) for caption in captions)
-    numbers = (
+    status_rows = (
         (node, resource, *map(str, counts))
         for node in nodes
         for resource, counts in status_of(state, node).items()
     )
     tables = (_table("devices", devices), _table("pods", pods), _table("messages", messages))
-    return (*tables, _table("status", numbers)) if status else tables
+    return (*tables, _table("status", status_rows)) if show_status else tables
 
 
 def _table(name: str, rows: Iterable[tuple[str, ...]]) -> Table:

@@ -4,11 +4,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
-from kubedev.views.part import Around, Block, Part, line_height
+from kubedev.views.part import Block, Part, Wrapper, line_height
 from kubedev.views.picture import Box, Line, Mark, Panel, Pill, Point, Text
 from kubedev.views.style import PILL_PADDING, text_width
 
-__all__ = ["Arrow", "Tag", "Wired"]
+__all__ = ["Arrow", "InlineMessage", "WithArrows"]
 
 _ARROWHEAD_GAP = 5.0  # The gap between an arrowhead and its card.
 _MIN_OVERLAP = 20.0  # Two cards are neighbors if their facing edges overlap by more than this.
@@ -33,10 +33,10 @@ class Arrow:
     target: str
     label: str = ""
     dashed: bool = False
-    round: bool = False
-    pill: str = ""
-    short: str = ""
-    number: int = 0
+    detour: bool = False
+    message: str = ""
+    short_message: str = ""
+    message_number: int = 0
 
     @property
     def key(self) -> str:
@@ -45,19 +45,19 @@ class Arrow:
 
 
 @dataclass(frozen=True, slots=True)
-class Tag(Part):
+class InlineMessage(Part):
     """A message that is shown inside a card, because it is a decision that the component makes by itself.
 
     `short` is a shorter text to use if `text` doesn't fit.
     """
 
     text: str
-    short: str
+    short_text: str
     number: int = 0
     key: str = ""
 
-    def lay(self, width: float, key: str) -> Block:
-        text = _fit_text(self.text, self.short, width)
+    def layout(self, width: float, key: str) -> Block:
+        text = _fit_text(self.text, self.short_text, width)
         pill_width = text_width(text, bold=True) + PILL_PADDING
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:
@@ -68,27 +68,27 @@ class Tag(Part):
 
         return Block(_PILL_HEIGHT + 3, draw)
 
-    def says(self) -> str:
+    def cell_text(self) -> str:
         return self.text
 
 
-class Wired(Around):
+class WithArrows(Wrapper):
     """A wrapper that adds arrows between the cards inside a part.
 
     Arrows between the same two cards are spread along the facing edges. Labels that a message would cover are hidden.
     """
 
-    def __init__(self, body: Part, *ways: Arrow) -> None:
+    def __init__(self, body: Part, *arrows: Arrow) -> None:
         super().__init__(body)
-        self.ways = ways
+        self.arrows = arrows
 
-    def lay(self, width: float, key: str) -> Block:
-        block = self.part.lay(width, key)
+    def layout(self, width: float, key: str) -> Block:
+        block = self.part.layout(width, key)
 
         def draw(x: float, y: float, height: float) -> Iterator[Mark]:
             marks = list(block.draw(x, y, height))
             yield from marks
-            yield from _draw_arrows(self.ways, marks, (x, x + width))
+            yield from _draw_arrows(self.arrows, marks, (x, x + width))
 
         return Block(block.height, draw)
 
@@ -99,8 +99,8 @@ class _Route:
 
     points: tuple[Point, ...]
     middle: Point
-    room: tuple[float, float]
-    label: Point
+    free_space: tuple[float, float]
+    label_position: Point
     anchor: Literal["start", "middle", "end"] = "middle"
 
 
@@ -108,10 +108,14 @@ def _draw_arrows(
     arrows: Sequence[Arrow], marks: Sequence[Mark], x_limits: tuple[float, float]
 ) -> Iterator[Mark]:
     cards = [mark for mark in marks if isinstance(mark, Box | Panel)]
-    places = {m.key: (m.x, m.y, m.x + m.width, m.y + m.height) for m in cards}
-    panel_rects = [places[m.key] for m in cards if isinstance(m, Panel)]
-    boxes = [places[m.key] for m in cards if isinstance(m, Box)]
-    drawn = [w for w in arrows if w.source in places and w.target in places and (w.pill or not w.round)]
+    rects = {m.key: (m.x, m.y, m.x + m.width, m.y + m.height) for m in cards}
+    panel_rects = [rects[m.key] for m in cards if isinstance(m, Panel)]
+    boxes = [rects[m.key] for m in cards if isinstance(m, Box)]
+    drawn = [
+        arrow
+        for arrow in arrows
+        if arrow.source in rects and arrow.target in rects and (arrow.message or not arrow.detour)
+    ]
     pairs = [frozenset((arrow.source, arrow.target)) for arrow in drawn]
     occupied: list[Rect] = []
     pills: list[Pill] = []
@@ -119,20 +123,28 @@ def _draw_arrows(
     labels: list[Text] = []
     for n, arrow in enumerate(drawn):
         slot = (pairs[:n].count(pairs[n]), pairs.count(pairs[n]))
-        route = _route(arrow, places, slot, panel_rects, boxes)
-        if arrow.pill:
+        route = _route(arrow, rects, slot, panel_rects, boxes)
+        if arrow.message:
             lines.append(Line("lit/way", route.points, "lit", arrow=True))
             occupied.append(_bounding_box(route.points))
             pills += _pill(arrow, route, x_limits)
             continue
         lines.append(Line(arrow.key, route.points, dashed=arrow.dashed, arrow=True))
-        words = arrow.label if text_width(arrow.label) <= route.room[0] else arrow.label.partition(",")[0]
-        if words and text_width(words) <= route.room[0] and route.room[1] >= line_height():
-            at = f"{arrow.key}/label"
-            labels.append(Text(at, *route.label, words, tone="muted", anchor=route.anchor))
+        label_text = (
+            arrow.label if text_width(arrow.label) <= route.free_space[0] else arrow.label.partition(",")[0]
+        )
+        if (
+            label_text
+            and text_width(label_text) <= route.free_space[0]
+            and route.free_space[1] >= line_height()
+        ):
+            label_key = f"{arrow.key}/label"
+            labels.append(
+                Text(label_key, *route.label_position, label_text, tone="muted", anchor=route.anchor)
+            )
     occupied += [_pill_bounds(pill) for pill in pills]
     visible_labels = [
-        label for label in labels if not any(_overlap(_text_bounds(label), place) for place in occupied)
+        label for label in labels if not any(_overlap(_text_bounds(label), area) for area in occupied)
     ]
     yield from sorted(lines, key=lambda mark: mark.key == "lit/way")
     yield from visible_labels
@@ -141,7 +153,7 @@ def _draw_arrows(
 
 def _route(
     arrow: Arrow,
-    places: Mapping[str, Rect],
+    rects: Mapping[str, Rect],
     slot: tuple[int, int],
     panel_rects: Sequence[Rect],
     cards: Sequence[Rect],
@@ -150,37 +162,51 @@ def _route(
 
     Several arrows can connect the same two cards. `slot` holds this arrow's index among them, and their number.
     """
-    a, b = places[arrow.source], places[arrow.target]
-    share = (slot[0] + 1) / (slot[1] + 1)
-    top, bottom = max(a[1], b[1]), min(a[3], b[3])
+    source, target = rects[arrow.source], rects[arrow.target]
+    fraction = (slot[0] + 1) / (slot[1] + 1)
+    top, bottom = max(source[1], target[1]), min(source[3], target[3])
     if bottom - top > _MIN_OVERLAP:
-        y = top + share * (bottom - top)
-        start, end = (a[2], b[0] - _ARROWHEAD_GAP) if a[0] < b[0] else (a[0], b[2] + _ARROWHEAD_GAP)
-        below = slot[1] > 1 and slot[0] == slot[1] - 1
+        y = top + fraction * (bottom - top)
+        start, end = (
+            (source[2], target[0] - _ARROWHEAD_GAP)
+            if source[0] < target[0]
+            else (source[0], target[2] + _ARROWHEAD_GAP)
+        )
+        label_below = slot[1] > 1 and slot[0] == slot[1] - 1
         middle = ((start + end) / 2, y)
-        room = (abs(end - start) - 2, bottom - top)
-        return _Route(((start, y), (end, y)), middle, room, (middle[0], y + (17 if below else -7)))
-    points_down = a[1] < b[1]
-    corridor = _corridor(*((a, b) if points_down else (b, a)), panel_rects)
-    y, room = sum(corridor) / 2, (_MAX_MESSAGE_WIDTH, corridor[1] - corridor[0])
-    ends = (a[3], b[1] - _ARROWHEAD_GAP) if points_down else (a[1], b[3] + _ARROWHEAD_GAP)
-    left, right = max(a[0], b[0]), min(a[2], b[2])
-    if not arrow.round and right - left > _MIN_OVERLAP:
-        x = left + share * (right - left)
-        before = slot[1] > 1 and slot[0] == 0
-        if any(_overlap((x - 1, y - 1, x + 1, y + 1), card) for card in cards if card not in (a, b)):
-            room = (0.0, 0.0)  # Another card is in the way.
-        label = (x - 8 if before else x + 8, y + 5)
-        return _Route(((x, ends[0]), (x, ends[1])), (x, y), room, label, "end" if before else "start")
-    exit_x = a[0] + (a[2] - a[0]) * 0.4
+        free_space = (abs(end - start) - 2, bottom - top)
+        return _Route(
+            ((start, y), (end, y)), middle, free_space, (middle[0], y + (17 if label_below else -7))
+        )
+    points_down = source[1] < target[1]
+    corridor = _corridor(*((source, target) if points_down else (target, source)), panel_rects)
+    y, free_space = sum(corridor) / 2, (_MAX_MESSAGE_WIDTH, corridor[1] - corridor[0])
+    ends = (source[3], target[1] - _ARROWHEAD_GAP) if points_down else (source[1], target[3] + _ARROWHEAD_GAP)
+    left, right = max(source[0], target[0]), min(source[2], target[2])
+    if not arrow.detour and right - left > _MIN_OVERLAP:
+        x = left + fraction * (right - left)
+        label_on_left = slot[1] > 1 and slot[0] == 0
+        if any(
+            _overlap((x - 1, y - 1, x + 1, y + 1), card) for card in cards if card not in (source, target)
+        ):
+            free_space = (0.0, 0.0)  # Another card is in the way.
+        label_position = (x - 8 if label_on_left else x + 8, y + 5)
+        return _Route(
+            ((x, ends[0]), (x, ends[1])),
+            (x, y),
+            free_space,
+            label_position,
+            "end" if label_on_left else "start",
+        )
+    exit_x = source[0] + (source[2] - source[0]) * 0.4
     if right - left > _MIN_OVERLAP:  # Go around the cards in between, and enter from the side.
-        side, inner = b[0] - 7, (b[1] + b[3]) / 2
-        final_points: tuple[Point, ...] = ((side, y), (side, inner), (b[0] - 1, inner))
+        entry_x, entry_y = target[0] - 7, (target[1] + target[3]) / 2
+        final_points: tuple[Point, ...] = ((entry_x, y), (entry_x, entry_y), (target[0] - 1, entry_y))
     else:
-        side = b[0] + 12 if a[0] < b[0] else b[2] - 12
-        final_points = ((side, y), (side, ends[1]))
+        entry_x = target[0] + 12 if source[0] < target[0] else target[2] - 12
+        final_points = ((entry_x, y), (entry_x, ends[1]))
     return _Route(
-        ((exit_x, ends[0]), (exit_x, y), *final_points), ((exit_x + side) / 2, y), room, (exit_x, y)
+        ((exit_x, ends[0]), (exit_x, y), *final_points), ((exit_x + entry_x) / 2, y), free_space, (exit_x, y)
     )
 
 
@@ -196,23 +222,32 @@ def _contains(outer: Rect, inner: Rect) -> bool:
 
 
 def _pill(arrow: Arrow, route: _Route, x_limits: tuple[float, float]) -> list[Pill]:
-    text = _fit_text(arrow.pill, arrow.short, route.room[0])
-    if not text or route.room[1] < _PILL_HEIGHT:
+    text = _fit_text(arrow.message, arrow.short_message, route.free_space[0])
+    if not text or route.free_space[1] < _PILL_HEIGHT:
         return []
     half = (text_width(text, bold=True) + PILL_PADDING) / 2
     x = min(max(route.middle[0], x_limits[0] + half + 2), x_limits[1] - half - 2)
-    return [Pill(f"lit/{arrow.number}", x, route.middle[1], text, start=route.points[0], tooltip=arrow.pill)]
+    return [
+        Pill(
+            f"lit/{arrow.message_number}",
+            x,
+            route.middle[1],
+            text,
+            start=route.points[0],
+            tooltip=arrow.message,
+        )
+    ]
 
 
-def _fit_text(text: str, short: str, room: float) -> str:
+def _fit_text(text: str, short_text: str, max_width: float) -> str:
     """Return `text` if it fits, or else the short version. If that doesn't fit either, drop words from its end."""
-    for words in (text, short):
-        if text_width(words, bold=True) + PILL_PADDING <= room:
-            return words
-    words = short or text
-    while words and text_width(words, bold=True) + PILL_PADDING > room:
-        words = words.rpartition(" ")[0]
-    return words.rstrip(" ,:")
+    for candidate in (text, short_text):
+        if text_width(candidate, bold=True) + PILL_PADDING <= max_width:
+            return candidate
+    candidate = short_text or text
+    while candidate and text_width(candidate, bold=True) + PILL_PADDING > max_width:
+        candidate = candidate.rpartition(" ")[0]
+    return candidate.rstrip(" ,:")
 
 
 def _pill_bounds(pill: Pill) -> Rect:

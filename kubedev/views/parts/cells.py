@@ -7,15 +7,14 @@ from functools import cached_property
 from itertools import groupby
 
 from kubedev.views.controls import Action
-from kubedev.views.grammar import Block, Part, line_height
-from kubedev.views.part import Kept
-from kubedev.views.parts.grid import Grid as Places
-from kubedev.views.parts.grid import Group, lay_out
+from kubedev.views.layout import Block, Part, line_height
+from kubedev.views.part import CachedPart
+from kubedev.views.parts.grid import CellGroup, CellLayout, lay_out_cells
 from kubedev.views.picture import Band, Cell, Line, Mark, Text
-from kubedev.views.style import DeviceState, flow, text_width
+from kubedev.views.style import DeviceState, text_width, wrap_text
 from kubedev.views.texts import ui_text
 
-__all__ = ["Cells", "Device", "Legend"]
+__all__ = ["Device", "DeviceCells", "Legend"]
 
 
 # These sizes leave room for the owner's name below each cell.
@@ -35,97 +34,115 @@ class Device:
     group: str = ""
     owner: str = ""
     starred: bool = False
-    lit: bool = False
+    highlighted: bool = False
     tooltip: str = ""
     action: Action | str = ""
     shared_with: tuple[str, ...] = ()
 
-    def cell(self, key: str, x: float, y: float, size: float, *, labelled: bool = True) -> Cell:
+    def cell(self, key: str, x: float, y: float, size: float, *, labeled: bool = True) -> Cell:
         """Return the shape that draws this device at a position."""
-        label = self.label if labelled and text_width(self.label, bold=True) <= size - 3 else ""
+        label = self.label if labeled and text_width(self.label, bold=True) <= size - 3 else ""
         return Cell(
-            self.key or key, x, y, size, label, self.state, self.starred, self.lit, self.tooltip, self.action
+            self.key or key,
+            x,
+            y,
+            size,
+            label,
+            self.state,
+            self.starred,
+            self.highlighted,
+            self.tooltip,
+            self.action,
         )
 
 
-class Cells(Kept):
+class DeviceCells(CachedPart):
     """A set of devices that is scaled to fit its area. `high` is the area's height in pixels.
 
     Eight devices are drawn large, and 500 are drawn small enough that they all fit.
     """
 
-    def __init__(self, *devices: Device, high: float = 66.0) -> None:
+    def __init__(self, *devices: Device, area_height: float = 66.0) -> None:
         super().__init__()
         self.devices = devices
-        self.high = high
+        self.area_height = area_height
 
     def _groups(self) -> list[tuple[str, list[Device]]]:
         return [(name, list(members)) for name, members in groupby(self.devices, lambda device: device.group)]
 
-    def _places(self, width: float) -> Places:
-        label = max((text_width(name) + 1 for name, _ in self._groups()), default=0.0)
+    def _cell_layout(self, width: float) -> CellLayout:
+        label_width = max((text_width(name) + 1 for name, _ in self._groups()), default=0.0)
         counts = [len(members) for _, members in self._groups()]
-        return lay_out(counts, width, self.high, label_width=label, first=_SIZES_WITH_OWNER)
-
-    def _lay(self, width: float, key: str) -> Block:
-        groups, places = self._groups(), self._places(width)
-        labelled = all(text_width(d.label, bold=True) <= places.size - 3 for d in self.devices)
-        pitch = places.pitch
-        shows_owners = places.named and all(text_width(d.owner) <= pitch - 4 for d in self.devices)
-        owners = [] if shows_owners else flow(self._owners(), width)
-        cells_height = places.rows * places.row_height - (places.row_height - places.size) * (
-            not shows_owners
+        return lay_out_cells(
+            counts, width, self.area_height, label_width=label_width, preferred_sizes=_SIZES_WITH_OWNER
         )
+
+    def _layout(self, width: float, key: str) -> Block:
+        groups, cell_layout = self._groups(), self._cell_layout(width)
+        labeled = all(text_width(d.label, bold=True) <= cell_layout.size - 3 for d in self.devices)
+        pitch = cell_layout.pitch
+        shows_owners = cell_layout.has_room_for_names and all(
+            text_width(d.owner) <= pitch - 4 for d in self.devices
+        )
+        owner_lines = [] if shows_owners else wrap_text(self._owners_text(), width)
+        cells_height = cell_layout.rows * cell_layout.row_height - (
+            cell_layout.row_height - cell_layout.size
+        ) * (not shows_owners)
         names_height = 22.0 if any(name for name, _ in groups) else 0.0
-        below = cells_height + 4 + names_height if names_height else max(cells_height + 4, self.high)
+        owners_top = (
+            cells_height + 4 + names_height if names_height else max(cells_height + 4, self.area_height)
+        )
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:
-            for (name, members), group in zip(groups, places.groups, strict=True):
-                for n, (device, (dx, dy)) in enumerate(zip(members, group.places, strict=True)):
-                    cell = device.cell(f"{key}/{name}/{n}", x + dx, y + dy, places.size, labelled=labelled)
+            for (name, members), group in zip(groups, cell_layout.groups, strict=True):
+                for n, (device, (dx, dy)) in enumerate(zip(members, group.positions, strict=True)):
+                    cell = device.cell(f"{key}/{name}/{n}", x + dx, y + dy, cell_layout.size, labeled=labeled)
                     yield cell
                     if shows_owners and device.owner:
-                        middle = (x + dx + places.size / 2, y + dy + places.size + 16)
+                        middle = (x + dx + cell_layout.size / 2, y + dy + cell_layout.size + 16)
                         yield Text(f"{cell.key}/owner", *middle, device.owner, tone="muted", anchor="middle")
                 if name:
-                    yield from _group_name(f"{key}/{name}", name, group, x, y + cells_height + 4)
-            for n, line in enumerate(owners):
-                at = y + below + 4 + line_height() * n + 13
-                yield Text(f"{key}/owners/{n}", x, at, line, tone="muted")
+                    yield from _draw_group_name(f"{key}/{name}", name, group, x, y + cells_height + 4)
+            for n, line in enumerate(owner_lines):
+                baseline = y + owners_top + 4 + line_height() * n + 13
+                yield Text(f"{key}/owners/{n}", x, baseline, line, tone="muted")
 
-        return Block(below - 4 * (not names_height) + (4 + line_height() * len(owners)) * bool(owners), draw)
+        return Block(
+            owners_top - 4 * (not names_height) + (4 + line_height() * len(owner_lines)) * bool(owner_lines),
+            draw,
+        )
 
-    def _owners(self) -> str:
+    def _owners_text(self) -> str:
         owners = Counter(name for d in self.devices for name in (d.owner, *d.shared_with) if name)
         listed = ", ".join(f"{owner} ({count})" for owner, count in sorted(owners.items()))
         return ui_text("path.in-use", owners=listed) if listed else ""
 
-    def least(self) -> float:
-        return self._least
+    def min_width(self) -> float:
+        return self._min_width
 
     @cached_property
-    def _least(self) -> float:
+    def _min_width(self) -> float:
         groups = self._groups()
-        names = sum(text_width(name) + 24 for name, _ in groups)
-        return max(names, 17.0 * min(len(self.devices), 8))
+        names_width = sum(text_width(name) + 24 for name, _ in groups)
+        return max(names_width, 17.0 * min(len(self.devices), 8))
 
-    def wish(self) -> float:
-        last = self._places(10_000).groups[-1:]
+    def preferred_width(self) -> float:
+        last = self._cell_layout(10_000).groups[-1:]
         return last[0].x + last[0].width if last else 0.0
 
-    def says(self) -> str:
-        return self._says
+    def cell_text(self) -> str:
+        return self._cell_text
 
     @cached_property
-    def _says(self) -> str:
+    def _cell_text(self) -> str:
         counts = Counter(device.state.word for device in self.devices)
         return ", ".join(f"{count} {word}" for word, count in counts.items()) or ui_text("set.none")
 
-    def about(self) -> str:
-        return self.says()
+    def alt_text(self) -> str:
+        return self.cell_text()
 
 
-def _group_name(key: str, name: str, group: Group, x: float, y: float) -> Iterator[Mark]:
+def _draw_group_name(key: str, name: str, group: CellGroup, x: float, y: float) -> Iterator[Mark]:
     left, right = x + group.x, x + group.x + group.width
     shown = name if text_width(name) <= group.width + 12 else name.rpartition(" ")[2]
     yield Line(f"{key}/rule", ((left, y), (right, y)), "rule")
@@ -143,15 +160,15 @@ class Legend(Part):
         inset: The left margin in pixels. At the edge of a diagram, it keeps the outlines from being clipped.
     """
 
-    __slots__ = ("inset", "items", "upright")
+    __slots__ = ("inset", "items", "vertical")
 
     def __init__(
         self,
         *states: DeviceState,
         preferred: bool = False,
-        wash: str = "",
-        tones: Sequence[tuple[str, str | DeviceState, bool]] = (),
-        upright: bool = False,
+        highlight_label: str = "",
+        extra_entries: Sequence[tuple[str, str | DeviceState, bool]] = (),
+        vertical: bool = False,
         inset: float = 0.0,
     ) -> None:
         items: list[tuple[str, Device | tuple[str, bool]]] = [
@@ -159,42 +176,44 @@ class Legend(Part):
         ]
         if preferred:
             items.append((ui_text("state.preferred"), Device("", DeviceState.FREE, starred=True)))
-        if wash:
-            items.append((wash, ("wash", False)))
+        if highlight_label:
+            items.append((highlight_label, ("wash", False)))
         items += [
-            (word, Device("", tone) if isinstance(tone, DeviceState) else (tone, outlined))
-            for word, tone, outlined in tones
+            (label, Device("", tone) if isinstance(tone, DeviceState) else (tone, outlined))
+            for label, tone, outlined in extra_entries
         ]
         self.items = items
-        self.upright = upright
+        self.vertical = vertical
         self.inset = inset
 
-    def lay(self, width: float, key: str) -> Block:
-        places: list[tuple[float, float]] = []
+    def layout(self, width: float, key: str) -> Block:
+        positions: list[tuple[float, float]] = []
         x, row = self.inset, 0
-        for word, _ in self.items:
-            needed = 24 + text_width(word)
-            if places and (self.upright or x + needed > width):
+        for label, _ in self.items:
+            needed = 24 + text_width(label)
+            if positions and (self.vertical or x + needed > width):
                 x, row = self.inset, row + 1
-            places.append((x, row * 22.0))
+            positions.append((x, row * 22.0))
             x += needed + 18
 
         def draw(left: float, top: float, _height: float) -> Iterator[Mark]:
-            for n, ((word, device), (dx, dy)) in enumerate(zip(self.items, places, strict=True)):
-                at, name = (left + dx, top + dy + 1), f"{key}/{n}"
-                if isinstance(device, Device):
-                    yield device.cell(name, *at, 16)
+            for n, ((label, symbol), (dx, dy)) in enumerate(zip(self.items, positions, strict=True)):
+                corner, item_key = (left + dx, top + dy + 1), f"{key}/{n}"
+                if isinstance(symbol, Device):
+                    yield symbol.cell(item_key, *corner, 16)
                 else:
-                    yield Band(name, *at, 16, 16, device[0], 4, device[1])
-                yield Text(f"{name}/word", left + dx + 24, top + dy + 14, word, tone="muted")
+                    yield Band(item_key, *corner, 16, 16, symbol[0], 4, symbol[1])
+                yield Text(f"{item_key}/word", left + dx + 24, top + dy + 14, label, tone="muted")
 
         return Block(22.0 * (row + 1), draw)
 
-    def least(self) -> float:
-        return max(24 + text_width(word) for word, _ in self.items)
+    def min_width(self) -> float:
+        return max(24 + text_width(label) for label, _ in self.items)
 
-    def wish(self) -> float:
-        return self.least() if self.upright else sum(42 + text_width(word) for word, _ in self.items) - 17
+    def preferred_width(self) -> float:
+        return (
+            self.min_width() if self.vertical else sum(42 + text_width(label) for label, _ in self.items) - 17
+        )
 
-    def about(self) -> str:
+    def alt_text(self) -> str:
         return ""

@@ -10,7 +10,7 @@ from functools import lru_cache
 
 from kubedev.views.picture import Point
 
-__all__ = ["Grid", "Group", "lay_out"]
+__all__ = ["CellGroup", "CellLayout", "lay_out_cells"]
 
 # Each entry is (cell size, column pitch, row pitch).
 _SIZES = ((44, 70, 66), (44, 62, 66), (40, 47, 47), (34, 40, 40), (28, 33, 33), (24, 28, 28), (20, 23, 23))
@@ -20,16 +20,16 @@ _MIN_GROUP_WIDTH = 24.0
 
 
 @dataclass(frozen=True, slots=True)
-class Group:
+class CellGroup:
     """A group's horizontal extent, and the top left corner of each of its cells."""
 
     x: float
     width: float
-    places: tuple[Point, ...]
+    positions: tuple[Point, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Grid:
+class CellLayout:
     """A layout of cells.
 
     `pitch` is the distance between columns. `named` is true if there is room for a name below each cell.
@@ -39,8 +39,8 @@ class Grid:
     pitch: int
     rows: int
     row_height: int
-    named: bool
-    groups: tuple[Group, ...]
+    has_room_for_names: bool
+    groups: tuple[CellGroup, ...]
 
     @property
     def height(self) -> int:
@@ -48,20 +48,20 @@ class Grid:
         return self.rows * self.row_height
 
 
-def lay_out(
+def lay_out_cells(
     counts: Sequence[int],
     width: float,
     height: float,
     *,
     label_width: float = _MIN_GROUP_WIDTH,
-    first: Sequence[tuple[int, int, int]] = (),
-) -> Grid:
+    preferred_sizes: Sequence[tuple[int, int, int]] = (),
+) -> CellLayout:
     """Lay out groups of cells in an area. `counts` has the number of cells in each group.
 
     If there is room, each group is at least as wide as its label. `first` lists sizes to try before the default
     ones, each as (cell size, column pitch, row pitch).
     """
-    return _lay_out(tuple(counts), width, height, label_width, tuple(first))
+    return _lay_out(tuple(counts), width, height, label_width, tuple(preferred_sizes))
 
 
 @lru_cache(256)  # The groups rarely change from one step to the next.
@@ -70,27 +70,29 @@ def _lay_out(
     width: float,
     height: float,
     label_width: float,
-    first: tuple[tuple[int, int, int], ...],
-) -> Grid:
+    preferred_sizes: tuple[tuple[int, int, int], ...],
+) -> CellLayout:
     count = max(len(counts), 1)
     min_group_width = min(label_width, (width - (_GAP + 4) * (count - 1)) / count)
-    for sizes in (*first, *_SIZES, *_SMALL_SIZES):
+    for sizes in (*preferred_sizes, *_SIZES, *_SMALL_SIZES):
         for rows in range(1, int(height // sizes[2]) + 1):
-            grid = _grid(counts, rows, sizes, min_group_width)
-            last = grid.groups[-1] if grid.groups else Group(0, 0, ())
+            grid = _make_layout(counts, rows, sizes, min_group_width)
+            last = grid.groups[-1] if grid.groups else CellGroup(0, 0, ())
             if last.x + last.width <= width + 0.5:
                 return grid
-    return _grid(counts, max(1, int(height // _SMALL_SIZES[-1][2])), _SMALL_SIZES[-1], 0)
+    return _make_layout(counts, max(1, int(height // _SMALL_SIZES[-1][2])), _SMALL_SIZES[-1], 0)
 
 
-def _grid(counts: Sequence[int], rows: int, sizes: tuple[int, int, int], min_group_width: float) -> Grid:
+def _make_layout(
+    counts: Sequence[int], rows: int, sizes: tuple[int, int, int], min_group_width: float
+) -> CellLayout:
     size, pitch, row_height = sizes
     groups = []
     x = 0.0
     for count in counts:
         columns = max(1, -(-count // rows))
-        places = tuple((x + i % columns * pitch, float(i // columns * row_height)) for i in range(count))
+        positions = tuple((x + i % columns * pitch, float(i // columns * row_height)) for i in range(count))
         width = max(float(columns * pitch - (pitch - size)), min_group_width)
-        groups.append(Group(x, width, places))
+        groups.append(CellGroup(x, width, positions))
         x += width + _GAP + (pitch - size) / 2
-    return Grid(size, pitch, rows, row_height, row_height - size > 20, tuple(groups))
+    return CellLayout(size, pitch, rows, row_height, row_height - size > 20, tuple(groups))

@@ -7,7 +7,7 @@ from kubedev.views.part import Block, Part
 from kubedev.views.picture import Band, Mark, Text
 from kubedev.views.style import text_width
 
-__all__ = ["Fill", "Fills"]
+__all__ = ["UsageBar", "UsageBars"]
 
 _CAPACITY_FRACTION = 0.76  # Capacity ends at this fraction of the width, which leaves room for the overflow.
 _MIN_OVERFLOW_WIDTH = 12.0  # The minimum width of the overflow, no matter how much is in use.
@@ -15,7 +15,7 @@ _MIN_NAMED_BAR_WIDTH = 60.0  # The minimum width of a bar that has a name in fro
 
 
 @dataclass(frozen=True, slots=True)
-class Fill:
+class UsageBar:
     """The data for one bar.
 
     Attributes:
@@ -26,65 +26,97 @@ class Fill:
     """
 
     name: str
-    taken: int
-    room: int
-    asked: int | None = None
-    short: bool = False
+    used: int
+    capacity: int
+    requested: int | None = None
+    overflows: bool = False
 
 
-class Fills(Part):
+class UsageBars(Part):
     """A stack of bars, each scaled so that all of their capacities line up. `high` is the height of one bar.
 
     Names appear in front of the bars if there is room. An overflow starts at the capacity line and is cut off at
     the right edge.
     """
 
-    __slots__ = ("fills", "high")
+    __slots__ = ("bar_height", "bars")
 
-    def __init__(self, *fills: Fill, high: float = 12.0) -> None:
-        self.fills = fills
-        self.high = high
+    def __init__(self, *bars: UsageBar, bar_height: float = 12.0) -> None:
+        self.bars = bars
+        self.bar_height = bar_height
 
-    def lay(self, width: float, key: str) -> Block:
-        names = max((text_width(fill.name) + 10 for fill in self.fills if fill.name), default=0.0)
+    def layout(self, width: float, key: str) -> Block:
+        name_column_width = max((text_width(bar.name) + 10 for bar in self.bars if bar.name), default=0.0)
         left, pitch = (
-            (names, 20.0) if names and width - names >= _MIN_NAMED_BAR_WIDTH else (0.0, self.high + 5)
+            (name_column_width, 20.0)
+            if name_column_width and width - name_column_width >= _MIN_NAMED_BAR_WIDTH
+            else (0.0, self.bar_height + 5)
         )
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:
-            for n, fill in enumerate(self.fills):
-                at, name = y + pitch * n + (pitch - self.high) / 2, f"{key}/{n}"
+            for n, bar in enumerate(self.bars):
+                top, bar_key = y + pitch * n + (pitch - self.bar_height) / 2, f"{key}/{n}"
                 if left:
-                    yield Text(f"{name}/name", x, at + self.high / 2 + 5, fill.name, tone="muted")
-                yield from self._bar(fill, name, x + left, at, width - left)
+                    yield Text(f"{bar_key}/name", x, top + self.bar_height / 2 + 5, bar.name, tone="muted")
+                yield from self._draw_bar(bar, bar_key, x + left, top, width - left)
 
-        return Block(pitch * len(self.fills), draw)
+        return Block(pitch * len(self.bars), draw)
 
-    def _bar(self, fill: Fill, key: str, x: float, y: float, width: float) -> Iterator[Mark]:
-        end = width * _CAPACITY_FRACTION if fill.room else 0.0  # With no capacity, the whole bar is overflow.
-        scale = end / fill.room if fill.room else 0.0
-        taken = min(max(fill.taken * scale, 0.0), width - _MIN_OVERFLOW_WIDTH * fill.short)
-        yield Band(f"{key}/room", x, y, max(end, 1.0), self.high, "line", 3, outlined=fill.asked is None)
-        if taken > 0.5:
-            yield Band(f"{key}/taken", x, y, taken, self.high, "edge", 3)
-        if fill.asked and fill.asked > 0:
-            request_width = max(2.0, min(fill.asked * scale, end - taken))
-            if taken < end:
-                yield Band(f"{key}/ghost", x + taken, y, request_width, self.high, "accent", 3, outlined=True)
-            if fill.short:
-                overflow_start = max(end, taken)
+    def _draw_bar(self, bar: UsageBar, key: str, x: float, y: float, width: float) -> Iterator[Mark]:
+        # With no capacity, the whole bar is overflow.
+        capacity_width = width * _CAPACITY_FRACTION if bar.capacity else 0.0
+        scale = capacity_width / bar.capacity if bar.capacity else 0.0
+        used_width = min(max(bar.used * scale, 0.0), width - _MIN_OVERFLOW_WIDTH * bar.overflows)
+        yield Band(
+            f"{key}/room",
+            x,
+            y,
+            max(capacity_width, 1.0),
+            self.bar_height,
+            "line",
+            3,
+            outlined=bar.requested is None,
+        )
+        if used_width > 0.5:
+            yield Band(f"{key}/taken", x, y, used_width, self.bar_height, "edge", 3)
+        if bar.requested and bar.requested > 0:
+            request_width = max(2.0, min(bar.requested * scale, capacity_width - used_width))
+            if used_width < capacity_width:
                 yield Band(
-                    f"{key}/over", x + overflow_start, y, width - overflow_start, self.high, "unhealthy", 3
+                    f"{key}/ghost",
+                    x + used_width,
+                    y,
+                    request_width,
+                    self.bar_height,
+                    "accent",
+                    3,
+                    outlined=True,
                 )
-        if fill.asked is not None:
-            yield Band(f"{key}/line", x + end - 1, y - 2, 2, self.high + 4, "ink", 0)
+            if bar.overflows:
+                overflow_start = max(capacity_width, used_width)
+                yield Band(
+                    f"{key}/over",
+                    x + overflow_start,
+                    y,
+                    width - overflow_start,
+                    self.bar_height,
+                    "unhealthy",
+                    3,
+                )
+        if bar.requested is not None:
+            yield Band(f"{key}/line", x + capacity_width - 1, y - 2, 2, self.bar_height + 4, "ink", 0)
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         return 24.0
 
-    def says(self) -> str:
-        sums = ((f.name, f.taken, f" + {f.asked}" if f.asked else "", f.room) for f in self.fills)
-        return ", ".join(f"{name} {taken}{asked} / {room}" for name, taken, asked, room in sums)
+    def cell_text(self) -> str:
+        amounts = (
+            (bar.name, bar.used, f" + {bar.requested}" if bar.requested else "", bar.capacity)
+            for bar in self.bars
+        )
+        return ", ".join(
+            f"{name} {used}{requested} / {capacity}" for name, used, requested, capacity in amounts
+        )
 
-    def about(self) -> str:
+    def alt_text(self) -> str:
         return ""

@@ -7,7 +7,7 @@ from kubedev.views.path.state import DeviceView
 from kubedev.views.style import DeviceState
 from kubedev.views.texts import ui_text
 
-__all__ = ["device_state", "device_words", "numa_text", "short_names"]
+__all__ = ["device_state", "device_tooltip", "numa_text", "short_names"]
 
 
 def device_state(device: DeviceView) -> DeviceState:
@@ -18,7 +18,7 @@ def device_state(device: DeviceView) -> DeviceState:
 
 
 @lru_cache(4096)  # Most devices don't change from one step to the next.
-def device_words(device: DeviceView) -> str:
+def device_tooltip(device: DeviceView) -> str:
     """Return a device's tooltip, with its ID, state, owner and NUMA nodes."""
     owner = f"{device.owner}/{device.container}" if device.container else device.owner
     values = {
@@ -27,7 +27,9 @@ def device_words(device: DeviceView) -> str:
         "numa": numa_text(device.numa),
         "owner": owner,
     }
-    key = "path.device.gone" if device.gone else "path.device.owned" if device.owner else "path.device"
+    key = (
+        "path.device.gone" if device.owner_deleted else "path.device.owned" if device.owner else "path.device"
+    )
     return ui_text(key, **values)
 
 

@@ -10,10 +10,10 @@ from functools import lru_cache
 from typing import Literal
 
 from kubedev.views.controls import Action, Button, make_action
-from kubedev.views.grammar import Card, Column, Grid, Knob, Part, Row, Space, Squeezed, Words
-from kubedev.views.parts.arrows import Arrow, Tag
-from kubedev.views.parts.cells import Cells, Device, Legend
-from kubedev.views.path.device_labels import device_state, device_words, numa_text, short_names
+from kubedev.views.layout import Card, Column, ControlPart, Grid, Label, NoMinWidth, Part, Row, Space
+from kubedev.views.parts.arrows import Arrow, InlineMessage
+from kubedev.views.parts.cells import Device, DeviceCells, Legend
+from kubedev.views.path.device_labels import device_state, device_tooltip, numa_text, short_names
 from kubedev.views.path.state import (
     ContainerView,
     DeviceView,
@@ -25,7 +25,7 @@ from kubedev.views.path.state import (
     ResourceView,
 )
 from kubedev.views.picture import Look
-from kubedev.views.style import ON_A_NODE, SIZE_HEAD, text_width
+from kubedev.views.style import NODE_LEGEND_STATES, SIZE_HEADING, text_width
 from kubedev.views.texts import ui_text
 
 __all__ = ["node_arrows", "node_card", "with_message"]
@@ -34,42 +34,50 @@ _MAX_BOXES = 3  # The maximum number of boxes for plugins, and for containers.
 _FULL_HEIGHT, _PLUGIN_ROW_HEIGHT, _CONTAINER_ROW_HEIGHT = 75.0, 47.0, 30.0
 _NAMES_WIDTH = 92.0  # The width available for a container's name and its pod's name on one line.
 _CELLS_HEIGHT = 60.0
-_GAPS = {True: (162.0, 68.0), False: (140.0, 66.0)}
+_GAPS_BY_WIDE = {True: (162.0, 68.0), False: (140.0, 66.0)}
 
 
 def node_card(state: PathState, node: NodeView | None, message: MessageView | None, *, wide: bool) -> Card:
     """Return the card for the node that is shown in detail."""
-    title = Words(
-        ui_text("path.node", name=node.name) if node else ui_text("path.no-node"), bold=True, size=SIZE_HEAD
+    title = Label(
+        ui_text("path.node", name=node.name) if node else ui_text("path.no-node"),
+        bold=True,
+        size=SIZE_HEADING,
     )
     if node is None:
-        return Card("", title, key="node", high=235)
-    plugin_gap, container_gap = _GAPS[wide]
-    parties = Row(
-        Squeezed(Column(*_plugins(state, node, message), gap=6)),
-        Space(wide=plugin_gap),
-        _kubelet(
+        return Card("", title, key="node", min_height=235)
+    plugin_gap, container_gap = _GAPS_BY_WIDE[wide]
+    components = Row(
+        NoMinWidth(Column(*_plugin_cards(state, node, message), gap=6)),
+        Space(width=plugin_gap),
+        _kubelet_card(
             node.name,
             node.kubelet,
             "kubelet.sock" in node.files,
             state.controls,
             *_involvement(message, message is not None and "kubelet" in (message.source, message.target)),
         ),
-        Space(wide=container_gap),
-        Squeezed(Column(*_containers(node, message), gap=4)),
-        shares=(1.14, 0, 1.02, 0, 0.76),
+        Space(width=container_gap),
+        NoMinWidth(Column(*_container_cards(node, message), gap=4)),
+        weights=(1.14, 0, 1.02, 0, 0.76),
         gap=0,
     )
-    head = Row(_head(state, node, title), _other_nodes(state, node), shares=(1.35, 1), gap=170, middle=True)
+    header = Row(
+        _title_row(state, node, title),
+        _other_nodes(state, node),
+        weights=(1.35, 1),
+        gap=170,
+        center_vertically=True,
+    )
     status_updated = message is not None and (message.source, message.target) == ("kubelet", "store")
     return Card(
         "",
-        head,
+        header,
         *_conditions_line(node),
-        parties,
+        components,
         _resources(state, node, status_updated=status_updated),
         key="node",
-        high=235,
+        min_height=235,
         name=title.text,
     )
 
@@ -81,31 +89,31 @@ def _conditions_line(node: NodeView) -> list[Part]:
         for kind, names in (("conditions", node.conditions), ("taints", node.taints))
         if names
     ]
-    return [Words(" · ".join(lines), key="node/trouble")] if lines else []
+    return [Label(" · ".join(lines), key="node/trouble")] if lines else []
 
 
 def _button(controls: PathControls | None, label: str, key: str, action: Action) -> list[Part]:
     """Return a list with one button, or an empty list if the diagram has no controls."""
     if controls is None:
         return []
-    button = Button(ui_text(f"path.{label}"), action, disabled=not controls.changing)
-    return [Knob(button, f"control/{key}")]
+    button = Button(ui_text(f"path.{label}"), action, disabled=not controls.can_change)
+    return [ControlPart(button, f"control/{key}")]
 
 
-def _head(state: PathState, node: NodeView, title: Words) -> Part:
+def _title_row(state: PathState, node: NodeView, title: Label) -> Part:
     start = _button(
         state.controls, "start-plugin", "start_plugin", make_action("start_plugin", node=node.name)
     )
-    return Row(title, *start, shares=(0, 0), middle=True) if start else title
+    return Row(title, *start, weights=(0, 0), center_vertically=True) if start else title
 
 
 def _other_nodes(state: PathState, node: NodeView) -> Part:
     """Return the names of the other nodes, or a button that switches to the other node if there is only one."""
     names = [other.name for other in state.nodes if other is not node]
     if state.controls is None or len(names) != 1:
-        return Words(ui_text("path.others", names=", ".join(names)) if names else "", "muted", anchor="end")
+        return Label(ui_text("path.others", names=", ".join(names)) if names else "", "muted", anchor="end")
     show = Button(names[0], make_action("show_node", node=names[0]))
-    return Row(Space(), Knob(show, "control/show_node"), shares=(1, 0), gap=0)
+    return Row(Space(), ControlPart(show, "control/show_node"), weights=(1, 0), gap=0)
 
 
 def _message_subject(message: MessageView | None, kind: str) -> str:
@@ -115,28 +123,33 @@ def _message_subject(message: MessageView | None, kind: str) -> str:
 
 def _shown_plugins(node: NodeView, message: MessageView | None) -> list[PluginView]:
     """Return the first few plugins, which get a box. The one involved in the message is always included."""
-    about = _message_subject(message, "plugin")
-    ranked = sorted(node.plugins, key=lambda plugin: plugin.resource != about)[:_MAX_BOXES]
+    involved_resource = _message_subject(message, "plugin")
+    ranked = sorted(node.plugins, key=lambda plugin: plugin.resource != involved_resource)[:_MAX_BOXES]
     return [plugin for plugin in node.plugins if plugin in ranked]
 
 
 def _shown_containers(node: NodeView, message: MessageView | None) -> list[ContainerView]:
     """Return the newest few containers, which get a box. The one involved in the message is always included."""
-    max_shown = _MAX_BOXES - (
-        len(node.containers) > _MAX_BOXES
-    )  # The count of hidden containers takes up one slot.
+    # If some containers are hidden, the note that counts them takes the place of one box.
+    max_shown = _MAX_BOXES - (len(node.containers) > _MAX_BOXES)
     newest = node.containers[::-1]
     ranked = sorted(newest, key=lambda candidate: not _is_involved(candidate, message))[:max_shown]
     return [container for container in node.containers if container in ranked]
 
 
-def _plugins(state: PathState, node: NodeView, message: MessageView | None) -> list[Part]:
+def _plugin_cards(state: PathState, node: NodeView, message: MessageView | None) -> list[Part]:
     if not node.plugins:
-        return [Card(ui_text("path.plugin.none"), look="dead", high=_FULL_HEIGHT)]
+        return [Card(ui_text("path.plugin.none"), look="dead", min_height=_FULL_HEIGHT)]
     shown = _shown_plugins(node, message)
-    about, alone = _message_subject(message, "plugin"), len(node.plugins) == 1
+    involved_resource, is_only_one = _message_subject(message, "plugin"), len(node.plugins) == 1
     cards: list[Part] = [
-        _plugin(node.name, plugin, state.controls, alone, *_involvement(message, plugin.resource == about))
+        _plugin_card(
+            node.name,
+            plugin,
+            state.controls,
+            is_only_one,
+            *_involvement(message, plugin.resource == involved_resource),
+        )
         for plugin in shown
     ]
     return [*cards, *_hidden_plugins_note(plugin.resource for plugin in node.plugins if plugin not in shown)]
@@ -148,33 +161,33 @@ def _involvement(message: MessageView | None, is_involved: bool) -> tuple[bool, 
     return highlighted, message if highlighted and message and message.source == message.target else None
 
 
-def _status_line(words: str, decision: MessageView | None) -> Part:
-    return Tag(decision.text, decision.label, decision.number) if decision else Words(words, "muted")
+def _status_line(text: str, decision: MessageView | None) -> Part:
+    return InlineMessage(decision.text, decision.label, decision.number) if decision else Label(text, "muted")
 
 
 @lru_cache(64)  # Most cards don't change from one step to the next.
-def _plugin(
+def _plugin_card(
     node: str,
     plugin: PluginView,
     controls: PathControls | None,
-    alone: bool,
+    is_only_one: bool,
     highlighted: bool,
     decision: MessageView | None,
 ) -> Card:
     """Return a plugin's card. Its title is the resource, unless it is the only plugin on the node."""
-    running = _describe_process(plugin)
+    process_text = _describe_process(plugin)
     kill = make_action("kill_plugin", resource=plugin.resource, node=node)
-    state = _status_line(running if plugin.alive else ui_text("path.plugin.dead"), decision)
+    state = _status_line(process_text if plugin.alive else ui_text("path.plugin.dead"), decision)
     look: Look = "lit" if highlighted else "plain" if plugin.alive else "dead"
     return Card(
-        ui_text("path.plugin") if alone else plugin.resource,
-        *([Words(plugin.socket, "muted", mono=True)] if alone else []),
-        *([state] if alone or not plugin.alive else []),
+        ui_text("path.plugin") if is_only_one else plugin.resource,
+        *([Label(plugin.socket, "muted", mono=True)] if is_only_one else []),
+        *([state] if is_only_one or not plugin.alive else []),
         look=look,
         key=_plugin_key(plugin),
-        high=_FULL_HEIGHT if alone else _PLUGIN_ROW_HEIGHT,
+        min_height=_FULL_HEIGHT if is_only_one else _PLUGIN_ROW_HEIGHT,
         corner=_button(controls, "kill", f"kill/{plugin.resource}", kill) if plugin.alive else [],
-        tooltip=f"{plugin.resource} · {plugin.socket} · {running}",
+        tooltip=f"{plugin.resource} · {plugin.socket} · {process_text}",
     )
 
 
@@ -197,11 +210,11 @@ def _hidden_plugins_note(names: Iterable[str]) -> list[Part]:
     listed = list(names)
     if not listed:
         return []
-    return [Words(ui_text("path.more", count=len(listed), names=", ".join(listed)), "muted")]
+    return [Label(ui_text("path.more", count=len(listed), names=", ".join(listed)), "muted")]
 
 
 @lru_cache(16)
-def _kubelet(
+def _kubelet_card(
     node: str,
     activity: str,
     has_socket: bool,
@@ -210,33 +223,33 @@ def _kubelet(
     decision: MessageView | None,
 ) -> Card:
     """Return the kubelet's card, with its current activity and its socket if that exists."""
-    socket = [Words("kubelet.sock", "muted", mono=True)] if has_socket else []
+    socket = [Label("kubelet.sock", "muted", mono=True)] if has_socket else []
     restart = _button(controls, "restart", "restart_kubelet", make_action("restart_kubelet", node=node))
-    words = _status_line(activity, decision)
+    status_line = _status_line(activity, decision)
     look: Literal["lit", "plain"] = "lit" if highlighted else "plain"
     return Card(
         ui_text("path.kubelet"),
         *socket,
-        words,
+        status_line,
         look=look,
         key="box/kubelet",
-        high=_FULL_HEIGHT,
+        min_height=_FULL_HEIGHT,
         corner=restart,
     )
 
 
-def _containers(node: NodeView, message: MessageView | None) -> list[Part]:
+def _container_cards(node: NodeView, message: MessageView | None) -> list[Part]:
     if not node.containers:
-        return [Card(ui_text("path.container.none"), look="dead", high=_FULL_HEIGHT)]
+        return [Card(ui_text("path.container.none"), look="dead", min_height=_FULL_HEIGHT)]
     shown = _shown_containers(node, message)
     if len(node.containers) == 1:
-        return [_container(shown[0], (), *_involvement(message, _is_involved(shown[0], message)))]
+        return [_container_card(shown[0], (), *_involvement(message, _is_involved(shown[0], message)))]
     cards = [
-        _container(candidate, _short_labels(candidate, node), _is_involved(candidate, message), None)
+        _container_card(candidate, _short_labels(candidate, node), _is_involved(candidate, message), None)
         for candidate in shown
     ]
     hidden = [f"{candidate.pod}/{candidate.name}" for candidate in node.containers if candidate not in shown]
-    more = Words(ui_text("path.more.count", count=len(hidden)), "muted", tooltip=", ".join(hidden))
+    more = Label(ui_text("path.more.count", count=len(hidden)), "muted", tooltip=", ".join(hidden))
     return [*cards, *[more] * bool(hidden)]
 
 
@@ -254,26 +267,26 @@ def _short_labels(container: ContainerView, node: NodeView) -> tuple[str, ...]:
 
 
 def _is_involved(container: ContainerView, message: MessageView | None) -> bool:
-    named = message is not None and message.container in ("", container.name)
-    return named and _message_subject(message, "container") == container.pod
+    name_matches = message is not None and message.container in ("", container.name)
+    return name_matches and _message_subject(message, "container") == container.pod
 
 
 @lru_cache(64)
-def _container(
-    container: ContainerView, short: tuple[str, ...], highlighted: bool, decision: MessageView | None
+def _container_card(
+    container: ContainerView, short_labels: tuple[str, ...], highlighted: bool, decision: MessageView | None
 ) -> Card:
     """Return a container's card. If short labels are given, they replace the lines with its pod and state."""
     pid = container.pid
-    running = ui_text("path.plugin.memory") if pid is None else ui_text("path.plugin.pid", pid=pid)
-    state = running if container.running else ui_text("path.container.ended")
-    pod = Words(ui_text("path.container.of", pod=container.pod), "muted")
+    process_text = ui_text("path.plugin.memory") if pid is None else ui_text("path.plugin.pid", pid=pid)
+    state = process_text if container.running else ui_text("path.container.ended")
+    pod = Label(ui_text("path.container.of", pod=container.pod), "muted")
     return Card(
-        short[0] if short else container.name,
-        *([] if short else [pod, _status_line(state, decision)]),
+        short_labels[0] if short_labels else container.name,
+        *([] if short_labels else [pod, _status_line(state, decision)]),
         look="lit" if highlighted else "plain" if container.running else "dead",
         key=_container_key(container),
-        high=_CONTAINER_ROW_HEIGHT if short else _FULL_HEIGHT,
-        corner=[Words(name, "muted") for name in short[1:]],
+        min_height=_CONTAINER_ROW_HEIGHT if short_labels else _FULL_HEIGHT,
+        corner=[Label(name, "muted") for name in short_labels[1:]],
         name=container.name,
         tooltip=f"{container.pod}/{container.name} · {state}",
     )
@@ -281,24 +294,30 @@ def _container(
 
 def _resources(state: PathState, node: NodeView, *, status_updated: bool) -> Part:
     if not node.resources:
-        return Words(ui_text("path.no-devices"), "muted")
-    alone = len(node.resources) == 1
-    clickable = state.controls is not None and state.controls.changing
+        return Label(ui_text("path.no-devices"), "muted")
+    is_only_one = len(node.resources) == 1
+    clickable = state.controls is not None and state.controls.can_change
     options = {
         "status_updated": status_updated,
-        "alone": alone,
+        "is_only_one": is_only_one,
         "clickable": clickable,
-        "status": state.status,
+        "show_status": state.show_status,
     }
     columns = [_resource(node.name, resource, **options) for resource in node.resources]
-    return Row(Grid(*columns, gap=16), Legend(*ON_A_NODE, upright=True), shares=(1, 0), gap=20)
+    return Row(Grid(*columns, gap=16), Legend(*NODE_LEGEND_STATES, vertical=True), weights=(1, 0), gap=20)
 
 
 def _resource(
-    node: str, resource: ResourceView, *, status_updated: bool, alone: bool, clickable: bool, status: bool
+    node: str,
+    resource: ResourceView,
+    *,
+    status_updated: bool,
+    is_only_one: bool,
+    clickable: bool,
+    show_status: bool,
 ) -> Column:
     """Return a resource's counts from the node status, and its devices with their owners, grouped by NUMA node."""
-    if not status:
+    if not show_status:
         status_text = ""
     elif resource.capacity is None:
         status_text = ui_text("path.resource.absent")
@@ -311,30 +330,32 @@ def _resource(
     known_count = len(resource.devices)
     known_note = (
         ""
-        if known_count == resource.capacity or not status
+        if known_count == resource.capacity or not show_status
         else ui_text("path.resource.known", known=known_count)
     )
-    counts = known_note + ui_text("path.resource.counts", healthy=healthy, used=used) if status else ""
-    name = Words(resource.name, bold=True)
-    status_line = Words(
+    counts = known_note + ui_text("path.resource.counts", healthy=healthy, used=used) if show_status else ""
+    name = Label(resource.name, bold=True)
+    status_line = Label(
         status_text, "accent" if status_updated else "ink", bold=status_updated, key=f"status/{resource.name}"
     )
-    counts_line = Words(counts, "muted", anchor="end" if alone else "start", key=f"counts/{resource.name}")
-    beside_others = Column(name, status_line, *[counts_line] * bool(known_note), gap=0)
-    head = Row(name, status_line, counts_line, shares=(0, 0, 1), gap=16) if alone else beside_others
-    has_deleted_owner = any(device.gone for device in resource.devices)
-    lines = [Words(ui_text("path.gone"), "muted")] if has_deleted_owner else []
-    shown = [_cells(node, resource.name, resource.devices, clickable=clickable)] if resource.devices else []
-    return Column(head, *shown, *lines, gap=4)
+    counts_line = Label(
+        counts, "muted", anchor="end" if is_only_one else "start", key=f"counts/{resource.name}"
+    )
+    stacked_header = Column(name, status_line, *[counts_line] * bool(known_note), gap=0)
+    header = Row(name, status_line, counts_line, weights=(0, 0, 1), gap=16) if is_only_one else stacked_header
+    has_deleted_owner = any(device.owner_deleted for device in resource.devices)
+    lines = [Label(ui_text("path.gone"), "muted")] if has_deleted_owner else []
+    cells = [_cells(node, resource.name, resource.devices, clickable=clickable)] if resource.devices else []
+    return Column(header, *cells, *lines, gap=4)
 
 
 @lru_cache(16)  # Most messages don't change any device.
-def _cells(node: str, resource: str, devices: tuple[DeviceView, ...], *, clickable: bool) -> Cells:
+def _cells(node: str, resource: str, devices: tuple[DeviceView, ...], *, clickable: bool) -> DeviceCells:
     names = short_names([device.id for device in devices])
     by_numa = sorted(devices, key=lambda device: device.numa)
-    return Cells(
+    return DeviceCells(
         *(_device(node, resource, d, names[d.id], clickable=clickable) for d in by_numa),
-        high=_CELLS_HEIGHT,
+        area_height=_CELLS_HEIGHT,
     )
 
 
@@ -349,41 +370,43 @@ def _device(node: str, resource: str, device: DeviceView, name: str, *, clickabl
         key=f"device/{resource}/{device.id}",
         group=numa_text(device.numa),
         owner=f"{device.owner}/{device.container}" if device.container else device.owner,
-        tooltip=device_words(device),
+        tooltip=device_tooltip(device),
         shared_with=device.shared_with,
         action=set_health if clickable else f"device:{resource}:{device.id}",
     )
 
 
-def with_message(way: Arrow, message: MessageView | None, pair: tuple[str, str]) -> Arrow:
+def with_message(arrow: Arrow, message: MessageView | None, parties: tuple[str, str]) -> Arrow:
     """Put the message on the arrow `way` if it travels along it, and otherwise return the arrow unchanged.
 
     `pair` has the kinds of component at the arrow's start and end.
     """
-    if message is None or (message.source, message.target) != pair:
-        return way
-    return replace(way, pill=message.text, short=message.label, number=message.number)
+    if message is None or (message.source, message.target) != parties:
+        return arrow
+    return replace(arrow, message=message.text, short_message=message.label, message_number=message.number)
 
 
 def node_arrows(node: NodeView, message: MessageView | None) -> list[Arrow]:
     """Return the arrows between the kubelet and the visible plugins and containers."""
     arrows: list[Arrow] = []
-    alone = len(node.plugins) == 1
+    is_only_one = len(node.plugins) == 1
     for plugin in _shown_plugins(node, message):
-        about = message if _message_subject(message, "plugin") == plugin.resource else None
+        own_message = message if _message_subject(message, "plugin") == plugin.resource else None
         key = _plugin_key(plugin)
-        calls = with_message(Arrow("box/kubelet", key), about, ("kubelet", "plugin"))
-        label = ui_text("path.link.stream") if alone and plugin.streaming else ""
-        stream = with_message(Arrow(key, "box/kubelet", label, dashed=True), about, ("plugin", "kubelet"))
-        user_action = with_message(Arrow("box/you", key, round=True), about, ("you", "plugin"))
-        arrows += [calls] if plugin.alive or calls.pill else []
-        arrows += [stream] if (plugin.alive and plugin.streaming) or stream.pill else []
+        call_arrow = with_message(Arrow("box/kubelet", key), own_message, ("kubelet", "plugin"))
+        label = ui_text("path.link.stream") if is_only_one and plugin.streaming else ""
+        stream_arrow = with_message(
+            Arrow(key, "box/kubelet", label, dashed=True), own_message, ("plugin", "kubelet")
+        )
+        user_action = with_message(Arrow("box/you", key, detour=True), own_message, ("you", "plugin"))
+        arrows += [call_arrow] if plugin.alive or call_arrow.message else []
+        arrows += [stream_arrow] if (plugin.alive and plugin.streaming) or stream_arrow.message else []
         arrows.append(user_action)
     for container in _shown_containers(node, message):
-        about = message if _is_involved(container, message) else None
+        own_message = message if _is_involved(container, message) else None
         key = _container_key(container)
-        starts = with_message(Arrow("box/kubelet", key), about, ("kubelet", "container"))
-        ends = with_message(Arrow(key, "box/kubelet"), about, ("container", "kubelet"))
-        arrows += [starts] if container.running or starts.pill else []
-        arrows += [ends] if ends.pill else []
+        start_arrow = with_message(Arrow("box/kubelet", key), own_message, ("kubelet", "container"))
+        exit_arrow = with_message(Arrow(key, "box/kubelet"), own_message, ("container", "kubelet"))
+        arrows += [start_arrow] if container.running or start_arrow.message else []
+        arrows += [exit_arrow] if exit_arrow.message else []
     return arrows

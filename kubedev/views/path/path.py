@@ -6,9 +6,21 @@ or at the bottom in a narrow layout. The current message is animated, and its se
 
 from functools import lru_cache
 
-from kubedev.views.controls import Button, Choice, What, make_action
-from kubedev.views.grammar import Card, Column, Facts, Grid, Knob, Part, Row, Space, Squeezed, Words, picture
-from kubedev.views.parts.arrows import Arrow, Tag, Wired
+from kubedev.views.controls import Button, Choice, ControlSpec, make_action
+from kubedev.views.layout import (
+    Card,
+    Column,
+    ControlPart,
+    Grid,
+    HiddenTable,
+    Label,
+    NoMinWidth,
+    Part,
+    Row,
+    Space,
+    build_picture,
+)
+from kubedev.views.parts.arrows import Arrow, InlineMessage, WithArrows
 from kubedev.views.path.node import node_arrows, node_card, with_message
 from kubedev.views.path.side_panel import log_card, pods_card
 from kubedev.views.path.state import MessageView, PathControls, PathState
@@ -21,7 +33,7 @@ __all__ = ["path_picture"]
 
 _CONTROL_PLANE_GAP = 36.0  # The gap between the control plane and the node, for messages and errors.
 _WIDE_LAYOUT_WIDTH = 900.0
-_GAPS = {True: (66.0, 72.0), False: (52.0, 54.0)}
+_GAPS_BY_WIDE = {True: (66.0, 72.0), False: (52.0, 54.0)}
 _ARROWS = (
     ("you", "store", "path.link.apply"),
     ("store", "scheduler", "path.link.watch"),
@@ -40,14 +52,16 @@ def path_picture(state: PathState, width: float = WIDTH) -> Picture:
     components = Column(
         control_plane, Space(_CONTROL_PLANE_GAP), node_card(state, node, message, wide=wide), gap=0
     )
-    with_arrows = Wired(components, *_arrows(message), *(node_arrows(node, message) if node else ()))
-    side = Grid(pods_card(state), log_card(state), across=2)
-    foot = [] if state.controls else [_footer(state)]
+    with_arrows = WithArrows(components, *_arrows(message), *(node_arrows(node, message) if node else ()))
+    side_panel = Grid(pods_card(state), log_card(state), max_columns=2)
+    footer = [] if state.controls else [_footer(state)]
     main_area = (
-        Row(Squeezed(with_arrows), Squeezed(side), shares=(2.32, 1)) if wide else Column(with_arrows, side)
+        Row(NoMinWidth(with_arrows), NoMinWidth(side_panel), weights=(2.32, 1))
+        if wide
+        else Column(with_arrows, side_panel)
     )
-    body = Column(main_area, *foot, *map(Facts, path_tables(state)))
-    return picture(state.title, _caption(state, message), body, width)
+    body = Column(main_area, *footer, *map(HiddenTable, path_tables(state)))
+    return build_picture(state.title, _caption(state, message), body, width)
 
 
 def _caption(state: PathState, message: MessageView | None) -> str:
@@ -73,17 +87,17 @@ def _footer(state: PathState) -> Row:
 
     The mode is highlighted for a fork, which is a copy of a cluster that continues from an earlier step.
     """
-    words = ui_text(f"path.mode.{state.mode}")
-    mode = Tag(words, words, key="mode") if state.mode == "fork" else Words(words, "muted", key="mode")
-    clock = Words(ui_text("path.clock", now=f"{state.now:g}"), "muted", anchor="end", key="clock")
-    return Row(mode, clock, shares=(1, 1), middle=True)
+    text = ui_text(f"path.mode.{state.mode}")
+    mode = InlineMessage(text, text, key="mode") if state.mode == "fork" else Label(text, "muted", key="mode")
+    clock = Label(ui_text("path.clock", now=f"{state.now:g}"), "muted", anchor="end", key="clock")
+    return Row(mode, clock, weights=(1, 1), center_vertically=True)
 
 
 def _control_plane(state: PathState, message: MessageView | None, *, wide: bool) -> Row:
     lines = {
         "you": ui_text("path.you.line"),
         "store": ui_text("path.store.line", pods=len(state.pods), nodes=len(state.nodes)),
-        "scheduler": ui_text("path.scheduler.line", queued=state.queued, cached=state.cached),
+        "scheduler": ui_text("path.scheduler.line", queued=state.queued, cached=state.bound),
     }
     parties = set() if message is None else {message.source, message.target}
     decision = message if len(parties) == 1 else None
@@ -91,29 +105,41 @@ def _control_plane(state: PathState, message: MessageView | None, *, wide: bool)
         _component_card(party, line, state.controls, party in parties, decision if party in parties else None)
         for party, line in lines.items()
     ]
-    first, second = _GAPS[wide]
-    you, store, scheduler = cards
-    shares = (0 if state.controls else 1, 0, 1, 0, 1.06)
-    return Row(you, Space(wide=first), store, Space(wide=second), scheduler, shares=shares, gap=0)
+    first_gap, second_gap = _GAPS_BY_WIDE[wide]
+    user_card, api_server_card, scheduler_card = cards
+    weights = (0 if state.controls else 1, 0, 1, 0, 1.06)
+    return Row(
+        user_card,
+        Space(width=first_gap),
+        api_server_card,
+        Space(width=second_gap),
+        scheduler_card,
+        weights=weights,
+        gap=0,
+    )
 
 
 @lru_cache(64)  # Most cards don't change from one step to the next.
 def _component_card(
-    party: str, words: str, controls: PathControls | None, highlighted: bool, decision: MessageView | None
+    party: str, text: str, controls: PathControls | None, highlighted: bool, decision: MessageView | None
 ) -> Card:
-    line: Part = Words(words, "muted")
+    line: Part = Label(text, "muted")
     # Keep the controls visible even while the current message is the user's own action.
     if party == "you" and controls is not None:
-        line = _your_controls(controls)
+        line = _user_controls(controls)
     elif decision is not None:
-        line = Tag(decision.text, decision.label, decision.number)
+        line = InlineMessage(decision.text, decision.label, decision.number)
     return Card(
-        ui_text(f"path.{party}"), line, key=f"box/{party}", look="lit" if highlighted else "plain", high=58
+        ui_text(f"path.{party}"),
+        line,
+        key=f"box/{party}",
+        look="lit" if highlighted else "plain",
+        min_height=58,
     )
 
 
-def _your_controls(controls: PathControls) -> Part:
-    is_disabled = not controls.changing
+def _user_controls(controls: PathControls) -> Part:
+    is_disabled = not controls.can_change
     pods = Choice(ui_text("path.sample"), controls.samples, controls.sample, ())
     add = Button(
         ui_text("path.add"),
@@ -122,9 +148,11 @@ def _your_controls(controls: PathControls) -> Part:
         disabled=is_disabled,
     )
     paste = Button(ui_text("path.paste"), make_action("paste"), disabled=is_disabled)
-    keyed: dict[str, What] = {"sample": pods, "apply": add, "paste": paste}
+    keyed: dict[str, ControlSpec] = {"sample": pods, "apply": add, "paste": paste}
     return Row(
-        *(Knob(control, f"control/{name}") for name, control in keyed.items()), shares=(0, 0, 0), gap=6
+        *(ControlPart(control, f"control/{name}") for name, control in keyed.items()),
+        weights=(0, 0, 0),
+        gap=6,
     )
 
 
@@ -134,4 +162,4 @@ def _arrows(message: MessageView | None) -> list[Arrow]:
         with_message(Arrow(f"box/{a}", f"box/{b}", ui_text(label)), message, (a, b))
         for a, b, label in _ARROWS
     ]
-    return [*arrows, with_message(Arrow("box/you", "box/kubelet", round=True), message, ("you", "kubelet"))]
+    return [*arrows, with_message(Arrow("box/you", "box/kubelet", detour=True), message, ("you", "kubelet"))]

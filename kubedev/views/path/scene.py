@@ -10,7 +10,7 @@ from kubedev.core.holdings import who_holds
 from kubedev.core.registration import clients
 from kubedev.kubelet.events import OpenStream, PodBound
 from kubedev.kubelet.kubelet import KubeletState
-from kubedev.views.live.captions import tick
+from kubedev.views.live.captions import timeline_label
 from kubedev.views.path.state import (
     ContainerView,
     DeviceView,
@@ -25,7 +25,7 @@ from kubedev.views.path.state import (
 )
 from kubedev.views.texts import ui_text
 
-__all__ = ["Log", "path_state", "tick"]
+__all__ = ["Log", "path_state", "timeline_label"]
 
 
 def path_state(
@@ -37,14 +37,14 @@ def path_state(
     mode: PathMode = "live",
     node: str = "",
     controls: PathControls | None = None,
-    status: bool = True,
+    show_status: bool = True,
 ) -> PathState:
     """Return the diagram's data for a cluster's state.
 
     `step` is the state's position in the history, and `total` is the number of steps. `node` is the node to show in
     detail. If `status` is false, the node's capacity and allocatable are hidden.
     """
-    messages = tuple(_message(state, message, status) for message in state.messages)
+    messages = tuple(_message(state, message, show_status) for message in state.messages)
     return PathState(
         title=title,
         step=step,
@@ -56,9 +56,9 @@ def path_state(
         messages=messages,
         node=node or _active_node(state) or next(iter(_nodes(state)), ""),
         queued=_queued(state),
-        cached=sum(1 for pod in state.store.pods.values() if pod.node_name),
+        bound=sum(1 for pod in state.store.pods.values() if pod.node_name),
         controls=controls,
-        status=status,
+        show_status=show_status,
     )
 
 
@@ -78,24 +78,26 @@ def _queued(state: ClusterState) -> int:
     )
 
 
-def _message(state: ClusterState, message: Message, status: bool = True) -> MessageView:
-    about, file, container = "", "", ""
+def _message(state: ClusterState, message: Message, show_status: bool = True) -> MessageView:
+    subject, socket, container = "", "", ""
     for party in (message.source.split("/", 1), message.target.split("/", 1)):
         if party[0] == "plugin":
-            about = party[1].partition("/")[2]
-            plugin = state.plugins.get((message.node, about))
-            file = plugin.socket if plugin else ""
+            subject = party[1].partition("/")[2]
+            plugin = state.plugins.get((message.node, subject))
+            socket = plugin.socket if plugin else ""
         elif party[0] == "container":
             uid, _, container = party[1].rpartition("/")
-            about = state.store.pods[uid].name if uid in state.store.pods else ""
+            subject = state.store.pods[uid].name if uid in state.store.pods else ""
     if message.key == "register":
-        file = "kubelet.sock"
-    return _format_message(message, about, file, container, status)
+        socket = "kubelet.sock"
+    return _format_message(message, subject, socket, container, show_status)
 
 
 @lru_cache(4096)  # Format each message once, even though it appears in many steps.
-def _format_message(message: Message, about: str, file: str, container: str, status: bool) -> MessageView:
-    key = message.key if status or message.key != "node-status" else "node-status.hidden"
+def _format_message(
+    message: Message, subject: str, socket: str, container: str, show_status: bool
+) -> MessageView:
+    key = message.key if show_status or message.key != "node-status" else "node-status.hidden"
     values = dict(message.values)
     return MessageView(
         number=message.number,
@@ -103,9 +105,9 @@ def _format_message(message: Message, about: str, file: str, container: str, sta
         target=message.target.split("/")[0],  # type: ignore[arg-type]
         text=ui_text(f"log.{key}", **values).strip(),
         label=ui_text(f"label.{key}", **values),
-        about=about,
+        about=subject,
         container=container,
-        file=file,
+        file=socket,
         node=message.node,
         stream=message.kind == "stream",
     )
@@ -183,7 +185,7 @@ def _devices(state: ClusterState, kubelet: KubeletState, resource: str) -> tuple
 
     def view(device: Device) -> DeviceView:
         *earlier, owner = holders.get(device.id, [("", "", False)])
-        shared = tuple(f"{pod}/{container}" for pod, container, gone in earlier if not gone)
+        shared = tuple(f"{pod}/{container}" for pod, container, is_deleted in earlier if not is_deleted)
         return DeviceView(device.id, device.numa_nodes or (), device.id in healthy, *owner, shared)
 
     return tuple(map(view, kubelet.devices.all_devices.get(resource, {}).values()))

@@ -54,7 +54,7 @@ class DeviceView:
     healthy: bool = True
     owner: str = ""
     container: str = ""
-    gone: bool = False
+    owner_deleted: bool = False
     shared_with: tuple[str, ...] = ()
 
 
@@ -150,7 +150,7 @@ class PathControls:
 
     samples: tuple[str, ...]
     sample: str
-    changing: bool = True
+    can_change: bool = True
 
 
 @dataclass(frozen=True, slots=True)
@@ -179,6 +179,6 @@ class PathState:
     node: str = ""
     focus: str = ""
     queued: int = 0
-    cached: int = 0
+    bound: int = 0
     controls: PathControls | None = None
-    status: bool = True
+    show_status: bool = True

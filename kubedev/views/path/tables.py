@@ -3,7 +3,7 @@
 from functools import lru_cache
 
 from kubedev.views.path.state import DeviceView, MessageView, PathState
-from kubedev.views.picture import Table, table
+from kubedev.views.picture import Table, make_table
 from kubedev.views.texts import ui_text
 
 __all__ = ["path_tables"]
@@ -21,7 +21,7 @@ def _devices(state: PathState) -> Table:
         for resource in node.resources
         for device in resource.devices
     )
-    return table("devices", "node resource device numa health owner", rows)
+    return make_table("devices", "node resource device numa health owner", rows)
 
 
 @lru_cache(4096)  # Most devices don't change from one step to the next.
@@ -41,11 +41,11 @@ def _pods(state: PathState) -> Table:
         (pod.name, pod.phase, pod.node, pod.devices, ": ".join(p for p in (pod.reason, pod.message) if p))
         for pod in state.pods
     )
-    return table("pods", "pod phase node devices.list reason", rows)
+    return make_table("pods", "pod phase node devices.list reason", rows)
 
 
 def _messages(state: PathState) -> Table:
-    return table("messages", "number from to node text", map(_message, state.messages))
+    return make_table("messages", "number from to node text", map(_message, state.messages))
 
 
 @lru_cache(4096)  # Each message appears again in the table of every later step.
@@ -60,4 +60,4 @@ def _nodes(state: PathState) -> tuple[Table, ...]:
         for node in state.nodes
         if node.conditions or node.taints
     )
-    return (table("nodes", "node conditions taints", rows),) if rows else ()
+    return (make_table("nodes", "node conditions taints", rows),) if rows else ()

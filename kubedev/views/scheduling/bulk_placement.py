@@ -4,10 +4,10 @@ from collections.abc import Mapping, Sequence
 
 from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY
 from kubedev.core.node_info import NodeInfo
-from kubedev.views.grammar import Card, Column, Facts, Grid, Part, Words, picture
+from kubedev.views.layout import Card, Column, Grid, HiddenTable, Label, Part, build_picture
 from kubedev.views.parts.cells import Legend
-from kubedev.views.parts.usage_bars import Fill, Fills
-from kubedev.views.picture import Picture, table
+from kubedev.views.parts.usage_bars import UsageBar, UsageBars
+from kubedev.views.picture import Picture, make_table
 from kubedev.views.style import WIDTH
 from kubedev.views.texts import ui_text
 
@@ -22,8 +22,8 @@ MAX_BARS = 4
 def placing_picture(
     nodes: Sequence[tuple[NodeInfo, NodeInfo, int]],
     resources: Sequence[str],
-    placed: int,
-    left: Mapping[str, Sequence[str]],
+    placed_count: int,
+    unplaced: Mapping[str, Sequence[str]],
     width: float = WIDTH,
 ) -> Picture:
     """Draw the result of placing many pods.
@@ -33,46 +33,48 @@ def placing_picture(
     """
     names = [name for name in resources if name != EPHEMERAL_STORAGE][:MAX_BARS] or [CPU, MEMORY]
     cards = [_card(before, after, count, names) for before, after, count in nodes[:MAX_NODE_CARDS]]
-    unplaced_count = sum(map(len, left.values()))
-    title = ui_text("placing.title", count=placed + unplaced_count)
+    unplaced_count = sum(map(len, unplaced.values()))
+    title = ui_text("placing.title", count=placed_count + unplaced_count)
     sentence = ui_text(
         "placing.all" if not unplaced_count else "placing.some",
-        placed=placed,
+        placed=placed_count,
         left=unplaced_count,
         nodes=len(nodes),
     )
-    rows = [(after.name, str(count), _sums(before, after, names)) for before, after, count in nodes]
-    parts: list[Part] = [Facts(table("placing", "node pods.list sums", rows))]
+    rows = [(after.name, str(count), _usage_text(before, after, names)) for before, after, count in nodes]
+    parts: list[Part] = [HiddenTable(make_table("placing", "node pods.list sums", rows))]
     if cards:
         legend = [
             (ui_text(f"placing.{name}"), tone, outlined)
             for name, tone, outlined in (("had", "edge", False), ("got", "accent", True))
         ]
-        parts += [Column(Words(ui_text("placing.bars", bars=", ".join(names))), Legend(tones=legend), gap=6)]
-        parts += [Grid(*cards, across=6, gap=8)]
+        parts += [
+            Column(Label(ui_text("placing.bars", bars=", ".join(names))), Legend(extra_entries=legend), gap=6)
+        ]
+        parts += [Grid(*cards, max_columns=6, gap=8)]
     if len(nodes) > MAX_NODE_CARDS:
-        parts.append(Words(ui_text("placing.more", count=len(nodes) - MAX_NODE_CARDS), "muted"))
-    for message, pods in left.items():
+        parts.append(Label(ui_text("placing.more", count=len(nodes) - MAX_NODE_CARDS), "muted"))
+    for message, pods in unplaced.items():
         parts.append(
             Card(
                 ui_text("placing.left", count=len(pods), first=pods[0]),
-                Words(message, "unhealthy"),
+                Label(message, "unhealthy"),
                 look="dead",
             )
         )
-    return picture(title, sentence, Column(*parts), width)
+    return build_picture(title, sentence, Column(*parts), width)
 
 
 def _card(before: NodeInfo, after: NodeInfo, count: int, names: Sequence[str]) -> Part:
-    bars = Fills(*(_fill(before, after, name) for name in names), high=9)
+    bars = UsageBars(*(_usage_bar(before, after, name) for name in names), bar_height=9)
     return Card(
-        after.name, bars, look="plain", corner=[Words(f"+{count}", "free", anchor="end")], key=after.name
+        after.name, bars, look="plain", corner=[Label(f"+{count}", "free", anchor="end")], key=after.name
     )
 
 
-def _fill(before: NodeInfo, after: NodeInfo, name: str) -> Fill:
+def _usage_bar(before: NodeInfo, after: NodeInfo, name: str) -> UsageBar:
     requested_before = before.requested.get(name)
-    return Fill(
+    return UsageBar(
         name.rpartition("/")[2],
         requested_before,
         after.allocatable.get(name),
@@ -80,7 +82,7 @@ def _fill(before: NodeInfo, after: NodeInfo, name: str) -> Fill:
     )
 
 
-def _sums(before: NodeInfo, after: NodeInfo, names: Sequence[str]) -> str:
+def _usage_text(before: NodeInfo, after: NodeInfo, names: Sequence[str]) -> str:
     return "; ".join(
         f"{name} {before.requested.get(name)} + {after.requested.get(name) - before.requested.get(name)} / "
         f"{after.allocatable.get(name)}"

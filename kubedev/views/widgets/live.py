@@ -10,16 +10,22 @@ from typing import Any
 
 import traitlets
 
-from kubedev.views.patches import document, patches, to_json
+from kubedev.views.patches import make_patches, render_document, to_json
 from kubedev.views.picture import Picture, Table
-from kubedev.views.svg import inline
+from kubedev.views.svg import inline_svg
 from kubedev.views.texts import ui_text
-from kubedev.views.widgets.page import InPage, frames_script, loader_script, page_script, page_sheet
+from kubedev.views.widgets.page import (
+    SharedAssetsWidget,
+    frames_script,
+    loader_script,
+    page_script,
+    page_sheet,
+)
 
 __all__ = ["LivePicture", "frames_html", "unpack_frames", "with_frames"]
 
 
-class LivePicture(InPage):
+class LivePicture(SharedAssetsWidget):
     """A widget for a diagram that doesn't change. For one that does, use `stage.Stage`."""
 
     _esm = loader_script("picture.js", "live.js")
@@ -27,7 +33,9 @@ class LivePicture(InPage):
 
     def __init__(self, picture: Picture) -> None:
         self.picture = picture
-        super().__init__(whole={"document": to_json(document(picture)), "table": ui_text("frame.table")})
+        super().__init__(
+            whole={"document": to_json(render_document(picture)), "table": ui_text("frame.table")}
+        )
 
     def _repr_mimebundle_(self, **options: Any) -> Any:
         """Return the widget's own formats, and HTML for a page that has no kernel."""
@@ -45,7 +53,7 @@ class LivePicture(InPage):
 
 def frames_html(pictures: Sequence[Picture], start: int = 0) -> str:
     """Return self-contained HTML with buttons to step through diagrams. `start` is the index to show first."""
-    first, steps = patches(pictures)
+    first, steps = make_patches(pictures)
     labels = {
         "back": ui_text("frame.back"),
         "forward": ui_text("frame.forward"),
@@ -55,7 +63,7 @@ def frames_html(pictures: Sequence[Picture], start: int = 0) -> str:
     packed = _compress({"first": first, "steps": steps, "words": labels, "script": page_script()})
     picture = pictures[start]
     tables = "".join(map(_table, picture.tables))
-    svg = inline(picture)
+    svg = inline_svg(picture)
     return (
         f'<div class="kd kubedev" data-kubedev-frames data-start="{start}">'
         f'<style>{page_sheet()}</style><div class="kd-stage">'

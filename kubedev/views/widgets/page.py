@@ -11,7 +11,7 @@ import traitlets
 from kubedev.views.style import FONT
 from kubedev.views.svg import style_sheet, theme_sheet
 
-__all__ = ["InPage", "frames_script", "loader_script", "page_script", "page_sheet"]
+__all__ = ["SharedAssetsWidget", "frames_script", "loader_script", "page_script", "page_sheet"]
 
 # Plotly ignores the page's theme. This filter inverts a chart's lightness and keeps its hues, and it lets the
 # page's background show through.
@@ -71,24 +71,23 @@ def loader_script(*names: str) -> str:
     return f"const NAMES = {json.dumps([*names, 'restored.js'])};\n{_read('page.js')}"
 
 
-class _Shared(ipywidgets.Widget):
+class _SharedAssets(ipywidgets.Widget):
     """The scripts and styles for all of a kernel's widgets, so that the page receives them only once."""
 
     texts = traitlets.Dict().tag(sync=True)
 
 
-class InPage(anywidget.AnyWidget):
+class SharedAssetsWidget(anywidget.AnyWidget):
     """The base class for widgets that share their scripts and styles. Subclasses set `_esm` with `loader_script`."""
 
     shared = traitlets.Instance(ipywidgets.Widget).tag(sync=True, **ipywidgets.widget_serialization)
-    _shared_assets: _Shared | None = None
+    _shared_assets: _SharedAssets | None = None
 
     @traitlets.default("shared")
-    def _share(self) -> _Shared:
-        if (
-            InPage._shared_assets is None or InPage._shared_assets.comm is None
-        ):  # Closing all widgets closes this one too.
+    def _default_shared(self) -> _SharedAssets:
+        # If the user has closed all widgets, the shared one has lost its comm and must be created again.
+        if SharedAssetsWidget._shared_assets is None or SharedAssetsWidget._shared_assets.comm is None:
             style = page_sheet() + _read("stage.css") + _read("question.css")
             scripts = {name: _read(name) for name in _SCRIPTS}
-            InPage._shared_assets = _Shared(texts={**scripts, "style": style})
-        return InPage._shared_assets
+            SharedAssetsWidget._shared_assets = _SharedAssets(texts={**scripts, "style": style})
+        return SharedAssetsWidget._shared_assets

@@ -19,14 +19,14 @@ from uuid import uuid4
 
 import traitlets
 
-from kubedev.views.patches import Document, JsonPatch, document, patch, to_json
+from kubedev.views.patches import Document, JsonPatch, make_patch, render_document, to_json
 from kubedev.views.picture import Box, Picture
 from kubedev.views.texts import templates, ui_text
 from kubedev.views.widgets.live import frames_html, with_frames
-from kubedev.views.widgets.page import InPage, loader_script
+from kubedev.views.widgets.page import SharedAssetsWidget, loader_script
 from kubedev.views.widgets.throttle import Throttle
 
-__all__ = ["SAVED_BYTES", "Frame", "Kind", "Mode", "Stage", "recording"]
+__all__ = ["SAVED_BYTES", "Frame", "Kind", "Mode", "Stage", "with_saved_frames"]
 
 SAVED_BYTES = 200_000
 """The maximum size of the frames that a notebook saves for one widget. The oldest frames are dropped first."""
@@ -61,7 +61,7 @@ class Frame:
     clock: str = ""
 
 
-class Stage(InPage):
+class Stage(SharedAssetsWidget):
     """A series of diagrams that the user can step through, play and interact with.
 
     Args:
@@ -76,7 +76,7 @@ class Stage(InPage):
     """
 
     _esm = loader_script("picture.js", "stage.js")
-    whole = traitlets.Dict().tag(sync=True, to_json=lambda _value, widget: widget._whole())
+    whole = traitlets.Dict().tag(sync=True, to_json=lambda _value, widget: widget._full_state())
     update = traitlets.Dict().tag(sync=True, to_json=lambda value, _widget: _serialize(value))
 
     def __init__(
@@ -98,25 +98,24 @@ class Stage(InPage):
         if not frames:
             raise ValueError("expected at least one frame to show")
         self._throttle = Throttle(self._transmit, clock)
-        self._writing = self._throttle.lock
+        self._lock = self._throttle.lock
         self._id = uuid4().hex  # Identifies this widget in the page.
-        self._number = 0
+        self._update_number = 0
         self._frames = list(frames)
         self._at = len(frames) - 1 if since is None else since
         self._fields: dict[str, Any] = {"mode": mode, "play": play, "move": 0, "code": "", "ghost": None}
         self._fields |= {"since": self._at, "report": None, "forms": dict(forms or {}), "bar": list(bar)}
-        self._one_time_fields: dict[
-            str, Any
-        ] = {}  # One-time fields for the next update, which the page doesn't store.
+        # These are sent with the next update only, and the page doesn't store them.
+        self._one_time_fields: dict[str, Any] = {}
         # The page has `_page_frames` frames, of which the first `_valid_frames` are up to date.
         self._valid_frames = self._page_frames = len(frames)
         self._changed_fields: set[str] = set()
-        self._sent: tuple[int, Document] | None = None  # The index and rendering of the last frame sent.
+        self._last_sent: tuple[int, Document] | None = None  # The index and rendering of the last frame sent.
         self._on_action, self._on_seek, self._on_width = on_action, on_seek, on_width
         self._on_look = on_look
-        self._graph = graph
+        self._graph_of_frame = graph
         super().__init__()
-        self.on_msg(self._message)
+        self.on_msg(self._handle_message)
 
     @property
     def frames(self) -> tuple[Frame, ...]:
@@ -148,7 +147,7 @@ class Stage(InPage):
         - `begin` plays from a frame to the end, if autoplay is on.
         - `resume` continues playing from the frame on screen.
         """
-        with self._writing:
+        with self._lock:
             self._valid_frames = min(self._valid_frames, keep)
             was_last = self._at >= min(keep, len(self._frames) - 1)
             self._frames[keep:] = frames
@@ -165,17 +164,17 @@ class Stage(InPage):
                 or self._changed_fields
                 or self._one_time_fields
             ):
-                self._throttle.soon()
+                self._throttle.send_soon()
 
     def seek(self, at: int) -> None:
         """Show a frame."""
-        with self._writing:  # Don't let a frame arrive between `len` and `put`.
+        with self._lock:  # Don't let a frame arrive between `len` and `put`.
             self.put(len(self._frames), (), at=at)
 
     def report(self, text: str, control: str = "", *, error: bool = True) -> None:
         """Show an error or a note below the diagram. An empty text removes it."""
         report = {"text": text, "control": control, "error": error} if text else None
-        with self._writing:
+        with self._lock:
             self.put(len(self._frames), (), report=report)
 
     def tell(self, control: str, at: int) -> None:
@@ -189,7 +188,7 @@ class Stage(InPage):
 
     def flush(self) -> None:
         """Send any throttled update immediately."""
-        self._throttle.now()
+        self._throttle.send_now()
 
     def _transmit(self) -> bool:
         changes: dict[str, Any] = {
@@ -198,67 +197,69 @@ class Stage(InPage):
         if self._valid_frames < max(len(self._frames), self._page_frames):
             changes |= self._new_frames()
         if changes:
-            self._number += 1
+            self._update_number += 1
             self._valid_frames = self._page_frames = len(self._frames)
             self._changed_fields, self._one_time_fields = set(), {}
-            self.update = {"number": self._number, "move": self._fields["move"], **changes}
+            self.update = {"number": self._update_number, "move": self._fields["move"], **changes}
         return bool(changes)
 
     def _new_frames(self) -> dict[str, Any]:
         """Return the frames that the page lacks, as patches that start from the last frame that it keeps."""
         keep, frames = self._valid_frames, self._frames[self._valid_frames :]
         out: dict[str, Any] = {"keep": keep, "ticks": _ticks(frames)}
-        if keep and self._sent is not None and self._sent[0] == keep - 1:
-            last = self._sent[1]
+        if keep and self._last_sent is not None and self._last_sent[0] == keep - 1:
+            last = self._last_sent[1]
         else:
-            last = document(self._frames[max(keep - 1, 0)].picture)
+            last = render_document(self._frames[max(keep - 1, 0)].picture)
         if keep == 0:
             out["first"] = to_json(last)
             frames = frames[1:]
         steps: list[JsonPatch] = []
         for frame in frames:
-            new = document(frame.picture)
-            steps.append(patch(last, new))
+            new = render_document(frame.picture)
+            steps.append(make_patch(last, new))
             last = new
-        self._sent = len(self._frames) - 1, last
+        self._last_sent = len(self._frames) - 1, last
         return out | {"steps": steps}
 
-    def _whole(self) -> dict[str, Any]:
+    def _full_state(self) -> dict[str, Any]:
         """Return the widget's complete state, including all frames."""
-        with self._writing:
-            documents = [document(frame.picture) for frame in self._frames]
-            self._sent = len(documents) - 1, documents[-1]
+        with self._lock:
+            documents = [render_document(frame.picture) for frame in self._frames]
+            self._last_sent = len(documents) - 1, documents[-1]
             return {
                 "id": self._id,
-                "number": self._number,
+                "number": self._update_number,
                 "first": to_json(documents[0]),
-                "steps": [patch(a, b) for a, b in pairwise(documents)],
+                "steps": [make_patch(a, b) for a, b in pairwise(documents)],
                 "ticks": _ticks(self._frames),
                 "acts": self._on_action is not None,
-                "graphs": self._graph is not None,
+                "graphs": self._graph_of_frame is not None,
                 "limit": SAVED_BYTES,
                 "words": templates("stage"),
                 **self._fields,
                 "at": self._at,
             }
 
-    def _message(self, _widget: object, content: Mapping[str, Any], _buffers: object) -> None:
+    def _handle_message(self, _widget: object, content: Mapping[str, Any], _buffers: object) -> None:
         if self._on_look is not None:
             self._on_look()
         if content.get("want") == "whole":
-            with self._writing:
-                self._number += 1
-                self.update = {"number": self._number, "whole": self._whole()}
+            with self._lock:
+                self._update_number += 1
+                self.update = {"number": self._update_number, "whole": self._full_state()}
         if "move" in content:
             self._fields["move"] = int(content["move"])
         if "width" in content and self._on_width is not None:
             self._on_width(int(content["width"]))
-        if "graph" in content and self._graph is not None:
-            drawn = to_json(document(self._graph(self._frame_index({"at": content["graph"]}))))
-            with self._writing:
+        if "graph" in content and self._graph_of_frame is not None:
+            drawn = to_json(
+                render_document(self._graph_of_frame(self._frame_index({"at": content["graph"]})))
+            )
+            with self._lock:
                 self.put(len(self._frames), (), graph=drawn)
         if "act" in content and self._on_action is not None:
-            with self._writing:  # Don't let a frame arrive between finding the index and acting on it.
+            with self._lock:  # Don't let a frame arrive between finding the index and acting on it.
                 self._on_action(content["act"], self._frame_index(content), str(content.get("control", "")))
         elif "at" in content:
             self._at = self._frame_index(content)
@@ -292,7 +293,7 @@ class Stage(InPage):
         return {"text/html": html, "text/plain": text}
 
 
-def recording(html: str, whole: Mapping[str, Any]) -> str:
+def with_saved_frames(html: str, whole: Mapping[str, Any]) -> str:
     """Update a widget's HTML fallback with the frames saved in the notebook. `whole` is the saved widget state."""
     return with_frames(html.removesuffix(_static_note()), whole["first"], whole["steps"], whole["at"])
 

@@ -24,20 +24,20 @@ class Throttle:
         self._due = float("-inf")  # When the updates so far would have finished at a steady rate.
         self._timer: threading.Timer | None = None
 
-    def soon(self) -> None:
+    def send_soon(self) -> None:
         """Send now if the rate limit allows it, or else as soon as it does."""
         wait = self._due - (BURST - 1) / MAX_UPDATES_PER_SECOND - self._clock()
         if wait <= 0:
-            self.now()
+            self.send_now()
         elif self._timer is None:
-            self._timer = threading.Timer(wait, self.now)
+            self._timer = threading.Timer(wait, self.send_now)
             self._timer.daemon = True
             try:
                 self._timer.start()
             except RuntimeError:  # Threads aren't available, as in Pyodide, so send without waiting.
-                self.now()
+                self.send_now()
 
-    def now(self) -> None:
+    def send_now(self) -> None:
         """Send any pending update immediately."""
         with self.lock:
             if self._timer is not None:

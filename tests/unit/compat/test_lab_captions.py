@@ -6,7 +6,7 @@ import pytest
 
 from kubedev.compat.old_views.parts.plots import Bar, Bars, Piece
 from kubedev.lab import Lab, Machine, check, numa, pods, registration, runs, streams
-from kubedev.views.grammar import picture
+from kubedev.views.layout import build_picture
 from kubedev.views.picture import Line, Picture, Text
 
 GPU = "nvidia.com/gpu"
@@ -26,7 +26,7 @@ def words(drawn: Picture) -> str:
 def test_bars_on_one_scale_share_their_base() -> None:
     bases = set()
     for height, above in ((1, ""), (1, "1"), (5, "5")):
-        drawn = picture("", "", Bars([Bar("a", (Piece(height),), above)], 5), 300)
+        drawn = build_picture("", "", Bars([Bar("a", (Piece(height),), above)], 5), 300)
         bases |= {
             mark.points for mark in drawn.marks if isinstance(mark, Line) and mark.key.endswith("tick/0")
         }

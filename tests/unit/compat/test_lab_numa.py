@@ -7,7 +7,7 @@ from kubedev.compat.old_views.node.machine_scene import machine_board
 from kubedev.compat.old_views.node.numa import numa_picture
 from kubedev.kubelet.topology.hints import TopologyHint
 from kubedev.lab import KubeletConfig, numa, pods
-from kubedev.views.patches import document
+from kubedev.views.patches import render_document
 from kubedev.views.picture import Cell, Picture
 from tests.support.picture_checks import problems
 
@@ -19,7 +19,7 @@ BUSY = BUSY.cpus_taken(range(8, 13)).taken("b0 n0").unhealthy("a1")
 
 def check(picture: Picture) -> None:
     assert problems(picture) == []
-    document(picture)
+    render_document(picture)
     assert picture.alt
     assert picture.tables
 

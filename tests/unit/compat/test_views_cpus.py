@@ -6,7 +6,7 @@ from kubedev.api.objects import Pod
 from kubedev.compat.old_views.node.machine_scene import machine_board
 from kubedev.compat.old_views.node.numa import numa_picture
 from kubedev.lab import Machine, cpus, pods
-from kubedev.views.patches import document
+from kubedev.views.patches import render_document
 from kubedev.views.picture import Band, Cell, Picture, Text
 from kubedev.views.style import DeviceState, text_width
 from tests.support.picture_checks import problems
@@ -35,7 +35,7 @@ def machine(sockets: int, cores: int, threads: int, nodes: int = 1, dealt: bool 
 def check(picture: Picture) -> None:
     assert problems(picture) == []
     assert not [mark for mark in picture.marks if isinstance(mark, Text) and "…" in mark.text]
-    document(picture)
+    render_document(picture)
     assert picture.tables
 
 

@@ -11,8 +11,8 @@ from kubedev.compat.old_views.scheduling.score_explanation import explained
 from kubedev.core.node_info import NodeInfo
 from kubedev.lab import curve, cycle, explore, placements, pods, scheduling, turns
 from kubedev.scheduler.plugins.default_plugins import default_framework
-from kubedev.views.grammar import picture
-from kubedev.views.patches import document
+from kubedev.views.layout import build_picture
+from kubedev.views.patches import render_document
 from kubedev.views.picture import Box, Handle, Picture, Pill, Text
 from kubedev.views.widgets.stage import Stage
 from tests.support.picture_checks import problems
@@ -50,7 +50,7 @@ def test_nodes_do_not_overlap_and_nothing_is_truncated(count: int, width: float)
         shown = moment.picture(width)
         assert problems(shown) == []
         assert not [text for text in texts(shown) if "…" in text]
-        document(shown)
+        render_document(shown)
         assert len(shown.tables[0].rows) == len(moment.nodes)
 
 
@@ -96,7 +96,7 @@ def test_clicking_a_raw_score_shows_its_arithmetic() -> None:
     boxes = [m for m in stage.frames[-1].picture.marks if isinstance(m, Box) and m.action]
     assert boxes
     asked = dict(boxes[0].action) if not isinstance(boxes[0].action, str) else {}
-    stage._message(None, {"act": asked, "at": len(stage.frames) - 1, "control": boxes[0].key}, None)
+    stage._handle_message(None, {"act": asked, "at": len(stage.frames) - 1, "control": boxes[0].key}, None)
     assert stage._fields["report"]["text"] == boxes[0].tooltip
     assert stage._fields["report"]["control"] == boxes[0].key
 
@@ -109,7 +109,7 @@ def press(stage: Stage, do: str) -> Box:
         if isinstance(m, Box) and not isinstance(m.action, str) and dict(m.action)["do"] == do
     )
     asked = {"act": dict(pressed.action), "at": stage.at, "control": pressed.key}  # type: ignore[arg-type]
-    stage._message(None, asked, None)
+    stage._handle_message(None, asked, None)
     return pressed
 
 
@@ -173,7 +173,7 @@ def test_score_explanations_use_each_plugins_own_arithmetic() -> None:
 def test_pipeline_stages_wrap_without_overlapping(width: float) -> None:
     stops = [Stop(f"Stop{n}", f"part {n // 3} of the way", "below", n, 8) for n in range(9)]
     for now in (0, 4, 8):
-        assert problems(picture("a title", "a sentence", Pipeline(stops, now), width)) == []
+        assert problems(build_picture("a title", "a sentence", Pipeline(stops, now), width)) == []
 
 
 def shape(count: int, width: float) -> Picture:
@@ -217,7 +217,7 @@ def test_placements_can_be_compared_side_by_side(count: int, width: float) -> No
 
 def adding_widget() -> Any:
     def draw(value: int) -> Picture:
-        return picture("a title", f"It is {value}", Pipeline([Stop("one")], 0))
+        return build_picture("a title", f"It is {value}", Pipeline([Stop("one")], 0))
 
     def add(value: int, much: int) -> int:
         if much < 0:
@@ -235,9 +235,9 @@ def test_turn_computes_the_next_value_and_can_be_undone() -> None:
         7,
         ["It is 1", "It is 3", "It is 7"],
     )
-    shown._message(None, {"at": 1}, None)
+    shown._handle_message(None, {"at": 1}, None)
     assert shown.value == 3
-    shown._message(None, {"act": {"do": "add", "much": 10}, "at": 1, "control": ""}, None)
+    shown._handle_message(None, {"act": {"do": "add", "much": 10}, "at": 1, "control": ""}, None)
     assert (shown.value, len(shown.frames)) == (13, 3)
 
 
@@ -252,7 +252,7 @@ def test_whole_drag_is_one_step() -> None:
 
 def test_invalid_turn_is_reported_on_its_control_and_changes_nothing() -> None:
     shown = adding_widget()
-    shown._message(None, {"act": {"do": "add", "much": -1}, "at": 0, "control": "there"}, None)
+    shown._handle_message(None, {"act": {"do": "add", "much": -1}, "at": 0, "control": "there"}, None)
     assert shown._fields["report"] == {
         "text": "expected more than nothing",
         "control": "there",

@@ -42,7 +42,7 @@ from kubedev.kubelet.topology.topology import (
     TopologyManager,
     decide,
 )
-from kubedev.views.patches import document
+from kubedev.views.patches import render_document
 from kubedev.views.path.state import DeviceView, ResourceView
 from kubedev.views.picture import Box, Cell, Line, Picture, Pill, Text
 from kubedev.views.style import DeviceState
@@ -56,7 +56,7 @@ LONG = "example.com/a-resource-with-a-name-of-sixty-characters-abcdefghijk"
 
 def check(picture: Picture) -> None:
     assert problems(picture) == []
-    document(picture)  # Raises if a key is used twice.
+    render_document(picture)  # Raises if a key is used twice.
     assert picture.alt
     assert picture.tables
 
@@ -383,7 +383,7 @@ def test_pod_request_is_the_highest_phase_plus_overhead(
     "name", ["hints", "merge", "numa_board", "allocation_sets", "list_and_watch", "registration"]
 )
 def test_drawing_is_deterministic(name: str) -> None:
-    assert document(getattr(samples, name)()) == document(getattr(samples, name)())
+    assert render_document(getattr(samples, name)()) == render_document(getattr(samples, name)())
 
 
 def test_device_states_are_drawn_with_their_marks() -> None:

@@ -7,9 +7,9 @@ from kubedev.compat.old_views.scheduling.fits import fits_picture
 from kubedev.core.node_info import NodeInfo
 from kubedev.lab import pods, scheduling
 from kubedev.scheduler.diagnosis import fit_error
-from kubedev.views.grammar import picture
-from kubedev.views.parts.usage_bars import Fill, Fills
-from kubedev.views.patches import document
+from kubedev.views.layout import build_picture
+from kubedev.views.parts.usage_bars import UsageBar, UsageBars
+from kubedev.views.patches import render_document
 from kubedev.views.picture import Band, Picture, Pill, Text
 from tests.support.picture_checks import problems
 
@@ -43,7 +43,7 @@ def test_nodes_do_not_overlap_and_no_reason_is_truncated(count: int, width: floa
     shown = fits_picture(scheduling.decide(TRAINER, nodes), nodes, width=width)
     assert problems(shown) == []
     assert not [text for text in texts(shown) if "…" in text]
-    document(shown)
+    render_document(shown)
     assert len(shown.tables[0].rows) == count
 
 
@@ -100,8 +100,8 @@ def test_tainted_node_shows_no_resource_overflow() -> None:
     assert bars == []
 
 
-def bands(*fills: Fill) -> dict[str, Band]:
-    marks = picture("a title", "a sentence", Fills(*fills), 400).marks
+def bands(*fills: UsageBar) -> dict[str, Band]:
+    marks = build_picture("a title", "a sentence", UsageBars(*fills), 400).marks
     return {mark.key.rpartition("/")[2]: mark for mark in marks if isinstance(mark, Band)}
 
 
@@ -113,27 +113,33 @@ def test_small_cluster_shows_every_insufficient_resource() -> None:
 
 @pytest.mark.parametrize("taken", [8, 80])
 def test_overflow_is_visible_however_much_is_used(taken: int) -> None:
-    drawn = bands(Fill("gpu", taken, 4, 1, short=True))
+    drawn = bands(UsageBar("gpu", taken, 4, 1, overflows=True))
     assert drawn["over"].width >= 12
     assert drawn["taken"].x + drawn["taken"].width <= drawn["over"].x + 1
 
 
 def test_overflow_starts_at_the_allocatable_line() -> None:
-    short = bands(Fill("gpu", 7, 8, 2, short=True))
+    short = bands(UsageBar("gpu", 7, 8, 2, overflows=True))
     assert short["over"].x == pytest.approx(short["room"].x + short["room"].width)
     assert short["ghost"].x == pytest.approx(short["taken"].x + short["taken"].width)
-    assert "over" not in bands(Fill("gpu", 6, 8, 2))
+    assert "over" not in bands(UsageBar("gpu", 6, 8, 2))
 
 
 @pytest.mark.parametrize("room", [1, 8, 10**19])
 def test_allocatable_line_is_in_the_same_place_for_any_amount(room: int) -> None:
-    assert bands(Fill("gpu", 0, room, 1))["line"].x == bands(Fill("gpu", 0, 8, 1))["line"].x
+    assert bands(UsageBar("gpu", 0, room, 1))["line"].x == bands(UsageBar("gpu", 0, 8, 1))["line"].x
 
 
 @pytest.mark.parametrize(
-    "fill", [Fill("gpu", 8, 7, 1, True), Fill("gpu", 0, 0, 1, True), Fill("gpu", 9, 0), Fill("x", 0, 5, -3)]
+    "fill",
+    [
+        UsageBar("gpu", 8, 7, 1, True),
+        UsageBar("gpu", 0, 0, 1, True),
+        UsageBar("gpu", 9, 0),
+        UsageBar("x", 0, 5, -3),
+    ],
 )
-def test_bars_stay_within_their_width(fill: Fill) -> None:
+def test_bars_stay_within_their_width(fill: UsageBar) -> None:
     assert all(mark.x >= 0 and mark.x + mark.width <= 401 for mark in bands(fill).values())
 
 
@@ -145,7 +151,7 @@ def test_long_message_wraps_without_being_truncated(width: float) -> None:
         Count("3", reason, "a: VolumeRestrictions"),
         Count("21", "Too many pods."),
     ]
-    shown = picture("a title", "a sentence", Counted(*pieces), width)
+    shown = build_picture("a title", "a sentence", Counted(*pieces), width)
     assert problems(shown) == []
     assert reason.replace(" ", "") in "".join(texts(shown)).replace(" ", "")
 

@@ -8,8 +8,8 @@ from kubedev.compat.old_views.node.memory_gauge import Gauge, Look, Memory, gi
 from kubedev.compat.old_views.node.pressure import pressure_picture
 from kubedev.lab import Lab, listed, pressure
 from kubedev.lab.session import new_node
-from kubedev.views.grammar import picture
-from kubedev.views.patches import document
+from kubedev.views.layout import build_picture
+from kubedev.views.patches import render_document
 from kubedev.views.picture import Band, Line, Picture, Text
 from tests.support.picture_checks import problems
 
@@ -36,7 +36,7 @@ def ranking(signal: str = "memory.available"):  # type: ignore[no-untyped-def]
 
 def check(drawn: Picture) -> None:
     assert problems(drawn) == []
-    document(drawn)
+    render_document(drawn)
     assert drawn.tables
     assert not [mark for mark in drawn.marks if isinstance(mark, Text) and "…" in mark.text]
 
@@ -63,14 +63,14 @@ def test_labels_of_consecutive_evictions_do_not_overlap(width: float) -> None:
 
 @pytest.mark.parametrize(("hard", "soft"), [(GI // 2, GI), (2 * GI, GI // 2), (2 * GI, GI)])
 def test_each_threshold_label_is_next_to_its_line(hard: int, soft: int) -> None:
-    drawn = picture("t", "s", Memory(Gauge(8 * GI, (("hard", hard),), hard, soft), [], 60))
+    drawn = build_picture("t", "s", Memory(Gauge(8 * GI, (("hard", hard),), hard, soft), [], 60))
     level = {m.key.rsplit("/", 1)[1]: m.points[0][1] for m in drawn.marks if isinstance(m, Line)}
     words = {m.text.split(":")[0]: m.y for m in drawn.marks if isinstance(m, Text) and "/words" in m.key}
     assert all(abs(words[name] - level[name]) < 12 for name in ("hard", "soft"))
 
 
 def test_node_without_history_has_no_time_axis() -> None:
-    drawn = picture("t", "s", Memory(GAUGE, [], 60))
+    drawn = build_picture("t", "s", Memory(GAUGE, [], 60))
     assert not [m for m in drawn.marks if isinstance(m, Text) and ("min" in m.text or "taint" in m.text)]
 
 
@@ -102,14 +102,16 @@ def test_a_pod_keeps_its_key_when_the_order_changes() -> None:
 
 
 def test_scale_does_not_depend_on_usage() -> None:
-    drawn = [picture("t", "s", Memory(GAUGE, eviction_checks(used), 300)) for used in ([100], [100, 8000])]
+    drawn = [
+        build_picture("t", "s", Memory(GAUGE, eviction_checks(used), 300)) for used in ([100], [100, 8000])
+    ]
     lines = [[m for m in d.marks if isinstance(m, Line) and m.key.endswith(("hard", "soft"))] for d in drawn]
     assert lines[0] == lines[1]
     assert len(lines[0]) == 2
 
 
 def test_gauge_and_timeline_share_one_scale() -> None:
-    drawn = picture("t", "s", Memory(GAUGE, eviction_checks([100]), 300))
+    drawn = build_picture("t", "s", Memory(GAUGE, eviction_checks([100]), 300))
     (hard,) = [m for m in drawn.marks if isinstance(m, Line) and m.key.endswith("hard")]
     (kept,) = [m for m in drawn.marks if isinstance(m, Band) and m.key.endswith("gauge/0")]
     assert abs(hard.points[0][1] - (kept.y + kept.height)) <= 1

@@ -6,7 +6,7 @@ from kubedev.compat.old_views.devices.checkpoint import file_leaves
 from kubedev.compat.old_views.parts.lanes import Lanes, Life
 from kubedev.compat.old_views.parts.tree import Leaf, Tree
 from kubedev.lab import Lab, Machine, pods, restarts
-from kubedev.views.grammar import picture
+from kubedev.views.layout import build_picture
 from kubedev.views.picture import Box, Cell, Dot, Picture, Text
 from tests.support.picture_checks import problems
 
@@ -59,19 +59,19 @@ def test_allocations_are_restored_but_the_device_list_is_not() -> None:
     "text", ["", "{", "[]", "null", '{"Data": {"PodDeviceEntries": [7]}, "Checksum": 1}', "no JSON"]
 )
 def test_malformed_checkpoint_can_be_drawn(text: str) -> None:
-    assert problems(picture("", "A file", Tree(*file_leaves(text)), 500)) == []
+    assert problems(build_picture("", "A file", Tree(*file_leaves(text)), 500)) == []
 
 
 def test_timeline_row_breaks_at_a_restart() -> None:
     one = Life("a", (("x", "plain", 0), ("x", "plain", 0), ("x", "plain", 1), ("y", "dead", 1)))
-    shown = picture("", "Lanes", Lanes(["1 s", "2 s", "3 s", "4 s"], one), 600)
+    shown = build_picture("", "Lanes", Lanes(["1 s", "2 s", "3 s", "4 s"], one), 600)
     assert len([mark for mark in shown.marks if isinstance(mark, Box)]) == 3
     assert len([mark for mark in shown.marks if isinstance(mark, Dot)]) == 1
     assert problems(shown) == []
 
 
 def test_a_changed_line_is_marked() -> None:
-    shown = picture("", "A tree", Tree(Leaf(0, "a"), Leaf(1, "b", "changed", "changed")), 300)
+    shown = build_picture("", "A tree", Tree(Leaf(0, "a"), Leaf(1, "b", "changed", "changed")), 300)
     assert "changed" in texts(shown)
 
 

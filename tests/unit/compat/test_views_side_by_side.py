@@ -5,7 +5,7 @@ import pytest
 from kubedev.compat.old_views.path.cluster_comparison import ClusterView, multiples_picture
 from kubedev.compat.old_views.path.fork import End, Event, fork_picture
 from kubedev.views.parts.cells import Device
-from kubedev.views.patches import document
+from kubedev.views.patches import render_document
 from kubedev.views.path.state import DeviceView
 from kubedev.views.picture import Box, Cell, Line, Picture, Text
 from kubedev.views.style import DeviceState
@@ -17,7 +17,7 @@ MESSAGE = "0/1 nodes are available: 1 Insufficient nvidia.com/gpu."
 
 def check(picture: Picture) -> None:
     assert problems(picture) == []
-    document(picture)
+    render_document(picture)
     assert not [mark.text for mark in picture.marks if isinstance(mark, Text) and "…" in mark.text]
 
 

@@ -5,13 +5,13 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubedev.compat.old_views.parts.time_series import Course, Dotted, Shade, Track
-from kubedev.views.grammar import picture
+from kubedev.views.layout import build_picture
 from kubedev.views.picture import Dot, Dots, Line, Picture, Text
 from tests.support.picture_checks import problems
 
 
 def draw(course: Course, width: float = 800) -> Picture:
-    return picture("title", "sentence", course, width)
+    return build_picture("title", "sentence", course, width)
 
 
 def course(*values: tuple[float, int | None], until: float = 3600) -> Course:

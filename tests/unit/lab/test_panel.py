@@ -31,7 +31,7 @@ def until(condition):
 
 def caught_up(panel):
     until(lambda: panel._frame_steps == panel._steps() and panel._states[-1] is panel.lab.state)
-    with panel._writing:
+    with panel._lock:
         return panel
 
 

@@ -39,7 +39,7 @@ def test_device_shows_a_deleted_pod_until_the_next_pod_is_admitted(lab: Lab) -> 
     lab.apply(pod_yaml("first", {GPU: 1}))
     lab.delete("first")
     (left,) = [d for d in devices(lab) if d.owner]
-    assert left.gone
+    assert left.owner_deleted
     assert left.owner == "deleted pod"
     lab.apply(pod_yaml("second", {GPU: 1}))
     assert [d.owner for d in devices(lab) if d.owner] == ["second"]

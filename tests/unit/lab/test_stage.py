@@ -125,7 +125,7 @@ def test_method_calls_actions_and_browser_messages_are_equivalent(lab: Lab) -> N
     lab.set_health("d0", healthy=False)
     lab.act({"do": "set_health", "device": "d1", "healthy": False})
     until(lambda: stage._states and stage._states[-1] is lab.state)
-    with stage._writing:
+    with stage._lock:
         last = len(stage.frames) - 1
     action = {"do": "set_health", "device": "d2", "healthy": False}
     stage._handle_custom_msg({"act": action, "at": last, "control": "device/d2", "move": 1}, [])
@@ -336,7 +336,7 @@ def test_frames_added_during_a_concurrent_report_or_seek_are_kept(
 ) -> None:
     stage = Stage([frame(0)], clock=fast_clock())
     other = Thread(target=update_widget, args=(stage,))
-    with stage._writing:
+    with stage._lock:
         other.start()
         time.sleep(0.05)  # Give the other thread time to block on the lock.
         stage.put(1, [frame(1), frame(2)])
@@ -348,9 +348,9 @@ def test_action_at_the_end_uses_the_newest_frame_even_if_the_browser_lags() -> N
     acted: list[int] = []
     stage = Stage([frame(0)], clock=fast_clock(), on_action=lambda action, at, control: acted.append(at))
     stage.put(1, [frame(1), frame(2)])
-    stage._message(None, {"act": {"do": "x"}, "at": 0, "end": True}, None)
-    stage._message(None, {"act": {"do": "x"}, "at": 1, "end": False}, None)
-    stage._message(None, {"at": 0, "end": True}, None)
+    stage._handle_message(None, {"act": {"do": "x"}, "at": 0, "end": True}, None)
+    stage._handle_message(None, {"act": {"do": "x"}, "at": 1, "end": False}, None)
+    stage._handle_message(None, {"at": 0, "end": True}, None)
     assert acted == [2, 1]
     assert stage.at == 2
 

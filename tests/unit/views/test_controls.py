@@ -7,10 +7,10 @@ from xml.etree import ElementTree
 import pytest
 
 from kubedev.views.controls import Button, Choice, Control, Entry, Slider, control_size, make_action
-from kubedev.views.patches import document, patch
+from kubedev.views.patches import make_patch, render_document
 from kubedev.views.picture import Cell, Picture
 from kubedev.views.style import DeviceState, text_width
-from kubedev.views.svg import fragment, inline, standalone
+from kubedev.views.svg import fragment, inline_svg, standalone_svg
 
 KILL = make_action("kill", plugin="example.com/gpu")
 CONTROLS = {
@@ -56,15 +56,15 @@ def test_action_can_be_a_plain_string() -> None:
 
 
 def test_changing_a_control_patches_only_its_mark() -> None:
-    old, new = (document(picture(Button("kill", KILL, disabled=off))) for off in (False, True))
-    change = patch(old, new)
+    old, new = (render_document(picture(Button("kill", KILL, disabled=off))) for off in (False, True))
+    change = make_patch(old, new)
     assert [entry[0] for entry in change["set"]] == ["kill"]
     assert '"disabled": true' in unescape(change["set"][0][2])
 
 
 def test_standalone_svg_has_no_controls_by_default() -> None:
     shown = picture(Button("kill", KILL, primary=True))
-    assert "data-control" not in standalone(shown, "light")
-    assert "data-control" in standalone(shown, "light", controls=True)
-    assert "data-control" in inline(shown)
-    assert "data-control" not in inline(shown, controls=False)
+    assert "data-control" not in standalone_svg(shown, "light")
+    assert "data-control" in standalone_svg(shown, "light", show_controls=True)
+    assert "data-control" in inline_svg(shown)
+    assert "data-control" not in inline_svg(shown, show_controls=False)

@@ -10,12 +10,24 @@ from kubedev.compat.old_views.parts.board import Board, BoardRow, Decision, Deci
 from kubedev.compat.old_views.parts.plots import Bar, Bars, Piece, Steps
 from kubedev.compat.old_views.parts.sequence_diagram import Calls, Said, StateDiagram, Transition
 from kubedev.views.controls import Button, make_action
-from kubedev.views.grammar import Card, Column, Facts, Field, Grid, Knob, Part, Row, Space, Words, picture
-from kubedev.views.parts.arrows import Arrow, Wired
-from kubedev.views.parts.cells import Cells, Device, Legend
-from kubedev.views.patches import document
+from kubedev.views.layout import (
+    Card,
+    Column,
+    ControlPart,
+    Field,
+    Grid,
+    HiddenTable,
+    Label,
+    Part,
+    Row,
+    Space,
+    build_picture,
+)
+from kubedev.views.parts.arrows import Arrow, WithArrows
+from kubedev.views.parts.cells import Device, DeviceCells, Legend
+from kubedev.views.patches import render_document
 from kubedev.views.picture import Band, Box, Cell, Line, Panel, Picture, Pill, Table, Text
-from kubedev.views.style import DeviceState, flow, text_width
+from kubedev.views.style import DeviceState, text_width, wrap_text
 from tests.support.picture_checks import inside, overlapping, problems
 
 LONG = "a-word-of-fifty-characters-that-nobody-can-break-at-spaces"
@@ -23,7 +35,7 @@ STATES = tuple(DeviceState)
 
 
 def draw(body: Part, width: float = 1080) -> Picture:
-    return picture("A title", "A sentence.", body, width)
+    return build_picture("A title", "A sentence.", body, width)
 
 
 def texts(shown: Picture) -> list[Text]:
@@ -39,7 +51,7 @@ def places(shown: Picture) -> dict[str, tuple[float, float, float, float]]:
 
 @given(st.text("ab -/.:", min_size=1, max_size=200), st.integers(20, 400), st.booleans())
 def test_wrapped_text_is_complete_and_fits(text: str, width: int, mono: bool) -> None:
-    lines = flow(text, width, mono=mono)
+    lines = wrap_text(text, width, mono=mono)
     assert "".join(lines).replace(" ", "") == text.replace(" ", "")
     assert all(text_width(line, mono=mono) <= width for line in lines)
 
@@ -47,7 +59,7 @@ def test_wrapped_text_is_complete_and_fits(text: str, width: int, mono: bool) ->
 def test_text_is_never_truncated() -> None:
     pill_texts = f"what explains something, {LONG}, is told to its end however little room it has"
     for width in (1080, 300, 90):
-        shown = draw(Card("t", Words(pill_texts, key="said")), width)
+        shown = draw(Card("t", Label(pill_texts, key="said")), width)
         lines = [m.text for m in texts(shown) if m.key.startswith("said")]
         assert "".join(lines).replace(" ", "") == pill_texts.replace(" ", "")
         assert not [line for line in lines if "…" in line]
@@ -55,15 +67,15 @@ def test_text_is_never_truncated() -> None:
 
 
 def test_long_word_breaks_at_punctuation_or_camel_case() -> None:
-    assert flow("vendor.example.com/gpu", 150, mono=True) == ("vendor.example.", "com/gpu")
-    assert flow("GetDevicePluginOptions", 150, mono=True) == ("GetDevicePlugin", "Options")
+    assert wrap_text("vendor.example.com/gpu", 150, mono=True) == ("vendor.example.", "com/gpu")
+    assert wrap_text("GetDevicePluginOptions", 150, mono=True) == ("GetDevicePlugin", "Options")
 
 
 # Placing
 
 
 def test_row_stacks_vertically_when_it_is_too_narrow() -> None:
-    cards = [Card(f"card {n}", Words("words " * 8), key=f"c{n}") for n in range(3)]
+    cards = [Card(f"card {n}", Label("words " * 8), key=f"c{n}") for n in range(3)]
     wide, narrow = places(draw(Row(*cards), 1080)), places(draw(Row(*cards), 300))
     assert [round(wide[f"c{n}"][1]) for n in range(3)] == [0, 0, 0]
     assert [narrow[f"c{n}"][0] for n in range(3)] == [0, 0, 0]
@@ -72,10 +84,10 @@ def test_row_stacks_vertically_when_it_is_too_narrow() -> None:
 
 def test_cards_in_a_row_have_equal_heights_and_aligned_contents() -> None:
     cards = [
-        Card("a", Words("x " * 90), Words("end", key="e0"), key="c0"),
-        Card("b", Words("x"), Words("end", key="e1"), key="c1"),
+        Card("a", Label("x " * 90), Label("end", key="e0"), key="c0"),
+        Card("b", Label("x"), Label("end", key="e1"), key="c1"),
     ]
-    shown = draw(Grid(*cards, across=2))
+    shown = draw(Grid(*cards, max_columns=2))
     assert places(shown)["c0"][3] == places(shown)["c1"][3]
     ends = [m.y for m in texts(shown) if m.key in ("e0", "e1")]
     assert ends[0] == ends[1]
@@ -83,19 +95,19 @@ def test_cards_in_a_row_have_equal_heights_and_aligned_contents() -> None:
 
 def test_grid_balances_its_rows() -> None:
     cards = [Card(str(n), key=f"c{n}") for n in range(4)]
-    tops = [place[1] for place in places(draw(Grid(*cards, across=3))).values()]
+    tops = [place[1] for place in places(draw(Grid(*cards, max_columns=3))).values()]
     assert len(set(tops)) == 2
     assert tops.count(tops[0]) == 2
 
 
 def test_part_with_zero_share_gets_its_preferred_width() -> None:
-    shown = draw(Row(Words("as wide as it is"), Words("the rest", key="rest"), shares=(0, 1), gap=10))
+    shown = draw(Row(Label("as wide as it is"), Label("the rest", key="rest"), weights=(0, 1), gap=10))
     rest = next(m for m in texts(shown) if m.key == "rest")
-    assert rest.x == pytest.approx(Words("as wide as it is").wish() + 10)
+    assert rest.x == pytest.approx(Label("as wide as it is").preferred_width() + 10)
 
 
 def test_corner_control_stays_inside_its_card() -> None:
-    shown = draw(Card("Plugin", corner=[Knob(Button("kill", make_action("kill")), "kill")]), 300)
+    shown = draw(Card("Plugin", corner=[ControlPart(Button("kill", make_action("kill")), "kill")]), 300)
     control = next(m for m in shown.marks if m.key == "kill")
     assert control.x + control.width <= 300 - 10  # type: ignore[union-attr]
 
@@ -106,7 +118,7 @@ def test_corner_control_stays_inside_its_card() -> None:
 @pytest.mark.parametrize("count", [0, 1, 8, 64, 512])
 def test_every_device_is_drawn_and_small_groups_use_large_cells(count: int) -> None:
     devices = [Device(str(n), STATES[n % 2], group=f"NUMA {n * 2 // count}") for n in range(count)]
-    shown = draw(Cells(*devices), 600)
+    shown = draw(DeviceCells(*devices), 600)
     cells = [m for m in shown.marks if isinstance(m, Cell)]
     assert len(cells) == count
     assert problems(shown) == []
@@ -115,7 +127,7 @@ def test_every_device_is_drawn_and_small_groups_use_large_cells(count: int) -> N
 
 def test_owner_that_does_not_fit_is_listed_as_text() -> None:
     devices = [Device(str(n), DeviceState.ALLOCATED, owner=LONG) for n in range(8)]
-    pill_texts = "".join(m.text for m in texts(draw(Cells(*devices), 500)))
+    pill_texts = "".join(m.text for m in texts(draw(DeviceCells(*devices), 500)))
     assert f"{LONG} (8)".replace(" ", "") in pill_texts.replace(" ", "")
 
 
@@ -152,25 +164,25 @@ def wired(*ways: Arrow, width: float = 800) -> Picture:
     above = Card(
         "Control plane",
         Row(
-            Card("A", key="a", look="plain", high=60),
-            Space(wide=90),
-            Card("B", key="b", look="plain", high=60),
+            Card("A", key="a", look="plain", min_height=60),
+            Space(width=90),
+            Card("B", key="b", look="plain", min_height=60),
             gap=0,
-            shares=(1, 0, 1),
+            weights=(1, 0, 1),
         ),
     )
     below = Card(
         "Node",
-        Words("a title of the node"),
+        Label("a title of the node"),
         Row(
-            Card("C", key="c", look="plain", high=60),
-            Space(wide=90),
-            Card("D", key="d", look="plain", high=60),
+            Card("C", key="c", look="plain", min_height=60),
+            Space(width=90),
+            Card("D", key="d", look="plain", min_height=60),
             gap=0,
-            shares=(1, 0, 1),
+            weights=(1, 0, 1),
         ),
     )
-    return draw(Wired(Column(above, Space(44), below, gap=0), *ways), width)
+    return draw(WithArrows(Column(above, Space(44), below, gap=0), *ways), width)
 
 
 def test_opposite_arrows_do_not_overlap() -> None:
@@ -183,9 +195,9 @@ def test_opposite_arrows_do_not_overlap() -> None:
 @pytest.mark.parametrize(("source", "target"), [("a", "b"), ("b", "a"), ("b", "d"), ("d", "b")])
 def test_message_on_an_arrow_does_not_overlap_labels(source: str, target: str) -> None:
     ways = [
-        Arrow(source, target, "goes", pill="hello", number=7),
+        Arrow(source, target, "goes", message="hello", message_number=7),
         Arrow(target, source, "comes"),
-        Arrow("a", "c", "up", round=True),
+        Arrow("a", "c", "up", detour=True),
     ]
     shown = wired(*ways)
     assert [m.key for m in shown.marks if isinstance(m, Pill)] == ["lit/7"]
@@ -194,7 +206,7 @@ def test_message_on_an_arrow_does_not_overlap_labels(source: str, target: str) -
 
 def test_message_that_does_not_fit_is_shortened_or_dropped() -> None:
     def pill_texts(pill: str, short: str) -> list[str]:
-        shown = wired(Arrow("a", "b", pill=pill, short=short))
+        shown = wired(Arrow("a", "b", message=pill, short_message=short))
         assert problems(shown) == []
         return [m.text for m in shown.marks if isinstance(m, Pill)]
 
@@ -206,8 +218,8 @@ def test_message_that_does_not_fit_is_shortened_or_dropped() -> None:
 
 
 def test_detour_arrow_appears_only_with_a_message_and_avoids_the_title() -> None:
-    assert not [m for m in wired(Arrow("a", "c", round=True)).marks if isinstance(m, Line)]
-    shown = wired(Arrow("a", "c", round=True, pill="kill"))
+    assert not [m for m in wired(Arrow("a", "c", detour=True)).marks if isinstance(m, Line)]
+    shown = wired(Arrow("a", "c", detour=True, message="kill"))
     line = next(m for m in shown.marks if isinstance(m, Line))
     title = next(m for m in texts(shown) if m.text == "a title of the node")
     for (x0, y0), (x1, y1) in pairwise(line.points):
@@ -222,12 +234,12 @@ def test_detour_arrow_appears_only_with_a_message_and_avoids_the_title() -> None
 
 def test_tables_and_alternative_text_come_from_the_same_values() -> None:
     cards = [
-        Card(name, Field("count", Words(n)), Field("cells", Cells(Device("", STATES[0]))))
+        Card(name, Field("count", Label(n)), Field("cells", DeviceCells(Device("", STATES[0]))))
         for name, n in (("one", "1"), ("two", "2"))
     ]
     extra = Table("Extra", ("a",), (("b",),))
     steps = Decisions(Decision("rule", "d0", "free"), caption="Steps")
-    shown = draw(Column(Grid(*cards, caption="Cards"), steps, board(2, 2), Facts(extra)))
+    shown = draw(Column(Grid(*cards, caption="Cards"), steps, board(2, 2), HiddenTable(extra)))
     assert shown.tables[0].columns == ("what", "count", "cells")
     assert shown.tables[0].rows == (("one", "1", "1 free"), ("two", "2", "1 free"))
     assert shown.tables[1].rows == (("rule", "d0", "free"),)
@@ -290,9 +302,9 @@ def test_call_arrows_go_from_caller_to_callee() -> None:
 words = st.sampled_from(["a", "some words that explain what is seen here", LONG, ""])
 
 
-def cells(count: int, numas: int) -> Cells:
+def cells(count: int, numas: int) -> DeviceCells:
     owners = ("", "web", LONG)
-    return Cells(
+    return DeviceCells(
         *(
             Device(str(n), STATES[n % 5], group=f"NUMA {n * numas // count}", owner=owners[n % 3])
             for n in range(count)
@@ -325,9 +337,11 @@ LIFE = (
 
 anchors = st.sampled_from(["start", "middle", "end"])
 leaves = st.one_of(
-    st.builds(Words, words, bold=st.booleans(), mono=st.booleans(), anchor=anchors),
+    st.builds(Label, words, bold=st.booleans(), mono=st.booleans(), anchor=anchors),
     st.builds(cells, st.integers(1, 70), st.integers(1, 4)),
-    st.builds(lambda label: Knob(Button(label, make_action("x"))), st.sampled_from(["kill", "restart"])),
+    st.builds(
+        lambda label: ControlPart(Button(label, make_action("x"))), st.sampled_from(["kill", "restart"])
+    ),
     st.builds(lambda n: Legend(*STATES[:n], preferred=True), st.integers(1, 5)),
     st.builds(board, st.integers(1, 6), st.integers(1, 5)),
     st.builds(bars, st.integers(1, 5), st.sampled_from([0.0, 0.01, 3.0]), st.booleans()),
@@ -344,23 +358,23 @@ def containers_of(held: st.SearchStrategy[Part]) -> st.SearchStrategy[Part]:
     return st.one_of(
         some.map(lambda parts: Column(*parts)),
         some.map(lambda parts: Row(*parts)),
-        some.map(lambda parts: Grid(*parts, across=3)),
+        some.map(lambda parts: Grid(*parts, max_columns=3)),
         st.builds(lambda title, parts, look: Card(title, *parts, look=look), words, some, looks),
-        some.map(lambda parts: Field("head", *parts, shown=True)),
+        some.map(lambda parts: Field("head", *parts, show_heading=True)),
     )
 
 
 @settings(max_examples=120, deadline=None)
 @given(st.recursive(leaves, containers_of, max_leaves=8), st.sampled_from([1080, 700, 480]))
 def test_no_layout_overlaps_or_is_clipped(tree: Part, width: int) -> None:
-    body = Card("the root", tree) if tree.least() <= width - 28 else tree
-    shown = draw(body, max(width, tree.least()))
+    body = Card("the root", tree) if tree.min_width() <= width - 28 else tree
+    shown = draw(body, max(width, tree.min_width()))
     assert [found for found in problems(shown) if not found.startswith("wider")] == []
-    document(shown)  # Raises if a key is used twice.
+    render_document(shown)  # Raises if a key is used twice.
     backgrounds = [
         (m.key, (m.x, m.y, m.x + m.width, m.y + m.height)) for m in shown.marks if isinstance(m, Box | Panel)
     ]
     assert all(inside(shown, rect) for _, rect in backgrounds)
     crossing = [(a, b) for a, b in overlapping(backgrounds, 0) if not (a.startswith(b) or b.startswith(a))]
     assert crossing == []
-    assert shown.height == draw(body, max(width, tree.least())).height
+    assert shown.height == draw(body, max(width, tree.min_width())).height

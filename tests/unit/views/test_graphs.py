@@ -18,8 +18,8 @@ from kubedev.lab import Lab
 from kubedev.views.graph_picture import graph_picture
 from kubedev.views.graphs import (
     allocation_graph,
+    assign_layers,
     holdings_graph,
-    layered,
     life_cycle_graph,
     machine_graph,
     messages_graph,
@@ -62,7 +62,7 @@ def test_holdings_graph_links_pods_to_devices_and_numa_nodes(lab: Lab) -> None:
     assert [graph.nodes[d]["id"] for d in devices if not graph.in_degree(d)] == [
         d for d in ("d0", "d1", "d2", "d3") if d not in held
     ]
-    assert layered(graph)["pod pair"] == 0
+    assert assign_layers(graph)["pod pair"] == 0
 
 
 def test_allocated_device_stays_in_the_graph_after_it_is_unlisted(lab: Lab) -> None:

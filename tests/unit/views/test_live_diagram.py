@@ -9,10 +9,10 @@ from kubedev import Cluster
 from kubedev.course.pod_manifest import pod_manifest
 from kubedev.views.controls import Control
 from kubedev.views.drawing import Box
-from kubedev.views.live.diagram import cluster_picture, draw_sheet
-from kubedev.views.live.sheet import Sheet
-from kubedev.views.patches import document
-from kubedev.views.svg import standalone
+from kubedev.views.live.diagram import cluster_picture, draw_cluster_scene
+from kubedev.views.live.scene import Scene
+from kubedev.views.patches import render_document
+from kubedev.views.svg import standalone_svg
 
 GPU = "nvidia.com/gpu"
 LONG = "a-deployment-with-a-very-long-name-7d9f8b6c5d"
@@ -59,8 +59,8 @@ def states(cluster):
 
 
 def drawn(state, node=""):
-    sheet = Sheet(state, status=True, controls=True)
-    return sheet, draw_sheet(sheet, node)
+    sheet = Scene(state, show_status=True, interactive=True)
+    return sheet, draw_cluster_scene(sheet, node)
 
 
 def text_of(picture, prefix=""):
@@ -72,9 +72,11 @@ def test_no_text_or_button_overlaps_at_any_step_of_a_busy_run(busy):
     for state in states(busy):
         sheet, height = drawn(state)
         buttons = [mark for mark in sheet.marks if isinstance(mark, Control)]
-        sheet.whole.texts += [(each.key, Box(each.x, each.y, each.width, each.height)) for each in buttons]
-        assert sheet.whole.layout_problems() == []
-        assert max(box.bottom for _, box in sheet.whole.texts) <= height
+        sheet.overlap_canvas.texts += [
+            (each.key, Box(each.x, each.y, each.width, each.height)) for each in buttons
+        ]
+        assert sheet.overlap_canvas.layout_problems() == []
+        assert max(box.bottom for _, box in sheet.overlap_canvas.texts) <= height
         assert len({mark.key for mark in sheet.marks}) == len(sheet.marks)
 
 
@@ -114,9 +116,9 @@ def test_the_components_have_the_same_names_as_in_the_tour(cluster):
 def test_hiding_the_status_hides_its_numbers_at_every_step(cluster):
     cluster.apply("one-gpu")
     cluster.set_health("d3", healthy=False)
-    assert "allocatable" in repr(document(cluster_picture(cluster.state)))
+    assert "allocatable" in repr(render_document(cluster_picture(cluster.state)))
     for state in states(cluster):
-        everything = repr(document(cluster_picture(state, status=False))).lower()
+        everything = repr(render_document(cluster_picture(state, show_status=False))).lower()
         assert "allocatable" not in everything
         assert "capacity" not in everything
 
@@ -162,12 +164,12 @@ def test_the_show_buttons_reach_every_node(busy):
 
 
 def test_without_controls_nothing_can_be_clicked(cluster):
-    marks = cluster_picture(cluster.state, controls=False).marks
+    marks = cluster_picture(cluster.state, interactive=False).marks
     assert not any(isinstance(mark, Control) or mark.action for mark in marks)
 
 
 def test_an_exported_file_defines_every_color_that_it_uses(cluster):
     cluster.apply("one-gpu")
-    svg = standalone(cluster_picture(cluster.state), "dark")
+    svg = standalone_svg(cluster_picture(cluster.state), "dark")
     ElementTree.fromstring(svg)
     assert set(re.findall(r"var\((--[\w-]+)\)", svg)) <= set(re.findall(r"(--[\w-]+):", svg))

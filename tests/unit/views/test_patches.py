@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kubedev.views.patches import JsonDocument, JsonPatch, document, patch, to_json
+from kubedev.views.patches import JsonDocument, JsonPatch, make_patch, render_document, to_json
 from kubedev.views.picture import Dot, Mark, Picture, Table, Text
 
 
@@ -45,26 +45,26 @@ rows = st.lists(st.sampled_from(["1", "2", "3"]))
 def test_patch_turns_the_old_document_into_the_new_one(
     old: list[tuple[str, int, str]], old_rows: list[str], new: list[tuple[str, int, str]], new_rows: list[str]
 ) -> None:
-    before, after = document(picture(old, old_rows)), document(picture(new, new_rows))
-    assert apply(to_json(before), patch(before, after)) == to_json(after)
+    before, after = render_document(picture(old, old_rows)), render_document(picture(new, new_rows))
+    assert apply(to_json(before), make_patch(before, after)) == to_json(after)
 
 
 def test_unchanged_document_gives_an_empty_patch() -> None:
-    doc = document(picture([("a", 1, "x")], ["1"]))
-    assert patch(doc, doc) == {}
+    doc = render_document(picture([("a", 1, "x")], ["1"]))
+    assert make_patch(doc, doc) == {}
 
 
 def test_moved_mark_sends_only_its_position() -> None:
-    old, new = document(picture([("a", 1, "x")], [])), document(picture([("a", 2, "x")], []))
-    assert patch(old, new) == {"set": [["a", "2 20"]]}
+    old, new = render_document(picture([("a", 1, "x")], [])), render_document(picture([("a", 2, "x")], []))
+    assert make_patch(old, new) == {"set": [["a", "2 20"]]}
 
 
 def test_appending_a_row_sends_only_that_row() -> None:
-    old, new = document(picture([], ["1", "2"])), document(picture([], ["1", "2", "3"]))
-    assert patch(old, new) == {"rows": [[0, 2, 0, [["3"]]]]}
+    old, new = render_document(picture([], ["1", "2"])), render_document(picture([], ["1", "2", "3"]))
+    assert make_patch(old, new) == {"rows": [[0, 2, 0, [["3"]]]]}
 
 
 def test_two_marks_with_one_key_are_an_error() -> None:
     twice = Picture("t", "s", 10, (Dot("a", 1, 1, 1), Dot("a", 2, 2, 1)), (), "alt")
     with pytest.raises(ValueError, match=r": a$"):
-        document(twice)
+        render_document(twice)

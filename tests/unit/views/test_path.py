@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from kubedev.lab import Lab
 from kubedev.lab.panel import draw_path
-from kubedev.views.patches import document
+from kubedev.views.patches import render_document
 from kubedev.views.path.path import path_picture
 from kubedev.views.path.state import (
     ContainerView,
@@ -223,7 +223,7 @@ def test_pods_containers_and_nodes_are_distinguishable() -> None:
 
 def test_device_of_a_deleted_pod_is_explained() -> None:
     first = sample_path().nodes[0]
-    device = DeviceView("d0", (0,), owner="deleted pod", gone=True)
+    device = DeviceView("d0", (0,), owner="deleted pod", owner_deleted=True)
     node = replace(first, resources=(ResourceView("example.com/gpu", 1, 1, (device,)),))
     picture = path_picture(replace(sample_path(), nodes=(node,)))
     assert "until the kubelet admits the next pod" in " ".join(texts(picture))
@@ -243,7 +243,7 @@ def test_tables_match_the_diagram() -> None:
 
 
 def test_drawing_is_deterministic() -> None:
-    assert document(path_picture(sample_path())) == document(path_picture(sample_path()))
+    assert render_document(path_picture(sample_path())) == render_document(path_picture(sample_path()))
 
 
 names = st.sampled_from(["web", "trainer", LONG, "p"])
@@ -307,7 +307,7 @@ def path_states(draw: st.DrawFn) -> PathState:
 def test_no_state_causes_overlaps_or_clipping(state: PathState) -> None:
     picture = path_picture(state)
     assert problems(picture) == []
-    document(picture)  # Raises if a key is used twice.
+    render_document(picture)  # Raises if a key is used twice.
 
 
 def test_node_under_pressure_shows_its_condition_taint_and_evictions() -> None:

@@ -5,7 +5,7 @@ from itertools import combinations
 import pytest
 
 from kubedev.views.picture import Cell
-from kubedev.views.style import DeviceState, Theme, colour, fit, text_width, wrap
+from kubedev.views.style import DeviceState, Theme, text_width, theme_color, truncate, wrap_and_truncate
 from kubedev.views.svg import fragment
 
 THEMES: tuple[Theme, ...] = ("light", "dark")
@@ -56,7 +56,7 @@ def test_contrast_of_black_and_white_is_21() -> None:
 @pytest.mark.parametrize("theme", THEMES)
 @pytest.mark.parametrize(("text", "background"), TEXT_ON_BACKGROUND)
 def test_text_is_readable(text: str, background: str, theme: Theme) -> None:
-    ratio = contrast(colour(text, theme), colour(background, theme))
+    ratio = contrast(theme_color(text, theme), theme_color(background, theme))
     assert ratio >= 4.5, f"{text} on {background}, {theme}: {ratio:.2f}"
 
 
@@ -66,7 +66,7 @@ def test_text_is_readable(text: str, background: str, theme: Theme) -> None:
 )
 def test_marks_stand_out_from_their_background(mark: str, theme: Theme) -> None:
     for background in BACKGROUNDS:
-        assert contrast(colour(mark, theme), colour(background, theme)) >= 3
+        assert contrast(theme_color(mark, theme), theme_color(background, theme)) >= 3
 
 
 def deuteranopia(text: str) -> tuple[float, float, float]:
@@ -82,7 +82,7 @@ def deuteranopia(text: str) -> tuple[float, float, float]:
 @pytest.mark.parametrize("theme", THEMES)
 @pytest.mark.parametrize(("a", "b"), list(combinations(["free", "allocated", "unhealthy"], 2)))
 def test_common_states_are_distinguishable_with_deuteranopia(a: str, b: str, theme: Theme) -> None:
-    seen_a, seen_b = deuteranopia(colour(a, theme)), deuteranopia(colour(b, theme))
+    seen_a, seen_b = deuteranopia(theme_color(a, theme)), deuteranopia(theme_color(b, theme))
     distance = sum((x - y) ** 2 for x, y in zip(seen_a, seen_b, strict=True)) ** 0.5
     assert distance > 0.12, f"{a} and {b} look alike in {theme}: {distance:.2f}"
 
@@ -109,20 +109,20 @@ def test_each_state_has_a_distinct_label() -> None:
 
 
 def test_fit_truncates_only_text_that_is_too_long() -> None:
-    assert fit("short", 200) == "short"
-    cut = fit("a sentence that is much too long for its place", 100)
+    assert truncate("short", 200) == "short"
+    cut = truncate("a sentence that is much too long for its place", 100)
     assert cut.endswith("…")
     assert text_width(cut) <= 100
 
 
 def test_wrap_keeps_every_word_if_there_are_enough_lines() -> None:
     text = "0/2 nodes are available: 2 Insufficient nvidia.com/gpu."
-    lines = wrap(text, 180, 9)
+    lines = wrap_and_truncate(text, 180, 9)
     assert " ".join(lines) == text
     assert all(text_width(line) <= 180 for line in lines)
 
 
 def test_wrap_ends_with_an_ellipsis_if_it_runs_out_of_lines() -> None:
-    lines = wrap("one two three four five six seven eight nine ten", 80, 2)
+    lines = wrap_and_truncate("one two three four five six seven eight nine ten", 80, 2)
     assert len(lines) == 2
     assert lines[-1].endswith("…")

@@ -7,12 +7,12 @@ import tomllib
 
 import pytest
 
-from kubedev.views.texts import FILE, RELEASED_FILE, TEXTS, MissingTextWarning, templates, ui_text
+from kubedev.views.texts import COMPAT_FILE, FILE, TEXTS, MissingTextWarning, templates, ui_text
 from tests.conftest import ROOT
 
 PACKAGE = ROOT / "kubedev"
 CURRENT = tomllib.loads(FILE.read_text("utf-8"))
-RELEASED = tomllib.loads(RELEASED_FILE.read_text("utf-8"))
+RELEASED = tomllib.loads(COMPAT_FILE.read_text("utf-8"))
 CURRENT_CODE = ("course", "tools", "views/live", "views/diagrams", "lab/run", "lab/teaching")
 
 

@@ -14,14 +14,14 @@ from kubedev.compat.old_views.node.merge import hint_words, merge_picture, polic
 from kubedev.core.allocation import filter_by_affinity
 from kubedev.kubelet.cpu.cpuset import format_cpus
 from kubedev.kubelet.topology.bitmask import mask_of
-from kubedev.kubelet.topology.hints import written_out
+from kubedev.kubelet.topology.hints import hints_as_tuple
 from kubedev.kubelet.topology.merge import Merge, filter_providers_hints, merge_at_once, merge_by_permutation
-from kubedev.kubelet.topology.topology import BEST_EFFORT, NO_LOCALITY, Alignment
-from kubedev.views.formatting import mask_words
-from kubedev.views.grammar import Card, Column, Facts, Grid, Words, picture
-from kubedev.views.parts.cells import Cells
+from kubedev.kubelet.topology.topology import BEST_EFFORT, TOPOLOGY_AFFINITY_ERROR, Alignment
+from kubedev.views.formatting import format_mask
+from kubedev.views.layout import Card, Column, Grid, HiddenTable, Label, build_picture
 from kubedev.views.parts.cells import Device as Shown
-from kubedev.views.path.device_labels import device_state, device_words
+from kubedev.views.parts.cells import DeviceCells
+from kubedev.views.path.device_labels import device_state, device_tooltip
 from kubedev.views.path.state import DeviceView
 from kubedev.views.picture import Picture, Table
 from kubedev.views.texts import ui_text
@@ -59,9 +59,9 @@ def _policy_cards(name: str, machine: Machine, asked: Mapping[str, int]) -> Card
 
 def _told(name: str, cards: Sequence[Card], across: int = 4) -> Card:
     """Cards side by side under a name, and the same as a table."""
-    rows = tuple((card.title, "; ".join(part.says() for part in card.parts())) for card in cards)
+    rows = tuple((card.title, "; ".join(part.cell_text() for part in card.parts())) for card in cards)
     table = Table(name, (ui_text("table.what"), ui_text("table.why")), rows)
-    return Card(name, Grid(*cards, across=across), Facts(table))
+    return Card(name, Grid(*cards, max_columns=across), HiddenTable(table))
 
 
 def _policy_card(machine: Machine, policy: str, asked: Mapping[str, int]) -> Card:
@@ -79,7 +79,7 @@ def _gets(machine: Machine, pod: str) -> str:
     for cpus in state.cpus.assignments.get(pod, {}).values():
         held.append(ui_text("scene.gets.cpus", cpus=format_cpus(cpus)))
     for block in (each for blocks in state.memory.assignments.get(pod, {}).values() for each in blocks):
-        held.append(ui_text("scene.gets.memory", mask=mask_words(mask_of(block.numa_affinity))))
+        held.append(ui_text("scene.gets.memory", mask=format_mask(mask_of(block.numa_affinity))))
     return ui_text("scene.gets", devices=", ".join(held)) if held else ui_text("scene.gets.nothing")
 
 
@@ -87,15 +87,19 @@ def draw_policies(machine: Machine, **asked: int) -> Picture:
     """The machine with the merged mask laid over it, and what each of the four policies makes of the pod."""
     hint = machine.decide(BEST_EFFORT, **asked).hint
     mask = hint.numa_node_affinity
-    sentence = ui_text("scene.policies.sentence", mask=mask_words(mask), preferred=preferred_words(hint))
+    sentence = ui_text("scene.policies.sentence", mask=format_mask(mask), preferred=preferred_words(hint))
     cards = _policy_cards(ui_text("scene.policies.head"), machine, asked)
-    return picture(ui_text("scene.policies"), sentence, Column(machine_part(machine.kubelet, mask), cards))
+    return build_picture(
+        ui_text("scene.policies"), sentence, Column(machine_part(machine.kubelet, mask), cards)
+    )
 
 
 def compare_policies(machines: Mapping[str, tuple[Machine, Mapping[str, int]]]) -> LivePicture:
     """Small multiples: a row for each machine with what a pod asks of it, a card for each policy."""
     rows = [_policy_cards(name, machine, asked) for name, (machine, asked) in machines.items()]
-    return LivePicture(picture(ui_text("scene.machines"), ui_text("scene.machines.sentence"), Column(*rows)))
+    return LivePicture(
+        build_picture(ui_text("scene.machines"), ui_text("scene.machines.sentence"), Column(*rows))
+    )
 
 
 def draw_merge(machine: Machine, policy: str, step: int | None = None, **asked: int) -> Picture:
@@ -146,11 +150,11 @@ def draw_scopes(machine: Machine, pod: Pod, policy: str, scope: str) -> Picture:
     after, admission = machine.admit(pod, policy, scope)
     cards = [_alignment(alignment) for alignment in admission.alignments]
     cards.append(_pod_card(after, pod.name, admission.refusal.message if admission.refusal else ""))
-    sentence = "; ".join(f"{card.title}: {card.parts()[-1].says()}" for card in cards) + "."
+    sentence = "; ".join(f"{card.title}: {card.parts()[-1].cell_text()}" for card in cards) + "."
     mask = admission.alignments[-1].decision.hint.numa_node_affinity if admission.alignments else None
     steps = _told(ui_text("scene.scopes.head"), cards)
     board = machine_part(after.kubelet, mask if scope == "pod" else None)
-    return picture(ui_text("scene.scopes", scope=scope, policy=policy), sentence, Column(board, steps))
+    return build_picture(ui_text("scene.scopes", scope=scope, policy=policy), sentence, Column(board, steps))
 
 
 def _alignment(alignment: Alignment) -> Card:
@@ -160,38 +164,38 @@ def _alignment(alignment: Alignment) -> Card:
     lines = []
     for _, answer in alignment.answers:
         for resource, hints in answer.items():
-            listed = " ".join(map(hint_words, written_out(hints.hints))) or ui_text("scene.scopes.none")
+            listed = " ".join(map(hint_words, hints_as_tuple(hints.hints))) or ui_text("scene.scopes.none")
             count = Quantity(hints.request, format=Format.BINARY_SI) if resource == MEMORY else hints.request
             lines.append(ui_text("scene.scopes.asked", resource=resource, count=count, hints=listed))
     hint = alignment.decision.hint
-    mask = mask_words(hint.numa_node_affinity)
+    mask = format_mask(hint.numa_node_affinity)
     lines.append(ui_text("scene.scopes.merged", mask=mask, preferred=preferred_words(hint)))
-    return Card(title, *map(Words, lines), look="plain" if alignment.decision.admit else "impossible")
+    return Card(title, *map(Label, lines), look="plain" if alignment.decision.admit else "impossible")
 
 
 def draw_pods(machine: Machine) -> Picture:
     """The machine, and what became of each of its pods with policy restricted."""
     cards = [_pod_card(machine, name) for name in machine.kubelet.pods]
     sentence = ui_text("scene.turn.sentence", pods=", ".join(machine.kubelet.pods))
-    return picture(
+    return build_picture(
         ui_text("scene.turn"),
         sentence,
         Column(machine_part(machine.kubelet), _told(ui_text("path.pods"), cards, 3)),
     )
 
 
-def _pod_card(machine: Machine, pod: str, message: str = NO_LOCALITY.reason) -> Card:
+def _pod_card(machine: Machine, pod: str, message: str = TOPOLOGY_AFFINITY_ERROR.reason) -> Card:
     if machine.kubelet.pods[pod].active:
-        return Card(pod, Words(ui_text("scene.admitted")), Words(_gets(machine, pod)), look="lit")
-    said = Words("✕ " + ui_text("merge.refused"))
-    return Card(pod, said, Words(message), look="impossible")
+        return Card(pod, Label(ui_text("scene.admitted")), Label(_gets(machine, pod)), look="lit")
+    said = Label("✕ " + ui_text("merge.refused"))
+    return Card(pod, said, Label(message), look="impossible")
 
 
 # Affinity
 
 
 def _cell(view: DeviceView, where: str) -> Shown:
-    key, tooltip = f"{where}/{view.id}", device_words(view)
+    key, tooltip = f"{where}/{view.id}", device_tooltip(view)
     return Shown(view.id, device_state(view), key, tooltip=tooltip)
 
 
@@ -210,13 +214,15 @@ def draw_lists(machine: Machine, mask: int | None, short: str = "gpu") -> Pictur
     cards = [
         Card(
             name,
-            Cells(*(_cell(views[i], name) for i in ids), high=44.0),
-            Words(ui_text(f"scene.affinity.{name}"), "muted"),
+            DeviceCells(*(_cell(views[i], name) for i in ids), area_height=44.0),
+            Label(ui_text(f"scene.affinity.{name}"), "muted"),
             look="plain",
         )
         for name, ids in members.items()
     ]
     counts = {name.replace(" ", "_"): len(ids) for name, ids in members.items()}
-    sentence = ui_text("scene.affinity.sentence", mask=mask_words(mask), **counts)
+    sentence = ui_text("scene.affinity.sentence", mask=format_mask(mask), **counts)
     three = _told(ui_text("scene.affinity.head"), cards, 3)
-    return picture(ui_text("scene.affinity"), sentence, Column(machine_part(machine.kubelet, mask), three))
+    return build_picture(
+        ui_text("scene.affinity"), sentence, Column(machine_part(machine.kubelet, mask), three)
+    )

@@ -7,9 +7,9 @@ from kubedev.api.messages import Device
 from kubedev.compat.old_lab.check import Checked, tried
 from kubedev.compat.old_lab.explore import Explorer
 from kubedev.compat.old_lab.node.machine import POLICIES, Machine, on
-from kubedev.kubelet.topology.hints import MaskVerdict, ResourceHints, TopologyHint, written_out
+from kubedev.kubelet.topology.hints import MaskVerdict, ResourceHints, TopologyHint, hints_as_tuple
 from kubedev.kubelet.topology.topology import decide
-from kubedev.views.formatting import mask_words
+from kubedev.views.formatting import format_mask
 from kubedev.views.texts import ui_text
 
 __all__ = [
@@ -64,7 +64,7 @@ def admits(*policies: str, pod: str = "new", **asked: int) -> MachineInvariant:
                 policy=policy,
                 pod=pod,
                 reason="TopologyAffinityError",
-                mask=mask_words(decision.hint.numa_node_affinity),
+                mask=format_mask(decision.hint.numa_node_affinity),
                 preferred=ui_text("merge.is.preferred" if decision.hint.preferred else "merge.not.preferred"),
             )
             for hints in machine.hints(**asked):
@@ -92,9 +92,9 @@ def _not_preferred(machine: Machine, hints: ResourceHints, mask: MaskVerdict, po
     smaller = next(m.counts for m in hints.masks if m.counts.all >= hints.request)
     return ui_text(
         "check.numa.not-preferred",
-        mask=mask_words(mask.counts.mask),
+        mask=format_mask(mask.counts.mask),
         pod=pod,
-        smaller=mask_words(smaller.mask),
+        smaller=format_mask(smaller.mask),
         all=smaller.all,
         devices=", ".join(_on_mask(machine, hints.resource, smaller.mask)),
         request=hints.request,
@@ -114,12 +114,12 @@ def only_preferred(mask: int, pod: str = "new", **asked: int) -> MachineInvarian
                     & machine.kubelet.devices.free(hints.resource)
                 )
                 yield ui_text(
-                    "check.numa.preferred-too", mask=mask_words(counts.mask), devices=", ".join(there)
+                    "check.numa.preferred-too", mask=format_mask(counts.mask), devices=", ".join(there)
                 )
             if counts.mask == mask and verdict.verdict == "too few":
                 yield ui_text(
                     "check.numa.no-hint",
-                    mask=mask_words(mask),
+                    mask=format_mask(mask),
                     pod=pod,
                     free=counts.available,
                     all=counts.all,
@@ -160,7 +160,7 @@ def passes(provider: Provider, pods: Mapping[str, int], admit: bool = True) -> M
         policies = POLICIES[1:] if admit else POLICIES[-1:]
         for pod, count in pods.items():
             try:
-                hints = written_out(machine.hints(gpu=count)[0].hints) if count else ()
+                hints = hints_as_tuple(machine.hints(gpu=count)[0].hints) if count else ()
                 said = provider(count, hints)
                 made = [decide(machine.manager(policy), [said]).admit for policy in policies]
                 silent = bool(hints) and not any((said or {}).values())

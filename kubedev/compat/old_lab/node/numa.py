@@ -35,8 +35,8 @@ from kubedev.compat.old_views.charts import hints_figure
 from kubedev.compat.old_views.node.hints import hint_sentence, hints_part
 from kubedev.compat.old_views.node.machine_scene import machine_part
 from kubedev.kubelet.topology.hints import MaskVerdict, ResourceHints
-from kubedev.views.formatting import mask_words
-from kubedev.views.grammar import Column, picture
+from kubedev.views.formatting import format_mask
+from kubedev.views.layout import Column, build_picture
 from kubedev.views.picture import Picture
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
@@ -105,7 +105,7 @@ def answer(machine: Machine, **asked: int) -> str:
 def verdicts(machine: Machine, **asked: int) -> dict[str, str]:
     """What became of each mask for one resource: preferred, not preferred (a hint all the same), or too few."""
     (hints,) = machine.hints(**asked)
-    return {mask_words(mask.counts.mask): mask.verdict for mask in hints.masks}
+    return {format_mask(mask.counts.mask): mask.verdict for mask in hints.masks}
 
 
 # Pictures
@@ -117,7 +117,7 @@ def draw_hints(machine: Machine, clicks: Mapping[str, str] | None = None, **aske
     body = Column(
         machine_part(machine.kubelet, clicks=clicks), hints_part(hints, machine.kubelet.config.numa.nodes)
     )
-    return picture(ui_text("scene.hints"), "; ".join(map(hint_sentence, hints)) + ".", body)
+    return build_picture(ui_text("scene.hints"), "; ".join(map(hint_sentence, hints)) + ".", body)
 
 
 def draw_count(machine: Machine, step: int, **asked: int) -> Picture:
@@ -126,7 +126,7 @@ def draw_count(machine: Machine, step: int, **asked: int) -> Picture:
     last = hints.masks[step - 1]
     sentence = ui_text("scene.count", step=step, total=len(hints.masks), why=_why(last, hints.request))
     masks = hints_part([hints], machine.kubelet.config.numa.nodes, judged=step)
-    return picture(
+    return build_picture(
         ui_text("scene.count.title"), sentence, Column(machine_part(machine.kubelet, last.counts.mask), masks)
     )
 
@@ -142,7 +142,7 @@ def side_by_side(machines: Mapping[str, Machine], **asked: int) -> LivePicture:
     words = ", ".join(f"{full_name(short)} x {count}" for short, count in asked.items())
     sentence = ui_text("scene.answers.sentence", asked=words)
     nodes = next(iter(machines.values())).kubelet.config.numa.nodes
-    return LivePicture(picture(ui_text("scene.answers"), sentence, hints_part(rows, nodes)))
+    return LivePicture(build_picture(ui_text("scene.answers"), sentence, hints_part(rows, nodes)))
 
 
 def hints_map(machine: Machine, requests: Iterable[int], short: str = "gpu") -> "Figure":

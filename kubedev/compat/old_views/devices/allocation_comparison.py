@@ -7,11 +7,11 @@ from kubedev.compat.old_views.devices.allocation_sets import state_before
 from kubedev.compat.old_views.parts.board import Board, BoardRow, Head
 from kubedev.core.allocation import DevicesToAllocate
 from kubedev.views.formatting import natural_list, natural_sort_key
-from kubedev.views.grammar import Card, Column, Facts, Grid, Words, picture
+from kubedev.views.layout import Card, Column, Grid, HiddenTable, Label, build_picture
 from kubedev.views.parts.cells import Device as Shown
 from kubedev.views.parts.cells import Legend
 from kubedev.views.path.device_labels import numa_text
-from kubedev.views.picture import Picture, table
+from kubedev.views.picture import Picture, make_table
 from kubedev.views.style import WIDTH, DeviceState
 from kubedev.views.texts import ui_text
 
@@ -25,17 +25,17 @@ Case = tuple[str, DevicesToAllocate, Mapping[str, Device]]
 def allocation_multiples(title: str, cases: Sequence[Case], width: float = WIDTH) -> Picture:
     """Draw a card for each (heading, decision, all devices); four in a row leave out what is free."""
     columns = COLUMNS if len(cases) < 4 else COLUMNS[1:]
-    cards = Grid(*(_card(*case, columns) for case in cases), across=4)
+    cards = Grid(*(_card(*case, columns) for case in cases), max_columns=4)
     states = (DeviceState.FREE, DeviceState.ALLOCATED)
     aligned = any(decision.sets.aligned for _, decision, _ in cases)
-    legend = Legend(*states, preferred=True, wash=ui_text("multiples.aligned") if aligned else "")
+    legend = Legend(*states, preferred=True, highlight_label=ui_text("multiples.aligned") if aligned else "")
     sentence = " ".join(
         ui_text("multiples.sentence", heading=heading, outcome=_outcome(decision))
         for heading, decision, _ in cases
     )
     rows = tuple(_row(heading, decision) for heading, decision, _ in cases)
-    facts = Facts(table("multiples", "decision free offered preferred taken outcome", rows))
-    return picture(title, sentence, Column(facts, cards, legend), width)
+    facts = HiddenTable(make_table("multiples", "decision free offered preferred taken outcome", rows))
+    return build_picture(title, sentence, Column(facts, cards, legend), width)
 
 
 def _card(
@@ -77,12 +77,12 @@ def _cell(decision: DevicesToAllocate, name: str, id_: str) -> Shown:
 def _words(decision: DevicesToAllocate, devices: Mapping[str, Device]) -> Column:
     """Whether the plugin was asked and what came of it; an error takes the place of both."""
     if decision.error is not None:
-        return Column(Words(decision.error, "unhealthy"))
+        return Column(Label(decision.error, "unhealthy"))
     asked = ui_text("multiples.asked") if decision.asked else ui_text("multiples.not-asked")
     strangers = decision.sets.preferred - devices.keys()
     if strangers:
         asked = f"{asked}; {ui_text('multiples.strangers', devices=natural_list(strangers))}"
-    return Column(Words(asked), Words(_outcome(decision), bold=True), gap=2)
+    return Column(Label(asked), Label(_outcome(decision), bold=True), gap=2)
 
 
 def _sets(decision: DevicesToAllocate) -> dict[str, frozenset[str]]:

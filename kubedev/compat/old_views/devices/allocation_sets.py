@@ -10,12 +10,12 @@ from typing import Literal
 from kubedev.api.messages import Device
 from kubedev.compat.old_views.parts.board import Board, BoardRow, Decision, Decisions, Head
 from kubedev.core.allocation import DevicesToAllocate
-from kubedev.views.formatting import mask_words, natural_list, natural_sort_key
-from kubedev.views.grammar import Card, Column, Facts, picture
+from kubedev.views.formatting import format_mask, natural_list, natural_sort_key
+from kubedev.views.layout import Card, Column, HiddenTable, build_picture
 from kubedev.views.parts.cells import Device as Shown
 from kubedev.views.parts.cells import Legend
 from kubedev.views.path.device_labels import numa_text, short_names
-from kubedev.views.picture import Picture, Table, table
+from kubedev.views.picture import Picture, Table, make_table
 from kubedev.views.style import WIDTH, DeviceState, text_width
 from kubedev.views.texts import ui_text
 
@@ -70,8 +70,8 @@ def allocation_picture(
         sentence = f"{sentence.removesuffix('.')}. {followed}"
     steps = Card(ui_text("sets.steps"), Decisions(*_steps(decision), caption=ui_text("table.steps")))
     legend = Legend(*_LEGEND, preferred=True)
-    body = Column(Facts(_sets(decision)), Card("", board), steps, legend)
-    return picture(ui_text("sets.title", container=decision.request.container), sentence, body, width)
+    body = Column(HiddenTable(_sets(decision)), Card("", board), steps, legend)
+    return build_picture(ui_text("sets.title", container=decision.request.container), sentence, body, width)
 
 
 def _rows(decision: DevicesToAllocate, devices: Mapping[str, Device], follow: str) -> list[_Row]:
@@ -159,7 +159,7 @@ def _sentence(decision: DevicesToAllocate, affinity: int | None) -> str:
         outcome = ui_text("sets.outcome.nothing")
     else:
         outcome = ui_text("sets.outcome.taken", devices=natural_list(decision.devices))
-    mask = ui_text("sets.mask.none") if affinity is None else ui_text("sets.mask", mask=mask_words(affinity))
+    mask = ui_text("sets.mask.none") if affinity is None else ui_text("sets.mask", mask=format_mask(affinity))
     request = decision.request
     return ui_text(
         "sets.sentence",
@@ -195,4 +195,4 @@ def _sets(decision: DevicesToAllocate) -> Table:
                 ui_text(f"sets.about.{column}"),
             )
         )
-    return table("sets", "set count devices.list why", rows)
+    return make_table("sets", "set count devices.list why", rows)

@@ -9,7 +9,7 @@ from typing import Any
 from kubedev.compat.old_views.parts.tree import Leaf, Tree
 from kubedev.core import device_manager
 from kubedev.core.device_state import DeviceManagerState
-from kubedev.views.grammar import Card, Grid, picture
+from kubedev.views.layout import Card, Grid, build_picture
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
 
@@ -79,4 +79,4 @@ def files(texts: Mapping[str, str], written: str = "") -> LivePicture:
     ]
     said = {title: read.read_error or ui_text("checkpoint.lit") for title, read in reads.items()}
     told = " ".join(ui_text("restart.case", title=title, said=words) for title, words in said.items())
-    return LivePicture(picture(ui_text("restart.files"), told, Grid(*cards, across=2)))
+    return LivePicture(build_picture(ui_text("restart.files"), told, Grid(*cards, max_columns=2)))

@@ -12,12 +12,12 @@ from kubedev.api.requests import pod_requests
 from kubedev.api.validators.pods_and_nodes import validate_pod
 from kubedev.cluster.machine import GPU, Machine
 from kubedev.core.device_state import Ids
-from kubedev.kubelet.topology.topology import NO_LOCALITY
+from kubedev.kubelet.topology.topology import TOPOLOGY_AFFINITY_ERROR
 from kubedev.views.formatting import natural_list, natural_sort_key
-from kubedev.views.grammar import Card, Column, Facts, Grid, Row, Space, Words, picture
+from kubedev.views.layout import Card, Column, Grid, HiddenTable, Label, Row, Space, build_picture
 from kubedev.views.part import Part
-from kubedev.views.parts.cells import Cells, Device
-from kubedev.views.picture import Picture, table
+from kubedev.views.parts.cells import Device, DeviceCells
+from kubedev.views.picture import Picture, make_table
 from kubedev.views.style import WIDTH, DeviceState
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
@@ -64,7 +64,7 @@ def told(machine: Machine, pod: Pod) -> tuple[Sequence[Turn], Sequence[str]]:
         taken = (one.devices if one else None) or frozenset()
         reused, free = taken & before[0], free - taken
         before = before[1:] if one else before
-        error = NO_LOCALITY.message if unaligned & {c.name, None} else (one and one.error) or ""
+        error = TOPOLOGY_AFFINITY_ERROR.message if unaligned & {c.name, None} else (one and one.error) or ""
         made.append(Turn(c.name, role, asked, taken, reused, before[0], free, error))
         if error:
             break
@@ -87,10 +87,10 @@ def draw(machine: Machine, pod: Pod, step: int = 99, tray: bool = True, width: f
     shown, sums = told(machine, pod)
     step = min(step, len(shown))
     done, refused = step >= len(shown), bool(shown[-1].error)
-    heads = [Words(ui_text("tray.turn", number=n + 1), "muted") for n in range(len(shown))]
+    heads = [Label(ui_text("tray.turn", number=n + 1), "muted") for n in range(len(shown))]
     rows: list[Part] = [
         _pair(
-            _line(Words(ui_text("tray.admission"), bold=True), heads), Words(ui_text("tray.then"), bold=True)
+            _line(Label(ui_text("tray.admission"), bold=True), heads), Label(ui_text("tray.then"), bold=True)
         )
     ]
     for n, turn in enumerate(shown):
@@ -100,43 +100,43 @@ def draw(machine: Machine, pod: Pod, step: int = 99, tray: bool = True, width: f
         role = "refused" if refused and not turn.error else turn.role
         end = ui_text(f"tray.end.{role}", devices=natural_list(turn.taken)) if turn.taken else turn.source()
         rows.append(
-            _pair(_line(_name(turn), columns), *[Words(end, "unhealthy" if turn.error else "ink")] * done)
+            _pair(_line(_name(turn), columns), *[Label(end, "unhealthy" if turn.error else "ink")] * done)
         )
     tail: list[Part] = [Space() for _ in shown[step:]]
     kept = [_cells(t.tray, DeviceState.REUSABLE, f"{n}/tray") for n, t in enumerate(shown[:step])] + tail
     free = [_cells(t.free, DeviceState.FREE, f"{n}/free") for n, t in enumerate(shown[:step])] + tail
-    below = [_line(Words(ui_text("tray.name"), "reusable", bold=True), kept)] * tray
-    below.append(_line(Words(ui_text("tray.free"), "muted"), free))
-    rows.append(_pair(Column(*below, gap=6), *map(Words, sums if done else ())))
+    below = [_line(Label(ui_text("tray.name"), "reusable", bold=True), kept)] * tray
+    below.append(_line(Label(ui_text("tray.free"), "muted"), free))
+    rows.append(_pair(Column(*below, gap=6), *map(Label, sums if done else ())))
     facts = _facts({pod.name: shown[:step]}, tray)
     sentence = _told(shown[step - 1], tray) if step else ui_text("tray.start")
-    return picture(ui_text("tray.title", pod=pod.name), sentence, Column(*rows, facts, gap=4), width)
+    return build_picture(ui_text("tray.title", pod=pod.name), sentence, Column(*rows, facts, gap=4), width)
 
 
 def _pair(left: Part, *right: Part) -> Row:
-    return Row(Card("", left), Card("", *right), shares=(3, 1))
+    return Row(Card("", left), Card("", *right), weights=(3, 1))
 
 
 def _got(turn: Turn, where: str = "") -> Column:
     cells = _cells(turn.taken, DeviceState.ALLOCATED, f"{where}/{turn.name}")
     if turn.error and not where:  # the words are told at the end of the row
-        return Column(Words(ui_text("tray.stop"), "unhealthy"))
-    return Column(cells, Words(turn.source(), "unhealthy" if turn.error else "muted"), gap=2)
+        return Column(Label(ui_text("tray.stop"), "unhealthy"))
+    return Column(cells, Label(turn.source(), "unhealthy" if turn.error else "muted"), gap=2)
 
 
 def _line(label: Part, columns: Sequence[Part]) -> Row:
-    return Row(label, *columns, shares=(1.25, *(1.0 for _ in columns)))
+    return Row(label, *columns, weights=(1.25, *(1.0 for _ in columns)))
 
 
 def _name(turn: Turn) -> Column:
     return Column(
-        Words(turn.name, bold=True), Words(ui_text(f"tray.{turn.role}", count=turn.asked), "muted"), gap=2
+        Label(turn.name, bold=True), Label(ui_text(f"tray.{turn.role}", count=turn.asked), "muted"), gap=2
     )
 
 
 def _cells(ids: Ids, state: DeviceState, key: str) -> Part:
     shown = [Device(i, state, f"{key}/{i}") for i in sorted(ids, key=natural_sort_key)]
-    return Cells(*shown, high=34.0) if shown else Words(ui_text("tray.empty"), "muted")
+    return DeviceCells(*shown, area_height=34.0) if shown else Label(ui_text("tray.empty"), "muted")
 
 
 def _told(turn: Turn, tray: bool) -> str:
@@ -146,25 +146,27 @@ def _told(turn: Turn, tray: bool) -> str:
     return f"{gets} {ui_text('tray.kept', tray=natural_list(turn.tray))}" if tray else gets
 
 
-def _facts(pods: Mapping[str, Sequence[Turn]], tray: bool = True) -> Facts:
+def _facts(pods: Mapping[str, Sequence[Turn]], tray: bool = True) -> HiddenTable:
     rows = [
         (pod, t.name, str(t.asked), t.error or natural_list(t.taken), natural_list(t.free),
          *map(natural_list, (t.reused, t.tray) * tray))
         for pod, shown in pods.items() for t in shown
     ]  # fmt: skip
-    return Facts(table("tray", "pod container asks gets free.left" + " reused tray.left" * tray, rows))
+    return HiddenTable(
+        make_table("tray", "pod container asks gets free.left" + " reused tray.left" * tray, rows)
+    )
 
 
 def side_by_side(pods: Mapping[str, tuple[Machine, Pod]], width: float = WIDTH) -> LivePicture:
     """Small multiples: pods by their titles, each with the machine that it comes to."""
     cases = {title: told(*case) for title, case in pods.items()}
     cards = [
-        Card(title, *(Row(_name(turn), _got(turn, title)) for turn in shown), *map(Words, sums))
+        Card(title, *(Row(_name(turn), _got(turn, title)) for turn in shown), *map(Label, sums))
         for title, (shown, sums) in cases.items()
     ]
     held = [len(frozenset[str]().union(*(turn.taken for turn in shown))) for shown, _ in cases.values()]
     sentence = ui_text("tray.held-each", counts=", ".join(map(str, held)))
     facts = _facts({title: shown for title, (shown, _) in cases.items()})
     return LivePicture(
-        picture(ui_text("tray.multiples"), sentence, Column(Grid(*cards, across=3), facts), width)
+        build_picture(ui_text("tray.multiples"), sentence, Column(Grid(*cards, max_columns=3), facts), width)
     )

@@ -7,8 +7,8 @@ from kubedev.cluster.check_plugin import OPTIONAL
 from kubedev.deviceplugin.checks import Verdict
 from kubedev.deviceplugin.checks.list_and_watch import NO_CHANGE
 from kubedev.views.controls import make_action
-from kubedev.views.grammar import Card, Column, Facts, Grid, Part, Row, Space, Words, picture
-from kubedev.views.picture import Look, Picture, table
+from kubedev.views.layout import Card, Column, Grid, HiddenTable, Label, Part, Row, Space, build_picture
+from kubedev.views.picture import Look, Picture, make_table
 from kubedev.views.style import WIDTH
 from kubedev.views.texts import ui_text
 
@@ -74,9 +74,9 @@ def duties_picture(
     )
     shown = next((one for one in duties if one.name == opened), first)
     rows = [(one.group, one.key, _said(one), one.expected, one.came) for one in duties]
-    facts = Facts(table("duties", "group duty outcome expected came", rows))
-    words = [Words(note, "muted")] if note else []
-    return picture(
+    facts = HiddenTable(make_table("duties", "group duty outcome expected came", rows))
+    words = [Label(note, "muted")] if note else []
+    return build_picture(
         title,
         sentence or _sentence(duties),
         Column(facts, _board(duties, shown), _told(shown), *words, gap=8),
@@ -104,22 +104,24 @@ def _groups(duties: Sequence[Owed]) -> Mapping[str, list[Owed]]:
 def _group(name: str, duties: Sequence[Owed], shown: Owed) -> Row:
     cards: list[Part] = [_card(one, one is shown) for one in duties]
     cards += [Space()] * (-len(cards) % ACROSS)  # all groups have the same columns
-    return Row(Words(name, "muted"), Grid(*cards, across=ACROSS, gap=6), shares=(1, 7), gap=8)
+    return Row(Label(name, "muted"), Grid(*cards, max_columns=ACROSS, gap=6), weights=(1, 7), gap=8)
 
 
 def signs(duties: Sequence[Owed]) -> list[Row]:
     """The signs alone, a row for each group."""
     rows = []
     for name, each in _groups(duties).items():
-        marks = [Words(_SIGNS[one.outcome][0], _SIGNS[one.outcome][1], bold=True, size=16) for one in each]
-        marks += [Words("")] * (9 - len(marks))
-        rows.append(Row(Words(name, "muted"), *marks, shares=(5, *[1] * len(marks)), gap=4, middle=True))
+        marks = [Label(_SIGNS[one.outcome][0], _SIGNS[one.outcome][1], bold=True, size=16) for one in each]
+        marks += [Label("")] * (9 - len(marks))
+        rows.append(
+            Row(Label(name, "muted"), *marks, weights=(5, *[1] * len(marks)), gap=4, center_vertically=True)
+        )
     return rows
 
 
 def _card(one: Owed, lit: bool) -> Card:
     sign, tone, look = _SIGNS[one.outcome]
-    words = Row(Words(sign, tone, bold=True), Words(one.key), shares=(0, 1), gap=6)
+    words = Row(Label(sign, tone, bold=True), Label(one.key), weights=(0, 1), gap=6)
     about = f"{_said(one)}: {one.came}"
     return Card(
         "",
@@ -139,9 +141,9 @@ def _said(one: Owed) -> str:
 def _told(one: Owed) -> Card:
     sign, tone, _ = _SIGNS[one.outcome]
     head = Row(
-        Words(sign, tone, bold=True),
-        Words(f"{one.key}: {_said(one)}", bold=True),
-        shares=(0, 1),
+        Label(sign, tone, bold=True),
+        Label(f"{one.key}: {_said(one)}", bold=True),
+        weights=(0, 1),
     )
     said = [
         ("duties.asked" if one.outcome in ("true", "false") else "duties.expected", one.expected),
@@ -149,5 +151,5 @@ def _told(one: Owed) -> Card:
     ]
     if one.outcome in ("broken", "not yet", "warning") and one.advice:
         said.append(("duties.advice", one.advice))
-    lines = [Row(Words(ui_text(key), "muted"), Words(text), shares=(1, 7), gap=8) for key, text in said]
+    lines = [Row(Label(ui_text(key), "muted"), Label(text), weights=(1, 7), gap=8) for key, text in said]
     return Card("", head, *lines)

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from kubedev.compat.old_views.parts.sequence_diagram import Calls, Said, StateDiagram, Transition
 from kubedev.core.endpoint import PLUGIN_PHASES, Phase
 from kubedev.views.controls import Button, make_action
-from kubedev.views.grammar import Card, Column, Facts, Grid, Knob, Part, Row, Words, picture
-from kubedev.views.picture import Picture, table
+from kubedev.views.layout import Card, Column, ControlPart, Grid, HiddenTable, Label, Part, Row, build_picture
+from kubedev.views.picture import Picture, make_table
 from kubedev.views.style import WIDTH
 from kubedev.views.texts import ui_text
 
@@ -69,24 +69,24 @@ def registration_picture(state: RegistrationState, width: float = WIDTH) -> Pict
     calls = [(call.source, call.target, call.text, call.payload) for call in state.calls]
     files = [(name, ui_text("table.no" if name in state.dead else "table.yes")) for name in state.files]
     facts = (
-        Facts(table("calls", "from to call payload", calls)),
-        Facts(table("sockets", "file served", files)),
+        HiddenTable(make_table("calls", "from to call payload", calls)),
+        HiddenTable(make_table("sockets", "file served", files)),
     )
     left = Column(*_places(state), Card(ui_text("registration.files"), *_files(state), corner=_knobs(state)))
-    below = Row(left, _calls(state), shares=(1, 2.6))
+    below = Row(left, _calls(state), weights=(1, 2.6))
     body = Column(*facts, Card("", life), below)
-    return picture(ui_text("registration.title"), f"{sentence} {state.note}".strip(), body, width)
+    return build_picture(ui_text("registration.title"), f"{sentence} {state.note}".strip(), body, width)
 
 
-def _knobs(state: RegistrationState) -> list[Knob]:
+def _knobs(state: RegistrationState) -> list[ControlPart]:
     """What acts on the directory: a plugin is started, or killed."""
     if not state.node:
         return []
     if state.plugin:
         kill = make_action("kill_plugin", resource=state.plugin, node=state.node)
-        return [Knob(Button(ui_text("path.kill"), kill), "control/kill")]
+        return [ControlPart(Button(ui_text("path.kill"), kill), "control/kill")]
     return [
-        Knob(
+        ControlPart(
             Button(ui_text("path.start-plugin"), make_action("start_plugin", node=state.node)),
             "control/start_plugin",
         )
@@ -95,17 +95,17 @@ def _knobs(state: RegistrationState) -> list[Knob]:
 
 def _places(state: RegistrationState) -> list[Part]:
     """Where each plugin is, if there are several."""
-    said = [Words(ui_text("registration.place", name=name, phase=phase)) for name, phase in state.places]
+    said = [Label(ui_text("registration.place", name=name, phase=phase)) for name, phase in state.places]
     return [Card(ui_text("registration.places"), *said)] if said else []
 
 
 def _files(state: RegistrationState) -> list[Part]:
     """The socket directory; a file that nobody serves any more says so."""
     if not state.files:
-        return [Words(ui_text("registration.files.none"), "muted")]
+        return [Label(ui_text("registration.files.none"), "muted")]
     dead = ui_text("registration.files.dead")
     return [
-        Words(
+        Label(
             f"{name} ({dead})" if name in state.dead else name,
             "muted" if name in state.dead else "ink",
             mono=True,
@@ -120,8 +120,8 @@ def _calls(state: RegistrationState) -> Card:
     most = _CALLS - (len(state.parties) > 2)  # between three parties the words take more lines
     shown = [call.said(lit=n == last) for n, call in enumerate(state.calls)][-most:]
     before = len(state.calls) - len(shown)
-    corner = [Words(ui_text("registration.calls.before", count=before), "muted")] if before else []
-    none = [] if state.calls else [Words(ui_text("registration.calls.none"), "muted")]
+    corner = [Label(ui_text("registration.calls.before", count=before), "muted")] if before else []
+    none = [] if state.calls else [Label(ui_text("registration.calls.none"), "muted")]
     return Card(ui_text("registration.calls"), Calls(state.parties, shown), *none, corner=corner)
 
 
@@ -146,12 +146,12 @@ def attempts_picture(attempts: Sequence[Attempt], width: float = WIDTH) -> Pictu
         (each.title, each.error or ui_text("attempts.good"), "; ".join(filter(None, (each.note, each.pod))))
         for each in attempts
     ]
-    facts = Facts(table("attempts", "plugin answer note", rows))
+    facts = HiddenTable(make_table("attempts", "plugin answer note", rows))
     sentence = ui_text("attempts.sentence", good=good, bad=len(attempts) - good)
     if any(each.pod for each in attempts):
         sentence += " " + ui_text("attempts.running", count=sum(each.pod == "Running" for each in attempts))
-    body = Column(facts, Grid(*map(_attempt, attempts), across=3))
-    return picture(ui_text("attempts.title", count=len(attempts)), sentence, body, width)
+    body = Column(facts, Grid(*map(_attempt, attempts), max_columns=3))
+    return build_picture(ui_text("attempts.title", count=len(attempts)), sentence, body, width)
 
 
 def _attempt(attempt: Attempt) -> Card:
@@ -161,7 +161,7 @@ def _attempt(attempt: Attempt) -> Card:
     return Card(
         attempt.title,
         Calls(("plugin", "kubelet"), [call.said(payload=False) for call in attempt.calls]),
-        Words(attempt.error, tone, mono=True),
-        Words(attempt.note, "muted"),
-        corner=[Words(words, tone, bold=True)],
+        Label(attempt.error, tone, mono=True),
+        Label(attempt.note, "muted"),
+        corner=[Label(words, tone, bold=True)],
     )

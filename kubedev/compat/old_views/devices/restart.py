@@ -18,9 +18,9 @@ from kubedev.core.checkpoint import checkpoint_text
 from kubedev.core.device_state import DeviceManagerState
 from kubedev.views.controls import Button, make_action
 from kubedev.views.formatting import natural_list, natural_sort_key
-from kubedev.views.grammar import Card, Column, Grid, Knob, Row, Words, picture
+from kubedev.views.layout import Card, Column, ControlPart, Grid, Label, Row, build_picture
 from kubedev.views.part import Part
-from kubedev.views.parts.cells import Cells, Device
+from kubedev.views.parts.cells import Device, DeviceCells
 from kubedev.views.picture import Look, Picture
 from kubedev.views.style import WIDTH, DeviceState
 from kubedev.views.texts import ui_text
@@ -53,7 +53,9 @@ def side_by_side(labs: Mapping[str, HasHistory]) -> LivePicture:
         pods = (f"{pod.name} {pod.phase or 'Pending'}" for pod in states[-1].store.pods.values())
         said = ", ".join([_moment(states[-1], _resource(lab))["status"][0], *pods])
         told.append(ui_text("restart.case", title=title, said=said))
-    return LivePicture(picture(ui_text("restart.multiples"), " ".join(told), Grid(*cards, across=2)))
+    return LivePicture(
+        build_picture(ui_text("restart.multiples"), " ".join(told), Grid(*cards, max_columns=2))
+    )
 
 
 def _resource(lab: HasHistory) -> str:
@@ -71,28 +73,28 @@ def restart_picture(
     """Draw the lives up to the last state, with what ends them (`knobs`), and what its kubelet has read of the file."""
     states = [state for state in states if state.kubelets and state.store.nodes]
     if not states:
-        return picture(
-            ui_text("restart.title"), ui_text("path.no-node"), Words(ui_text("path.no-node"), "muted"), width
+        return build_picture(
+            ui_text("restart.title"), ui_text("path.no-node"), Label(ui_text("path.no-node"), "muted"), width
         )
     known = [next(iter(state.kubelets.values())).devices for state in states]
     starts = [n for n in range(1, len(states)) if _kubelets(states[n]) > _kubelets(states[n - 1])]
     read, before = (known[starts[-1]], known[starts[-1] - 1]) if starts else (None, known[-1])
     leaves = file_leaves(checkpoint_text(read or before), read, checkpoint_text(before))
-    after: Part = Card(ui_text("restart.next"), Words(ui_text("restart.next.words"), "muted"))
+    after: Part = Card(ui_text("restart.next"), Label(ui_text("restart.next.words"), "muted"))
     body = Column(
         Card("", _lives(states, resource, 8 if width > 900 else 4, knobs)),
         Row(
             _memory_card("before" if read else "now", before, resource),
             Card("kubelet_internal_checkpoint", Tree(*leaves, caption=ui_text("table.checkpoint"))),
             _memory_card("after", known[-1], resource) if read else after,
-            shares=(1, 2.2, 1),
+            weights=(1, 2.2, 1),
         ),
         gap=8,
     )
     said = "; ".join(
         f"{_title(name)}: {words}" for name, (words, *_) in _moment(states[-1], resource).items()
     )
-    return picture(ui_text("restart.title"), f"{said[:1].upper()}{said[1:]}.", body, width)
+    return build_picture(ui_text("restart.title"), f"{said[:1].upper()}{said[1:]}.", body, width)
 
 
 def _lives(states: Sequence[ClusterState], resource: str, most: int = 8, knobs: bool = False) -> Lanes:
@@ -176,7 +178,7 @@ def _knobs(state: ClusterState, resource: str) -> dict[str, tuple[Part, ...]]:
     if plugin and plugin.alive:
         acts["plugin"] = ("kill", make_action("kill_plugin", resource=resource, node=node))
     return {
-        name: (Knob(Button(ui_text(f"restart.{label}"), action), f"control/{name}"),)
+        name: (ControlPart(Button(ui_text(f"restart.{label}"), action), f"control/{name}"),)
         for name, (label, action) in acts.items()
     }
 
@@ -194,14 +196,16 @@ def _memory_card(title: str, devices: DeviceManagerState, resource: str) -> Card
     rows.append(
         (ui_text("restart.healthy"), devices.healthy_devices.get(resource, frozenset()), DeviceState.FREE)
     )
-    plugin = Words(ui_text("restart.endpoint", phase=endpoint.phase if endpoint else "–"), "muted")
+    plugin = Label(ui_text("restart.endpoint", phase=endpoint.phase if endpoint else "–"), "muted")
     return Card(ui_text(f"restart.{title}"), *(_cells(title, *row) for row in rows), plugin)
 
 
 def _cells(where: str, title: str, ids: frozenset[str], state: DeviceState) -> Part:
     shown = [Device(i, state, f"{where}/{title}/{i}") for i in sorted(ids, key=natural_sort_key)]
-    cells = Cells(*shown, high=28.0) if shown else Words(ui_text("set.none"), "unhealthy", bold=True)
-    return Column(Words(title, "muted"), cells, gap=2)
+    cells = (
+        DeviceCells(*shown, area_height=28.0) if shown else Label(ui_text("set.none"), "unhealthy", bold=True)
+    )
+    return Column(Label(title, "muted"), cells, gap=2)
 
 
 def draw_again(machine: Machine, pod: Pod, width: float = WIDTH) -> Picture:
@@ -214,8 +218,8 @@ def draw_again(machine: Machine, pod: Pod, width: float = WIDTH) -> Picture:
         if refusal
         else ui_text("again.goes-on", pod=pod.name, calls=calls)
     )
-    body = Row(_memory_card("memory", machine.kubelet.devices, GPU), Column(*cards), shares=(1, 3))
-    return picture(ui_text("again.title", pod=pod.name), told, body, width)
+    body = Row(_memory_card("memory", machine.kubelet.devices, GPU), Column(*cards), weights=(1, 3))
+    return build_picture(ui_text("again.title", pod=pod.name), told, body, width)
 
 
 def _asked(one: DevicesToAllocate) -> list[Decision]:

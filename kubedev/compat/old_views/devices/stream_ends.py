@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from kubedev.compat.old_views.devices.timeline import Sample
-from kubedev.views.grammar import Card, Column, Field, Grid, Row, Words, picture
-from kubedev.views.parts.cells import Cells, Device, Legend
+from kubedev.views.layout import Card, Column, Field, Grid, Label, Row, build_picture
+from kubedev.views.parts.cells import Device, DeviceCells, Legend
 from kubedev.views.picture import Picture
 from kubedev.views.style import WIDTH, DeviceState
 from kubedev.views.texts import ui_text
@@ -32,21 +32,21 @@ class StreamEnd:
 def stream_ends_picture(ends: Sequence[StreamEnd], width: float = WIDTH) -> Picture:
     """Draw a card for each way, three in a row where there is room."""
     cards = Grid(*map(_card, ends), caption=ui_text("table.ends"))
-    numbers = Words(ui_text("ends.numbers"), tone="muted", anchor="end")
-    legend = Row(Legend(DeviceState.FREE, DeviceState.UNHEALTHY), numbers, shares=(0, 1))
+    numbers = Label(ui_text("ends.numbers"), tone="muted", anchor="end")
+    legend = Row(Legend(DeviceState.FREE, DeviceState.UNHEALTHY), numbers, weights=(0, 1))
     lost = [end for end in ends if not end.samples[1].allocatable]
     back = "; ".join(ui_text(f"ends.{end.way}") for end in lost if end.samples[-1].allocatable)
     sentence = ui_text(
         "ends.sentence", count=len(ends), lost=len(lost), back=back or ui_text("ends.back.none")
     )
-    return picture(ui_text("ends.title"), sentence, Column(cards, legend), width)
+    return build_picture(ui_text("ends.title"), sentence, Column(cards, legend), width)
 
 
 def _card(end: StreamEnd) -> Card:
     title = ui_text("ends.mended" if end.next.endswith(".mended") else f"ends.{end.way}")
-    read = Words(end.error or ui_text("ends.unseen"), mono=bool(end.error))
+    read = Label(end.error or ui_text("ends.unseen"), mono=bool(end.error))
     moments = Row(*(_moment(*each) for each in zip(MOMENTS, end.samples, strict=True)), gap=8)
-    then = Words(ui_text(end.next or f"ends.{end.way}.next"), tone="muted")
+    then = Label(ui_text(end.next or f"ends.{end.way}.next"), tone="muted")
     return Card(title[0].upper() + title[1:], Field(ui_text("table.read"), read), moments, then)
 
 
@@ -54,8 +54,8 @@ def _moment(moment: str, sample: Sample) -> Field:
     capacity, allocatable = sample.capacity or 0, sample.allocatable or 0
     states = (DeviceState.FREE if n < allocatable else DeviceState.UNHEALTHY for n in range(capacity))
     counts = ui_text("ends.counts", capacity=_n(sample.capacity), allocatable=_n(sample.allocatable))
-    cells = Cells(*(Device("", state) for state in states), high=20)
-    return Field(ui_text(f"ends.{moment}"), cells, Words(counts, bold=True), shown=True)
+    cells = DeviceCells(*(Device("", state) for state in states), area_height=20)
+    return Field(ui_text(f"ends.{moment}"), cells, Label(counts, bold=True), show_heading=True)
 
 
 def _n(count: int | None) -> str:

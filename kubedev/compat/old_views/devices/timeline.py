@@ -6,12 +6,12 @@ from itertools import groupby
 from kubedev.compat.old_views.parts.time_series import Course, Dotted, Shade, Track
 from kubedev.core.endpoint import STOP_GRACE_PERIOD
 from kubedev.views.controls import Action, Button, make_action
-from kubedev.views.grammar import Card, Column, Facts, Knob, Row, Words, picture
-from kubedev.views.parts.cells import Cells, Device, Legend
-from kubedev.views.path.device_labels import device_state, device_words, numa_text, short_names
+from kubedev.views.layout import Card, Column, ControlPart, HiddenTable, Label, Row, build_picture
+from kubedev.views.parts.cells import Device, DeviceCells, Legend
+from kubedev.views.path.device_labels import device_state, device_tooltip, numa_text, short_names
 from kubedev.views.path.state import DeviceView
-from kubedev.views.picture import Picture, table
-from kubedev.views.style import ON_A_NODE, WIDTH
+from kubedev.views.picture import Picture, make_table
+from kubedev.views.style import NODE_LEGEND_STATES, WIDTH
 from kubedev.views.texts import ui_text
 
 __all__ = ["Sample", "Timeline", "timeline_picture"]
@@ -59,13 +59,13 @@ def timeline_picture(timeline: Timeline, width: float = WIDTH) -> Picture:
     """Draw the devices above, the lines and dots below; the five minutes after a stop are shaded."""
     resource = timeline.resource
     none = ui_text("timeline.forgotten" if timeline.stops else "path.no-devices")
-    devices = Cells(*_devices(timeline), high=56) if timeline.devices else Words(none, "muted")
-    beside = Row(devices, Legend(*ON_A_NODE, upright=True), shares=(1, 0), gap=24)
+    devices = DeviceCells(*_devices(timeline), area_height=56) if timeline.devices else Label(none, "muted")
+    beside = Row(devices, Legend(*NODE_LEGEND_STATES, vertical=True), weights=(1, 0), gap=24)
     samples = [(f"{s.at:g}", _number(s.capacity), _number(s.allocatable)) for s in timeline.samples]
     messages = [(f"{at:g}", text) for at, text in timeline.messages]
     body = Column(
-        Facts(table("samples", "time capacity allocatable", samples)),
-        Facts(table("messages", "time text", messages)),
+        HiddenTable(make_table("samples", "time capacity allocatable", samples)),
+        HiddenTable(make_table("messages", "time text", messages)),
         Card(
             ui_text("timeline.devices", resource=resource),
             beside,
@@ -73,7 +73,7 @@ def timeline_picture(timeline: Timeline, width: float = WIDTH) -> Picture:
         ),
         Card("", _course(timeline)),
     )
-    return picture(
+    return build_picture(
         ui_text("timeline.title", resource=resource),
         f"{_sentence(timeline)} {timeline.news}".strip(),
         body,
@@ -81,12 +81,12 @@ def timeline_picture(timeline: Timeline, width: float = WIDTH) -> Picture:
     )
 
 
-def _pods(timeline: Timeline) -> list[Words]:
+def _pods(timeline: Timeline) -> list[Label]:
     said = " · ".join(f"{name}: {phase}" for name, phase in timeline.pods)
-    return [Words(said, bold=True)] if said else []
+    return [Label(said, bold=True)] if said else []
 
 
-def _knobs(timeline: Timeline) -> list[Knob]:
+def _knobs(timeline: Timeline) -> list[ControlPart]:
     """What acts on the plugin: it is started, or killed."""
     if not timeline.node:
         return []
@@ -94,7 +94,7 @@ def _knobs(timeline: Timeline) -> list[Knob]:
     alive = len(timeline.returns) == len(timeline.stops) and timeline.devices and None not in timeline.returns
     kill = Button(ui_text("path.kill"), make_action("kill_plugin", **about))
     start = Button(ui_text("path.start-plugin"), make_action("start_plugin", node=timeline.node))
-    return [Knob(kill, "control/kill")] if alive else [Knob(start, "control/start_plugin")]
+    return [ControlPart(kill, "control/kill")] if alive else [ControlPart(start, "control/start_plugin")]
 
 
 def _set_health(timeline: Timeline, device: DeviceView) -> Action | str:
@@ -114,7 +114,7 @@ def _devices(timeline: Timeline) -> list[Device]:
             f"device/{timeline.resource}/{device.id}",
             numa_text(numa),
             device.owner,
-            tooltip=device_words(device),
+            tooltip=device_tooltip(device),
             action=_set_health(timeline, device),
         )
         for numa, held in groupby(ordered, key=lambda device: device.numa)

@@ -11,11 +11,11 @@ from itertools import accumulate, pairwise
 from kubedev.kubelet.cpu.cpu_policy import NO_CPUS
 from kubedev.kubelet.cpu.cpu_topology import CPUTopology, Level
 from kubedev.kubelet.cpu.cpuset import CPUSet, format_cpus
-from kubedev.views.grammar import Block, Part, stacked
-from kubedev.views.part import word
+from kubedev.views.layout import Block, Part, stack_blocks
+from kubedev.views.part import text_mark
 from kubedev.views.parts.cells import Device
 from kubedev.views.picture import Band, Line, Mark
-from kubedev.views.style import DeviceState, flow, text_width
+from kubedev.views.style import DeviceState, text_width, wrap_text
 from kubedev.views.texts import ui_text
 
 __all__ = ["CPUBoard", "May"]
@@ -103,7 +103,7 @@ class CPUBoard(Part):
     def _id(self, level: Level, cpu: int) -> int:
         return int(getattr(self.infos[cpu], level))
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         names = [max(text_width(row.name, bold=True), text_width(row.about)) for row in self.rows]
         left = max([self.names - 6, *names]) + 22
         unit, size, wide = self._sizes(width - left - 14)
@@ -112,7 +112,7 @@ class CPUBoard(Part):
             unit, size, wide = self._sizes(width - left - 14)
         above = Block(_TOP + unit * self.lines + 8, lambda x, y, _: self._board(x + left, y, unit, size, key))
         rows = [self._row(row, left, unit, size, left + unit * wide + 24, width) for row in self.rows]
-        return stacked([above, *rows], 8)
+        return stack_blocks([above, *rows], 8)
 
     def _sizes(self, width: float) -> tuple[float, float, float]:
         """How far apart columns are, how large a CPU is, and how many columns there are."""
@@ -128,24 +128,26 @@ class CPUBoard(Part):
         key, small = f"row/{row.name}", size if self.stacked else min(size, 18.0)
         cells, reach = unit * (self.lines - 1) + small, min(width, _REACH) - 10
         beside = text_width(row.says(), bold=True) < reach - end
-        lines = flow(row.says(), reach - left - 10, bold=True)
+        lines = wrap_text(row.says(), reach - left - 10, bold=True)
         high = max(46.0, cells + 12 + 20 * len(lines) * (not beside))
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:
             yield Band(f"{key}/ground", x, y, width, high, "panel", 10)
-            yield word(f"{key}/name", x + 10, y + 19, row.name, "ink", "start", bold=True)
-            yield word(f"{key}/about", x + 10, y + 37, row.about, anchor="start")
+            yield text_mark(f"{key}/name", x + 10, y + 19, row.name, "ink", "start", bold=True)
+            yield text_mark(f"{key}/about", x + 10, y + 37, row.about, anchor="start")
             over = (high - cells) / 2 if beside else 6
             for cpu, (cx, cy) in self.at.items() if row.cpus is not None else ():
                 yield self._may(
                     row, cpu, x + left + cx * unit + (size - small) / 2, y + over + cy * unit, small
                 )
             if beside:
-                yield word(f"{key}/says", x + end, y + high / 2 + 5, row.says(), row.tone, "start", bold=True)
+                yield text_mark(
+                    f"{key}/says", x + end, y + high / 2 + 5, row.says(), row.tone, "start", bold=True
+                )
                 return
             for n, line in enumerate(lines):
                 at = y + cells + 24 + 18 * n
-                yield word(f"{key}/says/{n}", x + left, at, line, row.tone, "start", bold=True)
+                yield text_mark(f"{key}/says/{n}", x + left, at, line, row.tone, "start", bold=True)
 
         return Block(high, draw)
 
@@ -171,7 +173,7 @@ class CPUBoard(Part):
                 x, wide = min(at[c][0] for c in cpus), max(at[c][0] for c in cpus) + size
                 name, across = f"{key}/{level}/{id_}", wide - x + 2 * pad
                 if level == "numa_node":
-                    yield word(f"{name}/name", x, y + 19, self._head(id_, cpus, across), anchor="start")
+                    yield text_mark(f"{name}/name", x, y + 19, self._head(id_, cpus, across), anchor="start")
                 else:
                     up, down = (_TOP - 2, high + _TOP + 8) if level == "socket" else (pad, high + 2 * pad)
                     yield Band(name, x - pad, y + _TOP - up, across, down, "line", 10, outlined=True)
@@ -186,7 +188,7 @@ class CPUBoard(Part):
         label, info = str(cpu) * labelled, self.infos[cpu]
         tip = ui_text("cpus.cpu", cpu=cpu, core=info.core, node=info.numa_node, socket=info.socket)
         state = self._state(cpu, own=cpu in self.taken)
-        yield Device(label, state, key, lit=cpu in self.lit, tooltip=tip).cell("", x, y, size)
+        yield Device(label, state, key, highlighted=cpu in self.lit, tooltip=tip).cell("", x, y, size)
 
     def _state(self, cpu: int, *, own: bool) -> DeviceState:
         if cpu in self.withheld:
@@ -201,10 +203,10 @@ class CPUBoard(Part):
             return Line(key, ((x + size * 0.3, y + size / 2), (x + size * 0.7, y + size / 2)), "rule")
         return Device("", self._state(cpu, own=row.own), key, tooltip=str(cpu)).cell("", x, y, size)
 
-    def says(self) -> str:
+    def cell_text(self) -> str:
         return "; ".join(f"{row.name}: {row.says()}" for row in self.rows)
 
-    def about(self) -> str:
+    def alt_text(self) -> str:
         return ui_text(
             "cpus.about", count=len(self.infos), taken=format_cpus(self.taken) or ui_text("set.none")
         )

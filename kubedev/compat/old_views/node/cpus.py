@@ -13,9 +13,9 @@ from kubedev.kubelet.cpu.cpu_assignment import CPUStep
 from kubedev.kubelet.cpu.cpu_manager import CPUDecision
 from kubedev.kubelet.cpu.cpu_policy import NO_CPUS
 from kubedev.kubelet.cpu.cpuset import CPUSet, format_cpus
-from kubedev.views.grammar import Card, Column, Facts, Field, Grid, Part, Words, picture
+from kubedev.views.layout import Card, Column, Field, Grid, HiddenTable, Label, Part, build_picture
 from kubedev.views.parts.cells import Legend
-from kubedev.views.picture import Picture, table
+from kubedev.views.picture import Picture, make_table
 from kubedev.views.style import WIDTH, DeviceState
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
@@ -28,7 +28,7 @@ def draw(machine: Machine, new: Pod | None = None, piece: int = 99) -> Picture:
     """A machine's CPUs and its containers, after the pod `new` has come; `piece` pieces of its CPUs are taken."""
     if new is None:
         board = _board(machine, rows=True)
-        return cpus_picture(ui_text("cpus.title"), board.says() or ui_text("cpus.nobody"), board)
+        return cpus_picture(ui_text("cpus.title"), board.cell_text() or ui_text("cpus.nobody"), board)
     after, made, refused = came(machine, new)
     if refused:
         return cpus_picture(
@@ -143,8 +143,8 @@ def why(decision: CPUDecision, piece: int = 99) -> str:
 def cpus_picture(title: str, sentence: str, board: CPUBoard, *more: Part, width: float = WIDTH) -> Picture:
     """Draw the board, and below it who may run on which CPUs."""
     rows = [(row.name, row.about, row.says()) for row in board.rows]
-    facts = Facts(table("cpus", "container asks cpus.list", rows))
-    return picture(title, sentence, Column(board, *more, _legend(board), facts), width)
+    facts = HiddenTable(make_table("cpus", "container asks cpus.list", rows))
+    return build_picture(title, sentence, Column(board, *more, _legend(board), facts), width)
 
 
 def requests_picture(
@@ -155,14 +155,14 @@ def requests_picture(
         Card(
             name,
             board,
-            Field(title, Words(said, may.tone if may.cpus is None else "muted")),
+            Field(title, Label(said, may.tone if may.cpus is None else "muted")),
             look="plain",
-            corner=[Words(("✕ " if may.cpus is None else "") + may.says(), may.tone, bold=True)],
+            corner=[Label(("✕ " if may.cpus is None else "") + may.says(), may.tone, bold=True)],
         )
         for name, (board, may, said) in cases.items()
     ]
     legend = _legend(*(board for board, _, _ in cases.values()))
-    return picture(title, sentence, Column(Grid(*cards, across=2, caption=title), legend), width)
+    return build_picture(title, sentence, Column(Grid(*cards, max_columns=2, caption=title), legend), width)
 
 
 def _legend(*boards: CPUBoard) -> Legend:
@@ -172,5 +172,5 @@ def _legend(*boards: CPUBoard) -> Legend:
     if any(board.withheld for board in boards):
         states["withheld"] = DeviceState.WITHHELD
     return Legend(
-        tones=[(ui_text(f"cpus.is.{name}"), state, True) for name, state in states.items()], inset=2.0
+        extra_entries=[(ui_text(f"cpus.is.{name}"), state, True) for name, state in states.items()], inset=2.0
     )

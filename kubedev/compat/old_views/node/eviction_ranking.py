@@ -9,10 +9,10 @@ from kubedev.compat.old_views.node.memory_gauge import gi
 from kubedev.kubelet.pressure.ranking import Ranked, Ranking, rank, rank_by_signal
 from kubedev.kubelet.pressure.stats import ContainerStats, FsUsage, PodStats
 from kubedev.kubelet.pressure.thresholds import SIGNALS
-from kubedev.views.grammar import Block, Card, Grid, Part, picture
-from kubedev.views.part import line_height, word
-from kubedev.views.picture import Band, Line, Mark, Picture, Table, table
-from kubedev.views.style import flow, text_width
+from kubedev.views.layout import Block, Card, Grid, Part, build_picture
+from kubedev.views.part import line_height, text_mark
+from kubedev.views.picture import Band, Line, Mark, Picture, Table, make_table
+from kubedev.views.style import text_width, wrap_text
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
 
@@ -38,14 +38,14 @@ def draw_order(ranking: Ranking) -> Picture:
     """The pods in their order, and the key that puts each one before the next."""
     groups = " → ".join(" = ".join(each.pod.name for each in group) for group in ranking.groups())
     told = ui_text("pressure.order.told", order=groups)
-    return picture(ui_text("pressure.order"), told, Card("", Order(ranking)))
+    return build_picture(ui_text("pressure.order"), told, Card("", Order(ranking)))
 
 
 def side_by_side(title: str, rankings: Mapping[str, Ranking]) -> LivePicture:
     """Small multiples: the same pods, ranked in several ways."""
     cards = [Card(name, Order(ranking)) for name, ranking in rankings.items()]
     told = " ".join(f"{name}: {', '.join(e.pod.name for e in r.ranked)}." for name, r in rankings.items())
-    return LivePicture(picture(title, told, Grid(*cards, across=3)))
+    return LivePicture(build_picture(title, told, Grid(*cards, max_columns=3)))
 
 
 class Order(Part):
@@ -76,18 +76,20 @@ class Order(Part):
             about, amount = ui_text("pressure.inodes", count=each.usage), f"{each.over // 10**9:+}"
         return place, each.pod.name, about, over, str(each.priority), amount
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         words = [max(text_width(name, bold=True), text_width(about)) for _, name, about, *_ in self.rows]
         return max(words) + 44 + self.place + self.priority + self.last
 
-    def about(self) -> str:
+    def alt_text(self) -> str:
         return ui_text("pressure.order.about", pods=", ".join(name for _, name, *_ in self.rows))
 
     def tables(self) -> tuple[Table, ...]:
-        return (table("order", f"place pod asks {'over ' * (not self.counted)}priority amount", self.rows),)
+        return (
+            make_table("order", f"place pod asks {'over ' * (not self.counted)}priority amount", self.rows),
+        )
 
-    def lay(self, width: float, key: str) -> Block:
-        width = min(width, max(480.0, self.least()))  # what is compared stands near to whom it is of
+    def layout(self, width: float, key: str) -> Block:
+        width = min(width, max(480.0, self.min_width()))  # what is compared stands near to whom it is of
         keys = [
             name for name, _ in self.ranking.ranked[0].keys(self.ranking.by.resource) if name != "no stats"
         ]
@@ -96,21 +98,25 @@ class Order(Part):
         ]
         names = [*keys[:-1], "processes" if self.counted else keys[-1]]
         room = [*(_KEY for _ in keys[1:]), self.last - 8]
-        heads = [flow(ui_text(f"pressure.key.{name}"), wide) for name, wide in zip(names, room, strict=True)]
+        heads = [
+            wrap_text(ui_text(f"pressure.key.{name}"), wide) for name, wide in zip(names, room, strict=True)
+        ]
         top = line_height() * max(map(len, heads)) + 6
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:
             for head, end in zip(heads, ends, strict=True):
                 for n, line in enumerate(head):
-                    yield word(f"{key}/{end}/{n}", x + end, y + 13 + line_height() * n, line, anchor="end")
+                    yield text_mark(
+                        f"{key}/{end}/{n}", x + end, y + 13 + line_height() * n, line, anchor="end"
+                    )
             for n, (place, name, about, *values) in enumerate(self.rows):
                 row, at = f"{key}/{name}", y + top + 42 * n
                 yield Band(row, x - 6, at, width + 12, 38, "card" if n else "wash", 6)
-                yield word(f"{row}/n", x, at + 24, place, anchor="start")
-                yield word(f"{row}/name", x + self.place, at + 16, name, "ink", "start", bold=True)
-                yield word(f"{row}/about", x + self.place, at + 33, about, anchor="start")
+                yield text_mark(f"{row}/n", x, at + 24, place, anchor="start")
+                yield text_mark(f"{row}/name", x + self.place, at + 16, name, "ink", "start", bold=True)
+                yield text_mark(f"{row}/about", x + self.place, at + 33, about, anchor="start")
                 for value, end in zip(values, ends, strict=True):
-                    yield word(f"{row}/{end}", x + end, at + 24, value, "ink", "end")
+                    yield text_mark(f"{row}/{end}", x + end, at + 24, value, "ink", "end")
             for n, each in enumerate(self.ranking.comparisons()):
                 if each.key:
                     end, at = x + ends[keys.index(each.key)] + 9, y + top + 42 * n

@@ -6,11 +6,11 @@ Up to four NUMA nodes every mask has its place; on larger machines masks of one 
 
 from collections.abc import Iterator, Sequence
 
-from kubedev.kubelet.topology.hints import MaskVerdict, ResourceHints, hint_count, written_out
+from kubedev.kubelet.topology.hints import MaskVerdict, ResourceHints, hint_count, hints_as_tuple
 from kubedev.kubelet.topology.implicit_hints import WideHints
-from kubedev.views.formatting import mask_words
-from kubedev.views.grammar import Card, Column, Facts, Grid, Part, Row, Words, picture
-from kubedev.views.picture import Look, Picture, Table, table
+from kubedev.views.formatting import format_mask
+from kubedev.views.layout import Card, Column, Grid, HiddenTable, Label, Part, Row, build_picture
+from kubedev.views.picture import Look, Picture, Table, make_table
 from kubedev.views.style import WIDTH
 from kubedev.views.texts import ui_text
 
@@ -32,7 +32,7 @@ def hints_picture(
 ) -> Picture:
     """Draw the hints of all resources that one container (or pod) asks for."""
     sentence = "; ".join(hint_sentence(resource) for resource in resources) + "."
-    return picture(ui_text("hints.title"), sentence, hints_part(resources, numa_nodes), width)
+    return build_picture(ui_text("hints.title"), sentence, hints_part(resources, numa_nodes), width)
 
 
 def hints_part(
@@ -40,8 +40,8 @@ def hints_part(
 ) -> Part:
     """The same as a part of a larger picture; of a mask from number `judged` on it is not said what becomes of it."""
     by_mask = len(numa_nodes) <= _MOST_NODES
-    rows = [Row(_label(each), _masks(each, judged, by_mask), shares=(_LABEL, 1)) for each in resources]
-    return Column(Card("", *rows), Facts(_table(resources)))
+    rows = [Row(_label(each), _masks(each, judged, by_mask), weights=(_LABEL, 1)) for each in resources]
+    return Column(Card("", *rows), HiddenTable(_table(resources)))
 
 
 def hint_sentence(resource: ResourceHints) -> str:
@@ -51,7 +51,7 @@ def hint_sentence(resource: ResourceHints) -> str:
     if not resource.hints:
         return ui_text("hints.sentence.empty", resource=resource.resource, request=resource.request)
     preferred = [
-        mask_words(hint.numa_node_affinity) for hint in written_out(resource.hints) if hint.preferred
+        format_mask(hint.numa_node_affinity) for hint in hints_as_tuple(resource.hints) if hint.preferred
     ]
     listed = " ".join(preferred[:4]) + " …" * (len(preferred) > 4) or ui_text("hints.none")
     if isinstance(resource.hints, WideHints):
@@ -79,25 +79,25 @@ def _label(resource: ResourceHints) -> Part:
     least = ""
     if resource.min_affinity_size is not None:
         least = ui_text("hints.smallest", request=resource.request, size=resource.min_affinity_size)
-    asks = Words(ui_text("hints.request", request=resource.request), "muted", tooltip=least)
-    return Column(Words(resource.resource, bold=True), asks, gap=2)
+    asks = Label(ui_text("hints.request", request=resource.request), "muted", tooltip=least)
+    return Column(Label(resource.resource, bold=True), asks, gap=2)
 
 
 def _masks(resource: ResourceHints, judged: int | None, by_mask: bool) -> Part:
     if not resource.masks:
-        return Words(ui_text(f"hints.reason.{resource.reason}"), "muted")
+        return Label(ui_text(f"hints.reason.{resource.reason}"), "muted")
     if not by_mask:
-        return Grid(*_sizes(resource), across=8, gap=8)
+        return Grid(*_sizes(resource), max_columns=8, gap=8)
     shown = len(resource.masks) if judged is None else judged
     cards = [_mask(resource, mask, seen=n < shown) for n, mask in enumerate(resource.masks)]
-    return Grid(*cards, across=min(8, len(cards)), gap=8)
+    return Grid(*cards, max_columns=min(8, len(cards)), gap=8)
 
 
 def _mask(resource: ResourceHints, verdict: MaskVerdict, *, seen: bool) -> Card:
     counts, words = verdict.counts, ui_text(f"hints.{verdict.verdict}", count=verdict.counts.left_out)
     why = ui_text(
         "hints.why",
-        mask=mask_words(counts.mask),
+        mask=format_mask(counts.mask),
         all=counts.all,
         available=counts.available,
         reusable=counts.reusable,
@@ -106,9 +106,9 @@ def _mask(resource: ResourceHints, verdict: MaskVerdict, *, seen: bool) -> Card:
     )
     free = ui_text("hints.counts", available=counts.available, all=counts.all)
     return Card(
-        mask_words(counts.mask),
-        Words(words if seen else _NOT_YET, bold=seen and verdict.verdict == "preferred"),
-        Words(free if seen else _NOT_YET, "muted"),
+        format_mask(counts.mask),
+        Label(words if seen else _NOT_YET, bold=seen and verdict.verdict == "preferred"),
+        Label(free if seen else _NOT_YET, "muted"),
         look=_LOOKS[verdict.verdict] if seen else "muted",
         key=f"hint/{resource.resource}/{counts.mask}",
         tooltip=why if seen else "",
@@ -126,8 +126,8 @@ def _sizes(resource: ResourceHints) -> Iterator[Card]:
         verdict = "preferred" if preferred else "not preferred" if possible else "too few"
         yield Card(
             ui_text("hints.size", size=size),
-            Words(ui_text(f"hints.{verdict}"), bold=bool(preferred)),
-            Words(
+            Label(ui_text(f"hints.{verdict}"), bold=bool(preferred)),
+            Label(
                 ui_text("hints.of", some=preferred or possible or len(verdicts), count=len(verdicts)), "muted"
             ),
             look=look,
@@ -145,7 +145,7 @@ def _table(resources: Sequence[ResourceHints]) -> Table:
                 (
                     resource.resource,
                     str(resource.request),
-                    mask_words(counts.mask),
+                    format_mask(counts.mask),
                     *map(str, numbers),
                     verdict.verdict,
                 )
@@ -153,4 +153,4 @@ def _table(resources: Sequence[ResourceHints]) -> Table:
         if not resource.masks:
             reason = ui_text(f"hints.reason.{resource.reason}")
             rows.append((resource.resource, str(resource.request), "", "", "", "", reason))
-    return table("hints", "resource request mask all available reusable verdict", rows)
+    return make_table("hints", "resource request mask all available reusable verdict", rows)

@@ -1,10 +1,10 @@
 """What a container wants against its limits, CPU beside memory, period by period."""
 
 from kubedev.compat.old_views.parts.plots import Bar, Bars, Piece
-from kubedev.kubelet.cgroups.limit_enforcement import PERIOD, LimitsRun
-from kubedev.views.grammar import Card, Column, Facts, Row, Words, picture
+from kubedev.kubelet.cgroups.limit_enforcement import PERIOD_MS, LimitsRun
+from kubedev.views.layout import Card, Column, HiddenTable, Label, Row, build_picture
 from kubedev.views.parts.cells import Legend
-from kubedev.views.picture import Picture, table
+from kubedev.views.picture import Picture, make_table
 from kubedev.views.style import WIDTH
 from kubedev.views.texts import ui_text
 
@@ -19,31 +19,31 @@ def limits_picture(run: LimitsRun, width: float = WIDTH, most: float = 0) -> Pic
     if run.killed is None:
         memory = ui_text("limits.memory.free", peak=run.peak)
     else:
-        memory = ui_text("limits.memory.killed", at=run.peak, after=(run.killed + 1) * PERIOD)
+        memory = ui_text("limits.memory.killed", at=run.peak, after=(run.killed + 1) * PERIOD_MS)
     sentence = ui_text("limits.sentence", cpu=cpu, memory=memory)
-    cut = f"{ui_text('limits.cut', drawn=len(run.ran) * PERIOD)}." if run.cut else ""
+    cut = f"{ui_text('limits.cut', drawn=len(run.ran) * PERIOD_MS)}." if run.cut else ""
     cards = (
         Card(ui_text("limits.cpu"), *_cpu(run, most or run.most)),
         Card(ui_text("limits.memory"), *_memory(run)),
     )
     rows = [
-        (f"{(index + 1) * PERIOD} ms", f"{ran:g} ms", f"{wanted:g} ms", f"{memory} MiB")
+        (f"{(index + 1) * PERIOD_MS} ms", f"{ran:g} ms", f"{wanted:g} ms", f"{memory} MiB")
         for index, (ran, wanted, memory) in enumerate(zip(run.ran, run.wanted, run.memory, strict=True))
     ]
-    facts = Facts(table("limits", "time ran wanted used", rows))
-    body = Column(facts, Row(*cards), *([Words(f"… {cut}", bold=True, anchor="end")] if cut else []))
-    return picture(ui_text("limits.title"), f"{sentence} {cut}".strip(), body, width)
+    facts = HiddenTable(make_table("limits", "time ran wanted used", rows))
+    body = Column(facts, Row(*cards), *([Label(f"… {cut}", bold=True, anchor="end")] if cut else []))
+    return build_picture(ui_text("limits.title"), f"{sentence} {cut}".strip(), body, width)
 
 
 def _cpu(run: LimitsRun, most: float) -> tuple[Bars, Legend]:
     bars = [
         Bar(_at(n), (Piece(ran, words=tip), Piece(wanted - ran, "edge", tip, outlined=True)))
         for n, (ran, wanted) in enumerate(zip(run.ran, run.wanted, strict=True))
-        for tip in (ui_text("limits.period", at=(n + 1) * PERIOD, ran=ran, wanted=wanted),)
+        for tip in (ui_text("limits.period", at=(n + 1) * PERIOD_MS, ran=ran, wanted=wanted),)
     ]
     tones = [(ui_text("limits.ran"), "accent", False), (ui_text("limits.throttled"), "edge", True)]
-    words = ui_text("limits.words.cpu", limit=run.cpu_words, quota=f"{run.quota or 0:g}", period=PERIOD)
-    return _bars(bars, most, run.quota, words, "ms"), Legend(tones=tones)
+    words = ui_text("limits.words.cpu", limit=run.cpu_words, quota=f"{run.quota or 0:g}", period=PERIOD_MS)
+    return _bars(bars, most, run.quota, words, "ms"), Legend(extra_entries=tones)
 
 
 def _memory(run: LimitsRun) -> tuple[Bars, Legend]:
@@ -54,10 +54,12 @@ def _memory(run: LimitsRun) -> tuple[Bars, Legend]:
             f"✕ {ui_text('limits.killed')}" * killed,
         )
         for n, used in enumerate(run.memory)
-        for killed, tip in ((n == run.killed, ui_text("limits.used.at", at=(n + 1) * PERIOD, used=used)),)
+        for killed, tip in ((n == run.killed, ui_text("limits.used.at", at=(n + 1) * PERIOD_MS, used=used)),)
     ]
     tones = [(ui_text("limits.used"), "accent", False), (ui_text("limits.killed"), "unhealthy", False)]
-    return _bars(bars, run.most_memory, run.memory_limit, run.memory_words, "MiB"), Legend(tones=tones)
+    return _bars(bars, run.most_memory, run.memory_limit, run.memory_words, "MiB"), Legend(
+        extra_entries=tones
+    )
 
 
 def _bars(bars: list[Bar], top: float, limit: float | None, words: str, unit: str) -> Bars:
@@ -68,4 +70,4 @@ def _bars(bars: list[Bar], top: float, limit: float | None, words: str, unit: st
 
 def _at(period: int) -> str:
     """A period goes by its end, as in the sentence."""
-    return f"{(period + 1) * PERIOD} ms" if period % 4 == 0 else ""
+    return f"{(period + 1) * PERIOD_MS} ms" if period % 4 == 0 else ""

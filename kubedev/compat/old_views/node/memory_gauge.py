@@ -14,8 +14,8 @@ from kubedev.compat.old_views.parts.time_series import ticks
 from kubedev.kubelet.cgroups.node_allocatable import Reservation, node_allocatable_reservation
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.pressure.eviction import EvictionRound
-from kubedev.views.grammar import Block, Part
-from kubedev.views.part import line_height, word
+from kubedev.views.layout import Block, Part
+from kubedev.views.part import line_height, text_mark
 from kubedev.views.picture import Band, Dot, Line, Mark
 from kubedev.views.style import text_width
 from kubedev.views.texts import ui_text
@@ -104,13 +104,13 @@ class Memory(Part):
             gi(gauge.allocatable),
         ]
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         return max(map(text_width, self.names)) + _BAR + 360
 
-    def about(self) -> str:
+    def alt_text(self) -> str:
         return ui_text("pressure.about", until=f"{self.until:g}")
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         bar = max(text_width(name, bold=True) for name in self.names) + 12
         left = bar + _BAR + 18
         room = width - left - text_width(ui_text("pressure.line.hard", amount=gi(999 << 20))) - 8
@@ -144,16 +144,16 @@ class Memory(Part):
             if amount:
                 high = max(ends[n + 1] - ends[n] - 1, 2)
                 yield Band(f"{key}/{n}", x, ends[n], _BAR, high, "line" if n else "unhealthy", 2, not n)
-                yield word(f"{key}/{n}/name", x - 10, place, name, anchor="end")
+                yield text_mark(f"{key}/{n}/name", x - 10, place, name, anchor="end")
         yield Band(f"{key}/pods", x, ends[-1], _BAR, up(0) - ends[-1], "edge", 2, outlined=True)
         for n, words in enumerate(self.names[-2:]):
             place = (ends[-1] + up(0)) / 2 + line_height() * n
-            yield word(f"{key}/pods/{n}", x - 10, place, words, "ink", "end", bold=not n)
+            yield text_mark(f"{key}/pods/{n}", x - 10, place, words, "ink", "end", bold=not n)
         for look in self.looks[-1:]:
             yield Band(f"{key}/used", x + 8, up(look.used), _BAR - 16, up(0) - up(look.used), "accent", 3)
             for n, words in enumerate((ui_text("pressure.used"), f"{look.used / 2**30:.3g}")):
                 place = up(0) - 44 + 18 * n
-                yield word(f"{key}/used/{n}", x + _BAR / 2, place, words, "on-accent", bold=True)
+                yield text_mark(f"{key}/used/{n}", x + _BAR / 2, place, words, "on-accent", bold=True)
 
     def _lines(self, key: str, at: Scale, up: Scale) -> Iterator[Mark]:
         """What is available when the kubelet acts, from above."""
@@ -165,7 +165,7 @@ class Memory(Part):
                 ui_text(f"pressure.line.{name}", amount=gi(amount)),
                 "muted" if name == "soft" else "unhealthy",
             )
-            yield word(f"{key}/{name}/words", at(self.until) + 8, told, words, tone, "start")
+            yield text_mark(f"{key}/{name}/words", at(self.until) + 8, told, words, tone, "start")
 
     def _course(self, key: str, at: Scale, up: Scale, room: float) -> Iterator[Mark]:
         free = 0.0
@@ -174,10 +174,10 @@ class Memory(Part):
             name, words = f"{key}/{first}/grace", ui_text("pressure.grace")
             yield Band(name, start, up(self.gauge.capacity), max(end - start, 3.0), self.high, radius=3)
             if start >= free:
-                yield word(f"{name}/words", start + 5, up(0) - 12, words, "ink", "start")
+                yield text_mark(f"{name}/words", start + 5, up(0) - 12, words, "ink", "start")
                 free = start + text_width(words) + 8
         for time, words in ticks(self.until, room):
-            yield word(f"{key}/time/{time:g}", at(time), up(0) + 20, words)
+            yield text_mark(f"{key}/time/{time:g}", at(time), up(0) + 20, words)
         points = tuple((at(look.at), up(look.used)) for look in self.looks)
         yield Line(f"{key}/used", (points[0], *points), "strong")
         yield Dot(f"{key}/now", *points[-1], 5)
@@ -195,12 +195,12 @@ class Memory(Part):
             for line in [n for n, end in enumerate(free) if max(end, at(0) - 1) <= middle - half][:1]:
                 free[line], foot = middle + half + 8, up(0) - 36 - line * line_height()
                 yield Line(f"{name}/to", ((across, level), (across, foot - 14)), "faint", dashed=True)
-                yield word(f"{name}/words", middle, foot, words, "unhealthy", bold=True)
+                yield text_mark(f"{name}/words", middle, foot, words, "unhealthy", bold=True)
 
     def _strip(self, key: str, kind: str, x: float, top: float, at: Scale) -> Iterator[Mark]:
         held = [look for look in self.looks if getattr(look, kind)]
         words = ui_text(f"pressure.{kind}", names=", ".join(getattr(held[-1], kind)) if held else "").strip()
-        yield word(key, x, top + 15, words, "unhealthy" if held else "muted", "start", bold=bool(held))
+        yield text_mark(key, x, top + 15, words, "unhealthy" if held else "muted", "start", bold=bool(held))
         yield Line(f"{key}/rule", ((at(0), top + 10), (at(self.until), top + 10)), "rule")
         for first, last in _spans(bool(getattr(look, kind)) for look in self.looks):
             start, end = at(self.looks[first].at), at(self.looks[last].at)

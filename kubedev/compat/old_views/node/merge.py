@@ -7,10 +7,10 @@ from itertools import islice
 from kubedev.kubelet.topology.hints import TopologyHint, hint_count
 from kubedev.kubelet.topology.merge import Candidate, Merge, Permutation, permutation_count, permutations
 from kubedev.kubelet.topology.topology import PolicyDecision
-from kubedev.views.formatting import mask_words
-from kubedev.views.grammar import Card, Column, Facts, Part, Row, Words, picture
-from kubedev.views.parts.listing import Entry, Listing
-from kubedev.views.picture import Look, Picture, Table, table
+from kubedev.views.formatting import format_mask
+from kubedev.views.layout import Card, Column, HiddenTable, Label, Part, Row, build_picture
+from kubedev.views.parts.listing import Listing, ListingRow
+from kubedev.views.picture import Look, Picture, Table, make_table
 from kubedev.views.style import SIZE_TITLE, WIDTH
 from kubedev.views.texts import ui_text
 
@@ -81,15 +81,17 @@ def merge_picture(
     policies = Card(ui_text("merge.policies"), *cards)
     body: Part = policies
     if decision.merge is not None:
-        body = Column(_count(decision.merge), Row(_merge(decision.merge, step), policies, shares=(2, 1)))
+        body = Column(_count(decision.merge), Row(_merge(decision.merge, step), policies, weights=(2, 1)))
     sentence = ui_text(
         "merge.sentence",
         policy=decision.policy,
-        mask=mask_words(decision.hint.numa_node_affinity),
+        mask=format_mask(decision.hint.numa_node_affinity),
         preferred=preferred_words(decision.hint),
         outcome=_outcome(decision),
     )
-    return picture(ui_text("merge.title"), sentence, Column(body, Facts(_policy_table(shown))), width)
+    return build_picture(
+        ui_text("merge.title"), sentence, Column(body, HiddenTable(_policy_table(shown))), width
+    )
 
 
 def preferred_words(hint: TopologyHint) -> str:
@@ -99,7 +101,7 @@ def preferred_words(hint: TopologyHint) -> str:
 
 def hint_words(hint: TopologyHint) -> str:
     """Return a hint in short: its mask, and a star where it is preferred."""
-    return mask_words(hint.numa_node_affinity) + " ★" * hint.preferred
+    return format_mask(hint.numa_node_affinity) + " ★" * hint.preferred
 
 
 def _outcome(decision: PolicyDecision) -> str:
@@ -108,13 +110,13 @@ def _outcome(decision: PolicyDecision) -> str:
 
 def policy_card(decision: PolicyDecision, *more: str, chosen: bool = False, error: str = "") -> Card:
     """What a policy decides, and what else is to be said of it; an `error` of the allocation refuses the pod, too."""
-    mask = mask_words(decision.hint.numa_node_affinity)
+    mask = format_mask(decision.hint.numa_node_affinity)
     why = ui_text("merge.policies.why", mask=mask, preferred=preferred_words(decision.hint))
     why = ui_text("merge.policies.none") if decision.merge is None else why
     admit = decision.admit and not error
     look: Look = "lit" if chosen else "plain" if admit else "impossible"
-    outcome = Words(("✓ " if admit else "✕ ") + (error or _outcome(decision)))
-    said = [Words(each, "muted") for each in (why, *more)]
+    outcome = Label(("✓ " if admit else "✕ ") + (error or _outcome(decision)))
+    said = [Label(each, "muted") for each in (why, *more)]
     return Card(decision.policy, outcome, *said, look=look, key=f"policy/{decision.policy}" * chosen)
 
 
@@ -141,9 +143,11 @@ def _count(merge: Merge) -> Card:
         remark = (
             ui_text("merge.many", time=ui_text(f"merge.{unit}")) if seconds >= 1 else ui_text("merge.quick")
         )
-    number = Words(words, bold=True, size=SIZE_TITLE)
+    number = Label(words, bold=True, size=SIZE_TITLE)
     return Card(
-        "", Row(number, Words(product, "muted"), shares=(0, 1), middle=True, gap=18), Words(remark, "muted")
+        "",
+        Row(number, Label(product, "muted"), weights=(0, 1), center_vertically=True, gap=18),
+        Label(remark, "muted"),
     )
 
 
@@ -167,16 +171,16 @@ def _permutations(tried: Sequence[Tried], step: int) -> Part:
         _tried(item, done=item.number <= step, best=item.number == best)
         for item in tried[start : start + _ROWS]
     ]
-    corner = [Words(window, "muted")] if window else []
-    listing = Listing(*entries, mono=(1, 2))
-    return Card(ui_text("merge.permutations"), listing, Facts(_permutation_table(tried)), corner=corner)
+    corner = [Label(window, "muted")] if window else []
+    listing = Listing(*entries, mono_columns=(1, 2))
+    return Card(ui_text("merge.permutations"), listing, HiddenTable(_permutation_table(tried)), corner=corner)
 
 
-def _tried(item: Tried, *, done: bool, best: bool) -> Entry:
+def _tried(item: Tried, *, done: bool, best: bool) -> ListingRow:
     hints = " & ".join(map(hint_words, item.permutation.hints))
     merged = "→ " + hint_words(item.permutation.merged)
     cells = (f"{item.number:,}", hints, merged if done else "", item.because if done else "")
-    return Entry(cells, lit=best, quiet=not done, key=f"permutation/{item.number}")
+    return ListingRow(cells, highlighted=best, dimmed=not done, key=f"permutation/{item.number}")
 
 
 def _candidates(merge: Merge, rows: int) -> Part:
@@ -190,11 +194,11 @@ def _candidates(merge: Merge, rows: int) -> Part:
         why = ui_text(f"merge.behind.{behind}") if behind else ui_text("merge.best")
         share = candidate.permutations / most
         cells = (hint_words(candidate.hint), share, f"{candidate.permutations:,}", why)
-        entries.append(Entry(cells, lit=n == 0, quiet=n > 0))
+        entries.append(ListingRow(cells, highlighted=n == 0, dimmed=n > 0))
     window = ui_text("merge.window", first=1, last=rows, total=len(candidates))
-    corner = [Words(window, "muted")] if len(candidates) > rows else []
-    listing: Part = Listing(*entries, mono=(0,)) if entries else Words(ui_text("hints.none"), "muted")
-    return Card(ui_text("merge.candidates"), listing, Facts(_candidate_table(merge)), corner=corner)
+    corner = [Label(window, "muted")] if len(candidates) > rows else []
+    listing: Part = Listing(*entries, mono_columns=(0,)) if entries else Label(ui_text("hints.none"), "muted")
+    return Card(ui_text("merge.candidates"), listing, HiddenTable(_candidate_table(merge)), corner=corner)
 
 
 def _permutation_table(tried: Sequence[Tried]) -> Table:
@@ -207,24 +211,24 @@ def _permutation_table(tried: Sequence[Tried]) -> Table:
         )
         for t in tried[:200]
     )
-    return table("permutations", "number hints.list merged why", rows)
+    return make_table("permutations", "number hints.list merged why", rows)
 
 
 def _candidate_table(merge: Merge) -> Table:
     rows = tuple(
         (
-            mask_words(c.hint.numa_node_affinity),
+            format_mask(c.hint.numa_node_affinity),
             ui_text("table.yes" if c.hint.preferred else "table.no"),
             f"{c.permutations:,}",
         )
         for c in merge.candidates[:200]
     )
-    return table("candidates", "merged preferred permutations.list", rows)
+    return make_table("candidates", "merged preferred permutations.list", rows)
 
 
 def _policy_table(decisions: Sequence[PolicyDecision]) -> Table:
     rows = tuple(
-        (d.policy, mask_words(d.hint.numa_node_affinity), preferred_words(d.hint), _outcome(d))
+        (d.policy, format_mask(d.hint.numa_node_affinity), preferred_words(d.hint), _outcome(d))
         for d in decisions
     )
-    return table("policies", "policy mask preferred outcome", rows)
+    return make_table("policies", "policy mask preferred outcome", rows)

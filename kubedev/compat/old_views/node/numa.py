@@ -3,14 +3,14 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from kubedev.views.formatting import mask_words
-from kubedev.views.grammar import Block, Card, Column, Facts, Grid, Part, Row, Words, picture
-from kubedev.views.parts.cells import Cells, Legend
+from kubedev.views.formatting import format_mask
+from kubedev.views.layout import Block, Card, Column, Grid, HiddenTable, Label, Part, Row, build_picture
 from kubedev.views.parts.cells import Device as Shown
-from kubedev.views.path.device_labels import device_state, device_words, numa_text, short_names
+from kubedev.views.parts.cells import DeviceCells, Legend
+from kubedev.views.path.device_labels import device_state, device_tooltip, numa_text, short_names
 from kubedev.views.path.state import DeviceView, ResourceView
-from kubedev.views.picture import Band, Look, Mark, Picture, Table, table
-from kubedev.views.style import ON_A_NODE, WIDTH, DeviceState
+from kubedev.views.picture import Band, Look, Mark, Picture, Table, make_table
+from kubedev.views.style import NODE_LEGEND_STATES, WIDTH, DeviceState
 from kubedev.views.texts import ui_text
 
 __all__ = ["CpuView", "NumaBoard", "NumaNodeView", "numa_part", "numa_picture"]
@@ -47,13 +47,13 @@ class NumaBoard:
 
 def numa_picture(board: NumaBoard, width: float = WIDTH) -> Picture:
     """Draw the machine: NUMA nodes side by side, from five on in two rows."""
-    return picture(board.title or ui_text("numa.title"), _sentence(board), numa_part(board), width)
+    return build_picture(board.title or ui_text("numa.title"), _sentence(board), numa_part(board), width)
 
 
 def numa_part(board: NumaBoard, clicks: Mapping[str, str] | None = None) -> Part:
     """The same as a part of a larger picture; `clicks` are the actions of devices, by id."""
     named = _Named(board, clicks or {})
-    nodes = Grid(*(_node(board, node, named) for node in board.nodes), across=4)
+    nodes = Grid(*(_node(board, node, named) for node in board.nodes), max_columns=4)
     loose = sorted(
         (
             named.shown(r, d, numa_text(d.numa))
@@ -63,11 +63,13 @@ def numa_part(board: NumaBoard, clicks: Mapping[str, str] | None = None) -> Part
         ),
         key=lambda shown: shown.group,
     )
-    between = [Card(ui_text("numa.between"), Cells(*loose, high=40.0), look="plain")] if loose else []
+    between = (
+        [Card(ui_text("numa.between"), DeviceCells(*loose, area_height=40.0), look="plain")] if loose else []
+    )
     kept = {cpu.reserved for node in board.nodes for cpu in node.cpus}
     reserved = [state for state in (DeviceState.RESERVED, DeviceState.WITHHELD) if state in kept]
-    facts = map(Facts, (_table(board), _devices(board)))
-    return Column(Card("", nodes, *between, Legend(*ON_A_NODE, *reserved)), *facts)
+    facts = map(HiddenTable, (_table(board), _devices(board)))
+    return Column(Card("", nodes, *between, Legend(*NODE_LEGEND_STATES, *reserved)), *facts)
 
 
 class _Named:
@@ -84,7 +86,7 @@ class _Named:
         """A device's cell."""
         key, name = f"device/{resource.name}/{device.id}", self._names[device.id]
         action = self._clicks.get(device.id, "")
-        words, owner = device_words(device), device.owner
+        words, owner = device_tooltip(device), device.owner
         return Shown(name, device_state(device), key, group, owner, tooltip=words, action=action)
 
 
@@ -94,27 +96,31 @@ def _node(board: NumaBoard, node: NumaNodeView, named: _Named) -> Card:
     high = 40.0 if many or len(board.nodes) > 2 else 66.0
     if any(other.cpus for other in board.nodes):
         cells = [_cpu(cpu) for cpu in node.cpus]
-        sections.append(_section(ui_text("numa.cpus"), _free(cells), len(cells), Cells(*cells, high=40.0)))
+        sections.append(
+            _section(ui_text("numa.cpus"), _free(cells), len(cells), DeviceCells(*cells, area_height=40.0))
+        )
     for resource in board.resources:
         cells = [named.shown(resource, device) for device in _here(node, resource)]
-        sections.append(_section(resource.name, _free(cells), len(cells), Cells(*cells, high=high)))
+        sections.append(
+            _section(resource.name, _free(cells), len(cells), DeviceCells(*cells, area_height=high))
+        )
     if node.memory:
         free, total = node.memory
         words = ui_text("numa.memory.free", free=_bytes(free), total=_bytes(total))
-        heads = Row(Words(ui_text("numa.memory"), "muted"), Words(words, anchor="end"), shares=(1, 1))
+        heads = Row(Label(ui_text("numa.memory"), "muted"), Label(words, anchor="end"), weights=(1, 1))
         sections.append(Column(heads, _Meter(1 - free / total if total else 0.0), gap=4))
     inside = board.mask is not None and bool(board.mask >> node.id & 1)
-    corner = [Words(ui_text("numa.mask"), "accent", bold=True)] * inside
-    corner.append(Words(ui_text("numa.socket", socket=node.socket), "muted"))
+    corner = [Label(ui_text("numa.mask"), "accent", bold=True)] * inside
+    corner.append(Label(ui_text("numa.socket", socket=node.socket), "muted"))
     look: Look = "mask" if inside else "plain"
     return Card(
         numa_text((node.id,)), Column(*sections, gap=8), look=look, corner=corner, key=f"numa/{node.id}"
     )
 
 
-def _section(name: str, free: int, total: int, cells: Cells) -> Column:
-    words = Words(ui_text("numa.some.free", free=free, total=total), anchor="end")
-    return Column(Row(Words(name, "muted"), words, shares=(1, 0)), cells, gap=4)
+def _section(name: str, free: int, total: int, cells: DeviceCells) -> Column:
+    words = Label(ui_text("numa.some.free", free=free, total=total), anchor="end")
+    return Column(Row(Label(name, "muted"), words, weights=(1, 0)), cells, gap=4)
 
 
 def _cpu(cpu: CpuView) -> Shown:
@@ -137,7 +143,7 @@ class _Meter(Part):
     def __init__(self, share: float) -> None:
         self.share = share
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:
             yield Band(f"{key}/all", x, y, width, 12, "line", 6)
             filled = max(0.1, width * self.share)
@@ -167,7 +173,7 @@ def _sentence(board: NumaBoard) -> str:
     ]
     if board.mask is None:
         return ui_text("numa.sentence", free="; ".join(words))
-    return ui_text("numa.sentence.mask", mask=mask_words(board.mask), free="; ".join(words))
+    return ui_text("numa.sentence.mask", mask=format_mask(board.mask), free="; ".join(words))
 
 
 def _counts(board: NumaBoard, node: NumaNodeView) -> list[tuple[str, int, int]]:
@@ -190,7 +196,7 @@ def _table(board: NumaBoard) -> Table:
         if node.memory:
             free, total = map(_bytes, node.memory)
             rows.append((*ids, ui_text("numa.memory"), free, total))
-    return table("numa.board", "numa socket what free total", rows)
+    return make_table("numa.board", "numa socket what free total", rows)
 
 
 def _devices(board: NumaBoard) -> Table:
@@ -199,4 +205,4 @@ def _devices(board: NumaBoard) -> Table:
         for resource in board.resources
         for device in resource.devices
     )
-    return table("devices", "resource device numa health owner", rows)
+    return make_table("devices", "resource device numa health owner", rows)

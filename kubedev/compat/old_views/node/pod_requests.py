@@ -8,9 +8,9 @@ from kubedev.api.qos import QOSDecision
 from kubedev.api.quantity import Quantity
 from kubedev.api.requests import PodArithmetic, RequestStep, Role
 from kubedev.compat.old_views.parts.plots import Bar, Bars, Piece
-from kubedev.views.grammar import Card, Column, Facts, Grid, Row, Words, picture
+from kubedev.views.layout import Card, Column, Grid, HiddenTable, Label, Row, build_picture
 from kubedev.views.parts.cells import Legend
-from kubedev.views.picture import Picture, table
+from kubedev.views.picture import Picture, make_table
 from kubedev.views.style import WIDTH
 from kubedev.views.texts import ui_text
 
@@ -76,23 +76,23 @@ def arithmetic_picture(
     chart = Card("", bars, _legend(arithmetic.overhead.get(resource, _ZERO)))
     rule = Card(
         ui_text("arithmetic.qos"),
-        Words(qos.qos_class, size=20, bold=True),
-        Words(str(qos.rule)),
-        Words(qos.because, "muted"),
+        Label(qos.qos_class, size=20, bold=True),
+        Label(str(qos.rule)),
+        Label(qos.because, "muted"),
     )
-    facts = Facts(table("arithmetic", "moment container role request needed", rows))
-    body = Column(facts, Row(chart, rule, shares=(3, 1)))
+    facts = HiddenTable(make_table("arithmetic", "moment container role request needed", rows))
+    body = Column(facts, Row(chart, rule, weights=(3, 1)))
     title = ui_text("arithmetic.title", resource=resource)
-    return picture(title, _sentence(arithmetic, resource, qos), body, width)
+    return build_picture(title, _sentence(arithmetic, resource, qos), body, width)
 
 
 def refused_picture(label: str, problems: Sequence[Problem], width: float = WIDTH) -> Picture:
     """Say why the API server refuses a pod: such a pod is never stored, so there is nothing to draw."""
     sentence = ui_text("refused.sentence", text=f"{label} {'; '.join(map(str, problems))}")
     rows = [(problem.field, problem.message) for problem in problems]
-    card = Card(f"✕ {label}", *(Words(str(problem)) for problem in problems))
-    body = Column(Facts(table("refused", "wrong-field why", rows)), card)
-    return picture(ui_text("refused.title"), sentence, body, width)
+    card = Card(f"✕ {label}", *(Label(str(problem)) for problem in problems))
+    body = Column(HiddenTable(make_table("refused", "wrong-field why", rows)), card)
+    return build_picture(ui_text("refused.title"), sentence, body, width)
 
 
 def lives_picture(lives: Mapping[str, PodArithmetic], resource: str, width: float = WIDTH) -> Picture:
@@ -105,16 +105,16 @@ def lives_picture(lives: Mapping[str, PodArithmetic], resource: str, width: floa
     )
     said = ", ".join(ui_text("lives.total", title=title, total=total) for title, total in totals.items())
     rows = [(title, str(total)) for title, total in totals.items()]
-    facts = Facts(table("lives", "pod request", rows))
+    facts = HiddenTable(make_table("lives", "pod request", rows))
     overheads = (life.overhead.get(resource, _ZERO) for life in lives.values())
-    body = Column(facts, Grid(*cards, across=3), _legend(max(overheads, default=_ZERO)))
+    body = Column(facts, Grid(*cards, max_columns=3), _legend(max(overheads, default=_ZERO)))
     sentence = ui_text("lives.sentence", totals=said, resource=resource)
-    return picture(ui_text("lives.title", resource=resource), sentence, body, width)
+    return build_picture(ui_text("lives.title", resource=resource), sentence, body, width)
 
 
-def _request(arithmetic: PodArithmetic, resource: str) -> Words:
+def _request(arithmetic: PodArithmetic, resource: str) -> Label:
     total = arithmetic.total.get(resource, _ZERO)
-    return Words(f"{ui_text('arithmetic.request')} {total}", "accent", bold=True)
+    return Label(f"{ui_text('arithmetic.request')} {total}", "accent", bold=True)
 
 
 def _bars(arithmetic: PodArithmetic, resource: str, top: Quantity, high: float, *, told: bool = True) -> Bars:
@@ -152,7 +152,10 @@ def _legend(overhead: Quantity) -> Legend:
     roles = {"container": Role.CONTAINER, "sidecar": Role.SIDECAR, "init": Role.INIT}
     tones = [(ui_text(f"arithmetic.{name}"), *_TONES[role]) for name, role in roles.items()]
     return Legend(
-        tones=[*tones, *([(ui_text("arithmetic.overhead"), "edge", False)] if overhead > _ZERO else [])]
+        extra_entries=[
+            *tones,
+            *([(ui_text("arithmetic.overhead"), "edge", False)] if overhead > _ZERO else []),
+        ]
     )
 
 

@@ -7,8 +7,8 @@ from kubedev.compat.old_views.node.eviction_ranking import Order, order
 from kubedev.compat.old_views.node.memory_gauge import Gauge, Look, Memory, gi
 from kubedev.kubelet.pressure.eviction import EvictionRound
 from kubedev.kubelet.pressure.ranking import Ranking
-from kubedev.views.grammar import Card, Facts, Row, picture
-from kubedev.views.picture import Picture, table
+from kubedev.views.layout import Card, HiddenTable, Row, build_picture
+from kubedev.views.picture import Picture, make_table
 from kubedev.views.style import WIDTH
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.stage import Frame, Stage
@@ -112,6 +112,6 @@ def pressure_picture(
     rows = [
         (f"{e.at:g}", gi(e.used), *map(", ".join, (e.conditions, e.taints, e.evicted))) for e in memory.looks
     ]
-    facts = Facts(table("looks", "time used conditions taints evicted", rows))
-    shown = Row(Card("", memory), *who, shares=(1.45, 1.0)[: 1 + len(who)])
-    return picture(title, sentence, Row(shown, facts, shares=(1, 0), gap=0), width)
+    facts = HiddenTable(make_table("looks", "time used conditions taints evicted", rows))
+    shown = Row(Card("", memory), *who, weights=(1.45, 1.0)[: 1 + len(who)])
+    return build_picture(title, sentence, Row(shown, facts, weights=(1, 0), gap=0), width)

@@ -5,10 +5,10 @@ from dataclasses import dataclass
 from itertools import accumulate, pairwise
 from typing import Literal
 
-from kubedev.views.grammar import Block, Part, Words, line_height, stacked
+from kubedev.views.layout import Block, Label, Part, line_height, stack_blocks
 from kubedev.views.parts.cells import Device
 from kubedev.views.picture import Band, Line, Mark, Table, Text
-from kubedev.views.style import flow, text_width
+from kubedev.views.style import text_width, wrap_text
 from kubedev.views.texts import ui_text
 
 __all__ = ["Board", "BoardRow", "Decision", "Decisions", "Head"]
@@ -64,16 +64,16 @@ class Board(Part):
         starts = accumulate(widths, initial=left)
         return [start + each / 2 for start, each in zip(starts, widths, strict=False)], widths
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         return self._labels() + sum(self._columns())
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         words = [word for row in self.rows for word in row.label.split()]
         needed = max([self.size + 6, *(text_width(word) + 6 for word in words)])
         left = 16 + max((text_width(f"{h.name} {h.count}", bold=True) for h in self.heads), default=0.0)
         pitch = (width - left) / max(1, len(self.rows))
         told = any(isinstance(cell, str) for row in self.rows for cell in row.cells)
-        if self.least() > width and needed <= pitch and not told:
+        if self.min_width() > width and needed <= pitch and not told:
             return self._turned(left, min(pitch, 90.0), key)
         return self._upright(width, key)
 
@@ -81,7 +81,8 @@ class Board(Part):
         centres, widths = self._centres(width)
         counted = any(head.count for head in self.heads)
         names = [
-            flow(head.name, each - 4, bold=counted) for head, each in zip(self.heads, widths, strict=True)
+            wrap_text(head.name, each - 4, bold=counted)
+            for head, each in zip(self.heads, widths, strict=True)
         ]
         lines = max(map(len, names), default=0)
         top = line_height() * (lines + counted) + 10
@@ -110,7 +111,7 @@ class Board(Part):
 
     def _turned(self, left: float, pitch: float, key: str) -> Block:
         """The rows as columns: each head with its count before a row."""
-        labels = [flow(row.label, pitch - 4) for row in self.rows]
+        labels = [wrap_text(row.label, pitch - 4) for row in self.rows]
         step, top = self.size + 8, line_height() * max(map(len, labels), default=0) + 8
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:
@@ -144,13 +145,13 @@ class Board(Part):
             else:
                 yield Text(f"{key}/{n}", x, y + 5, cell, anchor="middle")
 
-    def says(self) -> str:
+    def cell_text(self) -> str:
         return "; ".join(
             f"{head.name}: {', '.join(row.label for row in self.rows if row.cells[n] is not None)}"
             for n, head in enumerate(self.heads)
         )
 
-    def about(self) -> str:
+    def alt_text(self) -> str:
         return ui_text("grammar.board", rows=len(self.rows), columns=len(self.heads))
 
 
@@ -173,7 +174,7 @@ class Decisions(Part):
         self.steps = steps
         self.caption = caption
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         rule = max((text_width(step.rule, bold=True) for step in self.steps), default=0.0) + 18
         rest = width - 26 - rule
         what = min(
@@ -183,11 +184,11 @@ class Decisions(Part):
         for n, step in enumerate(self.steps):
             tone = "unhealthy" if step.failed else "muted"
             beside = rest - what >= 260
-            done = Words(step.what, mono=True).lay(what - 10 if beside else rest, f"{key}/{n}/what")
-            why = Words(step.why, tone).lay(rest - what if beside else rest, f"{key}/{n}/why")
-            texts = _beside(done, why, what) if beside and step.what else stacked([done, why], 2)
+            done = Label(step.what, mono=True).layout(what - 10 if beside else rest, f"{key}/{n}/what")
+            why = Label(step.why, tone).layout(rest - what if beside else rest, f"{key}/{n}/why")
+            texts = _beside(done, why, what) if beside and step.what else stack_blocks([done, why], 2)
             blocks.append(self._step(n, rule, texts, key))
-        return stacked(blocks, 6)
+        return stack_blocks(blocks, 6)
 
     def _step(self, n: int, rule: float, texts: Block, key: str) -> Block:
         step = self.steps[n]
@@ -200,10 +201,10 @@ class Decisions(Part):
 
         return Block(max(texts.height, line_height()), draw)
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         return 26 + max((text_width(step.rule, bold=True) for step in self.steps), default=0.0) + 218
 
-    def about(self) -> str:
+    def alt_text(self) -> str:
         return ui_text("grammar.decisions", count=len(self.steps))
 
     def tables(self) -> tuple[Table, ...]:

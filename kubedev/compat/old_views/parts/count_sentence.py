@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from kubedev.views.part import Block, Part, line_height
 from kubedev.views.picture import Mark, Pill, Text
-from kubedev.views.style import PILL_PADDING, flow, text_width
+from kubedev.views.style import PILL_PADDING, text_width, wrap_text
 
 __all__ = ["Count", "Counted"]
 
@@ -37,7 +37,7 @@ class Counted(Part):
         self.pieces = pieces
 
     def _lines(self, piece: Count, width: float) -> Sequence[str]:
-        return flow(piece.words, width - self._number(piece) - 8, mono=True)
+        return wrap_text(piece.words, width - self._number(piece) - 8, mono=True)
 
     def _number(self, piece: Count) -> float:
         return max(text_width(text, bold=True) for text in (piece.number, piece.last)) + PILL_PADDING
@@ -46,13 +46,13 @@ class Counted(Part):
         words = self._number(piece) + 8 + text_width(piece.words, mono=True)
         return max(words, text_width(piece.below))
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         places, x, y, high = [], 0.0, 0.0, 0.0
         for piece in self.pieces:
             wide = min(self._wide(piece), width)
             if x and x + wide > width:
                 x, y, high = 0.0, y + high + 6, 0.0
-            below = len(flow(piece.below, width)) if piece.below else 0
+            below = len(wrap_text(piece.below, width)) if piece.below else 0
             high = max(high, _ROW + line_height() * (len(self._lines(piece, width)) - 1 + below))
             places.append((x, y))
             x += wide + _GAP
@@ -69,12 +69,12 @@ class Counted(Part):
         yield Pill(f"{key}/number", x + wide / 2, y + _ROW / 2, piece.number, piece.tone)
         for n, line in enumerate(lines):
             yield Text(f"{key}/{n}", x + wide + 8, y + 19 + line_height() * n, line, mono=True)
-        for n, line in enumerate(flow(piece.below, width)):
+        for n, line in enumerate(wrap_text(piece.below, width)):
             at = y + _ROW + line_height() * (len(lines) - 1 + n) + 13
             yield Text(f"{key}/below/{n}", x, at, line, tone="muted")
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         return 200.0
 
-    def says(self) -> str:
+    def cell_text(self) -> str:
         return " ".join(f"{piece.number} {piece.words}" for piece in self.pieces if piece.there)

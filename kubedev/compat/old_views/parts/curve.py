@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubedev.views.controls import make_action
-from kubedev.views.part import Block, Part, line_height, word
+from kubedev.views.part import Block, Part, line_height, text_mark
 from kubedev.views.picture import Dots, Handle, Line, Mark, Point
 from kubedev.views.style import text_width
 from kubedev.views.texts import ui_text
@@ -33,10 +33,10 @@ class Curve(Part):
         self.points, self.top, self.step, self.names = tuple(points), top, step, names
         self.marks, self.high = dict(marks), high
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         return 420.0
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         strip = self._strip((width - _LEFT - 20) / self.top[0])
         head = line_height() * (2 + max((row for *_, row in strip), default=0)) + 8
         return Block(
@@ -74,14 +74,14 @@ class Curve(Part):
         def at(across: float, up: float) -> Point:
             return x + _LEFT + across * unit[0], base + up * unit[1]
 
-        yield word(f"{key}/up", x, y + 13, self.names[1], anchor="start")
-        yield word(f"{key}/across", x + width, base + 44, self.names[0], anchor="end")
+        yield text_mark(f"{key}/up", x, y + 13, self.names[1], anchor="start")
+        yield text_mark(f"{key}/across", x + width, base + 44, self.names[0], anchor="end")
         for n in range(6):
             across, up = self.top[0] * n / 5, self.top[1] * n / 5
             yield Line(f"{key}/across/{n}", (at(across, 0), at(across, self.top[1])), "rule")
             yield Line(f"{key}/up/{n}", (at(0, up), at(self.top[0], up)), "rule")
-            yield word(f"{key}/across/{n}/words", at(across, 0)[0], base + 24, f"{across:g}")
-            yield word(f"{key}/up/{n}/words", x + _LEFT - 14, at(0, up)[1] + 5, f"{up:g}", anchor="end")
+            yield text_mark(f"{key}/across/{n}/words", at(across, 0)[0], base + 24, f"{across:g}")
+            yield text_mark(f"{key}/up/{n}/words", x + _LEFT - 14, at(0, up)[1] + 5, f"{up:g}", anchor="end")
         for across, middle, words, row in strip:
             foot = y + line_height() * (row + 2)
             lowest = min(place[1] for place in self.marks.values() if place[0] == across)
@@ -91,7 +91,7 @@ class Curve(Part):
                 "faint",
                 dashed=True,
             )
-            yield word(f"{key}/{across:g}/name", x + _LEFT + middle, foot - 4, words, "ink")
+            yield text_mark(f"{key}/{across:g}/name", x + _LEFT + middle, foot - 4, words, "ink")
         ends = [(0, self.points[0][1]), *self.points, (self.top[0], self.points[-1][1])]
         yield Line(f"{key}/curve", tuple(at(*point) for point in ends), "strong")
         yield Dots(f"{key}/marks", tuple(at(*place) for place in self.marks.values()), 5, "reusable")
@@ -111,5 +111,5 @@ class Curve(Part):
                 words,
             )
 
-    def says(self) -> str:
+    def cell_text(self) -> str:
         return ", ".join(f"{across}: {up}" for across, up in self.points)

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from itertools import accumulate, groupby
 
 from kubedev.views.controls import Action
-from kubedev.views.part import Block, Part, line_height, stacked, word
+from kubedev.views.part import Block, Part, line_height, stack_blocks, text_mark
 from kubedev.views.picture import Band, Box, Dots, Line, Mark, Text
 from kubedev.views.style import text_width
 
@@ -23,11 +23,11 @@ class Opener(Part):
     why: str
     action: Action
 
-    def wish(self) -> float:
+    def preferred_width(self) -> float:
         return text_width(self.number, bold=True) + 14
 
-    def lay(self, width: float, key: str) -> Block:
-        wide, more = self.wish(), (self.why, self.action)
+    def layout(self, width: float, key: str) -> Block:
+        wide, more = self.preferred_width(), (self.why, self.action)
         return Block(
             20,
             lambda x, y, _height: iter(
@@ -50,7 +50,7 @@ class Opener(Part):
             ),
         )
 
-    def says(self) -> str:
+    def cell_text(self) -> str:
         return self.number
 
 
@@ -67,10 +67,10 @@ class Way(Part):
     stopped: bool = False
     numbers: bool = False
 
-    def wish(self) -> float:
+    def preferred_width(self) -> float:
         return _PITCH * self.stations
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         return Block(line_height(), lambda x, y, _height: self._draw(x, y, key))
 
     def _draw(self, x: float, y: float, key: str) -> Iterator[Mark]:
@@ -78,7 +78,9 @@ class Way(Part):
         if self.numbers:
             for n in range(1, self.stations + 1):
                 asked = n in self.asked
-                yield word(f"{key}/{n}", at[n - 1], y + 13, str(n), "ink" if asked else "muted", bold=asked)
+                yield text_mark(
+                    f"{key}/{n}", at[n - 1], y + 13, str(n), "ink" if asked else "muted", bold=asked
+                )
             return
         if self.passed or not self.stopped:
             end = at[self.passed] - _PITCH / 2
@@ -113,9 +115,12 @@ class Sheet(Part):
     def _columns(self) -> list[float]:
         """The width of each column, with room for what it will hold at last."""
         rows = [row.cells for row in (*self.rows, *self.last)]
-        cells = [[held[n].wish() for held in rows if n < len(held)] for n in range(len(self.heads))]
+        cells = [
+            [held[n].preferred_width() for held in rows if n < len(held)] for n in range(len(self.heads))
+        ]
         columns = [
-            max(head.wish(), *held, 0.0) + _GAP for (_, head), held in zip(self.heads, cells, strict=True)
+            max(head.preferred_width(), *held, 0.0) + _GAP
+            for (_, head), held in zip(self.heads, cells, strict=True)
         ]
         for group in self._groups():
             named = text_width(self.heads[group[0]][0], bold=True) + _GAP
@@ -125,30 +130,30 @@ class Sheet(Part):
     def _groups(self) -> list[list[int]]:
         return [[n for n, _ in held] for _, held in groupby(enumerate(self.heads), lambda pair: pair[1][0])]
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         columns = self._columns()
         return columns[0] + max(sum(columns[n] for n in group) for group in self._groups()[1:])
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         columns, (first, *groups) = self._columns(), self._groups()
         blocks = [[*first]]
         for group in groups:
             if sum(columns[n] for n in (*blocks[-1], *group)) > width:
                 blocks.append([*first])
             blocks[-1] += group
-        return stacked([self._block(held, columns, width, f"{key}/{held[1]}") for held in blocks], _GAP)
+        return stack_blocks([self._block(held, columns, width, f"{key}/{held[1]}") for held in blocks], _GAP)
 
     def _block(self, held: Sequence[int], columns: Sequence[float], width: float, key: str) -> Block:
         lefts = dict(zip([*held, -1], accumulate([0.0, *(columns[n] for n in held)]), strict=True))
         rows = [row for row in self.rows if held[1] == 1 or held[1] < len(row.cells)]
-        heads = [(lefts[n], self.heads[n][1].lay(columns[n] - _GAP, f"{key}/head/{n}")) for n in held]
+        heads = [(lefts[n], self.heads[n][1].layout(columns[n] - _GAP, f"{key}/head/{n}")) for n in held]
         laid = []
         for k, row in enumerate(rows):
             there = [n for n in held if n < len(row.cells)]
-            cells = [(lefts[n], row.cells[n].lay(columns[n] - _GAP, f"{key}/{k}/{n}")) for n in there]
+            cells = [(lefts[n], row.cells[n].layout(columns[n] - _GAP, f"{key}/{k}/{n}")) for n in there]
             if row.rest and held[1] == 1:
                 left = lefts[there[-1]] + columns[there[-1]]
-                cells.append((left, row.rest.lay(width - left, f"{key}/{k}/rest")))
+                cells.append((left, row.rest.layout(width - left, f"{key}/{k}/rest")))
             laid.append((row.lit, cells, max(20.0, *(block.height for _, block in cells)) + 7))
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:

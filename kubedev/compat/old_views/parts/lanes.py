@@ -4,10 +4,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 
-from kubedev.views.grammar import Row
-from kubedev.views.part import Block, Part, Words, line_height, stacked, word
+from kubedev.views.layout import Row
+from kubedev.views.part import Block, Label, Part, line_height, stack_blocks, text_mark
 from kubedev.views.picture import Box, Dot, Look, Mark, Table
-from kubedev.views.style import flow
+from kubedev.views.style import wrap_text
 from kubedev.views.texts import ui_text
 
 __all__ = ["Lanes", "Life"]
@@ -26,7 +26,7 @@ class Life:
     def head(self) -> Row:
         """What stands before the lane."""
         shares = [0.0 for _ in (self, *self.knobs)]
-        return Row(Words(self.name, bold=True), *self.knobs, shares=shares, middle=True, gap=10)
+        return Row(Label(self.name, bold=True), *self.knobs, weights=shares, center_vertically=True, gap=10)
 
 
 class Lanes(Part):
@@ -45,33 +45,41 @@ class Lanes(Part):
         self.columns = max(columns, len(moments))
 
     def _left(self) -> float:
-        return max([Words(self.corner).wish(), *(lane.head().wish() for lane in self.lanes)]) + 12
+        return (
+            max(
+                [
+                    Label(self.corner).preferred_width(),
+                    *(lane.head().preferred_width() for lane in self.lanes),
+                ]
+            )
+            + 12
+        )
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         return self._left() + 75.0 * self.columns
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         pitch = (width - self._left()) / self.columns
         columns = [self._left() + pitch * n + _GAP for n in range(len(self.moments))]
 
         def heads(x: float, y: float, _height: float) -> Iterator[Mark]:
-            yield word(f"{key}/corner", x, y + 13, self.corner, anchor="start")
+            yield text_mark(f"{key}/corner", x, y + 13, self.corner, anchor="start")
             for n, (moment, at) in enumerate(zip(self.moments, columns, strict=True)):
                 if not n or moment != self.moments[n - 1]:
-                    yield word(f"{key}/moment/{n}", x + at, y + 13, moment, anchor="start")
+                    yield text_mark(f"{key}/moment/{n}", x + at, y + 13, moment, anchor="start")
 
         rows = [self._lane(lane, columns, pitch, f"{key}/{lane.name}") for lane in self.lanes]
-        return stacked([Block(line_height(), heads), *rows], 3)
+        return stack_blocks([Block(line_height(), heads), *rows], 3)
 
     def _lane(self, lane: Life, columns: Sequence[float], pitch: float, key: str) -> Block:
         bars, start = [], 0
         for (words, look, life), alike in groupby(lane.moments):
             count = len(list(alike))
-            lines = flow(words, pitch * count - 2 * _PAD - _GAP, bold=True)
+            lines = wrap_text(words, pitch * count - 2 * _PAD - _GAP, bold=True)
             bars.append((start, pitch * count - _GAP, lines, look, life))
             start += count
         high = max(_LOW, *(line_height() * len(bar[2]) + 6 for bar in bars))
-        head = lane.head().lay(self._left(), f"{key}/head")
+        head = lane.head().layout(self._left(), f"{key}/head")
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:
             yield from head.draw(x, y + (high - head.height) / 2, head.height)
@@ -82,14 +90,14 @@ class Lanes(Part):
                 top = y + (high - line_height() * len(lines)) / 2 + 14
                 for n, line in enumerate(lines):
                     down = top + line_height() * n
-                    yield word(f"{name}/{n}", at + wide / 2, down, line, "ink", bold=look != "dead")
+                    yield text_mark(f"{name}/{n}", at + wide / 2, down, line, "ink", bold=look != "dead")
                 if life != before:
                     yield Dot(f"{name}/anew", at - _GAP / 2, y + high / 2, 7)
                 before = life
 
         return Block(high, draw)
 
-    def about(self) -> str:
+    def alt_text(self) -> str:
         return ui_text("grammar.lanes", names=", ".join(lane.name for lane in self.lanes))
 
     def tables(self) -> tuple[Table, ...]:

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import accumulate
 
-from kubedev.views.part import Block, Part, word
+from kubedev.views.part import Block, Part, text_mark
 from kubedev.views.picture import Dot, Dots, Line, Mark, Pill
 from kubedev.views.style import PILL_PADDING, text_width
 
@@ -39,10 +39,10 @@ class Pipeline(Part):
         tokens = 8.0 * min(stop.of, _FEW) + 16 if stop.of else 0.0
         return max(text_width(stop.name, bold=True) + PILL_PADDING, text_width(stop.below), tokens) + 1
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         return max(map(self._wide, self.stops))
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         rows: list[list[int]] = [[]]
         for n, stop in enumerate(self.stops):
             if sum(self._wide(self.stops[k]) for k in rows[-1]) + self._wide(stop) > width:
@@ -70,7 +70,7 @@ class Pipeline(Part):
             stop, name = self.stops[n], f"{key}/{n}"
             if n == 0 or stop.group != self.stops[n - 1].group:
                 start = min(at - 7, right - text_width(stop.group))
-                yield word(f"{name}/group", start, y + 14, stop.group, anchor="start")
+                yield text_mark(f"{name}/group", start, y + 14, stop.group, anchor="start")
             passed = n <= self.now and not stop.skipped
             yield Dot(f"{name}/dot", at, line, 6 if n == self.now else 5, "accent" if passed else "edge")
             if n != self.now and not passed:
@@ -78,22 +78,22 @@ class Pipeline(Part):
             if n == self.now:
                 yield Pill(f"{name}/name", at, line + 21, stop.name)
             else:
-                yield word(f"{name}/name", at, line + 26, stop.name, "ink" if passed else "muted")
+                yield text_mark(f"{name}/name", at, line + 26, stop.name, "ink" if passed else "muted")
             yield from self._below(stop, name, at, line + 45)
 
     def _below(self, stop: Stop, key: str, at: float, y: float) -> Iterator[Mark]:
         if stop.left is None:
             if stop.below:
-                yield word(f"{key}/below", at, y + 2, stop.below)
+                yield text_mark(f"{key}/below", at, y + 2, stop.below)
             return
         if stop.of > _FEW:
-            yield word(f"{key}/below", at, y + 2, f"{stop.left} / {stop.of}")
+            yield text_mark(f"{key}/below", at, y + 2, f"{stop.left} / {stop.of}")
             return
         start = at - 4 * (stop.of - 1) - 8
         spots = [(start + 8.0 * n, y - 3) for n in range(stop.of)]
         yield Dots(f"{key}/out", tuple(spots[stop.left :]), 2, "edge")
         yield Dots(f"{key}/left", tuple(spots[: stop.left]), 3.5)
-        yield word(f"{key}/below", start + 8 * stop.of + 3, y + 2, str(stop.left), anchor="start")
+        yield text_mark(f"{key}/below", start + 8 * stop.of + 3, y + 2, str(stop.left), anchor="start")
 
-    def about(self) -> str:
+    def alt_text(self) -> str:
         return ", ".join(stop.name for stop in self.stops)

@@ -3,9 +3,9 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from kubedev.views.part import Block, Part, line_height, word
+from kubedev.views.part import Block, Part, line_height, text_mark
 from kubedev.views.picture import Band, Dot, Dots, Line, Mark, Text
-from kubedev.views.style import flow, text_width
+from kubedev.views.style import text_width, wrap_text
 from kubedev.views.texts import ui_text
 
 __all__ = ["Bar", "Bars", "Piece", "Steps"]
@@ -86,7 +86,7 @@ class Bars(Part):
         words = self.limit_words.split() if self.beside else []
         return max((text_width(each, bold=True) + 8 for each in words), default=0.0)
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         return self._left() + sum(self._each(bar) for bar in self.bars) + self._right()
 
     def _each(self, bar: Bar) -> float:
@@ -102,20 +102,20 @@ class Bars(Part):
         empty = [next((k for k, i in enumerate(side) if self.bars[i].label), len(side)) for side in beside]
         return pitch * (1 + min((e for e, side in zip(empty, beside, strict=True) if side), default=0)) - 6
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         left, end = self._left(), width - self._right()
         pitch = (end - left) / max(1, len(self.bars))
-        labels = [flow(bar.label, self._room(n, pitch)) for n, bar in enumerate(self.bars)]
+        labels = [wrap_text(bar.label, self._room(n, pitch)) for n, bar in enumerate(self.bars)]
         head = line_height() * (1 if self.beside else 2) + 8  # however high they are: one scale, one base
         below = line_height() * max(map(len, labels), default=0) + 6
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:
             base = y + head + self.high
-            yield word(f"{key}/unit", x, y + 11, self.unit, anchor="start")
+            yield text_mark(f"{key}/unit", x, y + 11, self.unit, anchor="start")
             for tick in self._apart():
                 at = base - self._up(tick)
                 yield Line(f"{key}/tick/{tick:g}", ((x + left, at), (x + end, at)), "rule")
-                yield word(f"{key}/tick/{tick:g}/words", x + left - 8, at + 5, f"{tick:g}", anchor="end")
+                yield text_mark(f"{key}/tick/{tick:g}/words", x + left - 8, at + 5, f"{tick:g}", anchor="end")
             told: list[tuple[float, float, float, float]] = []
             for n, bar in enumerate(self.bars):
                 yield from self._bar(f"{key}/{n}", bar, x + left + pitch * n, base, pitch)
@@ -124,10 +124,12 @@ class Bars(Part):
                     middle = min(max(x + left + pitch * (n + 0.5), x + left + half), x + end - half)
                     place = (middle, base - self._up(bar.total) - 7)
                     told.append((middle - half - 4, place[1] - 14, middle + half + 4, place[1] + 5))
-                    yield word(f"{key}/{n}/above", *place, bar.above, "ink", bold=True)
+                    yield text_mark(f"{key}/{n}/above", *place, bar.above, "ink", bold=True)
                 for number, line in enumerate(labels[n]):
                     middle = x + left + pitch * (n + 0.5)
-                    yield word(f"{key}/{n}/label/{number}", middle, base + 17 + line_height() * number, line)
+                    yield text_mark(
+                        f"{key}/{n}/label/{number}", middle, base + 17 + line_height() * number, line
+                    )
             if self.limit is not None:
                 at = base - self._up(min(self.top, self.limit))
                 gaps = sorted((a, b) for a, top, b, foot in told if top < at < foot)
@@ -145,13 +147,13 @@ class Bars(Part):
     def _limit_words(self, key: str, end: float, top: float, base: float) -> Iterator[Mark]:
         if not self.beside or self.limit is None:
             if self.limit_words:
-                yield word(key, end, top + 13, self.limit_words, "accent", "end", bold=True)
+                yield text_mark(key, end, top + 13, self.limit_words, "accent", "end", bold=True)
             return
-        lines = flow(self.limit_words, self._right(), bold=True)
+        lines = wrap_text(self.limit_words, self._right(), bold=True)
         at = base - self._up(min(self.top, self.limit)) + 5 - line_height() * (len(lines) - 1) / 2
         at = min(max(at, top + 11), base - line_height() * (len(lines) - 1))
         for n, line in enumerate(lines):
-            yield word(f"{key}/{n}", end, at + line_height() * n, line, "accent", "end", bold=True)
+            yield text_mark(f"{key}/{n}", end, at + line_height() * n, line, "accent", "end", bold=True)
 
     def _bar(self, key: str, bar: Bar, x: float, base: float, pitch: float) -> Iterator[Mark]:
         wide = min(pitch * 0.6, 110.0)
@@ -169,9 +171,9 @@ class Bars(Part):
             if said and high >= line_height() + 2:
                 plain = piece.outlined or piece.tone in ("wash", "panel", "card")
                 at = (x + pitch / 2, base + high / 2 + 5)
-                yield word(f"{key}/{n}/words", *at, said, "ink" if plain else "on-accent", bold=True)
+                yield text_mark(f"{key}/{n}/words", *at, said, "ink" if plain else "on-accent", bold=True)
 
-    def about(self) -> str:
+    def alt_text(self) -> str:
         return ui_text(
             "grammar.bars",
             labels=", ".join(bar.label for bar in self.bars if bar.label),
@@ -188,10 +190,10 @@ class Steps(Part):
         self.names = tuple(names)
         self.now = now
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         return sum(text_width(name, bold=True) + 10 for name in self.names)
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         pitch = width / max(1, len(self.names))
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:

@@ -6,7 +6,7 @@ from typing import Literal
 
 from kubedev.views.part import Block, Part, line_height
 from kubedev.views.picture import Box, Line, Mark, Pill, Point, Table, Text
-from kubedev.views.style import PILL_PADDING, flow, text_width
+from kubedev.views.style import PILL_PADDING, text_width, wrap_text
 from kubedev.views.texts import ui_text
 
 __all__ = ["Calls", "Said", "StateDiagram", "Transition"]
@@ -43,10 +43,10 @@ class Calls(Part):
     def _boxes(self) -> list[float]:
         return [text_width(party, bold=True) + 26 for party in self.parties]
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         return sum(self._boxes()) + 130 * (len(self.parties) - 1)
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         boxes, last = self._boxes(), len(self.parties) - 1
         first, final = boxes[0] / 2, width - boxes[-1] / 2
         middles = {p: first + (final - first) * n / max(1, last) for n, p in enumerate(self.parties)}
@@ -71,8 +71,8 @@ class Calls(Part):
         self, call: Said, middles: Mapping[str, float]
     ) -> tuple[tuple[str, ...], tuple[str, ...], float]:
         room = max(80.0, abs(middles[call.source] - middles[call.target]) - 20)
-        text = flow(call.text, room, bold=call.lit)
-        note = flow(call.note, room)
+        text = wrap_text(call.text, room, bold=call.lit)
+        note = wrap_text(call.note, room)
         return text, note, line_height() * (len(text) + len(note)) + 11
 
     def _call(
@@ -100,7 +100,7 @@ class Calls(Part):
                 f"{key}/note/{n}", centre, at + 17 + line_height() * n, line, tone="muted", anchor="middle"
             )
 
-    def about(self) -> str:
+    def alt_text(self) -> str:
         return ui_text("grammar.sequence", count=len(self.said), parties=", ".join(self.parties))
 
 
@@ -154,10 +154,10 @@ class StateDiagram(Part):
     def _columns(self) -> list[float]:
         return [max(text_width(state, bold=True) + 26 for state in layer) for layer in self.layers()]
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         return sum(self._columns()) + 40 * (len(self._columns()) - 1)
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         layers, columns = self.layers(), self._columns()
         gap = max(26.0, (width - sum(columns)) / max(1, len(columns) - 1)) if len(columns) > 1 else 0.0
         layer_of = {state: n for n, layer in enumerate(layers) for state in layer}
@@ -167,7 +167,7 @@ class StateDiagram(Part):
         head = 30.0 + _LANE * len(upper)
         high = _PITCH * max(map(len, layers)) - _PITCH + 34
         foot = (18.0 + _LANE * len(lower)) * bool(lower)
-        words = flow(self._from_here(), width)
+        words = wrap_text(self._from_here(), width)
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:
             places: dict[str, tuple[float, float, float]] = {}
@@ -228,7 +228,7 @@ class StateDiagram(Part):
         ]
         return ui_text("grammar.from-here", ways=" · ".join(here)) if here else ""
 
-    def about(self) -> str:
+    def alt_text(self) -> str:
         states = ", ".join(state for layer in self.layers() for state in layer)
         return ui_text("grammar.states", states=states, now=self.now)
 

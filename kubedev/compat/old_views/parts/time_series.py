@@ -5,9 +5,9 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
-from kubedev.views.part import Block, Part, line_height, word
+from kubedev.views.part import Block, Part, line_height, text_mark
 from kubedev.views.picture import Band, Dot, Dots, Line, Mark, Point, Text
-from kubedev.views.style import flow, text_width
+from kubedev.views.style import text_width, wrap_text
 from kubedev.views.texts import ui_text
 
 __all__ = ["Course", "Dotted", "Shade", "Track", "ticks"]
@@ -89,17 +89,17 @@ class Course(Part):
         held = sorted(((t, v) for t, v in ends if v is not None), key=lambda each: -each[1])
         return [(track, f"{track.name} {value}") for track, value in held]
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         return self._left() + self._right() + 260
 
-    def about(self) -> str:
+    def alt_text(self) -> str:
         names = ", ".join(track.name for track in self.tracks)
         return ui_text("grammar.course", names=names, until=f"{self.until:g}")
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         left, right = self._left(), width - self._right()
         head = line_height() + 10  # also where nothing is shaded yet: the scale stays where it is
-        said = flow(self.dotted.last, width, mono=True) if self.dotted else ()
+        said = wrap_text(self.dotted.last, width, mono=True) if self.dotted else ()
         row = (30 + line_height() * len(said)) * (self.dotted is not None)
 
         def draw(x: float, y: float, _height: float) -> Iterator[Mark]:
@@ -118,15 +118,15 @@ class Course(Part):
                 )
                 last = n == len(self.shades) - 1
                 if last and shade.words and text_width(shade.words) + 12 <= x + width - start:
-                    yield word(f"{key}/shade/{n}/words", start + 6, y + 14, shade.words, "ink", "start")
+                    yield text_mark(f"{key}/shade/{n}/words", start + 6, y + 14, shade.words, "ink", "start")
             for value in sorted({0, self.top // 2, self.top}):
                 end = x + right if not value else at(self.now)
                 yield Line(f"{key}/value/{value}", ((x + left, up(value)), (end, up(value))), "rule")
-                yield word(
+                yield text_mark(
                     f"{key}/value/{value}/words", x + left - 10, up(value) + 5, str(value), anchor="end"
                 )
             for time, words in ticks(self.until, right - left):
-                yield word(f"{key}/time/{time:g}", at(time), base + 20, words)
+                yield text_mark(f"{key}/time/{time:g}", at(time), base + 20, words)
             yield Line(f"{key}/now", ((at(self.now), y), (at(self.now), base)), "quiet", dashed=True)
             for track in self.tracks:
                 yield from self._track(f"{key}/{track.name}", track, at, up)
@@ -165,7 +165,7 @@ class Course(Part):
             lowest = places[n] - line_height() - 2
         for (track, words), y in zip(ends, places, strict=True):
             tone = "muted" if track.look == "quiet" else "accent"
-            yield word(f"{key}/{track.name}/words", x, y, words, tone, "start", bold=True)
+            yield text_mark(f"{key}/{track.name}/words", x, y, words, tone, "start", bold=True)
 
     def _dots(
         self,
@@ -181,7 +181,7 @@ class Course(Part):
         for time in dotted.times:
             points.append((at(time), y - 7 * min(seen[time], 2)))
             seen[time] += 1
-        yield word(f"{key}/name", ends[0], y + 5, dotted.name, anchor="start")
+        yield text_mark(f"{key}/name", ends[0], y + 5, dotted.name, anchor="start")
         yield Line(f"{key}/axis", ((ends[0] + self._left(), y), (ends[1] - self._right(), y)), "rule")
         yield Dots(key, tuple(points), 4)
         for n, line in enumerate(said):

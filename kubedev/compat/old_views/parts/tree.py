@@ -4,10 +4,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Literal
 
-from kubedev.views.grammar import Column, Row
-from kubedev.views.part import Block, Part, Words
+from kubedev.views.layout import Column, Row
+from kubedev.views.part import Block, Label, Part
 from kubedev.views.picture import Band, Line, Mark, Table
-from kubedev.views.style import flow, text_width
+from kubedev.views.style import text_width, wrap_text
 from kubedev.views.texts import ui_text
 
 __all__ = ["Leaf", "Tree"]
@@ -24,10 +24,10 @@ class Leaf(Part):
     note: str = ""
     look: Literal["plain", "lit", "dim", "changed"] = "plain"
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         left = self.depth * _STEP
-        lines = flow(self.text, width - left - 6, mono=True)
-        words = Words(self.text, "muted" if self.look == "dim" else "ink", mono=True).lay(
+        lines = wrap_text(self.text, width - left - 6, mono=True)
+        words = Label(self.text, "muted" if self.look == "dim" else "ink", mono=True).layout(
             width - left - 6, key
         )
         ground, outlined = {"lit": ("wash", False), "changed": ("unhealthy", True)}.get(
@@ -45,7 +45,7 @@ class Leaf(Part):
 
         return Block(words.height + 2, draw)
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         return self.depth * _STEP + 130
 
 
@@ -57,22 +57,24 @@ class Tree(Part):
     def __init__(self, *leaves: Leaf, caption: str = "") -> None:
         self.leaves, self.caption = leaves, caption
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         notes = [
-            Words(leaf.note, "accent" if leaf.look == "lit" else "muted", bold=leaf.look == "lit")
+            Label(leaf.note, "accent" if leaf.look == "lit" else "muted", bold=leaf.look == "lit")
             for leaf in self.leaves
         ]
-        room = min(max((note.wish() for note in notes), default=0.0), 0.42 * width) / max(width, 1.0)
+        room = min(max((note.preferred_width() for note in notes), default=0.0), 0.42 * width) / max(
+            width, 1.0
+        )
         rows = [
-            Row(leaf, note, shares=(1 - room, room), gap=0) if leaf.note else leaf
+            Row(leaf, note, weights=(1 - room, room), gap=0) if leaf.note else leaf
             for leaf, note in zip(self.leaves, notes, strict=True)
         ]
-        return Column(*rows, gap=1).lay(width, key)
+        return Column(*rows, gap=1).layout(width, key)
 
-    def least(self) -> float:
-        return max((leaf.least() for leaf in self.leaves), default=0.0) / 0.58
+    def min_width(self) -> float:
+        return max((leaf.min_width() for leaf in self.leaves), default=0.0) / 0.58
 
-    def about(self) -> str:
+    def alt_text(self) -> str:
         return ui_text("grammar.tree", count=len(self.leaves))
 
     def tables(self) -> tuple[Table, ...]:

@@ -3,11 +3,11 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from kubedev.views.grammar import Block, Card, Column, Facts, Grid, Part, Row, Words, picture
-from kubedev.views.parts.cells import Cells, Device, Legend
-from kubedev.views.path.device_labels import device_state, device_words, short_names
+from kubedev.views.layout import Block, Card, Column, Grid, HiddenTable, Label, Part, Row, build_picture
+from kubedev.views.parts.cells import Device, DeviceCells, Legend
+from kubedev.views.path.device_labels import device_state, device_tooltip, short_names
 from kubedev.views.path.state import DeviceView
-from kubedev.views.picture import Box, Line, Mark, Picture, Text, table
+from kubedev.views.picture import Box, Line, Mark, Picture, Text, make_table
 from kubedev.views.style import SIZE_TITLE, WIDTH, DeviceState, text_width
 from kubedev.views.texts import ui_text
 
@@ -39,15 +39,15 @@ def multiples_picture(
     runs = [cluster.title for cluster in clusters if cluster.phase == "Running"]
     where = ui_text("clusters.where", titles=", ".join(runs)) if runs else ""
     about = {"pod": pod, "asks": asks, "resource": resource, "runs": len(runs), "count": len(clusters)}
-    cards = Grid(*(_card(pod, resource, asks, cluster) for cluster in clusters), across=4)
+    cards = Grid(*(_card(pod, resource, asks, cluster) for cluster in clusters), max_columns=4)
     rows = [
         (c.title, str(asks), _number(c.allocatable), c.phase, c.message or c.reason, _held(c))
         for c in clusters
     ]
-    facts = Facts(table("clusters", "cluster asks allocatable phase reason devices.list", rows))
+    facts = HiddenTable(make_table("clusters", "cluster asks allocatable phase reason devices.list", rows))
     states = (DeviceState.FREE, DeviceState.ALLOCATED, DeviceState.UNHEALTHY)
     title = ui_text("clusters.title", count=len(clusters))
-    return picture(
+    return build_picture(
         title,
         ui_text("clusters.sentence", where=where, **about),
         Column(facts, cards, Legend(*states)),
@@ -59,17 +59,21 @@ def _card(pod: str, resource: str, asks: int, cluster: ClusterView) -> Card:
     enough = cluster.allocatable is not None and asks <= cluster.allocatable
     sum_ = f"{asks} {'≤' if enough else '>'} {cluster.allocatable or 0}"
     key = "none" if cluster.allocatable is None else "enough" if enough else "more"
-    because = Words(ui_text(f"clusters.{key}"), "muted")
+    because = Label(ui_text(f"clusters.{key}"), "muted")
     arithmetic = Row(
-        Words(sum_, bold=True, mono=True, size=SIZE_TITLE), because, shares=(0, 1), gap=12, middle=True
+        Label(sum_, bold=True, mono=True, size=SIZE_TITLE),
+        because,
+        weights=(0, 1),
+        gap=12,
+        center_vertically=True,
     )
     runs = cluster.phase == "Running"
     why = ui_text("path.pod.holds", devices=_held(cluster)) if runs else cluster.reason or cluster.message
     outcome = Card(
-        cluster.phase, Words(why, "muted"), look="lit" if runs else "dead", tooltip=cluster.message
+        cluster.phase, Label(why, "muted"), look="lit" if runs else "dead", tooltip=cluster.message
     )
     meets = _Meets(pod, resource.rpartition("/")[2], asks, cluster.devices)
-    return Card(cluster.title, Words(cluster.note, "muted"), meets, arithmetic, outcome)
+    return Card(cluster.title, Label(cluster.note, "muted"), meets, arithmetic, outcome)
 
 
 def _number(count: int | None) -> str:
@@ -97,14 +101,14 @@ class _Meets(Part):
         left = [n for n in range(max(len(self.devices), self.asks)) if n not in met]
         return met, left[: self.asks - len(met)]
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         return self._left() + 2 * (text_width(self.what, bold=True) + 20)
 
     def _left(self) -> float:
         labels = (ui_text("clusters.asks", pod=self.pod), ui_text("clusters.devices"))
         return max(text_width(label) for label in labels) + 14
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         met, unmet = self._columns()
         names = short_names([device.id for device in self.devices])
         left, count = self._left(), max(len(self.devices), self.asks, 1)
@@ -131,12 +135,12 @@ class _Meets(Part):
                 place = (middle - size / 2, y + below)
                 if n < len(self.devices):
                     device = self.devices[n]
-                    state, tip = device_state(device), device_words(device)
+                    state, tip = device_state(device), device_tooltip(device)
                     yield Device(names[device.id], state, tooltip=tip).cell(f"{name}/device", *place, size)
                 else:
                     yield Box(f"{name}/none", *place, size, size, "", look="impossible")
 
         return Block(below + size + 4, draw)
 
-    def about(self) -> str:
-        return Cells(*(Device(d.id, device_state(d)) for d in self.devices)).says()
+    def alt_text(self) -> str:
+        return DeviceCells(*(Device(d.id, device_state(d)) for d in self.devices)).cell_text()

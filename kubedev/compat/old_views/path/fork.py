@@ -6,23 +6,23 @@ from difflib import SequenceMatcher
 from itertools import pairwise
 
 from kubedev.views.controls import Button
-from kubedev.views.grammar import (
+from kubedev.views.layout import (
     Block,
     Card,
     Column,
-    Facts,
+    ControlPart,
     Grid,
-    Knob,
+    HiddenTable,
+    Label,
     Part,
     Row,
     Space,
-    Words,
-    picture,
+    build_picture,
 )
-from kubedev.views.parts.arrows import Arrow, Wired
-from kubedev.views.parts.cells import Cells, Device, Legend
+from kubedev.views.parts.arrows import Arrow, WithArrows
+from kubedev.views.parts.cells import Device, DeviceCells, Legend
 from kubedev.views.picture import Dot, Dots, Line, Look, Mark, Picture, Table, Text
-from kubedev.views.style import SIZE_HEAD, WIDTH, DeviceState, text_width
+from kubedev.views.style import SIZE_HEADING, WIDTH, DeviceState, text_width
 from kubedev.views.texts import ui_text
 
 __all__ = ["End", "Event", "fork_picture"]
@@ -63,12 +63,12 @@ def fork_picture(shared: int, run: End, fork: End, width: float = WIDTH) -> Pict
         for name, value in run.numbers
         if value != dict(fork.numbers).get(name, value)
     ]
-    ends = Grid(_end(run, fork, "run", "lit"), _end(fork, run, "fork", "dead"), across=2)
+    ends = Grid(_end(run, fork, "run", "lit"), _end(fork, run, "fork", "dead"), max_columns=2)
     rows = [(a.text if a else "", b.text if b else "") for a, b in pairs]
-    facts = Facts(Table(ui_text("table.fork"), (run.name, fork.name), (*rows, *_numbers(run, fork))))
+    facts = HiddenTable(Table(ui_text("table.fork"), (run.name, fork.name), (*rows, *_numbers(run, fork))))
     states = (DeviceState.FREE, DeviceState.ALLOCATED, DeviceState.UNHEALTHY)
     body = Column(facts, Card("", _History(shared, tuple(pairs))), ends, Legend(*states))
-    return picture(ui_text("fork.title"), " ".join([sentence, *told[:1]]), body, width)
+    return build_picture(ui_text("fork.title"), " ".join([sentence, *told[:1]]), body, width)
 
 
 def _numbers(run: End, fork: End) -> list[tuple[str, str]]:
@@ -92,26 +92,26 @@ def _end(end: End, other: End, key: str, look: Look) -> Card:
     """One end: its stations in a row, then its devices beside its numbers; what differs is bold."""
     theirs = dict(other.stations)
     cards = [
-        Card(title, Words(line, bold=line != theirs.get(title)), key=f"{key}/{title}", look="plain")
+        Card(title, Label(line, bold=line != theirs.get(title)), key=f"{key}/{title}", look="plain")
         for title, line in end.stations
     ]
     ways = [Arrow(f"{key}/{a}", f"{key}/{b}") for (a, _), (b, _) in pairwise(end.stations)]
-    stations = Wired(Row(*cards, shares=[card.wish() for card in cards], gap=18), *ways)
+    stations = WithArrows(Row(*cards, weights=[card.preferred_width() for card in cards], gap=18), *ways)
     numbers = dict(other.numbers)
     lines = [_number(name, value, differs=value != numbers.get(name, value)) for name, value in end.numbers]
-    below = Row(Cells(*end.devices, high=60), Column(*lines, gap=4), shares=(1.2, 1), gap=20)
-    corner = [Knob(end.button, f"control/{key}")] if end.button else []
+    below = Row(DeviceCells(*end.devices, area_height=60), Column(*lines, gap=4), weights=(1.2, 1), gap=20)
+    corner = [ControlPart(end.button, f"control/{key}")] if end.button else []
     held = Column(Space(6), stations, Space(6), below, Space(2), gap=4)
     return Card(ui_text("fork.end", name=end.name, about=end.about), held, corner=corner, look=look)
 
 
 def _number(name: str, value: str, *, differs: bool) -> Row:
-    mark = Words("≠" if differs else "", bold=True)
+    mark = Label("≠" if differs else "", bold=True)
     return Row(
-        Column(mark, Space(wide=16)),
-        Words(name, "muted"),
-        Words(value, bold=differs, mono=True),
-        shares=(0, 1, 1),
+        Column(mark, Space(width=16)),
+        Label(name, "muted"),
+        Label(value, bold=differs, mono=True),
+        weights=(0, 1, 1),
         gap=6,
     )
 
@@ -123,10 +123,10 @@ class _History(Part):
     shared: int
     pairs: tuple[tuple[Event | None, Event | None], ...]
 
-    def about(self) -> str:
+    def alt_text(self) -> str:
         return ui_text("fork.about", count=self.shared)
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         first = _TRUNK + 44
         pitch = (width - first - 16) / max(1, len(self.pairs))
         columns = [first + pitch * (n + 0.5) for n in range(len(self.pairs))]
@@ -149,7 +149,7 @@ class _History(Part):
                     yield Text(f"{key}/label/{side}/{n}", x + centre, down, text, bold=True, anchor="middle")
             for n in told:
                 if all(self.pairs[n]):
-                    place = (x + columns[n], at + 6, "≠", SIZE_HEAD)
+                    place = (x + columns[n], at + 6, "≠", SIZE_HEADING)
                     yield Text(f"{key}/differs/{n}", *place, bold=True, anchor="middle")
             yield Dot(f"{key}/fork", fork, at, 8)
 

@@ -9,8 +9,8 @@ from kubedev.compat.old_views.parts.pipeline import Pipeline, Stop
 from kubedev.compat.old_views.scheduling.score_explanation import explained, short
 from kubedev.scheduler.cycle import Decision, Outcome
 from kubedev.views.controls import make_action
-from kubedev.views.grammar import Card, Column, Facts, Part, Row, Words, picture
-from kubedev.views.picture import Picture, table
+from kubedev.views.layout import Card, Column, HiddenTable, Label, Part, Row, build_picture
+from kubedev.views.picture import Picture, make_table
 from kubedev.views.style import WIDTH
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.stage import Frame, Stage
@@ -78,11 +78,11 @@ class Cycle:
     def picture(self, width: float = WIDTH, brief: bool = False) -> Picture:
         """Draw it; a raw score opens to its arithmetic. In `brief` some points are left out, and filters' names."""
         scores, asked = self.decision.scores, self._asked()
-        heads: list[tuple[str, Part]] = [("", Words("")), (" ", Way(len(self.filters), asked, numbers=True))]
+        heads: list[tuple[str, Part]] = [("", Label("")), (" ", Way(len(self.filters), asked, numbers=True))]
         for one in scores.plugins if scores else ():
             words = (ui_text("cycle.raw"), ui_text("cycle.norm"), f"×{one.weight}")
-            heads += [(short(one.plugin), Words(head, "muted", anchor="end")) for head in words]
-        heads += [(ui_text("cycle.sum"), Words(""))] if scores else []
+            heads += [(short(one.plugin), Label(head, "muted", anchor="end")) for head in words]
+        heads += [(ui_text("cycle.sum"), Label(""))] if scores else []
         end = replace(self, asked=len(self.filters), scored=len(scores.plugins) if scores else 0)
         last = [] if end == self else list(end._rows())
         names = ", ".join(f"{n} {self.filters[n - 1]}" for n in asked)
@@ -90,15 +90,15 @@ class Cycle:
         legend = ui_text("cycle.filters", names=names) + (
             f" {ui_text('cycle.silent', count=silent)}" if silent else ""
         )
-        facts = Facts(table("cycle", "node plugin reason sum", map(self._fact, self.nodes)))
+        facts = HiddenTable(make_table("cycle", "node plugin reason sum", map(self._fact, self.nodes)))
         points = [n for n in range(len(_POINTS)) if not brief or n in _BRIEF]
         line = Pipeline([self._point(n) for n in points], points.index(self.point))
-        sheet = Card("", Sheet(heads, list(self._rows()), last), *([] if brief else [Words(legend, "muted")]))
+        sheet = Card("", Sheet(heads, list(self._rows()), last), *([] if brief else [Label(legend, "muted")]))
         body: list[Part] = [facts, line, *([sheet] if self.nodes else [])]
         if self.last and self.decision.message:
-            body.append(Card(self.decision.outcome.value, Words(self.decision.message, "unhealthy")))
+            body.append(Card(self.decision.outcome.value, Label(self.decision.message, "unhealthy")))
         title = ui_text("cycle.title", pod=self.decision.pod.name)
-        return picture(title, self._sentence(), Column(*body), width)
+        return build_picture(title, self._sentence(), Column(*body), width)
 
     def _asked(self) -> tuple[int, ...]:
         found = self.decision.found
@@ -164,16 +164,16 @@ class Cycle:
             )
         if unseen := self.decision.num_all_nodes - len(self.nodes):
             name = ui_text("cycle.nodes", count=unseen)
-            yield Entry((Words(name, "muted"), Words("")), Words(ui_text("cycle.unseen"), "muted"))
+            yield Entry((Label(name, "muted"), Label("")), Label(ui_text("cycle.unseen"), "muted"))
 
     def _row(self, node: str, name: str, whole: bool = True) -> Entry:
         scores, stations, asked = self.decision.scores, len(self.filters), self._asked()
         if self.is_out(node):
             way = Way(stations, asked, self.nodes[node] - 1, stopped=True)
-            by = Words(self.filters[self.nodes[node] - 1], "unhealthy", bold=True)
-            told = Row(by, Words(self._told(node)), shares=(0, 1), gap=10)
-            return Entry((Words(name, "muted"), way), told)
-        cells: list[Part] = [Words(name, bold=True), Way(stations, asked, self.asked)]
+            by = Label(self.filters[self.nodes[node] - 1], "unhealthy", bold=True)
+            told = Row(by, Label(self._told(node)), weights=(0, 1), gap=10)
+            return Entry((Label(name, "muted"), way), told)
+        cells: list[Part] = [Label(name, bold=True), Way(stations, asked, self.asked)]
         shown = scores.plugins[: self.scored] if scores and whole and node in scores.totals else ()
         for one in shown:
             cells.append(
@@ -183,10 +183,10 @@ class Cycle:
                     make_action("open", plugin=one.plugin, node=node),
                 )
             )
-            cells.append(Words(str(one.normalized[node]), "muted", anchor="end"))
-            cells.append(Words(str(one.weighted(node)), bold=True, anchor="end"))
+            cells.append(Label(str(one.normalized[node]), "muted", anchor="end"))
+            cells.append(Label(str(one.weighted(node)), bold=True, anchor="end"))
         if scores and shown and len(shown) == len(scores.plugins):
-            cells.append(Words(str(scores.totals[node]), bold=True, anchor="end"))
+            cells.append(Label(str(scores.totals[node]), bold=True, anchor="end"))
         return Entry(tuple(cells), lit=self.point >= _RESERVE and node == self.decision.node_name)
 
     def _told(self, node: str) -> str:

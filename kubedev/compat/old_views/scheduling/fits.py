@@ -14,11 +14,22 @@ from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.cycle import Decision, Outcome
 from kubedev.scheduler.status import Status
 from kubedev.views.controls import make_action
-from kubedev.views.grammar import Block, Card, Column, Facts, Field, Grid, Part, Space, Words, picture
-from kubedev.views.part import Around
+from kubedev.views.layout import (
+    Block,
+    Card,
+    Column,
+    Field,
+    Grid,
+    HiddenTable,
+    Label,
+    Part,
+    Space,
+    build_picture,
+)
+from kubedev.views.part import Wrapper
 from kubedev.views.parts.cells import Legend
-from kubedev.views.parts.usage_bars import Fill, Fills
-from kubedev.views.picture import Look, Picture, table
+from kubedev.views.parts.usage_bars import UsageBar, UsageBars
+from kubedev.views.picture import Look, Picture, make_table
 from kubedev.views.style import WIDTH
 from kubedev.views.texts import TEXTS, ui_text
 
@@ -79,15 +90,15 @@ def fits_pictures(
     )
     pod = decision.pod.name
     words = ui_text("fits.asks", pod=pod, asked=asked or ui_text("fits.nothing"), bars=", ".join(asks))
-    above, out = Column(Words(words), *more, _legend(), gap=6), []
+    above, out = Column(Label(words), *more, _legend(), gap=6), []
     for looked in lookeds:
         seen = {node.name: checks[node.name] for node in nodes[:looked] if node.name in checks}
         tiles: list[Part] = [*later[:looked], *before[looked:]]
         if 0 < looked < len(nodes):
             tiles[looked - 1] = tile(nodes[looked - 1], seen.get(nodes[looked - 1].name), lit=True)
-        grid = Grid(*tiles, across=25 if many else 12, gap=8)
-        facts = Facts(
-            table(
+        grid = Grid(*tiles, max_columns=25 if many else 12, gap=8)
+        facts = HiddenTable(
+            make_table(
                 "fits", "node verdict plugin reason sums", [_row(node, seen.get(node.name)) for node in nodes]
             )
         )
@@ -100,10 +111,12 @@ def fits_pictures(
         )
         told: Part = Card("", Counted(*_pieces(order, letters, seen, checks, len(nodes))))
         if said == "error" or not (decision.found and decision.found.pre_filtered.status.is_success):
-            told = Card("", Words(decision.message, "unhealthy"))  # nothing is counted in it
+            told = Card("", Label(decision.message, "unhealthy"))  # nothing is counted in it
         elif (do and fit) or said == "enough":  # the sentence is not written, so the letters are told
-            told = Words(". ".join(f"{letter}: {reason}" for reason, letter in letters.items()), "muted")
-        out.append(picture(ui_text("fits.title", pod=pod), sentence, Column(facts, above, grid, told), width))
+            told = Label(". ".join(f"{letter}: {reason}" for reason, letter in letters.items()), "muted")
+        out.append(
+            build_picture(ui_text("fits.title", pod=pod), sentence, Column(facts, above, grid, told), width)
+        )
     return out
 
 
@@ -137,33 +150,33 @@ def asked_picture(title: str, cases: Sequence[Asked], width: float = WIDTH) -> P
             case.kubelet
         )
         fields = [
-            Field(head, Words(words, "free" if good else "unhealthy"), shown=len(answers) > 1)
+            Field(head, Label(words, "free" if good else "unhealthy"), show_heading=len(answers) > 1)
             for head, words, good in answers
         ]
-        bars = Fills(*_fills(case.node, case.status, case.request, names))
+        bars = UsageBars(*_fills(case.node, case.status, case.request, names))
         amounts = Field(
-            ui_text("table.sums"), Words(_sums(case.node, case.request, names), "muted", mono=True)
+            ui_text("table.sums"), Label(_sums(case.node, case.request, names), "muted", mono=True)
         )
-        cards.append(Card(case.title, Space(wide=_CASE), *([bars, amounts] if sums else []), *fields))
+        cards.append(Card(case.title, Space(width=_CASE), *([bars, amounts] if sums else []), *fields))
     fit = sum(case.status.is_success for case in cases)
     sentence = ui_text("fits.cases", fit=fit, count=len(cases))
-    grid = Grid(*cards, across=5 if len(cards) == 5 else 4, caption=title)
-    return picture(title, sentence, Column(grid, *[_legend()] * sums), width)
+    grid = Grid(*cards, max_columns=5 if len(cards) == 5 else 4, caption=title)
+    return build_picture(title, sentence, Column(grid, *[_legend()] * sums), width)
 
 
-class _Steady(Around):
+class _Steady(Wrapper):
     """A node's tile, as high and as wide from the beginning as it will be `later`, so that no node moves."""
 
     def __init__(self, part: Part, later: Part) -> None:
         super().__init__(part)
         self.later = later
 
-    def lay(self, width: float, key: str) -> Block:
-        block = self.part.lay(width, key)
-        return Block(max(block.height, self.later.lay(width, key).height), block.draw)
+    def layout(self, width: float, key: str) -> Block:
+        block = self.part.layout(width, key)
+        return Block(max(block.height, self.later.layout(width, key).height), block.draw)
 
-    def least(self) -> float:
-        return max(self.part.least(), self.later.least())
+    def min_width(self) -> float:
+        return max(self.part.min_width(), self.later.min_width())
 
 
 def _tile(
@@ -180,8 +193,8 @@ def _tile(
     refused, many = status is not None and not status.is_success, nodes > NAMED
     tone = "unhealthy" if refused else "free"
     given = "".join(letters.get(reason, "") for reason in status.reasons) if status else " "
-    tag = Words(given or "✓", tone, anchor="start" if many else "end")
-    bars = Fills(*_fills(node, status, request, names), high=6 if many else 9)
+    tag = Label(given or "✓", tone, anchor="start" if many else "end")
+    bars = UsageBars(*_fills(node, status, request, names), bar_height=6 if many else 9)
     if many:
         return Column(tag, bars, gap=1)
     lacks = _lacks(status)[: None if nodes <= _FEW else 1]
@@ -193,7 +206,7 @@ def _tile(
         if status and refused
         else room
     )
-    words = Words(foot, tone if refused else "muted", mono=True)
+    words = Label(foot, tone if refused else "muted", mono=True)
     look: Look = "lit" if lit else "dead" if refused else "plain"
     tip = _told(status)
     action = make_action(do, node=node.name) if do else ""
@@ -216,13 +229,15 @@ def _lacks(status: Status | None) -> list[InsufficientResource]:
     return [why for why in status.why if isinstance(why, InsufficientResource)] if status else []
 
 
-def _fills(node: NodeInfo, status: Status | None, request: Resource, names: Sequence[str]) -> Iterator[Fill]:
+def _fills(
+    node: NodeInfo, status: Status | None, request: Resource, names: Sequence[str]
+) -> Iterator[UsageBar]:
     """A bar for each resource; where another plugin refused before, nobody compared anything."""
     lacks = {lack.resource_name for lack in _lacks(status)}
     compared = status is not None and (status.is_success or bool(lacks))
     for name in names:
         taken, room, asked = _amounts(node, request, name)
-        yield Fill(name.rpartition("/")[2], taken, room, asked if compared else None, name in lacks)
+        yield UsageBar(name.rpartition("/")[2], taken, room, asked if compared else None, name in lacks)
 
 
 def _amounts(node: NodeInfo, request: Resource, name: str) -> tuple[int, int, int]:
@@ -264,4 +279,4 @@ def _row(node: NodeInfo, status: Status | None) -> tuple[str, ...]:
 
 def _legend() -> Legend:
     tones = (("taken", "edge", False), ("ghost", "accent", True), ("over", "unhealthy", False))
-    return Legend(tones=[(ui_text(f"fits.{name}"), tone, outlined) for name, tone, outlined in tones])
+    return Legend(extra_entries=[(ui_text(f"fits.{name}"), tone, outlined) for name, tone, outlined in tones])

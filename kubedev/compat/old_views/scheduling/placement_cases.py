@@ -3,9 +3,9 @@
 from collections.abc import Mapping, Sequence
 
 from kubedev.core.node_info import NodeInfo
-from kubedev.views.grammar import Card, Column, Field, Grid, Words, picture
+from kubedev.views.layout import Card, Column, Field, Grid, Label, build_picture
 from kubedev.views.parts.cells import Legend
-from kubedev.views.parts.usage_bars import Fill, Fills
+from kubedev.views.parts.usage_bars import UsageBar, UsageBars
 from kubedev.views.picture import Picture
 from kubedev.views.style import WIDTH
 from kubedev.views.texts import ui_text
@@ -25,12 +25,12 @@ def show(title: str, cases: Mapping[str, Case], resource: str) -> LivePicture:
 def draw(title: str, cases: Mapping[str, Case], resource: str, width: float = WIDTH) -> Picture:
     """Draw each case as a card: what is requested of the resource on each node, and what that leaves."""
     cards = [_card(name, placed, nodes, resource) for name, (placed, nodes) in cases.items()]
-    legend = Legend(tones=[(ui_text("fits.taken"), "edge", False)])
+    legend = Legend(extra_entries=[(ui_text("fits.taken"), "edge", False)])
     waits = "; ".join(
         ui_text("placed.case", name=n, count=len(_waiting(placed))) for n, (placed, _) in cases.items()
     )
-    body = Column(Grid(*cards, across=3, caption=title), legend)
-    return picture(title, ui_text("placed.sentence", resource=resource, waits=waits), body, width)
+    body = Column(Grid(*cards, max_columns=3, caption=title), legend)
+    return build_picture(title, ui_text("placed.sentence", resource=resource, waits=waits), body, width)
 
 
 def _waiting(placed: Mapping[str, str]) -> list[str]:
@@ -39,7 +39,9 @@ def _waiting(placed: Mapping[str, str]) -> list[str]:
 
 def _card(name: str, placed: Mapping[str, str], nodes: Sequence[NodeInfo], resource: str) -> Card:
     amounts = {info.name: (info.requested.get(resource), info.allocatable.get(resource)) for info in nodes}
-    bars = Fills(*(Fill(f"{node} {taken}/{room}", taken, room) for node, (taken, room) in amounts.items()))
+    bars = UsageBars(
+        *(UsageBar(f"{node} {taken}/{room}", taken, room) for node, (taken, room) in amounts.items())
+    )
     pods = "; ".join(
         f"{node}: {', '.join(held)}"
         for node in amounts
@@ -53,11 +55,11 @@ def _card(name: str, placed: Mapping[str, str], nodes: Sequence[NodeInfo], resou
     return Card(
         name,
         bars,
-        Field(ui_text("placed.pods"), Words(pods or ui_text("set.none")), shown=True),
-        Field(ui_text("placed.left"), Words(gap), shown=True),
+        Field(ui_text("placed.pods"), Label(pods or ui_text("set.none")), show_heading=True),
+        Field(ui_text("placed.left"), Label(gap), show_heading=True),
         Field(
             ui_text("placed.waits"),
-            Words(waiting or ui_text("set.none"), "unhealthy" if waiting else "free"),
-            shown=True,
+            Label(waiting or ui_text("set.none"), "unhealthy" if waiting else "free"),
+            show_heading=True,
         ),
     )

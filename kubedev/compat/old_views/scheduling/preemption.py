@@ -12,8 +12,8 @@ from kubedev.scheduler.cache.snapshot import priority_of
 from kubedev.scheduler.cycle import Decision
 from kubedev.scheduler.preemption.preemption import CRITERIA, Preemption
 from kubedev.scheduler.preemption.victims import NodeTrial, importance
-from kubedev.views.grammar import Card, Column, Facts, Part, Row, Space, Words, picture
-from kubedev.views.picture import Look, Picture, table
+from kubedev.views.layout import Card, Column, HiddenTable, Label, Part, Row, Space, build_picture
+from kubedev.views.picture import Look, Picture, make_table
 from kubedev.views.style import WIDTH
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.stage import Frame, Stage
@@ -78,26 +78,26 @@ class Search:
         shares = (0.8 if width >= _WIDE else 0.7, *(1.0 for _ in shown))
         won = self.why.node_name if end else ""
         heads = [Card(info.name, *self._stack(info, tried.get(info.name), width >= _WIDE), key=f"node/{info.name}",
-                      corner=[Words(ui_text("victims.nominated"), "accent", bold=True)] * (info.name == won))
+                      corner=[Label(ui_text("victims.nominated"), "accent", bold=True)] * (info.name == won))
                  for info in shown]  # fmt: skip
-        body: list[Part] = [Row(self._asks(width >= _WIDE, won), *heads, shares=shares, gap=gap)]
+        body: list[Part] = [Row(self._asks(width >= _WIDE, won), *heads, weights=shares, gap=gap)]
         body += [
-            Row(*cells, shares=shares, gap=gap) for cells in self._criteria([info.name for info in shown])
+            Row(*cells, weights=shares, gap=gap) for cells in self._criteria([info.name for info in shown])
         ]
         facts = [
-            Facts(table("victims", "node pod priority verdict", self._facts(tried))),
-            Facts(table("criteria", "rule value left", self._rounds())),
+            HiddenTable(make_table("victims", "node pod priority verdict", self._facts(tried))),
+            HiddenTable(make_table("criteria", "rule value left", self._rounds())),
         ]
         title = ui_text("victims.title", pod=self.decision.pod.name)
-        return picture(
+        return build_picture(
             title, self._sentence(end, len(self.nodes) - len(shown)), Column(*facts, *body, gap=6), width
         )
 
     def _asks(self, wide: bool, won: str) -> Part:
         pod = self.decision.pod
-        priority = Words(str(priority_of(pod)), "accent", mono=True)
+        priority = Label(str(priority_of(pod)), "accent", mono=True)
         state = ui_text("victims.for", node=won) if won else ui_text("victims.fits-nowhere")
-        told = Words(self._takes(pod)), Words(state, "muted")
+        told = Label(self._takes(pod)), Label(state, "muted")
         shown = Card(pod.name, *(told if wide else (priority, told[0])), look="lit", corner=[priority] * wide)
         return Card(ui_text("victims.waits"), shown, Space(1)) if wide else Column(shown, Space(1))
 
@@ -105,10 +105,10 @@ class Search:
         for pod in sorted((each.pod for each in info.pods), key=importance):
             verdict = self._verdict(pod, trial)
             look, tone = _LOOKS[verdict]
-            corner = [Words(str(priority_of(pod)), "muted", mono=True)]
-            told = Words(self._told(pod, trial), tone, bold=verdict in ("back", "victim"))
-            takes = Words(self._takes(pod), "muted")
-            line = Row(takes, told, shares=(0, 1), gap=8) if wide else told
+            corner = [Label(str(priority_of(pod)), "muted", mono=True)]
+            told = Label(self._told(pod, trial), tone, bold=verdict in ("back", "victim"))
+            takes = Label(self._takes(pod), "muted")
+            line = Row(takes, told, weights=(0, 1), gap=8) if wide else told
             yield Card(pod.name, line, look=look, corner=corner, key=f"pod/{pod.uid}")
         yield Space(1)
 
@@ -147,19 +147,19 @@ class Search:
     def _criteria(self, names: Sequence[str]) -> Iterator[list[Part]]:
         for n in range(len(CRITERIA)):
             asked = n < self.rounds
-            head = Words(
+            head = Label(
                 f"{n + 1} {ui_text(f'victims.rule.{n + 1}')}", "ink" if asked else "muted", bold=True
             )
-            yield [head, *(self._cell(n, name) if asked else Words("") for name in names)]
+            yield [head, *(self._cell(n, name) if asked else Label("") for name in names)]
 
-    def _cell(self, n: int, name: str) -> Words:
+    def _cell(self, n: int, name: str) -> Label:
         done = self.why.rounds[n]
         if name not in done.values:
-            return Words("–", "muted", anchor="middle")
+            return Label("–", "muted", anchor="middle")
         trial = next(each for each in self.why.trials if each.node_name == name)
         kept = name in done.left
         mark = " ✕" if not kept else " ✓" if len(done.left) == 1 else ""
-        return Words(
+        return Label(
             _value(n, trial) + mark, "ink" if kept else "unhealthy", bold=kept, mono=True, anchor="middle"
         )
 

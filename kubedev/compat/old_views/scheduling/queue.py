@@ -13,9 +13,9 @@ from kubedev.scheduler.queue.queue_state import QueueState
 from kubedev.scheduler.queue.queue_transitions import Place, Trigger
 from kubedev.scheduler.queue.queued_pod import QueuedPod
 from kubedev.scheduler.queue.queueing_hints import HintResult
-from kubedev.views.grammar import Card, Column, Facts, Grid, Part, Row, Space, Words, picture
-from kubedev.views.parts.usage_bars import Fill, Fills
-from kubedev.views.picture import Look, Picture, table
+from kubedev.views.layout import Card, Column, Grid, HiddenTable, Label, Part, Row, Space, build_picture
+from kubedev.views.parts.usage_bars import UsageBar, UsageBars
+from kubedev.views.picture import Look, Picture, make_table
 from kubedev.views.style import WIDTH
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
@@ -75,12 +75,12 @@ def side_by_side(events: Mapping[str, Mapping[str, HintResult]]) -> LivePicture:
     cards, woken = [], sum(bool(each.strategy) for told in events.values() for each in told.values())
     for name, told in events.items():
         words = [
-            Words(f"✓ {p}", "accent") if each.strategy else Words(f"✕ {p}", "muted")
+            Label(f"✓ {p}", "accent") if each.strategy else Label(f"✕ {p}", "muted")
             for p, each in told.items()
         ]
-        cards.append(Card(name, *(words or [Words(ui_text("queue.no-event"), "muted")])))
+        cards.append(Card(name, *(words or [Label(ui_text("queue.no-event"), "muted")])))
     sentence = ui_text("queue.multiples.sentence", woken=woken, count=len(events))
-    return LivePicture(picture(ui_text("queue.multiples"), sentence, Grid(*cards, across=4)))
+    return LivePicture(build_picture(ui_text("queue.multiples"), sentence, Grid(*cards, max_columns=4)))
 
 
 def _moment(history: History, step: int) -> Moment:
@@ -106,8 +106,8 @@ def _picture(
     queue: QueueState, now: float, pods: Sequence[str], shown: Sequence[Card], width: float
 ) -> Picture:
     rows = [_fact(queue, now, pod) for pod in pods if pod in queue.pods()]
-    facts = Facts(table("queue", "pod lane priority attempts.count refused-by event-said", rows))
-    return picture(ui_text("queue.title"), _sentence(queue), Column(facts, *shown, gap=8), width)
+    facts = HiddenTable(make_table("queue", "pod lane priority attempts.count refused-by event-said", rows))
+    return build_picture(ui_text("queue.title"), _sentence(queue), Column(facts, *shown, gap=8), width)
 
 
 def lanes(moments: Sequence[Moment], pods: Sequence[str], width: float) -> list[list[Card]]:
@@ -117,12 +117,12 @@ def lanes(moments: Sequence[Moment], pods: Sequence[str], width: float) -> list[
     named = [("" if wide else lane, lane) for lane in _LANES]
     least = 104.0 if wide else 70.0
     highs = [
-        max(least, *(Card(title, part).lay(width, "").height for part in parts))
+        max(least, *(Card(title, part).layout(width, "").height for part in parts))
         for (title, _), parts in zip(named, zip(*shown, strict=True), strict=True)
     ]
     return [
         [
-            Card(title, part, name=lane, high=high)
+            Card(title, part, name=lane, min_height=high)
             for (title, lane), part, high in zip(named, parts, highs, strict=True)
         ]
         for parts in shown
@@ -135,12 +135,12 @@ def _lane(queue: QueueState, now: float, pods: Sequence[str], lane: str, wide: b
     cells: list[Part] = [there.get(pod, Space(30)) for pod in pods]
     cells += [Space(30)] * (_FEWEST - len(cells))
     if len(pods) > _COLUMNS:
-        cells = [Grid(*there.values(), across=_COLUMNS, gap=8) if there else Space(30)]
+        cells = [Grid(*there.values(), max_columns=_COLUMNS, gap=8) if there else Space(30)]
     if not wide:
         return Row(*cells, gap=2)
-    name = Column(Words(lane, bold=True), Words(ui_text(f"queue.{lane}"), "muted"), gap=2)
+    name = Column(Label(lane, bold=True), Label(ui_text(f"queue.{lane}"), "muted"), gap=2)
     count = min(max(len(pods), _FEWEST), _COLUMNS)
-    return Row(name, *cells, shares=(0.82, *([count / len(cells)] * len(cells))), gap=8)
+    return Row(name, *cells, weights=(0.82, *([count / len(cells)] * len(cells))), gap=8)
 
 
 def _card(queue: QueueState, now: float, pod: str, wide: bool) -> Card:
@@ -148,27 +148,27 @@ def _card(queue: QueueState, now: float, pod: str, wide: bool) -> Card:
     parts: list[Part] = []
     if place is Place.BACKOFF:
         left, whole = _left(queue, queued, now)
-        parts = [Fills(Fill("", round(1000 * left), round(1000 * whole)))] if wide else []
+        parts = [UsageBars(UsageBar("", round(1000 * left), round(1000 * whole)))] if wide else []
         words = ui_text("queue.left", left=left, whole=whole) if wide else ui_text("queue.wait", left=left)
-        parts += [Words(words)] if wide or left else []
+        parts += [Label(words)] if wide or left else []
     if place is Place.IN_FLIGHT and wide:
-        parts = [Words(ui_text("queue.tried"), "accent", bold=True)]
+        parts = [Label(ui_text("queue.tried"), "accent", bold=True)]
     asleep = place in (Place.UNSCHEDULABLE, Place.GATED)
     woken = bool(told and told.strategy)
     by = [told.plugin] if told and told.plugin else _refused(queued)
     if not wide and (asleep or told):
         mark = ("✓ " if woken else "✕ ") if told else ""
-        parts.append(Words(ui_text("queue.gate") if queued.gated else mark + short(by[0])))
+        parts.append(Label(ui_text("queue.gate") if queued.gated else mark + short(by[0])))
     elif told and told.plugin:
         tone, verdict = ("accent", "wakes") if woken else ("unhealthy", "stays")
-        parts += [Words(by[0], bold=True), Words(ui_text(f"queue.{verdict}", why=told.why), tone)]
+        parts += [Label(by[0], bold=True), Label(ui_text(f"queue.{verdict}", why=told.why), tone)]
     elif asleep and wide:
         held = ui_text("queue.held" if queued.gated else "queue.refused", count=queued.attempts)
-        parts += [Words(held, "muted"), *(Words(name, bold=True) for name in by)]
+        parts += [Label(held, "muted"), *(Label(name, bold=True) for name in by)]
         if queue.asked:
-            parts.append(Words(ui_text("queue.not-its-event" if told else "queue.not-asked"), "muted"))
+            parts.append(Label(ui_text("queue.not-its-event" if told else "queue.not-asked"), "muted"))
     look: Look = "lit" if woken else "impossible" if place is Place.GATED else "plain"
-    priority = Words(str(queued.pod.priority or 0), "muted", mono=True)
+    priority = Label(str(queued.pod.priority or 0), "muted", mono=True)
     return Card(queued.pod.name, *parts, look=look, corner=[priority], key=f"pod/{pod}")
 
 

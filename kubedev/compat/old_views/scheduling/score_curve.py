@@ -6,8 +6,8 @@ from kubedev.compat.old_views.charts import shape_figure as figure
 from kubedev.compat.old_views.parts.curve import Curve
 from kubedev.scheduler.cycle import Decision
 from kubedev.scheduler.plugins.resource_scores import ResourceScore
-from kubedev.views.grammar import Column, Facts, picture
-from kubedev.views.picture import Picture, table
+from kubedev.views.layout import Column, HiddenTable, build_picture
+from kubedev.views.picture import Picture, make_table
 from kubedev.views.style import WIDTH
 from kubedev.views.texts import ui_text
 
@@ -22,13 +22,15 @@ def draw(shape: Shape, decision: Decision, width: float = WIDTH) -> Picture:
     totals = decision.scores.totals if decision.scores else {}
     names = (ui_text("shape.across"), ui_text("shape.up"))
     curve = Curve(shape, (100, 10), (5, 1), names, {n: (u, totals[n] / 10) for n, u in full.items()})
-    facts = Facts(table("shape", "node full score", [(n, str(u), str(totals[n])) for n, u in full.items()]))
+    facts = HiddenTable(
+        make_table("shape", "node full score", [(n, str(u), str(totals[n])) for n, u in full.items()])
+    )
     if decision.scores:
         best = decision.scores.best()
         sentence = ui_text("shape.sentence", best=ui_text("shape.or").join(best), score=totals[best[0]])
     else:
         sentence = decision.message or ui_text("shape.only", node=decision.node_name)
-    return picture(ui_text("shape.title"), sentence, Column(facts, curve), width)
+    return build_picture(ui_text("shape.title"), sentence, Column(facts, curve), width)
 
 
 def _full(decision: Decision) -> dict[str, int]:

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 __all__ = ["draw_pod_memory", "draw_ranking"]
 
 _MAX_ROWS = 8
-_TOP, _ROW = 46, 58
+_TOP, _ROW_HEIGHT = 46, 58
 _COLUMNS = {
     OVER_REQUEST: (670, "1. Over its request?", "yes goes first"),
     PRIORITY: (812, "2. Priority", "lowest first"),
@@ -39,7 +39,7 @@ def draw_ranking(ranking: Ranking, title: str = "") -> Diagram:
         canvas.text(x, 12, name, bold=True, anchor="middle")
         canvas.text(x, 30, direction, size=13, color="muted", anchor="middle")
     for index, ranked_pod in enumerate(shown):
-        y = _TOP + _ROW * index + 25
+        y = _TOP + _ROW_HEIGHT * index + 25
         with canvas.group(key=ranked_pod.pod.uid):
             fill, stroke = ("unhealthy-soft", "unhealthy") if ranked_pod is victim else ("panel", "none")
             canvas.rect(1, y - 25, WIDTH - 2, 50, fill=fill, stroke=stroke, radius=10)
@@ -57,25 +57,27 @@ def draw_ranking(ranking: Ranking, title: str = "") -> Diagram:
             )
             canvas.text(48, y - 9, ranked_pod.pod.name, size=15, bold=True, max_width=156)
             canvas.text(48, y + 10, kind, size=13, color="muted")
-            _draw_usage(canvas, 212, y, 366, ranked_pod, _largest(shown))
+            _draw_usage(canvas, 212, y, 366, ranked_pod, _largest_amount(shown))
             for (x, _, _), value in zip(_COLUMNS.values(), _rule_values(ranked_pod), strict=True):
                 canvas.text(x, y, value, anchor="middle")
     for index, comparison in enumerate(ranking.comparisons()[: len(shown) - 1]):
-        y = _TOP + _ROW * index + 54
+        y = _TOP + _ROW_HEIGHT * index + 54
         if comparison.key in _COLUMNS:
             x = _COLUMNS[comparison.key][0]
             canvas.line((x, y - 17), (x, y + 18), color="accent", width=3, arrow=True)
         elif not comparison.key:
             canvas.pill(_COLUMNS[AMOUNT][0], y, "tie", color="muted", filled=False)
-    bottom = _TOP + _ROW * len(shown) + 10
+    bottom = _TOP + _ROW_HEIGHT * len(shown) + 10
     _draw_legend(canvas, 14, bottom)
     canvas.line((612, bottom - 9), (612, bottom + 10), color="accent", width=3, arrow=True)
     canvas.text(626, bottom, "the rule that puts a pod before the next one", size=13, color="muted")
     if hidden := len(ranking.ranked) - len(shown):
         canvas.text(14, bottom + 24, f"The table also lists the last {hidden}.", size=13, color="muted")
-    finding = f"`{victim.pod.name}` is first in line for eviction" if victim else "Every pod is critical"
+    default_title = (
+        f"`{victim.pod.name}` is first in line for eviction" if victim else "Every pod is critical"
+    )
     return Diagram(
-        canvas, title or finding, _explain(ranking), tables=[_table(ranking)], graph=_graph(ranking)
+        canvas, title or default_title, _explain(ranking), tables=[_table(ranking)], graph=_graph(ranking)
     )
 
 
@@ -89,13 +91,13 @@ def draw_pod_memory(pods: Sequence[Ranked], title: str, *, numbered: bool = Fals
             canvas.badge(22, y, index + 1, color="muted" if index else "unhealthy", filled=not index)
         canvas.text(left, y - 9, ranked_pod.pod.name, size=15, bold=True, max_width=190 - left)
         canvas.text(left, y + 10, f"priority {ranked_pod.priority}", size=13, color="muted")
-        _draw_usage(canvas, 196, y, 286, ranked_pod, _largest(pods))
+        _draw_usage(canvas, 196, y, 286, ranked_pod, _largest_amount(pods))
     _draw_legend(canvas, 4, 56 * len(pods) + 12)
-    facts = (
+    descriptions = (
         f"{ranked_pod.pod.name} has priority {ranked_pod.priority} and {_amounts_text(ranked_pod)}."
         for ranked_pod in pods
     )
-    return Diagram(canvas, title, alt=f"{title}. {' '.join(facts)}")
+    return Diagram(canvas, title, alt=f"{title}. {' '.join(descriptions)}")
 
 
 def _draw_legend(canvas: Canvas, x: float, y: float) -> None:
@@ -104,7 +106,7 @@ def _draw_legend(canvas: Canvas, x: float, y: float) -> None:
     canvas.text(left + 26, y, "used, over the request", size=13, color="muted")
 
 
-def _largest(pods: Sequence[Ranked]) -> int:
+def _largest_amount(pods: Sequence[Ranked]) -> int:
     return max(1, *(max(ranked_pod.usage or 0, ranked_pod.request.value()) for ranked_pod in pods))
 
 

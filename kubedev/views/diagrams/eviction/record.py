@@ -7,10 +7,10 @@ from kubedev.cluster.history import History
 from kubedev.kubelet.pressure.eviction import EvictionRound
 from kubedev.kubelet.pressure.thresholds import MEMORY_PRESSURE, Threshold
 
-__all__ = ["GIB", "SIGNAL", "Check", "Eviction", "duration_text", "memory_text", "read_checks"]
+__all__ = ["GIB", "MEMORY_SIGNAL", "Eviction", "EvictionCheck", "duration_text", "memory_text", "read_checks"]
 
 GIB = 2**30
-SIGNAL = "memory.available"
+MEMORY_SIGNAL = "memory.available"
 # In seconds. The kubelet never uses a shorter grace period (minimumGracePeriodInSeconds).
 _MIN_GRACE_PERIOD = 2
 
@@ -41,7 +41,7 @@ class Eviction:
 
 
 @dataclass(frozen=True, slots=True)
-class Check:
+class EvictionCheck:
     """One pass of the eviction manager, with its memory readings and any eviction that it started."""
 
     round: EvictionRound
@@ -54,19 +54,19 @@ class Check:
     @property
     def available(self) -> int:
         """The node's available memory, in bytes."""
-        return self.round.observations[SIGNAL].available.value()
+        return self.round.observations[MEMORY_SIGNAL].available.value()
 
     @property
     def capacity(self) -> int:
         """The node's memory, in bytes."""
-        return self.round.observations[SIGNAL].capacity.value()
+        return self.round.observations[MEMORY_SIGNAL].capacity.value()
 
     @property
     def thresholds(self) -> list[tuple[int, Threshold]]:
         """The thresholds for available memory, each with its value in bytes, highest first."""
-        capacity = self.round.observations[SIGNAL].capacity
+        capacity = self.round.observations[MEMORY_SIGNAL].capacity
         memory_thresholds = (
-            threshold for threshold in self.round.state.thresholds if threshold.signal == SIGNAL
+            threshold for threshold in self.round.state.thresholds if threshold.signal == MEMORY_SIGNAL
         )
         return sorted(
             ((threshold.value.of(capacity).value(), threshold) for threshold in memory_thresholds),
@@ -76,14 +76,14 @@ class Check:
     @property
     def crossed(self) -> bool:
         """Whether available memory is below a threshold."""
-        return any(threshold.signal == SIGNAL for threshold in self.round.crossed)
+        return any(threshold.signal == MEMORY_SIGNAL for threshold in self.round.crossed)
 
     @property
     def waiting(self) -> bool:
         """Whether the grace period of a soft threshold is running."""
         due = {threshold.key for threshold in self.round.state.met}
         pending = any(
-            threshold.signal == SIGNAL and threshold.key not in due for threshold in self.round.crossed
+            threshold.signal == MEMORY_SIGNAL and threshold.key not in due for threshold in self.round.crossed
         )
         return pending and not self.eviction
 
@@ -102,18 +102,18 @@ class Check:
         name = next(item.pod.name for item in ranking.ranked if item.pod.uid == kill.uid)
         # A hard threshold applies to both the node and the pods' cgroup. If both are crossed, report the node's.
         node_thresholds = (
-            item for item in self.round.acting if (item.signal, item.hard) == (SIGNAL, threshold.hard)
+            item for item in self.round.acting if (item.signal, item.hard) == (MEMORY_SIGNAL, threshold.hard)
         )
         return Eviction(
             name, next(node_thresholds, threshold), max(kill.grace_seconds or 0, _MIN_GRACE_PERIOD)
         )
 
 
-def read_checks(history: History, position: int, node: str) -> list[Check]:
+def read_checks(history: History, position: int, node: str) -> list[EvictionCheck]:
     """Return the node's eviction checks up to a position in the history, oldest first."""
     rounds: dict[float, EvictionRound] = {}
     for index in range(history.first, position + 1):
         kubelet = history[index].state.kubelets.get(node)
-        if kubelet is not None and kubelet.look is not None and SIGNAL in kubelet.look.observations:
+        if kubelet is not None and kubelet.look is not None and MEMORY_SIGNAL in kubelet.look.observations:
             rounds[kubelet.look.at] = kubelet.look
-    return [Check(eviction_round) for eviction_round in rounds.values()]
+    return [EvictionCheck(eviction_round) for eviction_round in rounds.values()]

@@ -7,7 +7,7 @@ from itertools import groupby, pairwise
 from typing import TYPE_CHECKING
 
 from kubedev.kubelet.pressure.eviction import MONITORING_INTERVAL
-from kubedev.views.diagrams.eviction.record import SIGNAL, Check, duration_text, memory_text
+from kubedev.views.diagrams.eviction.record import MEMORY_SIGNAL, EvictionCheck, duration_text, memory_text
 from kubedev.views.drawing import Canvas, Color, Diagram, Table, text_width
 
 if TYPE_CHECKING:
@@ -40,29 +40,31 @@ class _Scale:
         return _BOTTOM - (_BOTTOM - _TOP) * min(amount, self.top) / self.top
 
 
-def draw_memory_timeline(checks: Sequence[Check], title: str = "", *, actions: bool = True) -> Diagram:
+def draw_memory_timeline(
+    checks: Sequence[EvictionCheck], title: str = "", *, show_actions: bool = True
+) -> Diagram:
     """Draw a series of eviction checks, which must not be empty. If `actions` is false, omit the kubelet's reaction.
 
     The vertical axis zooms in on the thresholds. If the history is long, only the time around the latest eviction or
     threshold crossing is shown.
     """
-    shown = _window(checks)
+    shown = _checks_to_show(checks)
     scale, canvas = _scale(shown), Canvas()
     _draw_zoom(canvas, scale, shown[-1].capacity)
     _draw_thresholds(canvas, scale, shown[-1])
     _draw_available(canvas, scale, shown)
-    if actions:
+    if show_actions:
         _draw_actions(canvas, scale, shown)
-    _draw_time_axis(canvas, scale, _AXIS_Y if actions else _BOTTOM)
-    finding, caption = _describe(shown) if actions else ("The node's available memory", "")
+    _draw_time_axis(canvas, scale, _AXIS_Y if show_actions else _BOTTOM)
+    default_title, caption = _describe(shown) if show_actions else ("The node's available memory", "")
     if len(shown) < len(checks):
         caption += f" The diagram shows {len(shown)} of the kubelet's {len(checks)} checks."
-    if not actions:
-        return Diagram(canvas, title or finding, caption)
-    return Diagram(canvas, title or finding, caption, tables=[_table(shown)], graph=_graph(shown))
+    if not show_actions:
+        return Diagram(canvas, title or default_title, caption)
+    return Diagram(canvas, title or default_title, caption, tables=[_table(shown)], graph=_graph(shown))
 
 
-def _window(checks: Sequence[Check]) -> Sequence[Check]:
+def _checks_to_show(checks: Sequence[EvictionCheck]) -> Sequence[EvictionCheck]:
     if len(checks) <= _MAX_CHECKS:
         return checks
     evictions = [index for index, check in enumerate(checks) if check.eviction]
@@ -71,7 +73,7 @@ def _window(checks: Sequence[Check]) -> Sequence[Check]:
     return checks[: last + _CHECKS_AFTER_EVENT][-_MAX_CHECKS:]
 
 
-def _scale(checks: Sequence[Check]) -> _Scale:
+def _scale(checks: Sequence[EvictionCheck]) -> _Scale:
     highest = max((amount for amount, _ in checks[-1].thresholds), default=0)
     lowest = min(check.available for check in checks)
     capacity = max(checks[-1].capacity, 1)
@@ -96,7 +98,7 @@ def _draw_zoom(canvas: Canvas, scale: _Scale, capacity: int) -> None:
         canvas.line((_LEFT, scale.y(amount)), (_RIGHT, scale.y(amount)), color="line", width=0.8)
 
 
-def _draw_thresholds(canvas: Canvas, scale: _Scale, check: Check) -> None:
+def _draw_thresholds(canvas: Canvas, scale: _Scale, check: EvictionCheck) -> None:
     label_y = -math.inf
     for amount, threshold in check.thresholds:
         y, color = scale.y(amount), "unhealthy" if threshold.hard else "reusable"
@@ -110,14 +112,16 @@ def _draw_thresholds(canvas: Canvas, scale: _Scale, check: Check) -> None:
         canvas.text(_RIGHT + 12, label_y + 18, memory_text(amount) + wait, size=13, max_width=142)
 
 
-def _spans(checks: Sequence[Check], test: Callable[[Check], bool]) -> list[tuple[float, float]]:
+def _spans(
+    checks: Sequence[EvictionCheck], test: Callable[[EvictionCheck], bool]
+) -> list[tuple[float, float]]:
     """Return the start and end time of each period in which `test` returns true."""
     ends = [*(check.at for check in checks[1:]), checks[-1].at + MONITORING_INTERVAL]
     runs = groupby(zip(checks, ends, strict=True), key=lambda pair: test(pair[0]))
     return [(run[0][0].at, run[-1][1]) for run in (list(pairs) for holds, pairs in runs if holds)]
 
 
-def _draw_available(canvas: Canvas, scale: _Scale, checks: Sequence[Check]) -> None:
+def _draw_available(canvas: Canvas, scale: _Scale, checks: Sequence[EvictionCheck]) -> None:
     points = [(scale.x(check.at), scale.y(check.available)) for check in checks]
     points.append((_RIGHT, points[-1][1]))
     for check, ((x, y), (next_x, next_y)) in zip(checks, pairwise(points), strict=True):
@@ -148,7 +152,7 @@ def _draw_bar(canvas: Canvas, left: float, right: float, y: float, color: Color,
     canvas.text((left + right) / 2, y + 12, label, size=13, anchor="middle")
 
 
-def _draw_actions(canvas: Canvas, scale: _Scale, checks: Sequence[Check]) -> None:
+def _draw_actions(canvas: Canvas, scale: _Scale, checks: Sequence[EvictionCheck]) -> None:
     for y, name in ((_GRACE_Y, "Soft grace period"), (_PRESSURE_Y, "MemoryPressure")):
         canvas.text(0, y + 12, name, bold=True)
         canvas.line((_LEFT, y + 12), (_RIGHT, y + 12), color="line", width=1)
@@ -188,7 +192,7 @@ def _draw_time_axis(canvas: Canvas, scale: _Scale, y: float) -> None:
         canvas.text(x, y + 17, label if seconds else "0", size=13, color="muted", anchor="middle")
 
 
-def _describe(checks: Sequence[Check]) -> tuple[str, str]:
+def _describe(checks: Sequence[EvictionCheck]) -> tuple[str, str]:
     dots_note = "Each dot is one of the kubelet's checks, which are ten seconds apart."
     evictions = [check.eviction for check in checks if check.eviction]
     if not evictions:
@@ -201,7 +205,7 @@ def _describe(checks: Sequence[Check]) -> tuple[str, str]:
         return "Memory recovers in time, so the kubelet evicts nothing", dots_note
     first = evictions[0]
     victims_text = f"`{first.pod}`" if len(evictions) == 1 else f"{len(evictions)} pods"
-    if first.threshold.signal != SIGNAL:
+    if first.threshold.signal != MEMORY_SIGNAL:
         title = f"The pods use more than the node's allocatable memory, so the kubelet evicts {victims_text}"
     elif first.threshold.hard:
         title = f"Memory falls below the hard threshold, so the kubelet evicts {victims_text} right away"
@@ -211,13 +215,13 @@ def _describe(checks: Sequence[Check]) -> tuple[str, str]:
     return title, f"{dots_note} `{first.pod}` gets {duration_text(first.seconds)} to shut down."
 
 
-def _status(check: Check) -> str:
+def _status(check: EvictionCheck) -> str:
     if check.eviction:
         return f"evicts {check.eviction.pod}"
     return "waits" if check.waiting else "MemoryPressure" if check.pressure else "no pressure"
 
 
-def _table(checks: Sequence[Check]) -> Table:
+def _table(checks: Sequence[EvictionCheck]) -> Table:
     rows = tuple(
         (duration_text(check.at - checks[0].at), memory_text(check.available), _status(check))
         for before, check in zip([None, *checks], checks, strict=False)
@@ -226,7 +230,7 @@ def _table(checks: Sequence[Check]) -> Table:
     return Table("Checks at which something changed", ("Time", "Available memory", "The kubelet"), rows)
 
 
-def _graph(checks: Sequence[Check]) -> "nx.DiGraph[str]":
+def _graph(checks: Sequence[EvictionCheck]) -> "nx.DiGraph[str]":
     """Return the kubelet's states in the order in which it went through them."""
     import networkx as nx
 

@@ -4,16 +4,16 @@ from html import escape
 
 from plotly.graph_objects import Figure
 
-from kubedev.views.diagrams.list_and_watch.record import Record
+from kubedev.views.diagrams.list_and_watch.record import ResourceRecord
 from kubedev.views.drawing.colors import COLORS
 from kubedev.views.style import FONT
 
 __all__ = ["chart_timeline"]
 
 
-def chart_timeline(timeline: Record) -> Figure:
+def chart_timeline(timeline: ResourceRecord) -> Figure:
     """Plot capacity and allocatable as steps. Hovering over a point shows what caused it."""
-    color = {name: light for name, (light, _) in COLORS.items()}
+    colors = {name: light for name, (light, _) in COLORS.items()}
     moments = [*timeline.moments, timeline.moments[-1]]
     minutes = [moment.at / 60 for moment in timeline.moments] + [timeline.now / 60]
     causes = [escape(moment.label) for moment in timeline.moments] + ["Now"]
@@ -25,12 +25,12 @@ def chart_timeline(timeline: Record) -> Figure:
             name=name,
             text=causes,
             mode="lines+markers",
-            line={"shape": "hv", "color": color[tone], "width": width},
+            line={"shape": "hv", "color": colors[tone], "width": width},
             marker={"size": 9},
             hovertemplate=f"%{{text}}<br>{name} %{{y}} at %{{x:.1f}} min<extra></extra>",
         )
     max_capacity = max(1, *(moment.capacity for moment in moments))
-    axis = {"gridcolor": color["line"], "zerolinecolor": color["line"]}
+    axis = {"gridcolor": colors["line"], "zerolinecolor": colors["line"]}
     figure.update_layout(
         title={"text": escape(f"{timeline.resource} on {timeline.node}"), "x": 0.02},
         xaxis={**axis, "title": {"text": "Minutes since the cluster started", "standoff": 8}},
@@ -40,9 +40,9 @@ def chart_timeline(timeline: Record) -> Figure:
             "range": [-0.06 * max_capacity, 1.06 * max_capacity],
             "dtick": max(1, round(max_capacity / 8)),
         },
-        font={"family": FONT, "size": 14, "color": color["ink"]},
-        paper_bgcolor=color["ground"],
-        plot_bgcolor=color["ground"],
+        font={"family": FONT, "size": 14, "color": colors["ink"]},
+        paper_bgcolor=colors["ground"],
+        plot_bgcolor=colors["ground"],
         margin={"l": 70, "r": 20, "t": 60, "b": 70},
         width=900,
         height=380,

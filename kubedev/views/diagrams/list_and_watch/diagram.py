@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from itertools import groupby
 
 from kubedev.api.messages import HEALTHY
-from kubedev.views.diagrams.list_and_watch.record import Moment, Record
+from kubedev.views.diagrams.list_and_watch.record import Moment, ResourceRecord
 from kubedev.views.drawing import Box, Canvas, DeviceMark, Diagram, Table, spread, text_width
 
 __all__ = ["draw_timeline"]
@@ -14,7 +14,7 @@ __all__ = ["draw_timeline"]
 _LEFT, _RIGHT = 150, 1044
 _STREAM_Y, _HEALTH_TOP, _HEALTH_HEIGHT, _CHART_TOP, _CHART_BOTTOM = 74, 94, 96, 228, 358
 _MAX_MARKS, _MAX_ROWS, _MARK_STEP, _GAP = 8, 6, 21, 14
-_TICKS = (10, 30, 60, 120, 300, 600, 1800, 3600)
+_TICK_STEPS_SECONDS = (10, 30, 60, 120, 300, 600, 1800, 3600)
 
 
 @dataclass(frozen=True)
@@ -30,7 +30,7 @@ class _Span:
         return self.right - self.left
 
 
-def draw_timeline(timeline: Record, title: str = "", caption: str = "") -> Diagram:
+def draw_timeline(timeline: ResourceRecord, title: str = "", caption: str = "") -> Diagram:
     """Draw a timeline. Large device lists are drawn as counts, and devices with the same history share a row."""
     moments, canvas = timeline.moments, Canvas()
     start = moments[0].at
@@ -61,14 +61,19 @@ def draw_timeline(timeline: Record, title: str = "", caption: str = "") -> Diagr
 
     rows = tuple((f"{m.at:g} s", m.label, str(m.capacity), str(m.allocatable), m.error) for m in moments)
     table = Table(timeline.resource, ("Time", "Event", "Capacity", "Allocatable", "Stream error"), rows)
-    found_title, found_caption = _title_and_caption(timeline)
+    default_title, default_caption = _title_and_caption(timeline)
     alt = " ".join(f"{row[1]} at {row[0]}: capacity {row[2]}, allocatable {row[3]}." for row in rows[-12:])
     return Diagram(
-        canvas, title or found_title, caption or found_caption, alt=alt, tables=[table], graph=timeline.graph
+        canvas,
+        title or default_title,
+        caption or default_caption,
+        alt=alt,
+        tables=[table],
+        graph=timeline.graph,
     )
 
 
-def _title_and_caption(timeline: Record) -> tuple[str, str]:
+def _title_and_caption(timeline: ResourceRecord) -> tuple[str, str]:
     last = timeline.moments[-1]
     status = f"{timeline.node} now reports capacity {last.capacity} and allocatable {last.allocatable}."
     if last.kind == "removed":
@@ -109,22 +114,26 @@ def _draw_status(canvas: Canvas, spans: Sequence[_Span]) -> list[str]:
         canvas.text((span.left + span.right) / 2, y, text, color=color, bold=True, anchor="middle")
         return True
 
-    stopped, full, usable = (
+    stopped_span, capacity_span, allocatable_span = (
         widest(lambda m: m.kind == "end"),
         widest(lambda m: m.capacity),
         widest(lambda m: m.allocatable),
     )
     is_labeled = [False, False]
-    if full:
-        text = f"Capacity stays at {full.moment.capacity}." if full.moment.kind == "end" else "capacity"
-        is_labeled[0] = annotate(full, y_of(full.moment.capacity) - 17, text, "muted")
-    if usable and (top := y_of(usable.moment.allocatable)) < _CHART_BOTTOM - 28:
-        is_labeled[1] = annotate(usable, top + 17, "allocatable", "accent")
-    if stopped and stopped.moment.capacity * 4 >= max_capacity:
+    if capacity_span:
+        text = (
+            f"Capacity stays at {capacity_span.moment.capacity}."
+            if capacity_span.moment.kind == "end"
+            else "capacity"
+        )
+        is_labeled[0] = annotate(capacity_span, y_of(capacity_span.moment.capacity) - 17, text, "muted")
+    if allocatable_span and (top := y_of(allocatable_span.moment.allocatable)) < _CHART_BOTTOM - 28:
+        is_labeled[1] = annotate(allocatable_span, top + 17, "allocatable", "accent")
+    if stopped_span and stopped_span.moment.capacity * 4 >= max_capacity:
         y = _CHART_BOTTOM - 16
         long_text = "Allocatable is 0, so no new pod gets a device here."
-        is_labeled[1] |= annotate(stopped, y, long_text, "accent") or annotate(
-            stopped, y, "Allocatable is 0.", "accent"
+        is_labeled[1] |= annotate(stopped_span, y, long_text, "accent") or annotate(
+            stopped_span, y, "Allocatable is 0.", "accent"
         )
     return (
         [] if all(is_labeled) else ["The thick gray line is capacity, and the thin blue line is allocatable."]
@@ -134,8 +143,8 @@ def _draw_status(canvas: Canvas, spans: Sequence[_Span]) -> list[str]:
 def _draw_health(canvas: Canvas, spans: Sequence[_Span], devices: Sequence[str]) -> list[str]:
     groups: dict[object, list[str]] = {}
     for device in devices:
-        track = tuple(span.moment.health.get(device) for span in spans)
-        groups.setdefault(device if len(devices) <= _MAX_ROWS else track, []).append(device)
+        health_history = tuple(span.moment.health.get(device) for span in spans)
+        groups.setdefault(device if len(devices) <= _MAX_ROWS else health_history, []).append(device)
     rows = list(groups.values())[:_MAX_ROWS]
     step = min(24, _HEALTH_HEIGHT / max(len(rows), 1))
     for row, y in zip(rows, spread(len(rows), _HEALTH_TOP, _HEALTH_TOP + _HEALTH_HEIGHT, step), strict=True):
@@ -146,7 +155,7 @@ def _draw_health(canvas: Canvas, spans: Sequence[_Span], devices: Sequence[str])
             box = Box(run[0].left + 1, y - step * 0.36, run[-1].right - run[0].left - 2, step * 0.72)
             if healthy is not None and box.width > 0:
                 with canvas.group(tooltip=f"{', '.join(row[:8])}: {'healthy' if healthy else 'unhealthy'}"):
-                    _draw_bar(canvas, box, healthy)
+                    _draw_health_bar(canvas, box, healthy)
     text = "unhealthy during the grace period"
     for span in spans:
         if span.moment.kind == "end" and span.moment.health and span.width > text_width(text, 13) + 50:
@@ -160,7 +169,7 @@ def _draw_health(canvas: Canvas, spans: Sequence[_Span], devices: Sequence[str])
     return notes
 
 
-def _draw_bar(canvas: Canvas, box: Box, healthy: bool) -> None:
+def _draw_health_bar(canvas: Canvas, box: Box, healthy: bool) -> None:
     fill, stroke = ("free-soft", "free") if healthy else ("card", "unhealthy")
     canvas.rect(box.x, box.y, box.width, box.height, fill=fill, stroke=stroke, radius=4)
     if not healthy:
@@ -172,7 +181,7 @@ def _draw_bar(canvas: Canvas, box: Box, healthy: bool) -> None:
         canvas.path(strokes, stroke="unhealthy", opacity=0.65, at=(box.x + 1, box.y + 1))
 
 
-def _marks(moment: Moment) -> list[tuple[DeviceMark, str, str]]:
+def _device_symbols(moment: Moment) -> list[tuple[DeviceMark, str, str]]:
     """Return the symbols for a message's devices, as (style, device ID, count label) tuples.
 
     A long list is summarized as one symbol for the healthy devices and one for the unhealthy ones.
@@ -187,7 +196,7 @@ def _marks(moment: Moment) -> list[tuple[DeviceMark, str, str]]:
 
 def _list_width(moment: Moment) -> float:
     return 12 + sum(
-        _MARK_STEP + (text_width(count, 13) + 4 if count else 0) for _, _, count in _marks(moment)
+        _MARK_STEP + (text_width(count, 13) + 4 if count else 0) for _, _, count in _device_symbols(moment)
     )
 
 
@@ -201,12 +210,12 @@ def _detail(moment: Moment) -> str:
 
 def _draw_messages(canvas: Canvas, spans: Sequence[_Span]) -> list[str]:
     def width_of(span: _Span, detailed: bool) -> float:
-        below = (
+        second_line_width = (
             _list_width(span.moment)
             if span.moment.kind == "list"
             else text_width(_detail(span.moment), 13) * detailed
         )
-        return max(text_width(span.moment.label, 13, bold=True), below)
+        return max(text_width(span.moment.label, 13, bold=True), second_line_width)
 
     def fits(shown: Sequence[_Span], detailed: bool) -> bool:
         return sum(width_of(span, detailed) + _GAP for span in shown) <= canvas.width - _LEFT + 8 + _GAP
@@ -253,7 +262,7 @@ def _draw_event(canvas: Canvas, span: _Span, left: float, width: float, detailed
         (min(max(span.left, left + 8), box.right - 8), box.bottom), (span.left, _STREAM_Y), color="accent"
     )
     x = left + 6
-    for mark, device, count in _marks(moment):
+    for mark, device, count in _device_symbols(moment):
         canvas.device(x + _MARK_STEP / 2, box.cy, device, mark, size=16)
         x += _MARK_STEP
         if count:
@@ -261,7 +270,10 @@ def _draw_event(canvas: Canvas, span: _Span, left: float, width: float, detailed
 
 
 def _draw_axis(canvas: Canvas, start: float, now: float, end: float, x_of: Callable[[float], float]) -> None:
-    step = next((s for s in _TICKS if (end - start) / s <= 11), 3600 * math.ceil((end - start) / 3600 / 8))
+    step = next(
+        (s for s in _TICK_STEPS_SECONDS if (end - start) / s <= 11),
+        3600 * math.ceil((end - start) / 3600 / 8),
+    )
     y = _CHART_BOTTOM + 21
     now_label = Box(0, 0, 0, 0)
     if now < end:

@@ -14,9 +14,9 @@ from kubedev.kubelet.events import ListReceived, StreamEnded
 if TYPE_CHECKING:
     import networkx as nx
 
-__all__ = ["Moment", "Record", "read_record"]
+__all__ = ["Moment", "ResourceRecord", "read_record"]
 
-Kind = Literal["list", "end", "removed", "restart"]
+MomentKind = Literal["list", "end", "removed", "restart"]
 """The type of an event.
 
 "list" is a device list from the plugin, "end" is the end of its stream, "removed" is the end of the grace period,
@@ -33,7 +33,7 @@ class Moment:
     """
 
     at: float
-    kind: Kind
+    kind: MomentKind
     label: str
     health: Mapping[str, bool]
     capacity: int
@@ -43,7 +43,7 @@ class Moment:
 
 
 @dataclass(frozen=True, repr=False)
-class Record:
+class ResourceRecord:
     """The events (moments) that changed one resource on one node. `now` is the cluster's current time in seconds."""
 
     node: str
@@ -96,11 +96,11 @@ class Record:
         return "\n".join([f"{self.resource} on {self.node}", *lines])
 
 
-def read_record(history: History, node: str, resource: str = "") -> Record:
+def read_record(history: History, node: str, resource: str = "") -> ResourceRecord:
     """Return the record of a resource. Raises ValueError if no plugin has connected with that name."""
     moments_by_resource: dict[str, list[Moment]] = {}
-    streams: set[int] = set()
-    resumed: set[str] = set()  # Resuming a suspended cluster makes its plugins register again.
+    seen_clients: set[int] = set()
+    resumed_resources: set[str] = set()  # Resuming a suspended cluster makes its plugins register again.
     for step in range(history.first + 1, len(history)):
         before, entry = history[step - 1].state, history[step]
         if node not in before.kubelets or node not in entry.state.kubelets:
@@ -109,7 +109,7 @@ def read_record(history: History, node: str, resource: str = "") -> Record:
         cause = entry.event.event if isinstance(entry.event, OnKubelet) and entry.event.node == node else None
         restarted = isinstance(entry.event, KubeletStopped) and entry.event.node == node
         if isinstance(entry.event, WentLive):
-            resumed = {
+            resumed_resources = {
                 endpoint.resource for endpoint in new.connections.values() if endpoint.phase == "connected"
             }
         for name in {**old.endpoints, **new.endpoints}:
@@ -118,13 +118,13 @@ def read_record(history: History, node: str, resource: str = "") -> Record:
             if restarted:
                 moments.append(_moment(entry.state, node, name, "restart", "The kubelet restarts"))
             elif isinstance(cause, ListReceived) and resource_of(old, cause.client) == name:
-                label = _describe_list(moments, cause.devices, new_stream=cause.client not in streams)
+                label = _describe_list(moments, cause.devices, new_stream=cause.client not in seen_clients)
                 moment = _moment(entry.state, node, name, "list", label, cause.devices)
                 repeated = moments and (moments[-1].kind, moments[-1].health) == ("list", moment.health)
-                if not (repeated and name in resumed and cause.client not in streams):
+                if not (repeated and name in resumed_resources and cause.client not in seen_clients):
                     moments.append(moment)
-                streams.add(cause.client)
-                resumed.discard(name)
+                seen_clients.add(cause.client)
+                resumed_resources.discard(name)
             elif (
                 isinstance(cause, StreamEnded)
                 and old_endpoint
@@ -144,11 +144,16 @@ def read_record(history: History, node: str, resource: str = "") -> Record:
         resource = known[0]
     if resource not in known:
         raise ValueError(f"choose a resource of {node} from {', '.join(known)}, got {resource!r}")
-    return Record(node, resource, tuple(moments_by_resource[resource]), history.state.now)
+    return ResourceRecord(node, resource, tuple(moments_by_resource[resource]), history.state.now)
 
 
 def _moment(
-    state: ClusterState, node: str, resource: str, kind: Kind, label: str, devices: tuple[Device, ...] = ()
+    state: ClusterState,
+    node: str,
+    resource: str,
+    kind: MomentKind,
+    label: str,
+    devices: tuple[Device, ...] = (),
 ) -> Moment:
     kubelet = state.kubelets[node]
     healthy = kubelet.devices.healthy_devices.get(resource, frozenset())

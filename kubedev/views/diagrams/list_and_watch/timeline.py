@@ -4,7 +4,7 @@ from typing import TYPE_CHECKING
 
 from kubedev.cluster.history import History
 from kubedev.views.diagrams.list_and_watch.diagram import draw_timeline
-from kubedev.views.diagrams.list_and_watch.record import Record, read_record
+from kubedev.views.diagrams.list_and_watch.record import ResourceRecord, read_record
 from kubedev.views.drawing import Diagram
 
 if TYPE_CHECKING:
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 __all__ = ["Timeline", "read_timeline"]
 
 
-class Timeline(Record):
+class Timeline(ResourceRecord):
     """The events that changed one resource on one node. A notebook shows it as a diagram."""
 
     def diagram(self, title: str = "", caption: str = "") -> Diagram:

@@ -26,22 +26,27 @@ _LEGEND = (
 
 def is_aligned(hardware: Hardware) -> bool | None:
     """Return whether the pod's data stays off the interconnect, or None if that can't be known."""
-    if len(hardware.memory) > 1 or any(source != target for source, target, _ in hardware.routes):
+    if len(hardware.pod_memory_nodes) > 1 or any(
+        source != target for source, target, _ in hardware.data_paths
+    ):
         return False
-    unplaced = set(hardware.devices(None)) & set(hardware.taken)
-    return True if hardware.memory and not unplaced else None
+    without_topology = set(hardware.devices(None)) & set(hardware.pod_components)
+    return True if hardware.pod_memory_nodes and not without_topology else None
 
 
 def describe_placement(hardware: Hardware) -> str:
     """Return a phrase such as "CPUs on NUMA node 0 and a GPU on NUMA node 1"."""
     phrases = []
-    for resource in dict.fromkeys(part.resource for part in hardware.taken):
-        parts = [part for part in hardware.taken if part.resource == resource]
-        label, nodes = resource_label(resource), {node for part in parts for node in part.nodes}
+    for resource in dict.fromkeys(component.resource for component in hardware.pod_components):
+        components = [component for component in hardware.pod_components if component.resource == resource]
+        label, nodes = (
+            resource_label(resource),
+            {node for component in components for node in component.nodes},
+        )
         where = f"on {nodes_text(nodes)}" if nodes else "without topology"
-        if nodes and not all(part.nodes for part in parts):
+        if nodes and not all(component.nodes for component in components):
             where += " or without topology"
-        phrases.append(f"{f'one {label}' if len(parts) == 1 else f'{label}s'} {where}")
+        phrases.append(f"{f'one {label}' if len(components) == 1 else f'{label}s'} {where}")
     return " and ".join(phrases) or "no exclusive CPUs and no devices"
 
 
@@ -76,12 +81,12 @@ def draw_placement(hardware: Hardware, pod: str, *, control: str | None = None) 
         False: f"`{pod}` sends its data across the interconnect",
         None: f"Nothing guarantees that `{pod}` is aligned",
     }
-    title = titles[is_aligned(hardware)] if hardware.taken else f"Nothing is allocated to `{pod}`"
+    title = titles[is_aligned(hardware)] if hardware.pod_components else f"Nothing is allocated to `{pod}`"
     caption = f"The pod has {describe_placement(hardware)}."
     return Diagram(canvas, title, caption, tables=[hardware.table()], graph=hardware.graph())
 
 
-def draw_panel(canvas: Canvas, x: float, hardware: Hardware, *, only: int | None = None) -> None:
+def draw_panel(canvas: Canvas, x: float, hardware: Hardware, *, only_node: int | None = None) -> None:
     """Draw the machine in a half-width panel, and say whether the pod is aligned.
 
     A small machine also gets a graph of its topology. If `only` is given, only that NUMA node is drawn.
@@ -89,11 +94,11 @@ def draw_panel(canvas: Canvas, x: float, hardware: Hardware, *, only: int | None
     bottom = draw_hardware(Canvas(), 12, 42, PANEL_WIDTH - 24, hardware).bottom
     canvas.panel(x, 0, PANEL_WIDTH, max(PANEL_HEIGHT, bottom + 96))
     _draw_verdict(canvas, x, hardware)
-    draw_hardware(canvas, x + 12, 42, PANEL_WIDTH - 24, hardware, only=only)
+    draw_hardware(canvas, x + 12, 42, PANEL_WIDTH - 24, hardware, only_node=only_node)
     max_devices = max(len(hardware.devices(node)) for node in hardware.nodes)
     if len(hardware.nodes) <= MAX_DETAILED_NODES and max_devices <= _MAX_GRAPH_DEVICES:
-        _draw_graph(canvas, x + 10, bottom + 26, hardware, only)
-    if hardware.distances and hardware.routes:
+        _draw_graph(canvas, x + 10, bottom + 26, hardware, only_node)
+    if hardware.distances and hardware.data_paths:
         _draw_distance(canvas, x + 402, bottom + 14, hardware)
 
 
@@ -108,24 +113,26 @@ def _draw_verdict(canvas: Canvas, x: float, hardware: Hardware) -> None:
     canvas.text(box.right + 10, 22, f"The pod's data {sentence}.")
 
 
-def _draw_graph(canvas: Canvas, x: float, y: float, hardware: Hardware, only: int | None) -> None:
+def _draw_graph(canvas: Canvas, x: float, y: float, hardware: Hardware, only_node: int | None) -> None:
     graph = hardware.graph()
-    hubs = {
+    numa_centers = {
         f"NUMA {node}": center
         for node, center in zip(hardware.nodes, spread(len(hardware.nodes), x, x + 376), strict=True)
-        if only in (None, node)
+        if only_node in (None, node)
     }
-    if len(hubs) == 2:
-        color = graph.edges[tuple(hubs)]["color"]
+    if len(numa_centers) == 2:
+        color = graph.edges[tuple(numa_centers)]["color"]
         canvas.line(
-            *((center, y) for center in hubs.values()), color=color or "line", width=5 if color else 1.6
+            *((center, y) for center in numa_centers.values()),
+            color=color or "line",
+            width=5 if color else 1.6,
         )
-    for hub, center in hubs.items():
-        leaves = [leaf for leaf in graph[hub] if graph.nodes[leaf]["kind"] != "numa"]
+    for numa_node, center in numa_centers.items():
+        leaves = [leaf for leaf in graph[numa_node] if graph.nodes[leaf]["kind"] != "numa"]
         widths = [27 if graph.nodes[leaf]["kind"] == "device" else 52 for leaf in leaves]
         left = center - (sum(widths) + 4 * (len(leaves) - 1)) / 2
         for leaf, width in zip(leaves, widths, strict=True):
-            data, color, middle = graph.nodes[leaf], graph.edges[hub, leaf]["color"], left + width / 2
+            data, color, middle = graph.nodes[leaf], graph.edges[numa_node, leaf]["color"], left + width / 2
             canvas.line((center, y), (middle, y + 40), color=color or "line", width=3 if color else 1.6)
             if data["kind"] == "device":
                 canvas.device(middle, y + 48, data["label"], data["mark"], size=26)
@@ -135,11 +142,11 @@ def _draw_graph(canvas: Canvas, x: float, y: float, hardware: Hardware, only: in
                 canvas.text(middle, y + 48, data["label"], size=13, color=ink, anchor="middle")
             left += width + 4
         canvas.rect(center - 39, y - 12, 78, 24, stroke="edge", radius=12)
-        canvas.text(center, y, hub, size=13, bold=True, anchor="middle")
+        canvas.text(center, y, numa_node, size=13, bold=True, anchor="middle")
 
 
 def _draw_distance(canvas: Canvas, x: float, y: float, hardware: Hardware) -> None:
-    distance = max(hardware.distances[source][target] for source, target, _ in hardware.routes)
+    distance = max(hardware.distances[source][target] for source, target, _ in hardware.data_paths)
     longest = max(max(row) for row in hardware.distances.values())
     word, color = ("remote", "unhealthy") if is_aligned(hardware) is False else ("local", "accent")
     canvas.line((x - 10, y), (x - 10, y + 72), color="line", width=1.2)

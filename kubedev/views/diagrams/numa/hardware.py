@@ -4,9 +4,9 @@ import math
 from collections.abc import Collection, Sequence
 
 from kubedev.api.names import CPU
-from kubedev.views.diagrams.numa.machine import Hardware, Part, count_text, resource_label
+from kubedev.views.diagrams.numa.machine import Component, Hardware, count_text, resource_label
 from kubedev.views.drawing import Box, Canvas, Point, spread, text_width
-from kubedev.views.drawing.canvas import MARKS
+from kubedev.views.drawing.canvas import DEVICE_STYLES
 
 __all__ = ["BOARD_HEIGHT", "MAX_DETAILED_NODES", "draw_hardware", "draw_node_cards"]
 
@@ -22,7 +22,7 @@ def draw_hardware(
     width: float,
     hardware: Hardware,
     *,
-    only: int | None = None,
+    only_node: int | None = None,
     control: str | None = None,
 ) -> Box:
     """Draw the machine, with the path from the pod's memory to its devices. `width` must be at least 492.
@@ -39,55 +39,58 @@ def draw_hardware(
     boards = {
         node: Box(left, y, size, BOARD_HEIGHT)
         for node, left in zip(hardware.nodes, lefts, strict=True)
-        if only in (None, node)
+        if only_node in (None, node)
     }
     # On a narrow board, the bus moves toward the interconnect to leave room for the labels.
     shift = 17 if size < 260 else 0
     buses = {n: board.cx + (shift if board.x == lefts[0] else -shift) for n, board in boards.items()}
-    half = min(130, size / 2 - 39)
+    half_width = min(130, size / 2 - 39)
     for node, board in boards.items():
         canvas.rect(board.x, y, size, BOARD_HEIGHT, stroke="line", stroke_width=1.2, radius=12)
         canvas.text(board.x + 12, y + 17, f"NUMA node {node}", size=13, bold=True)
-    ends: dict[tuple[int, Part], Point] = {}
+    ends: dict[tuple[int, Component], Point] = {}
     for node, board in boards.items():
         side = -1 if board.x == lefts[0] else 1
-        _draw_processor(canvas, buses[node], y, half, hardware, node, side)
-        found = _draw_devices(canvas, board, buses[node], hardware.devices(node), side, control)
-        ends |= {(node, part): point for part, point in found.items()}
+        _draw_processor(canvas, buses[node], y, half_width, hardware, node, side)
+        entry_points = _draw_devices(canvas, board, buses[node], hardware.devices(node), side, control)
+        ends |= {(node, component): point for component, point in entry_points.items()}
     if len(boards) == 2:
         left, right = buses.values()
         canvas.rect(left, y + _LINK_Y - 3, right - left, 6, fill="line")
-    for source, target, device in hardware.routes:
+    for source, target, device in hardware.data_paths:
         if source in boards and target in boards:
             _draw_route(canvas, y, buses[source], buses[target], ends[target, device])
     if len(boards) == 2:
-        directions = {target > source for source, target, _ in hardware.routes if source != target}
-        _draw_link(canvas, left + half + 4, right - half - 4, y + _LINK_Y, directions)
+        directions = {target > source for source, target, _ in hardware.data_paths if source != target}
+        _draw_link(canvas, left + half_width + 4, right - half_width - 4, y + _LINK_Y, directions)
     bottom = _draw_without_topology(canvas, x, y + BOARD_HEIGHT, width, hardware, control)
     return Box(x, y, width, bottom - y)
 
 
 def _draw_processor(
-    canvas: Canvas, bus: float, y: float, half: float, hardware: Hardware, node: int, side: int
+    canvas: Canvas, bus: float, y: float, half_width: float, hardware: Hardware, node: int, side: int
 ) -> None:
     """Draw a NUMA node's memory and processor around its bus, with the labels on the left (-1) or right (1)."""
-    _draw_memory(canvas, bus, y + 32, node in hardware.memory)
+    _draw_memory(canvas, bus, y + 32, node in hardware.pod_memory_nodes)
     pins = "".join(
-        f"M{x:g} {y + 82:g}v4m0 84v4" for x in spread(int(half / 4.6), bus - half + 4, bus + half - 4)
+        f"M{x:g} {y + 82:g}v4m0 84v4"
+        for x in spread(int(half_width / 4.6), bus - half_width + 4, bus + half_width - 4)
     )
-    pins += "".join(f"M{bus - half - 4:g} {y + 101 + 9 * row:g}h4m{2 * half:g} 0h4" for row in range(7))
+    pins += "".join(
+        f"M{bus - half_width - 4:g} {y + 101 + 9 * row:g}h4m{2 * half_width:g} 0h4" for row in range(7)
+    )
     canvas.path(pins, stroke="edge", stroke_width=1.5)
-    canvas.rect(bus - half, y + 86, 2 * half, 84, fill="panel", stroke="edge", radius=7)
+    canvas.rect(bus - half_width, y + 86, 2 * half_width, 84, fill="panel", stroke="edge", radius=7)
     canvas.rect(bus - 3, y + 56, 6, (_PCIE_Y if hardware.devices(node) else 170) - 56, fill="line")
     cpus = hardware.cpus(node)
     cpus_per_quarter = max(math.ceil(len(cpus) / 4), 1)
-    size, columns = _fit_grid(cpus_per_quarter, half - 11, 34, (28, 22, 14, 9, 6, 4, 2))
+    size, columns = _fit_grid(cpus_per_quarter, half_width - 11, 34, (28, 22, 14, 9, 6, 4, 2))
     for index, cpu in enumerate(cpus):
         quarter, place = divmod(index, cpus_per_quarter)
-        center = bus + (half / 2 + 1) * (1 if quarter > 1 else -1), y + (150 if quarter % 2 else 106)
+        center = bus + (half_width / 2 + 1) * (1 if quarter > 1 else -1), y + (150 if quarter % 2 else 106)
         _draw_cpu(canvas, _grid_points(cpus_per_quarter, columns, size, center)[place], cpu, size)
     _draw_label(canvas, bus, side * 11, y + 70, "Memory (RAM)")
-    _draw_label(canvas, bus, side * (half + 9), y + _LINK_Y, "CPUs")
+    _draw_label(canvas, bus, side * (half_width + 9), y + _LINK_Y, "CPUs")
 
 
 def _draw_label(canvas: Canvas, bus: float, offset: float, y: float, text: str) -> None:
@@ -104,8 +107,8 @@ def _draw_memory(canvas: Canvas, x: float, y: float, used: bool, chips: int = 6)
             canvas.rect(x - width / 2 + 6.5 + 19 * chip, y + 5, 16, 12, fill=fill, radius=1.5)
 
 
-def _draw_cpu(canvas: Canvas, center: Point, cpu: Part, size: float, *, dot: bool = False) -> None:
-    fill, outline, ink, _ = MARKS[cpu.mark]
+def _draw_cpu(canvas: Canvas, center: Point, cpu: Component, size: float, *, dot: bool = False) -> None:
+    fill, outline, ink, _ = DEVICE_STYLES[cpu.mark]
     if cpu.mark == "free" and not dot:
         outline, ink = "edge", "muted"
     x, y = center
@@ -126,8 +129,8 @@ def _draw_cpu(canvas: Canvas, center: Point, cpu: Part, size: float, *, dot: boo
 
 
 def _draw_devices(
-    canvas: Canvas, board: Box, bus: float, devices: Sequence[Part], side: int, control: str | None
-) -> dict[Part, Point]:
+    canvas: Canvas, board: Box, bus: float, devices: Sequence[Component], side: int, control: str | None
+) -> dict[Component, Point]:
     """Draw devices as cards if they fit, or else as a grid. Return the point where data enters each one."""
     if not devices:
         return {}
@@ -180,7 +183,7 @@ def _draw_large_machine(
     canvas: Canvas, x: float, y: float, width: float, hardware: Hardware, control: str | None
 ) -> Box:
     centers = dict(zip(hardware.nodes, spread(len(hardware.nodes), x, x + width), strict=True))
-    crossings = {(source, target) for source, target, _ in hardware.routes if source != target}
+    crossings = {(source, target) for source, target, _ in hardware.data_paths if source != target}
     first, *_, last = centers.values()
     canvas.text(x + width / 2, y + 8, "interconnect", size=13, color="muted", anchor="middle")
     canvas.line((first, y + 28), (last, y + 28), color="line", width=10)
@@ -190,7 +193,7 @@ def _draw_large_machine(
         start, end = centers[source], centers[target]
         points = (start, y + 56), (start, y + 28), (end, y + 28), (end, y + 56)
         canvas.line(*points, color="unhealthy", width=5, arrow=True)
-    cards = draw_node_cards(canvas, x, y + 56, width, hardware, memory=True, control=control)
+    cards = draw_node_cards(canvas, x, y + 56, width, hardware, show_memory=True, control=control)
     return Box(x, y, width, cards.bottom - y)
 
 
@@ -203,32 +206,36 @@ def draw_node_cards(
     *,
     resources: Sequence[str] = (),
     highlight: Collection[int] = (),
-    memory: bool = False,
+    show_memory: bool = False,
     control: str | None = None,
 ) -> Box:
     """Draw one compact card per NUMA node, centered on `spread(len(nodes), x, x + width)`.
 
     A card has a row for each of `resources`, or for every resource. The nodes in `highlight` are outlined.
     """
-    resources = resources or list(dict.fromkeys(part.resource for part in hardware.parts))
+    resources = resources or list(dict.fromkeys(component.resource for component in hardware.components))
     size = min(width / len(hardware.nodes) - (14 if len(hardware.nodes) <= 4 else 6), 340)
-    shows_free_counts = size >= 190 and not memory
-    room = size - (94 if shows_free_counts else 14)
+    shows_free_counts = size >= 190 and not show_memory
+    available_width = size - (94 if shows_free_counts else 14)
     rows = []
     for resource in resources:
-        parts = {
-            node: [part for part in hardware.parts if part.resource == resource and node in part.nodes]
+        components = {
+            node: [
+                component
+                for component in hardware.components
+                if component.resource == resource and node in component.nodes
+            ]
             for node in hardware.nodes
         }
-        max_parts = max(1, *map(len, parts.values()))
-        sizes = (11, 8, 5, 3) if resource == CPU else _device_sizes(hardware.parts)
+        max_count = max(1, *map(len, components.values()))
+        sizes = (11, 8, 5, 3) if resource == CPU else _device_sizes(hardware.components)
         mark_size, columns = _fit_grid(
-            max_parts, room, 34 if resource == CPU else 66 if memory else 42, sizes
+            max_count, available_width, 34 if resource == CPU else 66 if show_memory else 42, sizes
         )
         rows.append(
-            (resource, parts, mark_size, columns, math.ceil(max_parts / columns) * _step(mark_size) + 5)
+            (resource, components, mark_size, columns, math.ceil(max_count / columns) * _step(mark_size) + 5)
         )
-    top = 64 if memory else 30
+    top = 64 if show_memory else 30
     height = top + sum(row[-1] for row in rows) + 3
     for node, center in zip(hardware.nodes, spread(len(hardware.nodes), x, x + width), strict=True):
         left, row_top = center - size / 2, y + top
@@ -240,16 +247,18 @@ def draw_node_cards(
         canvas.text(left + 10, y + 16, name, size=13, bold=True, max_width=size - 12)
         if shows_free_counts:
             canvas.text(left + size - 10, y + 16, "free", size=13, color="muted", anchor="end")
-        if memory:
-            _draw_memory(canvas, center, y + 31, node in hardware.memory, min(6, int((size - 26) / 19)))
-        for resource, parts, mark_size, columns, row_height in rows:
+        if show_memory:
+            _draw_memory(
+                canvas, center, y + 31, node in hardware.pod_memory_nodes, min(6, int((size - 26) / 19))
+            )
+        for resource, components, mark_size, columns, row_height in rows:
             step = _step(mark_size)
-            for index, part in enumerate(parts[node]):
+            for index, component in enumerate(components[node]):
                 point = left + 8 + step * (index % columns + 0.5), row_top + step * (index // columns + 0.5)
                 if resource == CPU:
-                    _draw_cpu(canvas, point, part, mark_size, dot=True)
+                    _draw_cpu(canvas, point, component, mark_size, dot=True)
                 else:
-                    canvas.device(*point, part.name, part.mark, size=mark_size, control=control)
+                    canvas.device(*point, component.name, component.mark, size=mark_size, control=control)
             if shows_free_counts:
                 free = count_text(hardware.free(resource, [node]), resource)
                 middle = row_top + (row_height - 5) / 2
@@ -274,9 +283,12 @@ def _draw_without_topology(
     return box.bottom
 
 
-def _device_sizes(parts: Sequence[Part]) -> list[float]:
+def _device_sizes(components: Sequence[Component]) -> list[float]:
     """Return the sizes to try for devices. A size that shows a label is only offered if every label fits."""
-    needed = max((text_width(part.name, 13, bold=True) for part in parts if part.resource != CPU), default=0)
+    needed = max(
+        (text_width(component.name, 13, bold=True) for component in components if component.resource != CPU),
+        default=0,
+    )
     labeled = [size for size in (28, 34) if needed <= size - 2]
     return [*labeled[:1], 21, 16, 11, 8, 6, 4, 2]
 

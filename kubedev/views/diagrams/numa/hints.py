@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from kubedev.kubelet.topology.bitmask import nodes_of
 from kubedev.kubelet.topology.hint import TopologyHint
-from kubedev.kubelet.topology.hints import ResourceHints, written_out
+from kubedev.kubelet.topology.hints import ResourceHints, hints_as_tuple
 from kubedev.views.diagrams.numa.lattice import draw_lattice, draw_legend, mask_table, with_devices
 from kubedev.views.diagrams.numa.machine import Hardware, count_text, mask_label, resource_label
 from kubedev.views.drawing import WIDTH, Box, Canvas, Diagram, text_width
@@ -25,7 +25,7 @@ __all__ = [
 
 LATTICE_WIDTH, LATTICE_HEIGHT = 684, 312
 PANEL = Box(698, 0, WIDTH - 698, 266)
-_ROW = 27
+_ROW_HEIGHT = 27
 
 
 def hint_label(hint: TopologyHint, separator: str = ",") -> str:
@@ -66,27 +66,39 @@ def draw_hint_list(
     dropped: Sequence[TopologyHint] = (),
 ) -> None:
     """Fill an area with rows of hints, and say how many didn't fit. The hint in `picked` is always shown."""
-    rows = int(area.height // _ROW)
+    rows = int(area.height // _ROW_HEIGHT)
 
-    def place(listed: Sequence[TopologyHint], spare: float) -> list[tuple[TopologyHint, float, int]]:
-        places, x, row = [], area.x, 0
+    def place(listed: Sequence[TopologyHint], reserved_width: float) -> list[tuple[TopologyHint, float, int]]:
+        positions, x, row = [], area.x, 0
         for hint in listed:
             if x + hint_width(hint) > area.right and row + 1 < rows:
                 x, row = area.x, row + 1
-            if x + hint_width(hint) > area.right - (spare if row + 1 == rows else 0):
+            if x + hint_width(hint) > area.right - (reserved_width if row + 1 == rows else 0):
                 break
-            places.append((hint, x, row))
+            positions.append((hint, x, row))
             x += hint_width(hint)
-        return places
+        return positions
 
-    places = place(hints, 0)
-    if len(places) < len(hints):
-        places = place(sorted(hints, key=lambda hint: hint != picked), 78)
-        more = f"+{len(hints) - len(places)} more"
-        canvas.text(area.right, area.y + (rows - 0.5) * _ROW, more, size=13, color="muted", anchor="end")
-    for hint, x, row in places:
+    positions = place(hints, 0)
+    if len(positions) < len(hints):
+        positions = place(sorted(hints, key=lambda hint: hint != picked), 78)
+        omitted_note = f"+{len(hints) - len(positions)} more"
+        canvas.text(
+            area.right,
+            area.y + (rows - 0.5) * _ROW_HEIGHT,
+            omitted_note,
+            size=13,
+            color="muted",
+            anchor="end",
+        )
+    for hint, x, row in positions:
         draw_hint(
-            canvas, x, area.y + (row + 0.5) * _ROW, hint, picked=hint == picked, dropped=hint in dropped
+            canvas,
+            x,
+            area.y + (row + 0.5) * _ROW_HEIGHT,
+            hint,
+            picked=hint == picked,
+            dropped=hint in dropped,
         )
 
 
@@ -102,14 +114,16 @@ def draw_hints(hardware: Hardware, hints: ResourceHints, *, control: str | None 
     inner = PANEL.inset(16)
     canvas.text(inner.x, 24, f"{resource_label(hints.resource)} hints", bold=True, max_width=inner.width)
     if hints.hints:
-        draw_hint_list(canvas, Box(inner.x - 6, 40, inner.width + 6, 4 * _ROW), written_out(hints.hints))
+        draw_hint_list(
+            canvas, Box(inner.x - 6, 40, inner.width + 6, 4 * _ROW_HEIGHT), hints_as_tuple(hints.hints)
+        )
     else:
         canvas.text(inner.x, 54, "no preference" if hints.hints is None else "an empty list", color="muted")
     canvas.line((inner.x, 156), (inner.right, 156), color="line")
     canvas.paragraph(inner.x, 168, inner.width, reason)
     draw_legend(canvas, PANEL.x, PANEL.bottom + 16, PANEL.width, hardware, [hints])
     listed = ", ".join(
-        f"{hint_label(h)}{' (preferred)' * h.preferred}" for h in written_out(hints.hints)[:16]
+        f"{hint_label(h)}{' (preferred)' * h.preferred}" for h in hints_as_tuple(hints.hints)[:16]
     )
     return Diagram(
         canvas,
@@ -127,11 +141,11 @@ def _explain(hardware: Hardware, hints: ResourceHints) -> tuple[str, str]:
     if hints.hints is None:
         reason = f"No {label} reports a NUMA node, so the Device Manager returns no preference."
         return f"Any mask will do for {request}", reason
-    listed = written_out(hints.hints)
+    listed = hints_as_tuple(hints.hints)
     if not listed:
         free = hardware.free(hints.resource, hardware.nodes)
         reason = f"All NUMA nodes together have {count_text(free, hints.resource)} free."
-        if any(part.resource == hints.resource for part in hardware.devices(None)):
+        if any(component.resource == hints.resource for component in hardware.devices(None)):
             reason += " Devices without topology don't count in any mask."
         return f"No mask can provide {request}", reason
     preferred = [hint_label(hint, ", ") for hint in listed if hint.preferred]

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from kubedev.api.names import CPU
 from kubedev.kubelet.topology.bitmask import iterate_bit_masks, nodes_of
 from kubedev.kubelet.topology.hint import TopologyHint
-from kubedev.kubelet.topology.hints import ResourceHints, written_out
+from kubedev.kubelet.topology.hints import ResourceHints, hints_as_tuple
 from kubedev.views.diagrams.numa.hardware import draw_node_cards
 from kubedev.views.diagrams.numa.machine import Hardware, count_text, mask_label, resource_label
 from kubedev.views.drawing import Box, Canvas, Color, Point, Table, layered_positions, spread, text_width
@@ -36,7 +36,7 @@ MAX_LATTICE_NODES = 4
 MAX_NODES = 8
 
 Verdict = Literal["preferred", "possible", "impossible", "any"]
-_Mask = Mapping[str, Any]
+_MaskAttributes = Mapping[str, Any]
 
 _STYLES: dict[Verdict, tuple[Color, Color]] = {
     "preferred": ("preferred", "preferred"),
@@ -70,8 +70,8 @@ def mask_graph(hardware: Hardware, hints: Sequence[ResourceHints]) -> "nx.DiGrap
         raise ValueError(
             f"can only draw the masks of up to {MAX_NODES} NUMA nodes, got {len(hardware.nodes)}"
         )
-    offered = [
-        {hint.numa_node_affinity: hint.preferred for hint in written_out(provider.hints)}
+    offered_hints = [
+        {hint.numa_node_affinity: hint.preferred for hint in hints_as_tuple(provider.hints)}
         for provider in hints
     ]
     counted = [
@@ -81,7 +81,7 @@ def mask_graph(hardware: Hardware, hints: Sequence[ResourceHints]) -> "nx.DiGrap
     for mask in iterate_bit_masks(hardware.nodes):
         nodes = nodes_of(mask)
         verdicts, free = {}, {}
-        for provider, listed, counts in zip(hints, offered, counted, strict=True):
+        for provider, listed, counts in zip(hints, offered_hints, counted, strict=True):
             verdict = {True: "preferred", False: "possible", None: "impossible"}[listed.get(mask)]
             verdicts[provider.resource] = "any" if provider.hints is None else verdict
             # The kubelet skips counting if the whole machine has too little of a resource, so count here instead.
@@ -98,11 +98,13 @@ def mask_graph(hardware: Hardware, hints: Sequence[ResourceHints]) -> "nx.DiGrap
 def with_devices(graph: "nx.DiGraph[str]", hardware: Hardware) -> "nx.DiGraph[str]":
     """Return a copy of a graph of masks with the devices added. Each device has an edge to each of its NUMA nodes."""
     graph = graph.copy()
-    for part in hardware.parts:
-        if part.resource != CPU:
-            name = part.name if part.name not in graph else f"{part.resource} {part.name}"
-            graph.add_node(name, kind="device", label=part.name, mark=part.mark, layer=0)
-            graph.add_edges_from((name, mask_label([node])) for node in part.nodes if node in hardware.nodes)
+    for component in hardware.components:
+        if component.resource != CPU:
+            name = component.name if component.name not in graph else f"{component.resource} {component.name}"
+            graph.add_node(name, kind="device", label=component.name, mark=component.mark, layer=0)
+            graph.add_edges_from(
+                (name, mask_label([node])) for node in component.nodes if node in hardware.nodes
+            )
     return graph
 
 
@@ -135,13 +137,13 @@ def draw_lattice(
     `best` is the merged hint to highlight. Return the graph of masks that was drawn.
     """
     graph = mask_graph(hardware, hints)
-    chosen = best.numa_node_affinity if best else None
+    best_mask = best.numa_node_affinity if best else None
     if len(hardware.nodes) > MAX_LATTICE_NODES:
-        _draw_summary(canvas, width, height, graph, hints, chosen)
+        _draw_summary(canvas, width, height, graph, hints, best_mask)
     else:
-        _draw_masks(canvas, width, height, graph, hints, chosen)
+        _draw_masks(canvas, width, height, graph, hints, best_mask)
     resources = [provider.resource for provider in hints]
-    highlight = nodes_of(chosen or 0)
+    highlight = nodes_of(best_mask or 0)
     draw_node_cards(
         canvas, 0, height, width, hardware, resources=resources, highlight=highlight, control=control
     )
@@ -154,21 +156,21 @@ def _draw_masks(
     height: float,
     graph: "nx.DiGraph[str]",
     hints: Sequence[ResourceHints],
-    chosen: int | None,
+    best_mask: int | None,
 ) -> None:
     layers = layers_of(graph)
-    small = len(layers) == MAX_LATTICE_NODES
-    radius = 19 if small else 38
+    is_compact = len(layers) == MAX_LATTICE_NODES
+    radius = 19 if is_compact else 38
     bottom = height - radius - 30
     step = min((bottom - radius - 6) / max(len(layers) - 1, 1), 150)
     area = Box(0, bottom + step / 2 - step * len(layers), width, step * len(layers))
     positions = layered_positions(graph, area, "up")
-    if small:  # The widest row needs room for its first label.
+    if is_compact:  # The widest row needs room for its first label.
         positions |= {name: (positions[name][0] + 14, positions[name][1]) for name in layers[1]}
     for source, target in graph.edges:
-        canvas.line(positions[source], positions[target], color="line" if small else "other")
+        canvas.line(positions[source], positions[target], color="line" if is_compact else "other")
     for single in layers[0]:
-        is_chosen = chosen is not None and graph.nodes[single]["mask"] & chosen
+        is_chosen = best_mask is not None and graph.nodes[single]["mask"] & best_mask
         x = positions[single][0]
         canvas.line(
             (x, bottom),
@@ -179,20 +181,29 @@ def _draw_masks(
         )
     for name, data in graph.nodes(data=True):
         x, y = positions[name]
-        picked = data["mask"] == chosen
+        picked = data["mask"] == best_mask
         with canvas.group(tooltip=_tooltip(name, data)):
             canvas.circle(
                 x, y, radius + 5, fill="ground", stroke="mask" if picked else "none", stroke_width=3
             )
-            _draw_circle(canvas, (x, y), radius, data["hints"], named=not small and len(hints) == 2)
-        label, margin = name.replace(" ", "") if small else name, radius + (9 if picked or not small else 4)
+            _draw_circle(canvas, (x, y), radius, data["hints"], show_names=not is_compact and len(hints) == 2)
+        label, margin = (
+            name.replace(" ", "") if is_compact else name,
+            radius + (9 if picked or not is_compact else 4),
+        )
         _draw_opaque_label(
-            canvas, x - margin, y, label, "accent" if picked else "ink", size=13 if small else 15, left=True
+            canvas,
+            x - margin,
+            y,
+            label,
+            "accent" if picked else "ink",
+            size=13 if is_compact else 15,
+            ends_at_x=True,
         )
         counted = [provider for provider in hints if provider.hints is not None]
         for provider, row in zip(counted, spread(len(counted), y - 90, y + 90, max_step=17), strict=True):
             free = data["free"][provider.resource]
-            text = str(free) if small else count_text(free, provider.resource)[:9]
+            text = str(free) if is_compact else count_text(free, provider.resource)[:9]
             _draw_opaque_label(
                 canvas, x + margin, row, text, "unhealthy" if free < provider.request else "muted"
             )
@@ -209,18 +220,18 @@ def _draw_masks(
 
 
 def _draw_opaque_label(
-    canvas: Canvas, x: float, y: float, text: str, color: Color, *, size: float = 13, left: bool = False
+    canvas: Canvas, x: float, y: float, text: str, color: Color, *, size: float = 13, ends_at_x: bool = False
 ) -> None:
     """Draw a label on a background that hides the lines behind it. If `left` is true, the label ends at `x`."""
     bold = color != "muted"
     width = text_width(text, size, bold=bold)
-    start = x - width if left else x
+    start = x - width if ends_at_x else x
     canvas.rect(start - 1, y - 8.5, width + 2, 17, fill="ground", radius=4)
     canvas.text(start, y, text, size=size, color=color, bold=bold)
 
 
 def _draw_circle(
-    canvas: Canvas, center: Point, radius: float, verdicts: Mapping[str, Verdict], *, named: bool = False
+    canvas: Canvas, center: Point, radius: float, verdicts: Mapping[str, Verdict], *, show_names: bool = False
 ) -> None:
     """Draw a circle with one sector for each resource, going counterclockwise from the top."""
     count = len(verdicts)
@@ -242,8 +253,8 @@ def _draw_circle(
             canvas.path(outline, fill=fill, stroke=stroke, dashed=dashed)
         x, y = toward(index + 0.5, radius * 0.51 if count > 1 else 0)
         ink = {"preferred": "on-accent", "possible": "ink"}.get(verdict, "muted")
-        if named:
-            room = radius * 0.92
+        if show_names:
+            max_width = radius * 0.92
             canvas.text(
                 x,
                 y - 9,
@@ -252,13 +263,13 @@ def _draw_circle(
                 color=ink,
                 bold=True,
                 anchor="middle",
-                max_width=room,
+                max_width=max_width,
             )
             y += 13
         if verdict == "any":
             canvas.line((x - 4, y), (x + 4, y), color=ink, width=2)
         elif verdict == "preferred":
-            canvas.icon(x, y, "star", color=ink, scale=0.9 if named else max(0.75, radius / 26 / count))
+            canvas.icon(x, y, "star", color=ink, scale=0.9 if show_names else max(0.75, radius / 26 / count))
         else:
             canvas.icon(x, y, "cross" if dashed else "check", color=ink, scale=max(0.65, radius / 36 / count))
 
@@ -269,7 +280,7 @@ def _draw_summary(
     height: float,
     graph: "nx.DiGraph[str]",
     hints: Sequence[ResourceHints],
-    chosen: int | None,
+    best_mask: int | None,
 ) -> None:
     order = " above ".join(resource_label(provider.resource) for provider in hints) if len(hints) > 1 else ""
     note = f"There are too many masks to draw as circles, so each of the {len(graph)} is a small box"
@@ -287,7 +298,7 @@ def _draw_summary(
                 rows = spread(len(hints), y - 12, y + 12)
                 for verdict, row in zip(data["hints"].values(), rows, strict=True):
                     _draw_cell(canvas, Box.around(x, row, step - 3, 24 / len(hints) - 2.5), verdict)
-            if data["mask"] == chosen:
+            if data["mask"] == best_mask:
                 canvas.rect(
                     x - step / 2 - 1,
                     y - 14,
@@ -309,7 +320,7 @@ def _draw_cell(canvas: Canvas, box: Box, verdict: Verdict) -> None:
         canvas.rect(box.x, box.y, box.width, box.height, fill=fill, stroke=stroke, stroke_width=1, radius=1.5)
 
 
-def _tooltip(name: str, data: _Mask) -> str:
+def _tooltip(name: str, data: _MaskAttributes) -> str:
     facts = (
         f"{count_text(data['free'][resource], resource)} free, {_VERDICT_LABELS[verdict]}"
         for resource, verdict in data["hints"].items()

@@ -13,7 +13,15 @@ from kubedev.views.drawing import DeviceMark, Table
 if TYPE_CHECKING:
     import networkx as nx
 
-__all__ = ["Hardware", "Part", "count_text", "mask_label", "nodes_text", "read_hardware", "resource_label"]
+__all__ = [
+    "Component",
+    "Hardware",
+    "count_text",
+    "mask_label",
+    "nodes_text",
+    "read_hardware",
+    "resource_label",
+]
 
 
 def resource_label(resource: str) -> str:
@@ -48,7 +56,7 @@ def nodes_text(nodes: Iterable[int]) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Part:
+class Component:
     """A CPU or a device.
 
     `nodes` are its NUMA nodes, and `mark` is the style to draw it in. A CPU that is reserved for the system has the
@@ -71,41 +79,46 @@ class Hardware:
     """
 
     nodes: tuple[int, ...]
-    parts: tuple[Part, ...]
-    memory: frozenset[int] = frozenset()
+    components: tuple[Component, ...]
+    pod_memory_nodes: frozenset[int] = frozenset()
     distances: Mapping[int, Sequence[int]] = field(default_factory=dict)
 
-    def cpus(self, node: int) -> list[Part]:
+    def cpus(self, node: int) -> list[Component]:
         """Return the CPUs of a NUMA node."""
-        return [part for part in self.parts if part.resource == CPU and node in part.nodes]
+        return [
+            component
+            for component in self.components
+            if component.resource == CPU and node in component.nodes
+        ]
 
-    def devices(self, node: int | None) -> list[Part]:
+    def devices(self, node: int | None) -> list[Component]:
         """Return the devices of a NUMA node. For None, return those that are on none of the machine's nodes."""
-        devices = [part for part in self.parts if part.resource != CPU]
+        devices = [component for component in self.components if component.resource != CPU]
         if node is None:
-            return [part for part in devices if not set(part.nodes) & set(self.nodes)]
-        return [part for part in devices if node in part.nodes]
+            return [component for component in devices if not set(component.nodes) & set(self.nodes)]
+        return [component for component in devices if node in component.nodes]
 
     def free(self, resource: str, nodes: Iterable[int]) -> int:
         """Count a resource's free parts on some NUMA nodes."""
         wanted = set(nodes)
         return sum(
-            p.resource == resource and p.mark == "free" and bool(wanted & {*p.nodes}) for p in self.parts
+            component.resource == resource and component.mark == "free" and bool(wanted & {*component.nodes})
+            for component in self.components
         )
 
     @property
-    def taken(self) -> list[Part]:
+    def pod_components(self) -> list[Component]:
         """The pod's CPUs and devices."""
-        return [part for part in self.parts if part.mark in ("taken", "unhealthy-taken")]
+        return [component for component in self.components if component.mark in ("taken", "unhealthy-taken")]
 
     @property
-    def routes(self) -> list[tuple[int, int, Part]]:
+    def data_paths(self) -> list[tuple[int, int, Component]]:
         """The paths from the pod's memory to its devices, as (memory's NUMA node, device's NUMA node, device)."""
         return [
             (source, source if source in device.nodes else known[0], device)
-            for device in self.taken
+            for device in self.pod_components
             if device.resource != CPU and (known := [node for node in device.nodes if node in self.nodes])
-            for source in sorted(self.memory)
+            for source in sorted(self.pod_memory_nodes)
         ]
 
     def graph(self) -> "nx.Graph[str]":
@@ -113,33 +126,47 @@ class Hardware:
         import networkx as nx
 
         graph: nx.Graph[str] = nx.Graph()
-        crossed = {frozenset(route[:2]) for route in self.routes}
+        crossed_links = {frozenset(path[:2]) for path in self.data_paths}
         for node in self.nodes:
             name, cpus = f"NUMA {node}", self.cpus(node)
             graph.add_node(name, kind="numa", layer=1)
-            used_by_pod = {"memory": node in self.memory, "cpu": any(cpu.mark == "taken" for cpu in cpus)}
+            used_by_pod = {
+                "memory": node in self.pod_memory_nodes,
+                "cpu": any(cpu.mark == "taken" for cpu in cpus),
+            }
             for kind, label in (("memory", "RAM"), ("cpu", "CPUs")):
                 color = "accent" if used_by_pod[kind] else None
                 graph.add_node(f"{label} {node}", kind=kind, label=label, layer=0, color=color)
                 graph.add_edge(name, f"{label} {node}", color=color)
             for other in self.nodes[: self.nodes.index(node)]:
-                color = "unhealthy" if {node, other} in crossed else None
+                color = "unhealthy" if {node, other} in crossed_links else None
                 graph.add_edge(name, f"NUMA {other}", color=color)
                 if self.distances:
                     graph.edges[name, f"NUMA {other}"]["distance"] = self.distances[node][other]
-        for part in self.parts:
-            if part.resource != CPU:
-                name = part.name if part.name not in graph else f"{part.resource} {part.name}"
-                graph.add_node(name, kind="device", label=part.name, mark=part.mark, layer=2)
-                for node in set(part.nodes) & set(self.nodes):
-                    graph.add_edge(f"NUMA {node}", name, color="accent" if part.mark == "taken" else None)
+        for component in self.components:
+            if component.resource != CPU:
+                name = (
+                    component.name
+                    if component.name not in graph
+                    else f"{component.resource} {component.name}"
+                )
+                graph.add_node(name, kind="device", label=component.name, mark=component.mark, layer=2)
+                for node in set(component.nodes) & set(self.nodes):
+                    graph.add_edge(
+                        f"NUMA {node}", name, color="accent" if component.mark == "taken" else None
+                    )
         return graph
 
     def table(self, title: str = "CPUs and devices") -> Table:
         """Return one row for each CPU and device."""
         rows = tuple(
-            (resource_label(part.resource), part.name, ", ".join(map(str, part.nodes)) or "none", part.status)
-            for part in self.parts
+            (
+                resource_label(component.resource),
+                component.name,
+                ", ".join(map(str, component.nodes)) or "none",
+                component.status,
+            )
+            for component in self.components
         )
         return Table(title, ("Resource", "ID", "NUMA node", "Status"), rows)
 
@@ -156,7 +183,7 @@ def read_hardware(kubelet: KubeletState, pod_uid: str = "") -> Hardware:
             return "free", "free"
         return "taken" if uid == pod_uid else "other", f"used by {kubelet.pods[uid].pod.name}"
 
-    parts = []
+    components = []
     cpu_owners = {
         cpu: uid
         for uid, allocation in kubelet.cpus.assignments.items()
@@ -169,8 +196,8 @@ def read_hardware(kubelet: KubeletState, pod_uid: str = "") -> Hardware:
         mark, status = mark_and_status(cpu_owners.get(cpu))
         if cpu in reserved:
             mark, status = "unknown", "reserved for the system"
-        parts.append(Part(str(cpu), CPU, (infos[cpu].numa_node,), mark, status))
-    next_to_cpus = {node for part in parts if part.mark == "taken" for node in part.nodes}
+        components.append(Component(str(cpu), CPU, (infos[cpu].numa_node,), mark, status))
+    next_to_cpus = {node for component in components if component.mark == "taken" for node in component.nodes}
 
     owners = {
         (allocation.resource, allocation.device): allocation.pod_uid
@@ -182,11 +209,11 @@ def read_hardware(kubelet: KubeletState, pod_uid: str = "") -> Hardware:
             if device.health != HEALTHY:
                 status = "unhealthy" if mark == "free" else f"unhealthy, {status}"
                 mark = "unhealthy-taken" if mark == "taken" else "unhealthy"
-            parts.append(Part(name, resource, device.numa_nodes or (), mark, status))
+            components.append(Component(name, resource, device.numa_nodes or (), mark, status))
 
     blocks = kubelet.memory.assignments.get(pod_uid, {}).values()
     memory_nodes = {
         node for container_blocks in blocks for block in container_blocks for node in block.numa_affinity
     }
     numa = kubelet.config.numa
-    return Hardware(numa.nodes, tuple(parts), frozenset(memory_nodes or next_to_cpus), numa.distances)
+    return Hardware(numa.nodes, tuple(components), frozenset(memory_nodes or next_to_cpus), numa.distances)

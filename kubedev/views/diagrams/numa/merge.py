@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from kubedev.api.names import CPU
 from kubedev.kubelet.topology.hint import TopologyHint
-from kubedev.kubelet.topology.hints import ResourceHints, written_out
+from kubedev.kubelet.topology.hints import ResourceHints, hints_as_tuple
 from kubedev.kubelet.topology.merge import Merge
 from kubedev.kubelet.topology.topology import BEST_EFFORT, RESTRICTED, PolicyDecision, TopologyAdmission
 from kubedev.views.diagrams.numa.alignment import describe_placement
@@ -36,7 +36,7 @@ def winning_combination(merge: Merge) -> dict[str, TopologyHint]:
     for resource in merge.filtered:
         usable = [
             (mask, hint)
-            for hint in written_out(resource.hints)
+            for hint in hints_as_tuple(resource.hints)
             if (mask := hint.numa_node_affinity or all_nodes_mask) & best == best
             and (not merge.hint.preferred or (hint.preferred and hint.numa_node_affinity in (None, best)))
         ]
@@ -73,12 +73,12 @@ def draw_merge(
     best = decision.merge.hint if decision and decision.merge and has_mask else None
     graph = draw_lattice(canvas, LATTICE_WIDTH, LATTICE_HEIGHT, before, hints, best=best, control=control)
 
-    finding, reason = _explain(decision, admission, hints, after)
-    panel = _draw_panel(Canvas(), 0, hints, decision, combination, admission, reason)
-    _draw_panel(canvas, max(panel, PANEL.height), hints, decision, combination, admission, reason)
-    draw_legend(canvas, PANEL.x, max(panel, PANEL.height) + 14, PANEL.width, before, hints)
+    outcome, reason = _explain(decision, admission, hints, after)
+    panel_height = _draw_panel(Canvas(), 0, hints, decision, combination, admission, reason)
+    _draw_panel(canvas, max(panel_height, PANEL.height), hints, decision, combination, admission, reason)
+    draw_legend(canvas, PANEL.x, max(panel_height, PANEL.height) + 14, PANEL.width, before, hints)
     request = " and ".join(count_text(provider.request, provider.resource) for provider in hints)
-    title = f"A pod with {request} is {finding}"
+    title = f"A pod with {request} is {outcome}"
     return Diagram(
         canvas,
         title,
@@ -119,7 +119,7 @@ def _draw_columns(canvas: Canvas, inner: Box, hints: Sequence[ResourceHints], me
 
     Return None without drawing if the merged hint isn't preferred by every resource, or if the columns don't fit.
     """
-    rows = [[hint for hint in written_out(provider.hints) if hint.preferred] for provider in hints]
+    rows = [[hint for hint in hints_as_tuple(provider.hints) if hint.preferred] for provider in hints]
     columns = sorted({hint for row in rows for hint in row}, key=lambda hint: hint.numa_node_affinity or 0)
     left = inner.x + _LABEL_WIDTH + 14
     if not all(merge.hint in row for row in rows) or left + sum(map(hint_width, columns)) > inner.right:
@@ -151,11 +151,11 @@ def _draw_lists(
 ) -> float:
     """List every hint. Outline those in the winning combination, and cross out those that the policy discards."""
     canvas.text(inner.x, 24, "All hints", bold=True)
-    filtered_hints = {resource.resource: written_out(resource.hints) for resource in merge.filtered}
+    filtered_hints = {resource.resource: hints_as_tuple(resource.hints) for resource in merge.filtered}
     left, y = inner.x + _LABEL_WIDTH - 4, 38.0
     for provider in hints:
         canvas.text(inner.x, y + 13.5, resource_label(provider.resource), max_width=_LABEL_WIDTH - 6)
-        listed = written_out(provider.hints)
+        listed = hints_as_tuple(provider.hints)
         area = Box(left, y, inner.right + 6 - left, 27)
         if sum(map(hint_width, listed)) > area.width:
             area = Box(left, y, area.width, 54)

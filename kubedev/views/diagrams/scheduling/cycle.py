@@ -8,16 +8,16 @@ from typing import TYPE_CHECKING
 from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.cycle import Decision
 from kubedev.scheduler.scoring import Scores
-from kubedev.views.diagrams.scheduling.placement import MAX_ROWS, devices_of, note_left_out
+from kubedev.views.diagrams.scheduling.placement import MAX_ROWS, count_requested_devices, draw_omission_note
 from kubedev.views.drawing import WIDTH, Box, Canvas, Color, DeviceMark, Diagram, Table, text_width
 
 if TYPE_CHECKING:
     import networkx as nx
 
-__all__ = ["Stage", "draw_cycle", "draw_nodes"]
+__all__ = ["CycleStage", "draw_cycle", "draw_nodes"]
 
 
-class Stage(IntEnum):
+class CycleStage(IntEnum):
     """The last step of the cycle that a diagram shows."""
 
     START = 0
@@ -26,7 +26,7 @@ class Stage(IntEnum):
     BIND = 3
 
 
-_TOP, _ROW, _RIBBON = 56, 68, 34
+_TOP, _ROW_HEIGHT, _RIBBON_THICKNESS = 56, 68, 34
 _CARD_WIDTH, _FILTER_X, _BARS_X, _TOTAL_X, _POD_X = 252, 316, 390, 806, 912
 _COLORS: dict[str, Color] = {
     "NodeResourcesFit": "accent",
@@ -42,27 +42,27 @@ def draw_cycle(
     title: str,
     caption: str = "",
     *,
-    stage: Stage = Stage.BIND,
+    stage: CycleStage = CycleStage.BIND,
 ) -> Diagram:
     """Draw the scheduler's decision up to the given stage. Each node's card shows its requested CPUs and devices."""
     chosen = decision.node_name
     shown_names = {node.name for node in sorted(nodes, key=lambda node: node.name != chosen)[:MAX_ROWS]}
     shown = [node for node in nodes if node.name in shown_names]
-    bottom = _TOP + _ROW * len(shown)
+    bottom = _TOP + _ROW_HEIGHT * len(shown)
     canvas = Canvas(height=bottom + (70 if len(shown) < len(nodes) else 46))
     pod = Box(_POD_X, (_TOP + bottom) / 2 - 36, WIDTH - _POD_X, 64)
-    scores = decision.scores if stage >= Stage.SCORE else None
+    scores = decision.scores if stage >= CycleStage.SCORE else None
     colors = _plugin_colors(scores) if scores else {}
     _draw_headings(canvas, stage)
     for row, node in enumerate(shown):
-        y = _TOP + _ROW * row + 30
-        wins = stage == Stage.BIND and node.name == chosen
+        y = _TOP + _ROW_HEIGHT * row + 30
+        wins = stage == CycleStage.BIND and node.name == chosen
         status = decision.status(node.name)
-        if stage >= Stage.FILTER and status is None:
+        if stage >= CycleStage.FILTER and status is None:
             canvas.text(_FILTER_X - 30, y, "The scheduler didn't look at this node.", size=13, color="muted")
-        elif stage >= Stage.FILTER and status is not None and not status.is_success:
-            canvas.ribbon((_CARD_WIDTH, y), (_FILTER_X, y), _RIBBON, "unhealthy-flow")
-            _draw_gate(canvas, y, False)
+        elif stage >= CycleStage.FILTER and status is not None and not status.is_success:
+            canvas.ribbon((_CARD_WIDTH, y), (_FILTER_X, y), _RIBBON_THICKNESS, "unhealthy-flow")
+            _draw_filter_result(canvas, y, False)
             canvas.text(
                 _FILTER_X + 30,
                 y - 9,
@@ -74,22 +74,27 @@ def draw_cycle(
             canvas.text(
                 _FILTER_X + 30, y + 10, status.message, size=13, color="muted", mono=True, max_width=480
             )
-        elif stage >= Stage.FILTER:
-            flow = "accent-flow" if wins else "free-flow"
-            canvas.ribbon((_CARD_WIDTH, y), (_TOTAL_X if stage >= Stage.SCORE else _BARS_X, y), _RIBBON, flow)
-            _draw_gate(canvas, y, True)
+        elif stage >= CycleStage.FILTER:
+            ribbon_color = "accent-flow" if wins else "free-flow"
+            canvas.ribbon(
+                (_CARD_WIDTH, y),
+                (_TOTAL_X if stage >= CycleStage.SCORE else _BARS_X, y),
+                _RIBBON_THICKNESS,
+                ribbon_color,
+            )
+            _draw_filter_result(canvas, y, True)
             if wins:
-                canvas.ribbon((_TOTAL_X, y), (_TOTAL_X + 26, y), _RIBBON, flow)
-                canvas.ribbon((_TOTAL_X + 25.5, y), (pod.x + 2, pod.cy), _RIBBON, flow)
+                canvas.ribbon((_TOTAL_X, y), (_TOTAL_X + 26, y), _RIBBON_THICKNESS, ribbon_color)
+                canvas.ribbon((_TOTAL_X + 25.5, y), (pod.x + 2, pod.cy), _RIBBON_THICKNESS, ribbon_color)
             if scores:
                 _draw_scores(canvas, y, node.name, scores, colors, wins)
-            elif stage >= Stage.SCORE and chosen:
+            elif stage >= CycleStage.SCORE and chosen:
                 canvas.text(_BARS_X, y, "This is the only feasible node, so it needs no score.", size=13)
         _draw_node(canvas, Box(0, y - 30, _CARD_WIDTH, 60), node, resource, wins)
     _draw_pod(canvas, pod, decision, resource, stage)
     _draw_legend(canvas, bottom + 10, resource, scores, colors)
-    note_left_out(canvas, bottom + 58, len(shown), len(nodes), "nodes")
-    if stage < Stage.BIND:
+    draw_omission_note(canvas, bottom + 58, len(shown), len(nodes), "nodes")
+    if stage < CycleStage.BIND:
         return Diagram(canvas, title, caption)
     return Diagram(canvas, title, caption, tables=[_table(decision, nodes)], graph=_graph(decision, nodes))
 
@@ -99,17 +104,17 @@ def draw_nodes(nodes: Sequence[NodeInfo], resource: str, title: str) -> Diagram:
     canvas = Canvas(_CARD_WIDTH + 4)
     canvas.text(0, 10, "Already requested", size=13, color="muted")
     for row, node in enumerate(nodes):
-        _draw_node(canvas, Box(0, 24 + _ROW * row, _CARD_WIDTH, 60), node, resource, wins=False)
-    canvas.legend(0, 32 + _ROW * len(nodes), _device_legend(resource))
+        _draw_node(canvas, Box(0, 24 + _ROW_HEIGHT * row, _CARD_WIDTH, 60), node, resource, wins=False)
+    canvas.legend(0, 32 + _ROW_HEIGHT * len(nodes), _device_legend(resource))
     return Diagram(canvas, title)
 
 
-def _draw_headings(canvas: Canvas, stage: Stage) -> None:
+def _draw_headings(canvas: Canvas, stage: CycleStage) -> None:
     for step, x, name, question in (
-        (Stage.START, 1, "Start", "What is already requested?"),
-        (Stage.FILTER, _FILTER_X - 46, "Filter", "Can it run here?"),
-        (Stage.SCORE, _BARS_X + 110, "Score", "How good is this node?"),
-        (Stage.BIND, _POD_X, "Bind", "The best one wins."),
+        (CycleStage.START, 1, "Start", "What is already requested?"),
+        (CycleStage.FILTER, _FILTER_X - 46, "Filter", "Can it run here?"),
+        (CycleStage.SCORE, _BARS_X + 110, "Score", "How good is this node?"),
+        (CycleStage.BIND, _POD_X, "Bind", "The best one wins."),
     ):
         color = "accent" if step <= stage else "muted"
         canvas.badge(x + 12, 12, step + 1, color=color, filled=step == stage)
@@ -117,7 +122,7 @@ def _draw_headings(canvas: Canvas, stage: Stage) -> None:
         canvas.text(x, 36, question, size=13, color="muted")
 
 
-def _draw_gate(canvas: Canvas, y: float, passed: bool) -> None:
+def _draw_filter_result(canvas: Canvas, y: float, passed: bool) -> None:
     canvas.rect(_FILTER_X - 17, y - 23, 34, 46, stroke="edge", stroke_width=1.2, radius=10)
     canvas.verdict(_FILTER_X, y, passed)
 
@@ -167,12 +172,12 @@ def _draw_scores(
     canvas.text(_TOTAL_X, y + 8, str(scores.totals[node]), size=15, color=ink, bold=True, anchor="middle")
 
 
-def _draw_pod(canvas: Canvas, box: Box, decision: Decision, resource: str, stage: Stage) -> None:
-    bound = stage == Stage.BIND and bool(decision.node_name)
+def _draw_pod(canvas: Canvas, box: Box, decision: Decision, resource: str, stage: CycleStage) -> None:
+    bound = stage == CycleStage.BIND and bool(decision.node_name)
     canvas.card(box.x, box.y, box.width, box.height, color="accent", tinted=bound, dashed=not bound)
     canvas.icon(box.x + 22, box.y + 20, "pod", color="accent", scale=0.8)
     canvas.text(box.x + 40, box.y + 20, decision.pod.name, bold=True, max_width=box.width - 46)
-    count = devices_of(decision.pod, resource)
+    count = count_requested_devices(decision.pod, resource)
     if count > 8:
         canvas.text(box.x + 12, box.y + 46, f"{count} devices", size=13)
     for index in range(count if count <= 8 else 0):

@@ -12,12 +12,12 @@ from kubedev.scheduler.preemption.victims import NodeTrial, start_time_of
 from kubedev.views.diagrams.scheduling.placement import (
     MAX_ROWS,
     POD_HEIGHT,
-    PRIORITY_KEY,
-    devices_of,
+    PRIORITY_LEGEND,
+    count_requested_devices,
     draw_node_row,
+    draw_omission_note,
     draw_pod,
     draw_slots,
-    note_left_out,
 )
 from kubedev.views.drawing import WIDTH, Canvas, Diagram, Table
 
@@ -77,11 +77,11 @@ def draw_victim_search(
     steps = search_steps(pod, node, trial)
     rows, left, right, top, pitch = steps[:MAX_ROWS], 214, 850, 34, 60
     total = node.allocatable.get(resource)
-    requested = [sum(devices_of(step_pod, resource) for step_pod in step.pods) for step in steps]
-    slot = min(80, (right - left - 16) / max(1, total, *requested))
+    requested = [sum(count_requested_devices(step_pod, resource) for step_pod in step.pods) for step in steps]
+    slot_width = min(80, (right - left - 16) / max(1, total, *requested))
     bottom = top + pitch * len(rows)
     canvas = Canvas(height=bottom + (24 if len(rows) < len(steps) else 0))
-    canvas.text(WIDTH - 2, 10, PRIORITY_KEY, size=13, color="muted", anchor="end")
+    canvas.text(WIDTH - 2, 10, PRIORITY_LEGEND, size=13, color="muted", anchor="end")
     visible = rows[:steps_shown]
     for index, step in enumerate(rows):
         y = top + pitch * index
@@ -90,7 +90,7 @@ def draw_victim_search(
             canvas.arrow((13, middle - pitch + 14), (13, middle - 14))
         current = steps_shown == index + 1
         canvas.badge(13, middle, index + 1, color="accent" if reached else "muted", filled=current)
-        draw_slots(canvas, left, y, slot, requested[index] if reached else total, total)
+        draw_slots(canvas, left, y, slot_width, requested[index] if reached else total, total)
         if not reached:
             continue
         canvas.text(34, middle - 9, step.action, bold=True, max_width=left - 42)
@@ -98,43 +98,43 @@ def draw_victim_search(
         x = float(left)
         for step_pod in step.pods:
             if step_pod is step.added_back and not step.fits:
-                x = draw_pod(canvas, x, y, slot, step_pod, resource, "victim", priorities=True)
+                x = draw_pod(canvas, x, y, slot_width, step_pod, resource, "victim", show_priorities=True)
             else:
                 x = draw_pod(
                     canvas,
                     x,
                     y,
-                    slot,
+                    slot_width,
                     step_pod,
                     resource,
                     "new" if step_pod is pod else "running",
-                    priorities=True,
+                    show_priorities=True,
                 )
         canvas.verdict(right + 8, middle, step.fits)
-        color, room = "free" if step.fits else "unhealthy", WIDTH - right - 26
-        canvas.text(right + 26, middle - 9, step.result, color=color, bold=True, max_width=room)
+        color, max_width = "free" if step.fits else "unhealthy", WIDTH - right - 26
+        canvas.text(right + 26, middle - 9, step.result, color=color, bold=True, max_width=max_width)
         canvas.text(
             right + 26,
             middle + 10,
             f"{requested[index]} of {total} requested",
             size=13,
             color="muted",
-            max_width=room,
+            max_width=max_width,
         )
         if requested[index] <= total:
             continue
         # Underline the part that exceeds allocatable.
         canvas.rect(
-            left + total * slot,
+            left + total * slot_width,
             y + POD_HEIGHT + 2,
-            x - left - total * slot - 2,
+            x - left - total * slot_width - 2,
             4,
             fill="unhealthy",
             radius=2,
         )
-    limit = left + total * slot
+    limit = left + total * slot_width
     canvas.bracket(left, limit, 23, f"{total} allocatable {resource}", above=True)
-    note_left_out(canvas, bottom + 10, len(rows), len(steps), "steps")
+    draw_omission_note(canvas, bottom + 10, len(rows), len(steps), "steps")
     if steps_shown is not None and steps_shown < len(steps):
         return Diagram(canvas, title, caption)
     cells = tuple(
@@ -179,17 +179,21 @@ def draw_node_choice(
         node.name for node in sorted(nodes, key=lambda node: node.name != preemption.node_name)[:MAX_ROWS]
     }
     shown = [node for node in nodes if node.name in shown_names]
-    deciding = [
-        (n, entry)
-        for n, entry in enumerate(preemption.rounds)
-        if n == 1 or len(entry.left) < len(entry.values)
+    shown_rounds = [
+        (n, comparison)
+        for n, comparison in enumerate(preemption.rounds)
+        if n == 1 or len(comparison.left) < len(comparison.values)
     ]
-    canvas, top, end = Canvas(), 58, 680
-    slot = (end - 4) / max(1, *(max(n.allocatable.get(resource), n.requested.get(resource)) for n in shown))
-    columns = [end + 56 + (196 / max(len(deciding) - 1, 2)) * index for index in range(len(deciding))]
+    canvas, top, rows_right = Canvas(), 58, 680
+    slot_width = (rows_right - 4) / max(
+        1, *(max(n.allocatable.get(resource), n.requested.get(resource)) for n in shown)
+    )
+    column_xs = [
+        rows_right + 56 + (196 / max(len(shown_rounds) - 1, 2)) * index for index in range(len(shown_rounds))
+    ]
     label = canvas.text(0, 12, "Victims on each node", size=15, bold=True)
-    canvas.text(label.right + 16, 12, PRIORITY_KEY, size=13, color="muted")
-    for (index, _), x in zip(deciding, columns, strict=True):
+    canvas.text(label.right + 16, 12, PRIORITY_LEGEND, size=13, color="muted")
+    for (index, _), x in zip(shown_rounds, column_xs, strict=True):
         heading = _criteria(preemption.candidates[0])[index][0]
         canvas.paragraph(x, 12, 116, heading, size=13, bold=True, anchor="middle")
     for row, node in enumerate(shown):
@@ -199,22 +203,38 @@ def draw_node_choice(
         canvas.text(28, y - 17, node.name, bold=True, color="accent" if wins else "ink", max_width=600)
         victims = trial.victims if trial and trial.status.is_success else ()
         draw_node_row(
-            canvas, 2, y, slot, node, resource, victims={entry.uid for entry in victims}, priorities=True
+            canvas,
+            2,
+            y,
+            slot_width,
+            node,
+            resource,
+            victim_uids={victim.uid for victim in victims},
+            show_priorities=True,
         )
         if trial is None or not victims:
-            canvas.verdict(end + 22, middle, False)
-            canvas.text(end + 40, middle, _outcome(trial), size=13, color="muted", max_width=WIDTH - end - 40)
+            canvas.verdict(rows_right + 22, middle, False)
+            canvas.text(
+                rows_right + 40,
+                middle,
+                _outcome(trial),
+                size=13,
+                color="muted",
+                max_width=WIDTH - rows_right - 40,
+            )
             continue
         comparisons = [
-            (n, entry, x)
-            for (n, entry), x in zip(deciding, columns, strict=True)
-            if node.name in entry.values
+            (n, comparison, x)
+            for (n, comparison), x in zip(shown_rounds, column_xs, strict=True)
+            if node.name in comparison.values
         ]
         tied = node.name in preemption.tied
-        stop = WIDTH - 70 if tied else comparisons[-1][2]
-        canvas.ribbon((end, middle), (stop, middle), 30, "accent-flow" if wins else "unhealthy-flow")
-        for index, entry, x in comparisons:
-            color = "free" if node.name in entry.left else "unhealthy"
+        ribbon_end = WIDTH - 70 if tied else comparisons[-1][2]
+        canvas.ribbon(
+            (rows_right, middle), (ribbon_end, middle), 30, "accent-flow" if wins else "unhealthy-flow"
+        )
+        for index, comparison, x in comparisons:
+            color = "free" if node.name in comparison.left else "unhealthy"
             canvas.rect(x - 33, middle - 19, 66, 38, stroke=color, stroke_width=1.8, radius=10)
             canvas.text(
                 x,
@@ -233,7 +253,7 @@ def draw_node_choice(
                 WIDTH - 40, middle, "chosen" if wins else "tied", color=ink, bold=True, anchor="middle"
             )
         else:
-            canvas.verdict(stop + 50, middle, False)
+            canvas.verdict(ribbon_end + 50, middle, False)
     bottom = top + 88 * len(shown) - 18
     canvas.rect(2, bottom - 7, 22, 14, fill="unhealthy-soft", stroke="unhealthy", radius=4, dashed=True)
     canvas.text(
@@ -244,7 +264,7 @@ def draw_node_choice(
         color="muted",
         max_width=900,
     )
-    note_left_out(canvas, bottom + 24, len(shown), len(nodes), "nodes")
+    draw_omission_note(canvas, bottom + 24, len(shown), len(nodes), "nodes")
     rows = tuple(
         (node.name, _outcome(trials.get(node.name)), "yes" if node.name == preemption.node_name else "no")
         for node in nodes

@@ -33,7 +33,7 @@ class Retries:
         requeued: The times at which a cluster event requeued the pod.
     """
 
-    places: tuple[tuple[float, Place], ...]
+    moves: tuple[tuple[float, Place], ...]
     attempts: tuple[Attempt, ...]
     deletions: tuple[float, ...]
     requeued: tuple[float, ...]
@@ -42,7 +42,7 @@ class Retries:
 
 def read_retries(history: History, pod: str) -> Retries:
     """Follow the pod with this `namespace/name` through a history. Raises ValueError if it never was in the queue."""
-    places: list[tuple[float, Place]] = []
+    moves: list[tuple[float, Place]] = []
     attempts: list[Attempt] = []
     deletions: list[float] = []
     requeued: list[float] = []
@@ -57,7 +57,7 @@ def read_retries(history: History, pod: str) -> Retries:
         for move in (move for move in queue.moves if move.pod == pod):
             start = state.now if start is None else start
             now = state.now - start
-            places.append((now, move.target))
+            moves.append((now, move.target))
             if move.trigger is Trigger.CLUSTER_EVENT:
                 requeued.append(now)
             elif move.trigger is Trigger.ATTEMPT_FAILED:
@@ -67,7 +67,7 @@ def read_retries(history: History, pod: str) -> Retries:
     if start is None:
         raise ValueError(f"the pod {pod!r} was never in the scheduling queue (write it as namespace/name)")
     end = history[len(history) - 1].state.now - start
-    return Retries(tuple(places), tuple(attempts), tuple(deletions), tuple(requeued), end)
+    return Retries(tuple(moves), tuple(attempts), tuple(deletions), tuple(requeued), end)
 
 
 _LEFT, _RIGHT = 176, WIDTH - 30
@@ -106,17 +106,17 @@ def draw_retries(retries: Retries, title: str, caption: str = "") -> Diagram:
 
     canvas.line((_LEFT, _EVENTS_Y), (_RIGHT, _EVENTS_Y), color="line")
     for time in retries.deletions:
-        moved = time in retries.requeued
-        if moved:
+        requeues_pod = time in retries.requeued
+        if requeues_pod:
             canvas.line((x(time), _EVENTS_Y + 12), (x(time), 75), color="accent", width=1.8, arrow=True)
-        canvas.circle(x(time), _EVENTS_Y, 13, fill="accent-soft" if moved else "card")
-        canvas.icon(x(time), _EVENTS_Y, "pod", color="accent" if moved else "muted", scale=0.7)
+        canvas.circle(x(time), _EVENTS_Y, 13, fill="accent-soft" if requeues_pod else "card")
+        canvas.icon(x(time), _EVENTS_Y, "pod", color="accent" if requeues_pod else "muted", scale=0.7)
 
-    path = [(x(time), _QUEUE_ROWS.get(place, (_ATTEMPTS_Y,))[0]) for time, place in retries.places]
+    path = [(x(time), _QUEUE_ROWS.get(place, (_ATTEMPTS_Y,))[0]) for time, place in retries.moves]
     for (x0, y0), (x1, y1) in pairwise(path):
         if y0 != y1:
             canvas.line((x0, y0), (x1, y0), (x1, y1), color="ink", width=1.5, radius=0)
-    for (since, place), (until, _) in pairwise((*retries.places, (end, Place.OUTSIDE))):
+    for (since, place), (until, _) in pairwise((*retries.moves, (end, Place.OUTSIDE))):
         if place in _QUEUE_ROWS:
             row_y, color = _QUEUE_ROWS[place]
             _draw_span(canvas, x(since), x(until), row_y, 24, color, f"{until - since:g} s")
@@ -148,10 +148,10 @@ def draw_retries(retries: Retries, title: str, caption: str = "") -> Diagram:
     rows = tuple(
         (
             str(n),
-            f"{entry.time:g} s",
-            "scheduled" if entry.backoff is None else f"failed, backoff {entry.backoff:g} s",
+            f"{attempt.time:g} s",
+            "scheduled" if attempt.backoff is None else f"failed, backoff {attempt.backoff:g} s",
         )
-        for n, entry in enumerate(retries.attempts, 1)
+        for n, attempt in enumerate(retries.attempts, 1)
     )
     table = Table("Scheduling attempts", ("Attempt", "Time", "Result"), rows)
     return Diagram(canvas, title, caption, tables=[table], graph=_graph(retries))

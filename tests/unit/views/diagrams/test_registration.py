@@ -6,7 +6,7 @@ from kubedev import Cluster
 from kubedev.core.endpoint import PLUGIN_PHASES
 from kubedev.views.diagrams.registration_states import (
     draw_registration_states,
-    life_cycle,
+    life_cycle_graph,
     trace_registration,
 )
 
@@ -54,7 +54,7 @@ def test_long_name_with_markup_stays_text():
 
 
 def test_state_graph_has_one_edge_per_transition():
-    edges = [(data["phase"], event) for _, _, event, data in life_cycle().edges(keys=True, data=True)]
+    edges = [(data["phase"], event) for _, _, event, data in life_cycle_graph().edges(keys=True, data=True)]
     assert sorted(edges) == sorted(PLUGIN_PHASES)
 
 

@@ -18,47 +18,58 @@ from itertools import accumulate
 from typing import Literal
 
 from kubedev.views.controls import Action
-from kubedev.views.part import Around, Block, Facts, Kept, Knob, Part, Space, Words, line_height, stacked
+from kubedev.views.part import (
+    Block,
+    CachedPart,
+    ControlPart,
+    HiddenTable,
+    Label,
+    Part,
+    Space,
+    Wrapper,
+    line_height,
+    stack_blocks,
+)
 from kubedev.views.picture import Box, Look, Mark, Panel, Picture, Table
 from kubedev.views.style import WIDTH
 from kubedev.views.texts import ui_text
 
 __all__ = [
     "GAP",
-    "AtLeast",
     "Block",
     "Card",
     "Column",
-    "Facts",
+    "ControlPart",
     "Field",
     "Grid",
-    "Knob",
+    "HiddenTable",
+    "Label",
+    "MinHeight",
+    "NoMinWidth",
     "Part",
     "Row",
     "Space",
-    "Squeezed",
-    "Words",
-    "aligned",
+    "align_cards",
+    "build_picture",
     "line_height",
-    "picture",
-    "stacked",
+    "stack_blocks",
 ]
 
 GAP = 12.0
-PAD = 14.0
+PANEL_PADDING = 14.0
 
 
-def picture(title: str, sentence: str, body: Part, width: float = WIDTH) -> Picture:
+def build_picture(title: str, caption: str, body: Part, width: float = WIDTH) -> Picture:
     """Lay out a tree of parts for `width`, and return it as a `Picture`. `sentence` is the caption."""
-    block = body.lay(width, "at")
-    description = body.about()
+    block = body.layout(width, "at")
+    description = body.alt_text()
     alt = (
-        ui_text("grammar.alt", sentence=sentence.removesuffix("."), shown=description)
+        ui_text("grammar.alt", sentence=caption.removesuffix("."), shown=description)
         if description
-        else sentence
+        else caption
     )
     marks = tuple(block.draw(0, 0, block.height))
-    return Picture(title, sentence, block.height + 1, marks, body.tables(), alt, width)
+    return Picture(title, caption, block.height + 1, marks, body.tables(), alt, width)
 
 
 class Column(Part):
@@ -71,18 +82,20 @@ class Column(Part):
     def parts(self) -> tuple[Part, ...]:
         return self._parts
 
-    def lay(self, width: float, key: str) -> Block:
-        return stacked([part.lay(width, f"{key}/{n}") for n, part in enumerate(self._parts)], self.gap)
+    def layout(self, width: float, key: str) -> Block:
+        return stack_blocks(
+            [part.layout(width, f"{key}/{n}") for n, part in enumerate(self._parts)], self.gap
+        )
 
-    def least(self) -> float:
-        return self._least
+    def min_width(self) -> float:
+        return self._min_width
 
     @cached_property
-    def _least(self) -> float:
-        return max((part.least() for part in self._parts), default=0.0)
+    def _min_width(self) -> float:
+        return max((part.min_width() for part in self._parts), default=0.0)
 
-    def wish(self) -> float:
-        return max((part.wish() for part in self._parts), default=0.0)
+    def preferred_width(self) -> float:
+        return max((part.preferred_width() for part in self._parts), default=0.0)
 
 
 class Row(Part):
@@ -93,59 +106,72 @@ class Row(Part):
     """
 
     def __init__(
-        self, *parts: Part, shares: Sequence[float] = (), gap: float = GAP, middle: bool = False
+        self, *parts: Part, weights: Sequence[float] = (), gap: float = GAP, center_vertically: bool = False
     ) -> None:
         self._parts = parts
-        self._shares = tuple(shares) or (1.0,) * len(parts)
+        self._weights = tuple(weights) or (1.0,) * len(parts)
         self.gap = gap
-        self.middle = middle
+        self.center_vertically = center_vertically
 
     def parts(self) -> tuple[Part, ...]:
         return self._parts
 
-    def lay(self, width: float, key: str) -> Block:
+    def layout(self, width: float, key: str) -> Block:
         keys = [f"{key}/{n}" for n in range(len(self._parts))]
         widths = self._widths(width)
         too_narrow = any(
-            part.least() > part_width + 0.5 for part, part_width in zip(self._parts, widths, strict=True)
+            part.min_width() > part_width + 0.5 for part, part_width in zip(self._parts, widths, strict=True)
         )
         if too_narrow or sum(widths) + self.gap * (len(widths) - 1) > width + 0.5:
             gap = min(self.gap, GAP)
-            return stacked([part.lay(width, k) for part, k in zip(self._parts, keys, strict=True)], gap)
-        blocks = [part.lay(w, k) for part, w, k in zip(self._parts, widths, keys, strict=True)]
+            return stack_blocks(
+                [part.layout(width, k) for part, k in zip(self._parts, keys, strict=True)], gap
+            )
+        blocks = [part.layout(w, k) for part, w, k in zip(self._parts, widths, keys, strict=True)]
         lefts = [0.0, *accumulate(part_width + self.gap for part_width in widths)]
         total = max((block.height for block in blocks), default=0.0)
 
         def draw(x: float, y: float, height: float) -> Iterator[Mark]:
             for block, left in zip(blocks, lefts, strict=False):
-                y_offset = (height - block.height) / 2 if self.middle else 0.0
-                yield from block.draw(x + left, y + y_offset, block.height if self.middle else height)
+                y_offset = (height - block.height) / 2 if self.center_vertically else 0.0
+                yield from block.draw(
+                    x + left, y + y_offset, block.height if self.center_vertically else height
+                )
 
         return Block(total, draw)
 
     def _widths(self, width: float) -> list[float]:
-        fixed = [0.0 if share else part.wish() for part, share in zip(self._parts, self._shares, strict=True)]
+        fixed = [
+            0.0 if weight else part.preferred_width()
+            for part, weight in zip(self._parts, self._weights, strict=True)
+        ]
         flexible_width = width - sum(fixed) - self.gap * (len(self._parts) - 1)
-        total_shares = sum(self._shares)
+        total_weight = sum(self._weights)
         return [
-            fixed_width if not share else max(0.0, flexible_width) * share / total_shares
-            for fixed_width, share in zip(fixed, self._shares, strict=True)
+            fixed_width if not weight else max(0.0, flexible_width) * weight / total_weight
+            for fixed_width, weight in zip(fixed, self._weights, strict=True)
         ]
 
-    def least(self) -> float:
-        return self._least
+    def min_width(self) -> float:
+        return self._min_width
 
     @cached_property
-    def _least(self) -> float:
-        shared = [
-            part.least() / share for part, share in zip(self._parts, self._shares, strict=True) if share
+    def _min_width(self) -> float:
+        widths_per_weight = [
+            part.min_width() / weight
+            for part, weight in zip(self._parts, self._weights, strict=True)
+            if weight
         ]
-        fixed = [part.wish() for part, share in zip(self._parts, self._shares, strict=True) if not share]
+        fixed = [
+            part.preferred_width()
+            for part, weight in zip(self._parts, self._weights, strict=True)
+            if not weight
+        ]
         gaps = self.gap * (len(self._parts) - 1)
-        return max(shared, default=0.0) * sum(self._shares) + sum(fixed) + gaps
+        return max(widths_per_weight, default=0.0) * sum(self._weights) + sum(fixed) + gaps
 
-    def wish(self) -> float:
-        return sum(part.wish() for part in self._parts) + self.gap * (len(self._parts) - 1)
+    def preferred_width(self) -> float:
+        return sum(part.preferred_width() for part in self._parts) + self.gap * (len(self._parts) - 1)
 
 
 class Grid(Part):
@@ -157,64 +183,64 @@ class Grid(Part):
     If `caption` is set, the grid also produces a table that has a row for each card and a column for each `Field`.
     """
 
-    def __init__(self, *parts: Part, across: int = 3, gap: float = GAP, caption: str = "") -> None:
+    def __init__(self, *parts: Part, max_columns: int = 3, gap: float = GAP, caption: str = "") -> None:
         self._parts = parts
-        self.across = across
+        self.max_columns = max_columns
         self.gap = gap
         self.caption = caption
 
     def parts(self) -> tuple[Part, ...]:
         return self._parts
 
-    def lay(self, width: float, key: str) -> Block:
-        columns = max(1, min(self.across, len(self._parts)))
-        while columns > 1 and self._column_width(width, columns) < self.least():
+    def layout(self, width: float, key: str) -> Block:
+        columns = max(1, min(self.max_columns, len(self._parts)))
+        while columns > 1 and self._column_width(width, columns) < self.min_width():
             columns -= 1
-        columns = (
-            -(-len(self._parts) // -(-len(self._parts) // columns)) if self._parts else 1
-        )  # Balance the rows, so that the last one isn't nearly empty.
+        # Balance the rows, so that the last one isn't nearly empty. `-(-a // b)` divides and rounds up.
+        columns = -(-len(self._parts) // -(-len(self._parts) // columns)) if self._parts else 1
         column_width = self._column_width(width, columns)
         blocks = [
-            part.lay(column_width, f"{key}/{n}")
-            for n, part in enumerate(self._aligned(column_width, columns))
+            part.layout(column_width, f"{key}/{n}")
+            for n, part in enumerate(self._with_aligned_cards(column_width, columns))
         ]
         rows = [
             _side_by_side(blocks[i : i + columns], column_width + self.gap)
             for i in range(0, len(blocks), columns)
         ]
-        return stacked(rows, self.gap)
+        return stack_blocks(rows, self.gap)
 
-    def _aligned(self, width: float, columns: int) -> Iterator[Part]:
+    def _with_aligned_cards(self, width: float, columns: int) -> Iterator[Part]:
         """Yield the parts. If a row has only cards with the same number of parts, align their contents."""
         for first in range(0, len(self._parts), columns):
             row = self._parts[first : first + columns]
             cards = [part for part in row if isinstance(part, Card)]
             can_align = len({len(card.parts()) for card in cards}) == 1 and len(cards) == len(row)
-            yield from aligned(cards, width) if can_align and columns > 1 else row
+            yield from align_cards(cards, width) if can_align and columns > 1 else row
 
     def _column_width(self, width: float, columns: int) -> float:
         return (width - self.gap * (columns - 1)) / columns
 
-    def least(self) -> float:
-        return self._least
+    def min_width(self) -> float:
+        return self._min_width
 
     @cached_property
-    def _least(self) -> float:
-        return max((part.least() for part in self._parts), default=0.0)
+    def _min_width(self) -> float:
+        return max((part.min_width() for part in self._parts), default=0.0)
 
-    def wish(self) -> float:
-        return self.least() * min(self.across, len(self._parts)) + self.gap * (self.across - 1)
+    def preferred_width(self) -> float:
+        return self.min_width() * min(self.max_columns, len(self._parts)) + self.gap * (self.max_columns - 1)
 
     def tables(self) -> tuple[Table, ...]:
         if not self.caption:
             return Part.tables(self)
-        fields = [{field.head: field.says() for field in _fields(part)} for part in self._parts]
-        heads = tuple(dict.fromkeys(head for row in fields for head in row))
+        fields = [{field.heading: field.cell_text() for field in _fields(part)} for part in self._parts]
+        headings = tuple(dict.fromkeys(heading for row in fields for heading in row))
         titles = [part.title if isinstance(part, Card) else str(n + 1) for n, part in enumerate(self._parts)]
         rows = tuple(
-            (title, *(row.get(head, "") for head in heads)) for title, row in zip(titles, fields, strict=True)
+            (title, *(row.get(heading, "") for heading in headings))
+            for title, row in zip(titles, fields, strict=True)
         )
-        return (Table(self.caption, (ui_text("table.what"), *heads), rows),)
+        return (Table(self.caption, (ui_text("table.what"), *headings), rows),)
 
 
 def _side_by_side(blocks: Sequence[Block], pitch: float) -> Block:
@@ -225,33 +251,33 @@ def _side_by_side(blocks: Sequence[Block], pitch: float) -> Block:
     return Block(max(block.height for block in blocks), draw)
 
 
-def aligned(cards: Sequence["Card"], width: float) -> list["Card"]:
+def align_cards(cards: Sequence["Card"], width: float) -> list["Card"]:
     """Return copies of the cards in which the titles and corresponding parts have equal heights at this `width`."""
-    inner_width = width - 2 * cards[0].pads()[0]
+    inner_width = width - 2 * cards[0].padding()[0]
     heights = [
-        max(part.lay(inner_width, "").height for part in level)
-        for level in zip(*(card.parts() for card in cards), strict=True)
+        max(part.layout(inner_width, "").height for part in corresponding_parts)
+        for corresponding_parts in zip(*(card.parts() for card in cards), strict=True)
     ]
-    header_height = max(card.head().lay(inner_width, "").height for card in cards)
-    return [card.holding(header_height, *map(AtLeast, card.parts(), heights)) for card in cards]
+    header_height = max(card.header().layout(inner_width, "").height for card in cards)
+    return [card.with_parts(header_height, *map(MinHeight, card.parts(), heights)) for card in cards]
 
 
-class AtLeast(Around):
+class MinHeight(Wrapper):
     """A wrapper that gives a part a minimum height. `high` is that height in pixels."""
 
-    def __init__(self, part: Part, high: float) -> None:
+    def __init__(self, part: Part, min_height: float) -> None:
         super().__init__(part)
-        self.high = high
+        self.min_height = min_height
 
-    def lay(self, width: float, key: str) -> Block:
-        block = self.part.lay(width, key)
-        return Block(max(self.high, block.height), block.draw)
+    def layout(self, width: float, key: str) -> Block:
+        block = self.part.layout(width, key)
+        return Block(max(self.min_height, block.height), block.draw)
 
 
-class Squeezed(Around):
+class NoMinWidth(Wrapper):
     """A wrapper that removes a part's minimum width, so that a long name wraps instead of breaking up the row."""
 
-    def least(self) -> float:
+    def min_width(self) -> float:
         return 0.0
 
 
@@ -263,22 +289,22 @@ def _fields(part: Part) -> Iterator["Field"]:
         yield from _fields(child)
 
 
-class Field(Around):
+class Field(Wrapper):
     """A part that is also a column in its grid's table.
 
     `head` is the column's heading. If `shown` is true, the heading is also drawn above the part.
     """
 
-    def __init__(self, head: str, *parts: Part, shown: bool = False) -> None:
-        super().__init__(Column(*([Words(head, tone="muted")] if shown else []), *parts, gap=4))
-        self.head = head
-        self.shown = shown
+    def __init__(self, heading: str, *parts: Part, show_heading: bool = False) -> None:
+        super().__init__(Column(*([Label(heading, tone="muted")] if show_heading else []), *parts, gap=4))
+        self.heading = heading
+        self.show_heading = show_heading
 
     def parts(self) -> tuple[Part, ...]:
-        return self.part.parts()[self.shown :]
+        return self.part.parts()[self.show_heading :]
 
 
-class Card(Kept):
+class Card(CachedPart):
     """A container with a title.
 
     Args:
@@ -296,76 +322,76 @@ class Card(Kept):
         look: Look | Literal["panel"] = "panel",
         corner: Sequence[Part] = (),
         key: str = "",
-        high: float = 0.0,
+        min_height: float = 0.0,
         name: str = "",
         tooltip: str = "",
         action: Action | str = "",
     ) -> None:
         super().__init__()
         self.title = title
-        self._top = 0.0
+        self._header_height = 0.0
         self.name = name or title
         self._parts = parts
         self.look = look
         self.corner = tuple(corner)
         self.key = key
-        self.high = high
+        self.min_height = min_height
         self.tooltip = tooltip
         self.action = action
 
     def parts(self) -> tuple[Part, ...]:
         return self._parts
 
-    def holding(self, top: float, *parts: Part) -> "Card":
+    def with_parts(self, header_height: float, *parts: Part) -> "Card":
         """Return a copy of the card with different parts. `top` is the minimum height of its header."""
         card = copy(self)
-        vars(card).pop("_inside", None)
-        card._laid = {}
+        vars(card).pop("_contents", None)
+        card._layouts = {}
         card._parts = parts
-        card._top = top
+        card._header_height = header_height
         return card
 
-    def head(self) -> Part:
+    def header(self) -> Part:
         """Return the header, which has the title and the corner parts."""
-        plain = self.look not in ("panel", "dead", "impossible", "muted")
-        head = Words(self.title, "ink" if plain else "muted", bold=True)
+        is_prominent = self.look not in ("panel", "dead", "impossible", "muted")
+        title = Label(self.title, "ink" if is_prominent else "muted", bold=True)
         if not self.corner:
-            return head
-        shares = (1.0, *(0.0 for _ in self.corner))
-        return Row(head, *self.corner, shares=shares, middle=True, gap=8)
+            return title
+        weights = (1.0, *(0.0 for _ in self.corner))
+        return Row(title, *self.corner, weights=weights, center_vertically=True, gap=8)
 
-    def pads(self) -> tuple[float, float]:
+    def padding(self) -> tuple[float, float]:
         """Return the horizontal and vertical padding."""
-        return (PAD, 8.0) if self.look == "panel" else (12.0, 7.0)
+        return (PANEL_PADDING, 8.0) if self.look == "panel" else (12.0, 7.0)
 
     @cached_property
-    def _inside(self) -> Column:
-        head = [AtLeast(self.head(), self._top)] if self.title or self.corner else []
-        return Column(*head, *self._parts, gap=6 if self.look == "panel" else 1)
+    def _contents(self) -> Column:
+        header = [MinHeight(self.header(), self._header_height)] if self.title or self.corner else []
+        return Column(*header, *self._parts, gap=6 if self.look == "panel" else 1)
 
-    def _lay(self, width: float, key: str) -> Block:
-        name, (pad_x, pad_y) = self.key or key, self.pads()
-        inside = self._inside.lay(width - 2 * pad_x, name)
-        card_height = max(self.high, inside.height + 2 * pad_y)
+    def _layout(self, width: float, key: str) -> Block:
+        card_key, (pad_x, pad_y) = self.key or key, self.padding()
+        contents = self._contents.layout(width - 2 * pad_x, card_key)
+        card_height = max(self.min_height, contents.height + 2 * pad_y)
 
         def draw(x: float, y: float, height: float) -> Iterator[Mark]:
-            place = (name, x, y, width, height)
+            place = (card_key, x, y, width, height)
             background: Mark = Panel(*place, tooltip=self.tooltip)
             if self.look != "panel":
                 background = Box(*place, "", look=self.look, tooltip=self.tooltip, action=self.action)
             yield background
-            yield from inside.draw(x + pad_x, y + pad_y, height - 2 * pad_y)
+            yield from contents.draw(x + pad_x, y + pad_y, height - 2 * pad_y)
 
         return Block(card_height, draw)
 
-    def least(self) -> float:
-        return self._inside.least() + 2 * self.pads()[0]
+    def min_width(self) -> float:
+        return self._contents.min_width() + 2 * self.padding()[0]
 
-    def wish(self) -> float:
-        return self._inside.wish() + 2 * self.pads()[0]
+    def preferred_width(self) -> float:
+        return self._contents.preferred_width() + 2 * self.padding()[0]
 
-    def about(self) -> str:
-        contents = Part.about(self)
+    def alt_text(self) -> str:
+        contents = Part.alt_text(self)
         return (
             ui_text("grammar.card", title=self.name, held=contents)
             if contents and self.name

@@ -12,24 +12,24 @@ from kubedev.views.controls import Action, Button, Control, control_size
 from kubedev.views.drawing import WIDTH, Canvas, Color, Point, text_width
 from kubedev.views.live.captions import arrow_label
 from kubedev.views.picture import Drawing, Mark
-from kubedev.views.style import fit
+from kubedev.views.style import truncate
 from kubedev.views.texts import ui_text
 
-__all__ = ["Sheet"]
+__all__ = ["Scene"]
 
 
-class Sheet:
+class Scene:
     """The shapes (marks) that have been drawn for one step, and the message that the step shows.
 
     If `status` is true, the diagram shows the nodes' capacity and allocatable. If `controls` is true, it has buttons
     and clickable devices.
     """
 
-    def __init__(self, state: ClusterState, *, status: bool, controls: bool) -> None:
-        self.state, self.status, self.controls = state, status, controls
+    def __init__(self, state: ClusterState, *, show_status: bool, interactive: bool) -> None:
+        self.state, self.show_status, self.interactive = state, show_status, interactive
         self.message = state.messages[-1] if state.messages else None
         # This canvas is never shown. It collects the text of all parts, so that tests can check for overlaps.
-        self.whole = Canvas(WIDTH, 10_000)
+        self.overlap_canvas = Canvas(WIDTH, 10_000)
         self._backgrounds: list[Mark] = []
         self._marks: list[Mark] = []
 
@@ -48,23 +48,23 @@ class Sheet:
         """
         canvas = Canvas(WIDTH)
         yield canvas
-        self.whole.texts += canvas.texts
-        drawing = Drawing(key, canvas.content(), tooltip, action if self.controls else ())
+        self.overlap_canvas.texts += canvas.texts
+        drawing = Drawing(key, canvas.content(), tooltip, action if self.interactive else ())
         if behind:
             self._backgrounds.insert(0, drawing)
         else:
             self._marks.append(drawing)
 
-    def button(self, key: str, right: float, y: float, name: str, action: Action) -> float:
+    def add_button(self, key: str, right: float, y: float, name: str, action: Action) -> float:
         """Add a button whose right edge is at `right`, centered on `y`. Return the right edge for the next button."""
-        if not self.controls:
+        if not self.interactive:
             return right
         button = Button(ui_text(f"live.button.{name}"), action)
         width, height = control_size(button)
         self._marks.append(Control(f"control/{key}", right - width, y - height / 2, width, height, button))
         return right - width - 8
 
-    def note(self, key: str, x: float, y: float, text: str, width: float, color: Color = "muted") -> float:
+    def draw_note(self, key: str, x: float, y: float, text: str, width: float, color: Color = "muted") -> float:
         """Draw wrapped text with its top at `y`, and return its bottom."""
         with self.part(key) as canvas:
             return canvas.paragraph(x, y, width, text, size=13, color=color).bottom
@@ -73,29 +73,29 @@ class Sheet:
         """Return whether a party sends or receives the current message."""
         return self.message is not None and party in (self.message.source, self.message.target)
 
-    def highlight(self, party: str) -> Color | None:
+    def highlight_color(self, party: str) -> Color | None:
         """Return the accent color if a party sends or receives the current message, or else None."""
         return "accent" if self.involves(party) else None
 
-    def label(self, source: str, target: str) -> str:
+    def message_label(self, source: str, target: str) -> str:
         """Return the current message's label if it goes from `source` to `target`, or else an empty string."""
         if self.message is None or (self.message.source, self.message.target) != (source, target):
             return ""
         return arrow_label(self.message)
 
-    def arrow(self, source: str, target: str, *points: Point, at: Point, room: float, idle: str = "") -> None:
+    def draw_arrow(self, source: str, target: str, *points: Point, label_at: Point, label_width: float, idle_label: str = "") -> None:
         """Draw the arrow between two parties.
 
         If the current message travels along this arrow, the message is its label. Otherwise, the label is the text
         in `idle`. `at` is the label's position, and `room` is the width available for a message.
         """
-        label = self.label(source, target)
+        label = self.message_label(source, target)
         with self.part(f"arrow/{source}/{target}") as canvas:
             canvas.arrow(*points, color="accent" if label else "edge")
             if label:
-                narrow = text_width(label, 13, bold=True) + 18 > room
-                canvas.pill(*at, fit(label, room - 18, 13, bold=not narrow), filled=not narrow)
+                is_tight = text_width(label, 13, bold=True) + 18 > label_width
+                canvas.pill(*label_at, truncate(label, label_width - 18, 13, bold=not is_tight), filled=not is_tight)
             elif points[0][0] == points[-1][0]:
-                canvas.text(points[0][0] + 10, at[1], idle, size=13, color="muted")
+                canvas.text(points[0][0] + 10, label_at[1], idle_label, size=13, color="muted")
             else:
-                canvas.text(at[0], at[1] - 12, idle, size=13, color="muted", anchor="middle")
+                canvas.text(label_at[0], label_at[1] - 12, idle_label, size=13, color="muted", anchor="middle")
