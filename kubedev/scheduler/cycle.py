@@ -1,5 +1,8 @@
 """One scheduling cycle, which either picks a node for a pending pod or explains why none fits.
 
+The cycle filters the nodes, and then scores the *feasible* ones, which are those that passed. If no node is feasible,
+preemption may make room on a node and *nominate* the pod to it, which holds that room for the pod's next attempt.
+
 `schedule_one` only makes the decision. The `scheduler` module applies it to the queue and the cache.
 
 Go source: `pkg/scheduler/schedule_one.go: schedulingCycle, schedulePod, findNodesThatFitPod`.
@@ -24,7 +27,7 @@ __all__ = ["Decision", "Outcome", "PluginAnswer", "first_by_name", "schedule_one
 
 
 class Outcome(Enum):
-    """How a cycle ended. The last two values are used as the reason in the pod's PodScheduled condition."""
+    """How a cycle ended. If the pod wasn't scheduled, the value is the reason in its PodScheduled condition."""
 
     SCHEDULED = "Scheduled"
     UNSCHEDULABLE = "Unschedulable"
@@ -43,9 +46,11 @@ class PluginAnswer:
 class Decision:
     """The result of a scheduling cycle, with the details that led to it.
 
-    - `nominated_node_name` is the pod's new nomination. None keeps the current one, and "" clears it.
     - `message` is the explanation shown to the user. It is empty if the pod was scheduled.
     - `found` is the result of filtering the nodes, or None if filtering didn't run.
+    - `nominated_node_name` is the pod's new nomination. None keeps the current one, and "" clears it.
+    - `unschedulable_plugins` names the plugins that rejected the pod. They decide which events requeue it.
+    - `pending_plugins` names the plugins that returned the Pending code (see `status.Code`).
     - `next_start` is the index of the node that the next cycle checks first.
     - `framework` is the scheduler profile that ran the cycle.
     """
@@ -90,7 +95,7 @@ class Decision:
 
 
 Choose = Callable[[Sequence[str]], str]
-"""Breaks a tie between the best-scoring nodes, given their sorted names. Kubernetes picks one at random."""
+"""A function that breaks a tie between the best nodes, given their sorted names. Kubernetes picks one at random."""
 
 
 def first_by_name(names: Sequence[str]) -> str:
@@ -131,7 +136,7 @@ def schedule_one(
 
 
 MIN_NODES_TO_VECTORIZE = 16
-"""The vectorized evaluator is faster with at least this many nodes."""
+"""The number of nodes at which the vectorized evaluator becomes faster than the sequential one."""
 
 
 def choose_evaluator(framework: Framework, pod: Pod, snapshot: Snapshot) -> Evaluator:

@@ -54,8 +54,9 @@ def fit_error(
 ) -> str:
     """Build the `FailedScheduling` message for a pod that fits no node.
 
-    Each reason is prefixed with its count and then sorted as a string, so "10 ..." comes before "2 ...". A
-    PreFilter rejection applies to all nodes, so it has no count.
+    An example is "0/3 nodes are available: 3 Insufficient cpu." Each reason starts with its number of nodes, and the
+    reasons are sorted as strings, so "10 ..." comes before "2 ...". A PreFilter rejection applies to all nodes, so it
+    has no number.
 
     Go: `pkg/scheduler/framework/types.go: FitError.Error`.
     """

@@ -149,7 +149,7 @@ def update_cache(state: SchedulerState, change: Callable[[Cache], Cache]) -> Ste
 def pod_changed(state: SchedulerState, old: Pod | None, new: Pod | None, now: float) -> Step:
     """Handle a change to a pod. A pod that becomes bound moves from the queue to the cache.
 
-    Go: the two filtering handlers in `addAllEventHandlers`.
+    Go: the two pod handlers in `addAllEventHandlers`, one for bound pods and one for pending pods.
     """
     effects: tuple[Effect, ...] = ()
     was_bound, is_bound = (pod if pod is not None and pod.node_name else None for pod in (old, new))

@@ -49,7 +49,7 @@ class Change(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class WatchEvent:
-    """A Change for callers that don't use an API server. For a deletion, `object` is the last known version."""
+    """A `Change` that you can create without an API server. For a deletion, `object` is the last known version."""
 
     type: str
     object: Any
@@ -66,7 +66,7 @@ class Bind:
 
 @dataclass(frozen=True, slots=True)
 class BindVolumes:
-    """A request to update PersistentVolumes (with their `claimRef`) and claims (with their selected node).
+    """A request to set `claimRef` on these PersistentVolumes, and to annotate these claims with the selected node.
 
     There is no reply. The scheduler watches these objects, and the pod waits until all of them are bound.
     """
@@ -94,9 +94,9 @@ class BindClaims:
 
 @dataclass(frozen=True, slots=True)
 class UnreserveClaims:
-    """A request to remove the pod from the claims' `reservedFor`, because it won't be bound after all.
+    """A request to remove the pod from the `reservedFor` list of some claims, because it won't be bound after all.
 
-    Each key has the form `namespace/name`.
+    `keys` has the `namespace/name` of each claim.
     """
 
     pod: Pod
@@ -114,7 +114,7 @@ class DeallocateClaim:
 class PatchPodStatus:
     """A request to set the pod's PodScheduled condition to False, with this reason and message.
 
-    It also updates `nominated_node_name`. None keeps the current value, and "" clears it.
+    `nominated_node_name` is the new value of `status.nominatedNodeName`. None keeps the current one, and "" clears it.
     """
 
     pod: Pod

@@ -54,5 +54,6 @@ EXTENSION_POINTS = (
 
 
 POINT_OF = {point.method: point.name for point in EXTENSION_POINTS}
+"""Maps a plugin method to the name of its extension point, such as "pre_bind" to "PreBind"."""
 PART_OF = {"add_pod": "pre_filter", "remove_pod": "pre_filter", "unreserve": "reserve", "normalize": "score"}
-"""Maps secondary methods to their extension point. They run only if the plugin is enabled at that point."""
+"""Maps each secondary method to its main one. For example, `unreserve` runs only if `reserve` is enabled."""

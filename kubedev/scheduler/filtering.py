@@ -25,10 +25,12 @@ __all__ = ["Evaluator", "FilterResult", "SequentialEvaluator", "enough_nodes", "
 class FilterResult:
     """The result of filtering the nodes for one pod.
 
-    - `asked` names the filter plugins in order, except for those that skipped this pod.
-    - `feasible` lists the nodes that fit, in the order in which they were found.
+    - `asked` names the filter plugins that apply to this pod, in the order in which they run.
+    - `feasible` lists the nodes that passed, in the order in which they were found.
     - `checks` has the result for each node that was checked.
+    - `statuses` has the status of each node that was filtered out.
     - `enough` is the number of feasible nodes at which the search stops.
+    - `error` is the message of a plugin's internal error, if there was one.
     """
 
     pre_filtered: PreFiltered
@@ -47,7 +49,7 @@ class Evaluator(Protocol):
         """Return the filter result, and the index of the node that the next cycle should check first."""
 
     def prioritize(self, found: FilterResult) -> tuple[Scores, Sequence[str]]:
-        """Return the feasible nodes' scores and the names of the best nodes. Raises ScoreError if a plugin fails."""
+        """Score the feasible nodes, and also return the names of the best ones. Raises ScoreError if a plugin fails."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +104,7 @@ def find_nodes_that_fit_pod(
 def candidates(pre_filtered: PreFiltered, snapshot: Snapshot) -> tuple[Sequence[NodeInfo], Status | None]:
     """Return the nodes that PreFilter allows, and the status to give to all other nodes.
 
-    If PreFilter allows every node, the status is None. If it named specific nodes, they are sorted by name.
+    If PreFilter allows every node, the status is None. Otherwise, the nodes are sorted by name.
     """
     if pre_filtered.node_names is None:
         return snapshot.node_infos, None
@@ -121,7 +123,7 @@ def find_nodes_that_pass_filters(
 ) -> tuple[tuple[NodeInfo, ...], int, str]:
     """Check nodes until enough of them fit, and add each node's result to `checks`.
 
-    Return the feasible nodes, the number that would have been enough, and an error message if a plugin failed.
+    Return the feasible nodes, the number of nodes that the search aimed for, and an error message if a plugin failed.
 
     Go: `pkg/scheduler/schedule_one.go: findNodesThatPassFilters`.
     """

@@ -69,7 +69,10 @@ FilterCalls = tuple[tuple[str, Callable[[Any, Pod, NodeInfo], Status], Any], ...
 
 @dataclass(frozen=True, slots=True)
 class CycleState:
-    """The state that each plugin computed for one pod, by plugin name. `skip` names the plugins that skip the pod."""
+    """The state that each plugin's PreFilter computed for one pod, by plugin name.
+
+    `skip` names the plugins that don't apply to the pod, so their filters don't run.
+    """
 
     states: Mapping[str, Any] = field(default_factory=dict)
     skip: frozenset[str] = frozenset()
@@ -77,7 +80,10 @@ class CycleState:
 
 @dataclass(frozen=True, slots=True)
 class PreFilterNotRun:
-    """A placeholder for the state of a filter whose PreFilter is disabled. It makes the filter return `status`."""
+    """Stands in for the state of a filter that can't run, because the profile disables the plugin's PreFilter.
+
+    Its `filter` method replaces the plugin's, and returns the failure in `status`.
+    """
 
     status: Status
 
@@ -103,8 +109,8 @@ WORKS_WITHOUT_PRE_FILTER = frozenset({"NodeAffinity", "NodeVolumeLimits", "Volum
 class PreFiltered:
     """The combined result of the PreFilter plugins.
 
-    - `status` is either success or a failure that applies to all nodes.
-    - `node_names` are the only nodes that need to be checked. None means all nodes.
+    - `status` is either a success, or a failure that applies to all nodes.
+    - `node_names` lists the only nodes that need to be checked. None means all nodes.
     - `narrowed_by` names the plugins that restricted `node_names`.
     - `answers` has the name and status of each plugin that ran.
     """
@@ -117,10 +123,10 @@ class PreFiltered:
 
 
 def num_feasible_nodes_to_find(num_all_nodes: int, percentage: int = 0) -> int:
-    """Return the number of feasible nodes at which filtering stops.
+    """Return how many nodes must pass the filters before the scheduler stops looking for more.
 
-    A cluster with fewer than 100 nodes is searched completely. Otherwise, the result is `percentage` of the nodes,
-    but at least 100. A percentage of 0 selects the adaptive default, which starts at 50% and drops by one point
+    A cluster with fewer than 100 nodes is searched completely. Otherwise, the result is `percentage` percent of the
+    nodes, but at least 100. A percentage of 0 selects the adaptive default, which starts at 50% and drops by one point
     for every 125 nodes, down to 5%.
 
     Go: `pkg/scheduler/schedule_one.go: numFeasibleNodesToFind`.
@@ -136,10 +142,11 @@ def num_feasible_nodes_to_find(num_all_nodes: int, percentage: int = 0) -> int:
 class Framework:
     """A scheduler profile, which consists of an ordered list of plugins and their settings.
 
-    - `weights` has the weight of each score plugin. The default is 1.
-    - `percentage_of_nodes_to_score` limits the search for feasible nodes. With 0, it adapts to the cluster's size.
-    - `order` maps an extension point's method name to the plugins that run there. At an extension point without
-      an entry, every plugin that has the method runs, in the order of `plugins`.
+    - `weights` has the weight of each score plugin. A plugin without an entry has a weight of 1.
+    - `percentage_of_nodes_to_score` stops filtering once that share of the nodes has passed. The value 0 picks a
+      share that depends on the cluster's size.
+    - `order` maps an extension point's method name, such as "filter", to the names of the plugins that run there.
+      At an extension point without an entry, every plugin that has the method runs, in the order of `plugins`.
     """
 
     plugins: tuple[Plugin, ...]
@@ -149,7 +156,7 @@ class Framework:
     order: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
 
     def with_plugin(self, plugin: Plugin, weight: int = 1) -> "Framework":
-        """Return a copy with the plugin added at the end, or in place of an existing plugin with the same name."""
+        """Return a copy with the plugin added at the end. If a plugin has the same name, replace it instead."""
         methods = [point.method for point in EXTENSION_POINTS]
         if not any(hasattr(plugin, method) for method in methods):
             raise ValueError(
@@ -180,18 +187,18 @@ class Framework:
         )
 
     def at(self, method: str) -> tuple[Any, ...]:
-        """Return the plugins that run at an extension point, given its method name."""
+        """Return the plugins that run at an extension point. For example, `at("filter")` returns the filters."""
         return plugins_at(IdentityKey(self), method)
 
     def stands_at(self, name: str, method: str) -> bool:
-        """Return whether the profile enables the named plugin at an extension point, given that point's method name.
+        """Return whether the named plugin is enabled at an extension point. `method` is a name such as "reserve".
 
         This doesn't check that the plugin implements the method.
         """
         return name in self.order.get(method, (name,))
 
     def hints(self) -> HintMap:
-        """Return the plugins' queueing hints. A plugin that doesn't register any events is registered for all.
+        """Return the plugins' queueing hints, which decide whether an event should requeue a rejected pod.
 
         Go: `fillEnqueueExtensions`.
         """
@@ -200,7 +207,7 @@ class Framework:
     # The queue
 
     def pre_enqueue(self, pod: Pod) -> Status:
-        """Run the PreEnqueue plugins, and return the first failure, or else SUCCESS. Go: `runPreEnqueuePlugins`."""
+        """Run the PreEnqueue plugins. Return the first failure, or SUCCESS if all pass. Go: `runPreEnqueuePlugins`."""
         for plugin in self.at("pre_enqueue"):
             status: Status = plugin.pre_enqueue(pod)
             if not status.is_success:
@@ -210,7 +217,7 @@ class Framework:
     # Filters
 
     def pre_filter(self, pod: Pod, context: Context, ask: PreFilterRunner = run_pre_filter) -> PreFiltered:
-        """Run the PreFilter plugins. `ask` is the function that runs one plugin.
+        """Run the PreFilter plugins. The vectorized evaluator passes `ask` to change how each plugin is called.
 
         After an Unschedulable status, the remaining plugins still run, because preemption needs their state. Any
         other failure stops the loop.
@@ -292,9 +299,9 @@ class Framework:
     # Binding
 
     def first_failure(self, method: str, pod: Pod, node_name: str) -> Status:
-        """Run the Reserve, Permit, PreBind or Bind plugins, and return the first status that isn't success.
+        """Run the Reserve, Permit, PreBind or Bind plugins, and stop at the first one that fails or returns Wait.
 
-        If a Bind plugin returns Skip, the next one runs. If no plugin fails or waits, the result is success.
+        Return that plugin's status, or SUCCESS if there is none. Skip from a Bind plugin doesn't count as a failure.
 
         Go: `RunReservePluginsReserve` and the corresponding functions for the other extension points.
         """
@@ -329,7 +336,7 @@ def hints_of(profile: IdentityKey[Framework]) -> HintMap:
 
 
 def run_filters(calls: FilterCalls, pod: Pod, node_info: NodeInfo) -> Status:
-    """Run the filters on one node, and return the first failure, or else SUCCESS. Go: `RunFilterPlugins`."""
+    """Run the filters on one node. Return the first failure, or SUCCESS if all pass. Go: `RunFilterPlugins`."""
     for name, call, state in calls:
         status = call(state, pod, node_info)
         if status.code is not Code.SUCCESS:
@@ -355,8 +362,8 @@ def events_of(plugin: Plugin) -> tuple[RegisteredEvent, ...]:
 def label_failure(prefix: str, name: str, status: Status, suffix: str = "") -> Status:
     """Add the plugin's name to a failed status.
 
-    A rejection keeps its code and reasons. Any other failure becomes an error such as `running "NodePorts" filter
-    plugin: ...`, where `prefix` is the text before the name and `suffix` is the text after it.
+    A rejection keeps its code and reasons. Any other failure becomes an error, whose message puts the name between
+    `prefix` and `suffix`. An example is `running "NodePorts" filter plugin: ...`.
     """
     if status.is_rejected:
         return status if status.plugin == name else replace(status, plugin=name)
@@ -365,7 +372,7 @@ def label_failure(prefix: str, name: str, status: Status, suffix: str = "") -> S
 
 
 def no_common_node_status(narrowed_by: list[str]) -> Status:
-    """Return the status for a pod when the PreFilter plugins' sets of allowed nodes have no node in common."""
+    """Return the status for a pod when no node is allowed by all of the PreFilter plugins in `narrowed_by`."""
     names = sorted(narrowed_by)
     which = f"plugin {names[0]}" if len(names) == 1 else f"plugin(s) [{' '.join(names)}] simultaneously"
     reason = f"node(s) didn't satisfy {which}"

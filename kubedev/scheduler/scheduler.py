@@ -1,14 +1,15 @@
 """The scheduler as a state machine that you advance one step at a time.
 
-Two loops share the queue and the cache. The watch loop reports changes in the cluster (`observe`), and the
-scheduling loop picks a node for the next pod (`schedule_next`). Binding runs alongside both and reports its
-result through `bind_finished`. Call `tick` when time has passed.
+The real scheduler runs two loops that share the queue and the cache. The watch loop handles changes in the cluster
+(`observe`), and the scheduling loop picks a node for the next pod (`schedule_next`). Binding runs alongside both and
+reports its result through `bind_finished`. Call `tick` when time has passed.
 
     state, effects = observe(SchedulerState(), WatchEvent("ADDED", pod), now)
     state, decision, effects = schedule_next(state, now)
 
-The state is immutable. Each step returns the new state, along with *effects*. These are requests to the API server,
-such as binding a pod, that the caller must carry out (see `events`).
+The state is immutable. Each step returns the new state and its *effects*, which are API requests such as "bind this
+pod" (see `events`). The caller must carry them out. Each step also clears the queue's log (`without_moves`), so
+the log shows only what that step did.
 
 As soon as a node is chosen, the scheduler *assumes* the pod, which means that its cache treats the pod as bound.
 
@@ -63,6 +64,7 @@ __all__ = [
 FLUSH_BACKOFF_EVERY = 1.0
 FLUSH_UNSCHEDULABLE_EVERY = 30.0
 MESSAGE_LIMIT = 1024
+"""The maximum length of a FailedScheduling event's message. Longer messages are truncated."""
 
 Step = tuple[SchedulerState, tuple[Effect, ...]]
 
@@ -148,7 +150,7 @@ def start_binding(state: SchedulerState, assumed: Pod, now: float) -> Step:
 
 
 def bind_pod(state: SchedulerState, assumed: Pod, now: float) -> Step:
-    """Run the Bind plugins and request the binding. If the pod has unreserved ResourceClaims, reserve those first."""
+    """Run the Bind plugins and request the binding. If the pod's ResourceClaims aren't reserved, request that first."""
     claim_binding = find_claim_binding(state, assumed.uid)
     if claim_binding is not None and not claim_binding.reserved:
         return state, (BindClaims(assumed, claim_binding.reservations),)
@@ -241,8 +243,8 @@ def node_of(state: SchedulerState, name: str) -> Node:
 def bind_finished(state: SchedulerState, pod: Pod, node_name: str, error: str, now: float) -> Step:
     """Handle the result of a Bind effect. `error` is empty if the binding succeeded.
 
-    After a success, the pod stays assumed until a watch event shows that it is bound. After an error, its resources
-    are released and it is requeued.
+    After a success, the pod stays assumed until a watch event shows that it is bound. After an error, the pod's
+    resources are released and the pod is requeued.
 
     Go: `finishBinding`.
     """
@@ -265,7 +267,7 @@ def unreserve(
     """Undo `assume` by releasing the pod's resources and returning the pod to the queue.
 
     If `send_delete_event` is true, the queue also gets an AssignedPodDelete event, because other pods may fit now.
-    Kubernetes doesn't send that event if Reserve fails or if Permit fails without waiting first.
+    Kubernetes doesn't send that event if a Reserve or Permit plugin rejects the pod right away.
 
     Go: `handleBindingCycleError`.
     """
@@ -281,7 +283,7 @@ def unreserve(
         state, decision_after_late_failure(pod, assumed.node_name, status), now
     )
     if send_delete_event and status.is_rejected:
-        # The event skips this pod, because the resources that it has just released can't make it schedulable.
+        # Don't requeue this pod for the event, because the resources that it just released can't help it.
         queue = state.queue.move_all(
             ASSIGNED_POD_DELETE, assumed, None, now, lambda other: other.uid != assumed.uid
         )
@@ -326,7 +328,8 @@ def handle_failure(state: SchedulerState, decision: Decision, now: float) -> Ste
 def post_filter_effects(decision: Decision) -> tuple[Effect, ...]:
     """Return the effects that carry out the PostFilter result.
 
-    They deallocate a ResourceClaim, or delete the victims and clear the nominations of lower-priority pods.
+    DynamicResources asks to deallocate a ResourceClaim. Preemption asks to delete its victims, and to clear the
+    nominations of lower-priority pods that were waiting for the same node.
 
     Go: `DynamicResources.PostFilter`, `Evaluator.prepareCandidate`.
     """
@@ -352,8 +355,8 @@ def post_filter_effects(decision: Decision) -> tuple[Effect, ...]:
 def tick(state: SchedulerState, now: float) -> Step:
     """Run the periodic tasks that are due.
 
-    The backoff queue is flushed and the cache is cleaned up every second. Pods that have been unschedulable for
-    too long are requeued every 30 seconds.
+    Every second, pods whose backoff has expired become active, and expired assumed pods leave the cache. Every 30
+    seconds, pods that have been unschedulable for too long are requeued.
 
     Go: `PriorityQueue.Run`, `cacheImpl.run`.
     """
@@ -368,7 +371,7 @@ def tick(state: SchedulerState, now: float) -> Step:
 
 
 def next_due(state: SchedulerState) -> float | None:
-    """Return the next time at which `tick` will move a pod in the queue, or None if no pod is waiting for that.
+    """Return the next time at which `tick` will move a pod in the queue, or None if no pod is waiting on a timer.
 
     A pod moves when its backoff expires, or when it has been unschedulable for too long.
     """

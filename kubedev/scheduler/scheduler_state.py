@@ -1,6 +1,7 @@
 """The scheduler's state, which consists of its queue, its cache and the other objects that it watches.
 
-An *assumed* pod is one that the scheduler treats as bound, although the API server hasn't confirmed that yet.
+An *assumed* pod is one that the scheduler treats as bound, although the API server hasn't confirmed that yet. A
+*profile* (`Framework`) is a set of plugins. Each pod selects one with its `schedulerName`.
 """
 
 from dataclasses import dataclass, field
@@ -25,7 +26,10 @@ __all__ = ["Listers", "SchedulerState", "snapshot_of"]
 
 @dataclass(frozen=True, slots=True)
 class Listers:
-    """The objects other than nodes and pods that plugins can look up."""
+    """The objects other than nodes and pods that plugins can look up. In Go, each kind has a *lister* for that.
+
+    `budgets` has the PodDisruptionBudgets, and `claims` has the ResourceClaims, DeviceClasses and ResourceSlices.
+    """
 
     namespaces: tuple[Namespace, ...] = ()
     services: tuple[Service, ...] = ()
@@ -43,7 +47,8 @@ class SchedulerState:
     - `permit_waiting` has the assumed pods that are waiting for a Permit plugin.
     - `bindings` tracks the assumed pods whose volumes aren't bound yet.
     - `claim_bindings` tracks the assumed pods that use ResourceClaims, until those pods are bound.
-    - `backoff_flush_due` and `unschedulable_flush_due` are the times of the next queue flushes, in seconds.
+    - `backoff_flush_due` is when the queue next checks for expired backoffs, in seconds.
+    - `unschedulable_flush_due` is when it next checks for pods that have been unschedulable for too long.
     """
 
     queue: SchedulingQueue = field(default_factory=lambda: SchedulingQueue(default_framework()))
@@ -57,7 +62,7 @@ class SchedulerState:
     unschedulable_flush_due: float = 0
 
     def with_claims(self, claims: Claims) -> "SchedulerState":
-        """Return a copy in which the listers and all profiles use the given DRA objects."""
+        """Return a copy with new ResourceClaims, DeviceClasses and ResourceSlices in the listers and all profiles."""
         if claims == self.listers.claims:
             return self
         first, *more = (profile_with_claims(profile, claims) for profile in self.queue.profiles)
@@ -76,14 +81,17 @@ class SchedulerState:
     def with_profiles(
         self, first: Framework, *more: Framework, durations: Durations | None = None
     ) -> "SchedulerState":
-        """Return a copy with new profiles and, optionally, new queue durations. They apply from the next event on."""
+        """Return a copy with new profiles. If `durations` is given, it replaces the queue's wait times.
+
+        The change affects only later events, so it doesn't requeue any pod.
+        """
         new_durations = durations or self.queue.durations
         first, *others = (profile_with_claims(profile, self.listers.claims) for profile in (first, *more))
         queue = replace(self.queue, framework=first, more_profiles=tuple(others), durations=new_durations)
         return replace(self, queue=queue)
 
     def with_framework(self, framework: Framework) -> "SchedulerState":
-        """Return a copy that has `framework` as its only profile. It applies from the next event on."""
+        """Return a copy that has `framework` as its only profile. See `with_profiles`."""
         return self.with_profiles(framework)
 
 

@@ -33,7 +33,7 @@ class ScoreError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class PluginScores:
-    """One plugin's weight and scores: the raw scores with their reasons, and the normalized ones (0 to 100)."""
+    """One plugin's weight and its scores by node name. `normalized` has the `raw` scores scaled to 0 to 100."""
 
     plugin: str
     weight: int
@@ -88,9 +88,9 @@ def pre_score(
     context: Context,
     ask: PreScoreRunner = lambda plugin, pod, nodes, context: plugin.pre_score(pod, nodes, context),
 ) -> tuple[dict[str, Any], tuple[str, ...]]:
-    """Run PreScore, and return each plugin's state and the plugins to skip.
+    """Run PreScore, and return each plugin's state and the names of the plugins to skip.
 
-    `ask` is the function that runs one plugin. Go: `RunPreScorePlugins`.
+    The vectorized evaluator passes `ask` to change how each plugin is called. Go: `RunPreScorePlugins`.
     """
     states: dict[str, Any] = {}
     skipped: list[str] = []

@@ -1,4 +1,4 @@
-"""The status that a plugin returns, which consists of a code and Kubernetes' reasons for it."""
+"""The status that a plugin returns. It has a code, such as Unschedulable, and the reasons in Kubernetes' words."""
 
 from dataclasses import dataclass
 from enum import Enum
@@ -20,17 +20,19 @@ class Code(Enum):
     UNSCHEDULABLE_AND_UNRESOLVABLE = "UnschedulableAndUnresolvable"
     """The pod doesn't fit, and removing other pods wouldn't help, so preemption skips this node."""
     WAIT = "Wait"
+    """A Permit plugin wants the pod to wait before it is bound."""
     SKIP = "Skip"
-    """The plugin doesn't apply to this pod, so its matching Filter or Score method isn't called in this cycle."""
+    """The plugin doesn't apply to this pod. If PreFilter returns this, Filter isn't called. PreScore skips Score."""
     PENDING = "Pending"
+    """The pod must wait for something outside the scheduler. When that happens, it is retried without a backoff."""
 
 
 @dataclass(frozen=True, slots=True)
 class Status:
     """The result of a plugin call. `reasons` are shown to the user, and `plugin` is the name of the plugin.
 
-    `why` holds the data behind the reasons, so that views can display it. Each plugin documents its own data,
-    such as the untolerated taint, the insufficient resources or the skew of a topology domain.
+    `why` holds the data behind the reasons, such as the untolerated taint or the insufficient resources, so that
+    diagrams can show it. Each plugin documents what it puts there.
 
     Go: `pkg/scheduler/framework/interface.go: Status`.
     """

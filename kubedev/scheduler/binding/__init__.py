@@ -1,1 +1,1 @@
-"""The steps of the binding cycle that bind a pod's volumes and reserve its ResourceClaims."""
+"""The steps between choosing a node and binding the pod: binding its volumes and reserving its ResourceClaims."""

@@ -36,8 +36,9 @@ def find_claim_binding(state: SchedulerState, uid: str) -> ClaimBinding | None:
 def without_claims(state: SchedulerState, uid: str) -> tuple[SchedulerState, tuple[Effect, ...]]:
     """Drop the pod's in-flight allocations.
 
-    If the pod's reservations were already written to the API server, also return a request to remove them. Go:
-    `Unreserve`.
+    If the claims were already reserved for the pod in the API server, also return a request to undo that.
+
+    Go: `Unreserve`.
     """
     claim_binding = find_claim_binding(state, uid)
     if claim_binding is None:

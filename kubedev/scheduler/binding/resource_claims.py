@@ -1,4 +1,4 @@
-"""Track a pod's ResourceClaims from the choice of a node until they are allocated and reserved in the API server.
+"""Track a pod's ResourceClaims while the scheduler writes their allocations and reservations to the API server.
 
 An *assumed* pod is one that the scheduler treats as bound, although the API server hasn't confirmed that yet. An
 allocation is *in flight* if its devices have been chosen but not yet written to the API server.

@@ -1,4 +1,4 @@
-"""Track a pod's volumes from the choice of a node until they are bound.
+"""Track a pod's volumes after its node has been chosen, until they are bound.
 
 The scheduler doesn't bind volumes itself. It either reserves a PersistentVolume for a claim, or annotates the
 claim with the selected node. The PersistentVolume controller and the provisioner do the rest, and the scheduler
@@ -39,11 +39,11 @@ NOT_FOUND = "object not found"
 
 @dataclass(frozen=True, slots=True)
 class PodBinding:
-    """The volume updates that an assumed pod is waiting for.
+    """The updates to volumes and claims that a pod is waiting for before it can be bound.
 
     - `volumes` and `claims` are the new versions to write.
-    - `bound_claims` has the key of the claim for each item of `volumes`.
-    - `before` has the old version of each object, by key. An entry is removed when a watch event changes its object.
+    - `bound_claims` runs parallel to `volumes`, and has the `namespace/name` of the claim that gets each volume.
+    - `before` has the old version of each object that hasn't changed yet. A watch event removes the object's entry.
     - `deadline` is the time at which the wait times out, in seconds. It is None until the writes start.
     """
 
@@ -61,19 +61,19 @@ class PodBinding:
         return (*self.volumes, *self.claims)
 
     def seen_in(self, storage: Storage) -> "PodBinding":
-        """Return a copy whose `before` field lists only the objects that haven't changed in `storage` yet."""
+        """Return a copy in which `before` no longer has the objects that have changed in `storage`."""
         current = {**storage.volumes, **storage.claims}
         unchanged = {key: obj for key, obj in self.before.items() if current.get(key) == obj}
         return self if len(unchanged) == len(self.before) else replace(self, before=unchanged)
 
     def assumed_in(self, storage: Storage) -> Storage:
-        """Return `storage` with this binding's updates assumed. Go: `AssumePodVolumes`."""
+        """Return `storage` with these updates added as assumed changes. Go: `AssumePodVolumes`."""
         for obj in self.objects:
             storage = storage.assumed(obj)
         return storage
 
     def restored_in(self, storage: Storage) -> Storage:
-        """Return `storage` with this binding's assumed updates reverted. Go: `RevertAssumedPodVolumes`."""
+        """Return `storage` without these assumed changes. Go: `RevertAssumedPodVolumes`."""
         for obj in self.objects:
             storage = storage.restored(obj)
         return storage

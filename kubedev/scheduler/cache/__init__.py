@@ -1,1 +1,1 @@
-"""The scheduler's view of the cluster: nodes, bound and assumed pods, and storage objects."""
+"""The scheduler's view of the cluster: its nodes, the pods on them, and its storage objects."""

@@ -31,10 +31,10 @@ class CacheError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class AssumedPod:
-    """A pod that the scheduler treats as bound, although the watch hasn't confirmed it yet.
+    """A pod that the scheduler treats as bound, although no watch event has confirmed that yet.
 
-    Once binding has finished, the pod expires when the time is strictly after `deadline`, in seconds. With a
-    deadline of None, it never expires.
+    `deadline` is set when binding finishes. Once that time (in seconds) has passed, the pod expires. A pod whose
+    deadline is None never expires.
     """
 
     pod: Pod
@@ -99,7 +99,7 @@ class Cache:
         return self._remove(pod)
 
     def add_pod(self, pod: Pod) -> "Cache":
-        """Add a bound pod. If it was assumed, confirm it, even if it was bound to another node. Go: `AddPod`."""
+        """Add a bound pod. This confirms an assumed pod, even if it ended up on a different node. Go: `AddPod`."""
         if pod.uid in self.assumed:
             return self._confirm(self.pods[pod.uid], pod)
         if pod.uid in self.pods:
@@ -107,7 +107,7 @@ class Cache:
         return self._add(pod)
 
     def update_pod(self, old: Pod, new: Pod) -> "Cache":
-        """Update a bound pod. If its node changed, we raise CacheError, whereas Go exits. Go: `UpdatePod`."""
+        """Update a bound pod. If its node changed, raise CacheError (the real scheduler exits). Go: `UpdatePod`."""
         cached = self.pods.get(old.uid)
         if cached is None:
             raise CacheError(f"pod {describe_pod(old)} is not added to scheduler cache, so cannot be updated")
@@ -169,7 +169,10 @@ class Cache:
         return replace(self, nodes=nodes, tree=self.tree.remove(info.node))
 
     def snapshot(self) -> NodesInOrder:
-        """Return the nodes for a scheduling cycle, interleaved by zone and without ghosts. Go: `UpdateSnapshot`."""
+        """Return the nodes for a scheduling cycle, interleaved by zone and without ghost entries.
+
+        Go: `UpdateSnapshot`.
+        """
         return NodesInOrder(self.nodes, self.tree.names())
 
     def _add(self, pod: Pod) -> "Cache":

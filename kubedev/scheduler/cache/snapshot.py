@@ -60,7 +60,7 @@ class Snapshot:
 class NodeCheck(NamedTuple):
     """The result of running the filters on one node.
 
-    The filters run twice if other pods are nominated to the node. The first pass treats those pods as running
+    The filters may run twice if other pods are nominated to the node. The first pass treats those pods as running
     there. If it succeeds, a second pass runs without them.
 
     `nominated` lists those pods as `namespace/name`, and `passes` is the number of passes that ran.

@@ -1,4 +1,7 @@
-"""The scheduler's cache of storage objects, including its assumed changes to volumes and claims.
+"""The scheduler's cache of storage objects, such as PersistentVolumes and their claims.
+
+The scheduler *assumes* its own changes to volumes and claims, which means that it caches the new version before the
+API server has confirmed it.
 
 Go source: the volume plugins' listers, and `pkg/scheduler/framework/plugins/volumebinding/assume_cache.go`.
 """

@@ -90,7 +90,10 @@ def plugin_factory(name: str, cls: type) -> Callable[[Any], Plugin]:
 
 @dataclass(frozen=True, slots=True)
 class FailedState:
-    """The state of a plugin whose `add_pod` or `remove_pod` raised an exception. Its filter then fails with `text`."""
+    """A plugin's state after its `add_pod` or `remove_pod` raised an exception. `text` describes that exception.
+
+    When the plugin's filter is called with this state, it reports the error.
+    """
 
     text: str
 
@@ -220,7 +223,7 @@ def guard_without_result(name: str, call: Callable[..., Any], args: Sequence[Any
 
 
 def unguarded(name: str, call: Callable[..., Any], args: Sequence[Any]) -> Any:
-    """Call a setup method that doesn't concern any one pod, and let its exceptions propagate."""
+    """Call `events_to_register`. Its exceptions propagate, because there is no pod to report them for."""
     return call(*args)
 
 

@@ -19,6 +19,7 @@ from kubedev.scheduler.configuration.schema import ARGS_KINDS, FIELDS, GROUP, KI
 __all__ = ["decode", "decode_document"]
 
 SCHEME = "k8s.io/kubernetes/pkg/scheduler/apis/config/scheme/scheme.go:29"
+"""The name of Go's registry of kinds, which appears in the error message for an unknown kind."""
 INTEGER_LIMITS = {"int32": 2**31, "int64": 2**63}
 STRICT = "strict decoding error: "
 
@@ -138,7 +139,10 @@ def decode_plugin_args(name: str, args: Any) -> tuple[list[str], Values]:
 
 
 def read_struct(values: Mapping[str, Any], type_name: str, path: str, unknown: list[str]) -> Values:
-    """Decode an object's known fields, and add an error to `unknown` for each other field. Null means absent."""
+    """Decode an object's known fields, and append an error to `unknown` for each other field.
+
+    A field that is null is treated as missing.
+    """
     fields, decoded = FIELDS[type_name], {}
     for key in sorted(values, key=str):
         field_path = f"{path}.{key}" if path else str(key)

@@ -1,5 +1,7 @@
 """Fill in the default values of a KubeSchedulerConfiguration.
 
+The default plugins are listed under `multiPoint`, which enables a plugin at every extension point that it implements.
+
 Go source: `pkg/scheduler/apis/config/v1/{defaults,default_plugins}.go`.
 """
 
@@ -35,7 +37,7 @@ DEFAULT_MULTI_POINT = (
     ("ImageLocality", 1),
     ("DefaultBinder", 0),
 )
-"""The default plugins in order, with their weights. A weight of 0 is unset, and a score plugin then gets 1."""
+"""The default plugins in order, with their weights. A weight of 0 means unset, which for a score plugin means 1."""
 
 POINTS = tuple(point for point in FIELDS["Plugins"] if point != "multiPoint")
 """The extension points that a configuration can name."""
@@ -59,9 +61,10 @@ LEADER_ELECTION: Values = {
 
 
 def with_defaults(decoded: Values, gates: Collection[str] = ()) -> Values:
-    """Return the configuration with all defaults filled in. A null value and an empty one are treated differently.
+    """Return the configuration with all defaults filled in.
 
-    `gates` are the feature gates that are enabled in addition to v1.32's defaults.
+    For most fields, only a missing or null value gets the default, so an explicit 0 is kept. `gates` lists the feature
+    gates that are enabled in addition to v1.32's defaults.
 
     Go: `SetDefaults_KubeSchedulerConfiguration`.
     """
@@ -130,7 +133,7 @@ def empty_args(name: str) -> Values:
 
 
 def merge_plugin_set(default: list[Values], custom: Values) -> Values:
-    """Merge an extension point's custom plugins with its defaults.
+    """Merge the plugins that the file lists at an extension point (`custom`) with the default plugins.
 
     Default plugins keep their position unless they are disabled, and all other enabled plugins follow them.
 
@@ -182,6 +185,6 @@ def default_args(name: str, args: Any) -> Any:
 
 
 def default_resources(resources: list[Values] | None) -> list[Values]:
-    """Default an empty list of resources to CPU and memory, and a missing or zero weight to 1."""
+    """Return the resources with their defaults. An empty list becomes CPU and memory, and an unset weight becomes 1."""
     listed = resources or [{"name": CPU}, {"name": MEMORY}]
     return [{**resource, "weight": resource.get("weight") or 1} for resource in listed]

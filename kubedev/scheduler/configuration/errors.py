@@ -7,7 +7,7 @@ __all__ = ["ConfigurationError"]
 
 
 class ConfigurationError(ValueError):
-    """Raised for a configuration that kube-scheduler would reject at startup, with the same message.
+    """Raised for a configuration that kube-scheduler would reject at startup. The message is kube-scheduler's.
 
     `texts` has the individual errors. `stage` is "decode" if the file can't be read, "validate" if a value isn't
     allowed, or "build" if a profile can't be created.

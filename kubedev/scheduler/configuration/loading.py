@@ -29,7 +29,7 @@ CONFIGURATION = (VERSION, KIND)
 
 @dataclass(frozen=True, slots=True)
 class Configuration:
-    """A valid scheduler configuration. `values` has the file's contents in v1 form, with the defaults filled in."""
+    """A valid scheduler configuration. `values` has the file's fields as a dictionary, with the defaults filled in."""
 
     values: Mapping[str, Any] = field(repr=False)
     profiles: tuple[Framework, ...] = ()
@@ -62,7 +62,10 @@ def configuration_reader(
 
 
 def _with_extender_resources(values: dict[str, Any]) -> dict[str, Any]:
-    """Make NodeResourcesFit ignore the resources that an extender checks. Go: `buildExtenders`."""
+    """Make NodeResourcesFit ignore the resources that an extender (a scheduling webhook) checks.
+
+    Go: `buildExtenders`.
+    """
     managed = (
         resource
         for extender in values.get("extenders", ())

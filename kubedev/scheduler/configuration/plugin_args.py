@@ -1,7 +1,7 @@
 """Validate the arguments of the built-in plugins, using Kubernetes' error messages.
 
-Each plugin has a function that is named after it. The function takes the arguments and a prefix for the field paths
-in its messages, and yields the errors.
+There is one function for each plugin. It takes the plugin's arguments and a prefix for the field paths in the
+messages, and yields the errors.
 
 Go source: `pkg/scheduler/apis/config/validation/validation_pluginargs.go`.
 """
@@ -156,7 +156,7 @@ def node_resources_fit(args: Values, prefix: str) -> Iterator[Problem]:
 
 
 def shape_problems(shape: Sequence[Values], path: str) -> Iterator[Problem]:
-    """Validate the points of a RequestedToCapacityRatio shape. Go: `validateFunctionShape`."""
+    """Validate a RequestedToCapacityRatio shape, which maps utilization to score. Go: `validateFunctionShape`."""
     if not shape:
         yield required(path, "at least one point must be specified")
     for i in range(1, len(shape)):

@@ -1,5 +1,7 @@
 """Build profiles from a valid configuration, by resolving each extension point's plugins, order and weights.
 
+A plugin can be enabled at one extension point, or under `multiPoint`, which covers all points that it implements.
+
 Go source: `pkg/scheduler/framework/runtime/framework.go: NewFramework, expandMultiPointPlugins` and
 `pkg/scheduler/profile/profile.go: NewMap`.
 """
@@ -33,7 +35,7 @@ BUILD_ORDER = [
     "preEnqueue",
     "queueSort",
 ]
-"""The extension points in the order in which Go builds them, which determines the first error reported."""
+"""The order in which Go builds the extension points. It determines which error is reported first."""
 
 MAX_TOTAL_SCORE = 2**63 - 1
 METHOD_OF: Mapping[str, str] = {
@@ -159,7 +161,7 @@ def expand_multi_point(
 def score_weights(plugin_sets: Values, registry: Registry) -> dict[str, int]:
     """Return each score plugin's weight.
 
-    A weight under `score` overrides one under `multiPoint`. A weight of 0 is unset, and defaults to 1.
+    A weight under `score` overrides one under `multiPoint`. A weight of 0 means unset, and becomes 1.
 
     Go: `getScoreWeights`. It uses int64 arithmetic, so a negative weight can trigger its overflow check.
     """

@@ -72,7 +72,10 @@ class PlaceholderPlugin:
 
 
 def node_resources_fit(args: Args) -> Plugin:
-    """Create NodeResourcesFit. As in Go, its arguments are validated only here, so errors have no path prefix."""
+    """Create NodeResourcesFit.
+
+    As in Go, its arguments aren't validated until now, so the field paths in its errors don't start with `profiles`.
+    """
     if problems := validate_args("NodeResourcesFit", args, ""):
         raise ValueError(problems[0] if len(problems) == 1 else f"[{', '.join(problems)}]")
     scoring = args["scoringStrategy"]

@@ -171,7 +171,7 @@ def go_unknown(args: Any) -> str:
 
 
 def extenders(configs: Sequence[Values]) -> Iterator[Any]:
-    """Validate the extenders, even though kubedev never calls them. Go: `validateExtenders`."""
+    """Validate the extenders (scheduling webhooks), even though kubedev never calls them. Go: `validateExtenders`."""
     binders, managed = 0, set()
     for i, extender in enumerate(configs):
         path = f"extenders[{i}]"

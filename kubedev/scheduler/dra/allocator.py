@@ -1,9 +1,11 @@
-"""Allocate a node's devices to resource claims, for dynamic resource allocation (DRA).
+"""Allocate a node's devices to ResourceClaims, for dynamic resource allocation (DRA).
 
-The allocator is a backtracking search. Each request takes matching devices one at a time, in the order of the
-pools. If a later request can't be satisfied, earlier requests release their devices and try the next ones.
-A request with `firstAvailable` tries its subrequests in order. Solutions aren't ranked, so the first
-complete one wins. Either all claims are allocated or none is.
+A claim has one or more requests. A request asks either for a number of matching devices, or for all of them
+(`All` mode). A request with `firstAvailable` has subrequests instead, which are tried in order.
+
+The allocator is a backtracking search. Each request takes matching devices one at a time, in the order in which the
+device pools list them. If a later request can't be satisfied, earlier requests release their devices and try the next
+ones. Solutions aren't ranked, so the first complete one wins. Either all claims are allocated or none is.
 
 Go source: `k8s.io/dynamic-resource-allocation/structured/allocator.go`.
 """
@@ -55,9 +57,10 @@ MAX_ATTEMPTS = 500_000
 
 @dataclass(frozen=True, slots=True)
 class Allocator:
-    """The claims to allocate and the devices to choose from. `in_use` holds devices that other claims have.
+    """The claims to allocate and the devices to choose from. `in_use` has the devices allocated to other claims.
 
-    `gates` names the enabled feature gates and version differences (see `api.versions`). Go: `NewAllocator`.
+    `gates` names the enabled feature gates, and the behaviors that depend on the Kubernetes version (see
+    `api.versions`). Go: `NewAllocator`.
     """
 
     claims: tuple[ResourceClaim, ...]
@@ -83,11 +86,15 @@ class StopSearchError(Exception):
 
 
 class Search:
-    """The mutable state of one search, including the devices taken so far.
+    """The mutable state of one search.
 
-    Claims are identified by their index in `claims`, and requests by their index in `requests`. A request's
-    *alternatives* are its subrequests, or just the request itself if it has none. `chosen` has the alternative that
-    is being tried for each request. `left_out` counts the steps that weren't recorded in `steps`.
+    A request's *alternatives* are its subrequests, or just the request itself if it has none. The methods identify a
+    claim by its index in `claims`, and a request by its index in `requests`.
+
+    - `requests` has the requests of all claims, each as a claim index and a list of alternatives.
+    - `chosen` has the alternative that is being tried for each request.
+    - `constraints` and `taken` have one entry for each claim. `taken` has the devices that the claim holds so far.
+    - `left_out` counts the steps that weren't recorded because `steps` was full.
     """
 
     def __init__(self, allocator: Allocator, pools: Sequence[Pool]) -> None:
@@ -214,7 +221,10 @@ class Search:
         return False
 
     def allocate_all(self, index: int, start: int = 0) -> bool:
-        """Take the devices of a request in `All` mode, from index `start` on, then allocate the later requests."""
+        """Take the devices of a request in `All` mode, and then allocate the later requests.
+
+        `start` is the index of the first matching device to take.
+        """
         (claim_index, alternatives), request_data = self.requests[index], self.chosen[index]
         is_first = request_data is alternatives[0]
         taken_here = []
@@ -233,7 +243,7 @@ class Search:
         return False
 
     def continue_as_first(self, index: int) -> bool:
-        """Reproduce a Kubernetes bug that affects a subrequest in `All` mode, unless it is the first subrequest.
+        """Reproduce a Kubernetes bug that affects any subrequest in `All` mode other than the first.
 
         In v1.34.3, `allocateOne` loses the subrequest's index after taking one device. The remaining devices are
         therefore chosen as if they were for the first subrequest.
@@ -278,10 +288,10 @@ class Search:
         return False
 
     def dead_end(self, index: int) -> None:
-        """Do nothing. A subclass can override this to see the state in which a request got stuck."""
+        """Called when a request can't be satisfied. Subclasses can override this to record why."""
 
     def is_in_use(self, claim_index: int, request_data: RequestData, id: DeviceID) -> bool:
-        """Return whether a device is taken, and count the attempt to use it."""
+        """Return whether a device is unavailable to a request. Each call counts toward MAX_ATTEMPTS."""
         self.attempts += 1
         if self.attempts > MAX_ATTEMPTS:
             raise SearchLimitError(f"the search took more than {MAX_ATTEMPTS:,} attempts on one node")
@@ -297,10 +307,9 @@ class Search:
         return id not in self.in_use and not any(id in taken for taken in self.taken)
 
     def are_too_few(self, claim_index: int, request_data: RequestData, start: int, needed: int) -> bool:
-        """Return whether it is already certain that too few suitable devices are left to complete the request.
+        """Return whether the devices from index `start` on certainly include fewer than `needed` suitable ones.
 
-        It is safe to exclude a device that violates a constraint, because it would still violate the constraint
-        after more devices were taken.
+        A device that violates a constraint now isn't suitable, because taking more devices can't fix the violation.
         """
         outcomes: list[tuple[DeviceID, StepOutcome, ConstraintMismatch | None]] = []
         for _, candidate in self.devices[start:]:

@@ -1,4 +1,4 @@
-"""Constraints between the devices of one claim.
+"""A claim's `matchAttribute` constraints, such as "all devices must be on the same NUMA node".
 
 Go: `k8s.io/dynamic-resource-allocation/structured/allocator.go: matchAttributeConstraint`.
 """
@@ -10,7 +10,10 @@ __all__ = ["MatchAttribute", "lookup_attribute"]
 
 
 class MatchAttribute:
-    """Requires all devices to have the same value for an attribute. A device without it is never allowed."""
+    """Requires a claim's devices to have the same value for an attribute. Devices that lack it are never allowed.
+
+    The search adds and removes devices as it goes, and `value` is the value that those devices share.
+    """
 
     def __init__(self, constraint: DeviceConstraint) -> None:
         self.requests = frozenset(constraint.requests)
@@ -19,7 +22,7 @@ class MatchAttribute:
         self.devices = 0
 
     def allows(self, request: str, device: BasicDevice, id: DeviceID) -> bool:
-        """Return whether a device agrees with the devices added so far. Go: `add`."""
+        """Return whether a device has the same attribute value as the devices added so far. Go: `add`."""
         if not self.concerns(request):
             return True
         attribute = lookup_attribute(device, id, self.name)
@@ -46,7 +49,10 @@ class MatchAttribute:
 
 
 def lookup_attribute(device: BasicDevice, id: DeviceID, name: str) -> DeviceAttribute | None:
-    """Find an attribute by its full name. A driver may omit its own domain. Go: `lookupAttribute`."""
+    """Find a device's attribute by its full name, such as `gpu.example.com/model`. Go: `lookupAttribute`.
+
+    If the domain is the driver's name, the device may also list the attribute as just `model`.
+    """
     if name in device.attributes:
         return device.attributes[name]
     domain, slash, short = name.partition("/")

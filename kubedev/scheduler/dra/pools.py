@@ -1,4 +1,4 @@
-"""Find the device pools that a node can reach.
+"""Find the device pools that a node can reach. A driver publishes each pool as one or more ResourceSlices.
 
 Go: `k8s.io/dynamic-resource-allocation/structured/pools.go: GatherPools`.
 """
@@ -56,7 +56,7 @@ class Pool:
 def index_slices_by_node(
     slices: IdentityKey[Sequence[ResourceSlice]],
 ) -> tuple[dict[str, list[int]], list[int]]:
-    """Return the indexes of each node's slices, and of the slices that don't belong to a single node."""
+    """Return the slices' indexes by node name, and the indexes of the slices that don't belong to a single node."""
     by_node: dict[str, list[int]] = {}
     shared: list[int] = []
     for index, resource_slice in enumerate(slices.value):

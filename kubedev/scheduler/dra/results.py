@@ -1,4 +1,4 @@
-"""Build a claim's allocation from the devices that the search chose.
+"""Build a ResourceClaim's `status.allocation` from the devices that the allocator chose.
 
 Go: `k8s.io/dynamic-resource-allocation/structured/allocator.go: Allocate, createNodeSelector`.
 """
@@ -29,8 +29,8 @@ def result_of(
 
     `classes` pairs each request's name with its DeviceClass, and `taken` pairs each chosen device with its slice.
 
-    Each class's configuration appears once, before the claim's own. Configuration for subrequests that weren't
-    chosen is left out.
+    The result also has the devices' configuration. It lists each class's entries once, and then the claim's entries.
+    Entries for subrequests that weren't chosen are left out.
     """
     config: dict[str, tuple[DeviceConfiguration, ...]] = {}
     chosen: set[str] = set()

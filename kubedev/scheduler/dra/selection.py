@@ -1,4 +1,4 @@
-"""Match devices against the selectors of a request and its class.
+"""Match devices against the CEL selectors of a ResourceClaim's request and of that request's DeviceClass.
 
 Go: `k8s.io/dynamic-resource-allocation/structured/allocator.go: Allocate, selectorsMatch`.
 """
@@ -26,11 +26,13 @@ __all__ = ["RequestData", "find_selector_mismatch", "new_request_data"]
 
 @dataclass(slots=True)
 class RequestData:
-    """A request or subrequest during a search. Go: `requestData`.
+    """A request or subrequest, with what the allocator has worked out about it. Go: `requestData`.
 
-    `name` is its full name, such as `gpu/large`, and `where` is the prefix for its error messages. `count` is the
-    number of devices that it needs. In `All` mode, `all` lists the matching devices. `selected` and `mismatches`
-    cache the results of the selectors.
+    - `name` is its full name, such as `gpu/large`.
+    - `where` is the prefix for its error messages.
+    - `count` is the number of devices that it needs.
+    - `all` lists the matching devices if the request asks for all of them (`All` mode). Otherwise, it is None.
+    - `selected` and `mismatches` cache the results of the selectors.
     """
 
     claim: ResourceClaim
@@ -87,7 +89,7 @@ def find_selector_mismatch(request_data: RequestData, candidate: PoolDevice) -> 
                     return SelectorMismatch(name, i, text)
             except UnmodeledError as error:
                 # The selector uses a CEL feature that kubedev doesn't implement. If that was detected at compile
-                # time, the user gets a warning about it, so the selector can be ignored.
+                # time, the user gets a warning, and we ignore the selector. Otherwise, we give up.
                 if not selector.unmodeled:
                     raise SearchLimitError(f"a selector of {where} needs {error}") from None
             except LimitError as error:

@@ -1,4 +1,7 @@
-"""Find the request that makes an allocation fail, and count what rules out each device."""
+"""Explain why a pod's ResourceClaims can't be allocated on a node.
+
+This finds the request that fails, and counts the devices that are ruled out for each reason.
+"""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -20,7 +23,10 @@ _ORDER = (UNKNOWN_KIND, CLASS_SELECTOR, REQUEST_SELECTOR, IN_USE, TAKEN_BY_POD, 
 
 @dataclass(frozen=True, slots=True)
 class Obstacle:
-    """The reason why a device is ruled out. For a selector or constraint, `number` is its index and `text` its text."""
+    """The reason why a device is ruled out. `kind` is one of the constants above.
+
+    For a selector or a constraint, `number` is its index, and `text` is its CEL expression or attribute name.
+    """
 
     kind: str
     number: int = 0
@@ -31,9 +37,11 @@ class Obstacle:
 class Shortfall:
     """The reason why a request or subrequest couldn't get enough devices on one node.
 
-    `needed` is the number of devices that it asked for, and `usable` is the number that it could have had.
-    `ruled_out` pairs each obstacle with the number of devices that it rules out. A device with several obstacles is
-    counted only for the first one. `in_use` lists the devices that are ruled out because other claims have them.
+    - `wants_all` says whether the request asks for all matching devices.
+    - `needed` is the number of devices that the request needs, and `usable` is the number that nothing rules out.
+    - `ruled_out` pairs each obstacle with the number of devices that it rules out. A device with several obstacles is
+      counted only for the first one.
+    - `in_use` lists the devices that are ruled out because they are allocated to other claims.
     """
 
     claim: str
@@ -61,7 +69,7 @@ def find_shortfalls(allocator: Allocator, node: Node) -> tuple[Shortfall, ...]:
 
 
 class _TracedSearch(Search):
-    """A search that records why it got stuck, for the furthest request that it reached."""
+    """A search that records why it failed. Only the furthest request that it reached is recorded."""
 
     def __init__(self, allocator: Allocator, pools: Sequence[Pool]) -> None:
         super().__init__(allocator, pools)
@@ -111,7 +119,7 @@ class _TracedSearch(Search):
                 kind = CLASS_SELECTOR if mismatch.device_class else REQUEST_SELECTOR
                 return Obstacle(kind, mismatch.number, mismatch.expression)
         except AllocationError:
-            pass  # the scheduler never evaluated this selector, for example because the device is in use
+            pass  # The real search never ran this selector, for example because the device is in use.
         if not self.is_free(claim_index, request_data, candidate.id):
             used_by_other_claim = candidate.id in self.in_use and not request_data.request.admin_access
             return Obstacle(IN_USE if used_by_other_claim else TAKEN_BY_POD)

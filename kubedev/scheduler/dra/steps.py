@@ -40,9 +40,10 @@ NOT_RULED_OUT = (StepOutcome.TAKEN, StepOutcome.GIVEN_BACK)
 
 @dataclass(frozen=True, slots=True)
 class SelectorMismatch:
-    """A selector that a device doesn't match. `device_class` is empty if it is the request's own selector.
+    """A selector that a device doesn't match.
 
-    `number` counts from 0. An empty `expression` means that the device is of an unknown kind.
+    `device_class` names the class that the selector comes from, and is empty if it comes from the request. `number` is
+    the selector's index. An empty `expression` means that no selector ran, because the device is of an unknown kind.
     """
 
     device_class: str
@@ -88,10 +89,10 @@ class Allocation:
     left_out: int = 0
 
     def looks(self) -> tuple[Step, ...]:
-        """Return one step for each request and device, in the order in which they were first examined.
+        """Return one step for each pair of request and device, in the order in which the pairs were first examined.
 
-        A device can be examined several times, and normally its last step is returned. If the search failed and a
-        step ruled the device out, the first such step is returned instead.
+        If a pair was examined several times, its last step is normally returned. If the search failed, the first step
+        that ruled the device out takes precedence.
         """
         by_device: dict[tuple[str, str, DeviceID], Step] = {}
         for step in self.steps:
@@ -107,7 +108,7 @@ class AllocationError(ValueError):
 
 
 class SearchLimitError(AllocationError):
-    """The search reached a limit of kubedev's own, so we don't know what Kubernetes would decide."""
+    """The search reached one of kubedev's limits, so we don't know what Kubernetes would decide."""
 
     def __init__(self, reason: str) -> None:
         super().__init__(f"{GAVE_UP} {reason}")

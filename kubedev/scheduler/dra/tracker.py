@@ -19,11 +19,11 @@ __all__ = ["Claims", "claim_name_of", "is_made_for", "is_reserved_for", "pod_res
 
 @dataclass(frozen=True, slots=True)
 class Claims:
-    """Classes and slices by name, and claims by `namespace/name`.
+    """The cached DRA objects. DeviceClasses and ResourceSlices are keyed by name, and claims by `namespace/name`.
 
-    `assumed` has the claims that the scheduler has written, until a watch event confirms the write. `in_flight`
-    has, by UID, the claims whose devices are chosen but not yet written. This keeps other claims from getting those
-    devices.
+    - `assumed` has the claims that the scheduler has written, until a watch event confirms the write.
+    - `in_flight` has the claims whose devices are chosen but not yet written, by UID. Tracking them keeps other claims
+      from getting the same devices.
     """
 
     claims: Mapping[str, ResourceClaim] = field(default_factory=dict)
@@ -40,7 +40,7 @@ class Claims:
         return found
 
     def in_use(self) -> frozenset[DeviceID]:
-        """Return the devices that are allocated or about to be. Admin access doesn't count.
+        """Return the devices that are allocated or about to be, other than those allocated for admin access.
 
         Go: `ListAllAllocatedDevices`.
         """
@@ -99,7 +99,7 @@ def changed(objects: Mapping[str, Any], key: str, value: Any) -> dict[str, Any]:
 
 
 def claim_name_of(pod: Pod, claim: PodResourceClaim) -> str | None:
-    """Return the name of the ResourceClaim for an entry of `spec.resourceClaims`, or None if it needs none.
+    """Return the name of the ResourceClaim for an entry of `spec.resourceClaims`, or None if no claim is needed.
 
     Raises ValueError if the claim hasn't been created from its template yet. Go: `Name`.
     """

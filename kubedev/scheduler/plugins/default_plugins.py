@@ -53,7 +53,10 @@ DEFAULT_PLUGINS: tuple[Plugin, ...] = (
 
 
 def default_framework(percentage_of_nodes_to_score: int = 0, gates: Collection[str] = ()) -> Framework:
-    """Return kube-scheduler's default profile. `gates` selects the Kubernetes version (see `kubedev.api.versions`)."""
+    """Return kube-scheduler's default profile.
+
+    `gates` names the enabled feature gates and version-specific behaviors (see `kubedev.api.versions`).
+    """
     plugins = list(DEFAULT_PLUGINS)
     if DYNAMIC_RESOURCE_ALLOCATION in gates:
         plugins.insert(plugins.index(DefaultPreemption()), DynamicResources())
@@ -62,6 +65,9 @@ def default_framework(percentage_of_nodes_to_score: int = 0, gates: Collection[s
 
 
 def with_gates(plugin: Any, gates: Collection[str]) -> Plugin:
-    """Return a built-in plugin with its `gates` field set. Only plugins that differ between versions have one."""
+    """Return a built-in plugin with its `gates` field set.
+
+    Only the plugins that differ between Kubernetes versions have that field. Others are returned unchanged.
+    """
     gated: Plugin = replace(plugin, gates=frozenset(gates)) if gates and hasattr(plugin, "gates") else plugin
     return gated

@@ -1,7 +1,7 @@
-"""The DynamicResources plugin, which only lets a pod onto nodes where its claims can be used or allocated.
+"""The DynamicResources plugin, which allows a pod only on nodes where its ResourceClaims can be used or allocated.
 
-It needs the DynamicResourceAllocation feature gate, which is on by default from 1.34. The scheduler replaces the
-plugin's `claims` whenever its cache changes.
+The plugin is part of dynamic resource allocation (DRA). It needs the DynamicResourceAllocation feature gate, which is
+on by default since v1.34. The scheduler replaces the plugin's `claims` whenever its cache changes.
 
 Go: `pkg/scheduler/framework/plugins/dynamicresources/dynamicresources.go`.
 """
@@ -39,9 +39,10 @@ NAME = "DynamicResources"
 class PodClaims:
     """The plugin's state for one scheduling cycle.
 
-    `available` has one entry per claim. The entry selects the nodes that can reach the claim's allocated devices,
-    or is None if the claim doesn't restrict the nodes. `allocator` handles the claims that aren't allocated yet,
-    and is None if there are no such claims.
+    - `claims` has all of the pod's claims.
+    - `available` has a node selector for each claim, which matches the nodes that can reach the claim's allocated
+      devices. The selector is None if the claim doesn't restrict the nodes.
+    - `allocator` handles the claims that aren't allocated yet. It is None if all claims are allocated.
     """
 
     claims: tuple[ResourceClaim, ...] = ()
@@ -58,7 +59,7 @@ class UnavailableClaims:
 
 @dataclass(frozen=True, slots=True)
 class Deallocation:
-    """A request to release an unused claim whose devices keep the pod off every node."""
+    """A request to deallocate an unused claim, so that the pod's next attempt can get devices on another node."""
 
     claim: ResourceClaim
 
@@ -109,8 +110,8 @@ class DynamicResources:
                 return PodClaims(), status, None
         unallocated = tuple(claim for claim in claims if claim.allocation is None)
         cache = self.claims
-        # The API server drops these fields while their gates are off, so a stored claim that has them proves
-        # that the cluster turned the gates on.
+        # The API server drops `adminAccess` and `firstAvailable` while their gates are off. If a stored claim has
+        # one of these fields, its gate must be on, so the allocator can always accept them.
         gates = self.gates | {DRA_ADMIN_ACCESS, DRA_PRIORITIZED_LIST}
         allocator = (
             Allocator(unallocated, cache.in_use(), cache.classes, cache.offered(), gates)
@@ -157,9 +158,9 @@ class DynamicResources:
         return SUCCESS
 
     def post_filter(self, cycle: FailedCycle) -> PostFilterResult:
-        """Release an unused claim whose devices are on the wrong node. Go: `PostFilter`.
+        """Deallocate a claim if no other pod uses it and a node was filtered out because it can't reach its devices.
 
-        Go picks any such claim, and we pick the pod's first.
+        If there are several such claims, Kubernetes picks any of them, and we pick the first. Go: `PostFilter`.
         """
         needs_claims = (
             DRA_POST_FILTER_NEEDS_CLAIMS in self.gates and DRA_POST_FILTER_FOR_ALL_PODS not in self.gates
@@ -186,7 +187,7 @@ class DynamicResources:
                 return unschedulable_result("deallocation of ResourceClaim completed", Deallocation(claim))
         return unschedulable_result("still not schedulable")
 
-    # Hints
+    # Queueing hints, which decide whether an event should requeue a rejected pod
 
     def why_not(self, pod: Pod) -> str:
         """Return why the pod's claims aren't ready, or an empty string if they are."""
@@ -197,7 +198,7 @@ class DynamicResources:
         return ""
 
     def after_claim_change(self, pod: Pod, old: ResourceClaim | None, new: ResourceClaim) -> Hint:
-        """Decide whether a new or changed claim may help. Go: `isSchedulableAfterClaimChange`."""
+        """Decide whether a new or changed claim might help the pod. Go: `isSchedulableAfterClaimChange`."""
         if problem := self.why_not(pod):
             return Hint(False, problem)
         if old is not None and old.allocation is not None and new.allocation is None:
@@ -212,14 +213,14 @@ class DynamicResources:
         )
 
     def after_pod_change(self, pod: Pod, old: Pod | None, new: Pod) -> Hint:
-        """Decide whether a pod's generated claims may help. Go: `isSchedulableAfterPodChange`."""
+        """Requeue the pod once all claims have been created from its templates. Go: `isSchedulableAfterPodChange`."""
         if pod.uid != new.uid:
             return Hint(False, "the claims were created for another pod")
         problem = self.why_not(new)
         return Hint(not problem, problem or "the pod's claims were created")
 
     def after_slice_change(self, pod: Pod, old: ResourceSlice | None, new: ResourceSlice) -> Hint:
-        """Decide whether a new or changed slice may help. Go: `isSchedulableAfterResourceSliceChange`."""
+        """Decide whether a new or changed slice might help the pod. Go: `isSchedulableAfterResourceSliceChange`."""
         problem = self.why_not(pod)
         return Hint(not problem, problem or f"the devices of {new.name} may satisfy the pod's claims")
 
@@ -230,5 +231,5 @@ def unresolvable(reason: str, *why: object) -> Status:
 
 
 def unschedulable_result(reason: str, why: object = None) -> PostFilterResult:
-    """Return a PostFilter result. This plugin never nominates a node."""
+    """Return an Unschedulable PostFilter result. Unlike preemption, this plugin never picks a node for the pod."""
     return PostFilterResult(Status(Code.UNSCHEDULABLE, (reason,), NAME), why=why)

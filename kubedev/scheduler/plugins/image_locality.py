@@ -24,7 +24,8 @@ MAX_CONTAINER_THRESHOLD = 1000 * MIB
 class ImageShare(NamedTuple):
     """An image on a node, with its size in bytes and the fraction of all nodes that have it (`spread`).
 
-    The score uses `size * spread`. Otherwise, the first node to pull an image would attract every pod that uses it.
+    The score uses `size * spread` rather than the plain size. Otherwise, the first node to pull an image would attract
+    every pod that uses that image.
     """
 
     image: str
@@ -46,7 +47,7 @@ class ImageLocality:
     def pre_score(
         self, pod: Pod, nodes: Sequence[NodeInfo], context: Context
     ) -> tuple[Mapping[str, tuple[ImageShare, ...]], Status]:
-        """Find the pod's images on each node, with one ImageShare for each container whose image is present.
+        """Find the pod's images on each node. A node gets one ImageShare for each container whose image it has.
 
         If nodes report different sizes for an image, the first node's size is used.
         """
@@ -71,8 +72,8 @@ class ImageLocality:
     def score(self, state: Mapping[str, tuple[ImageShare, ...]], pod: Pod, node_info: NodeInfo) -> Score:
         """Score a node by the total size of the pod's images on it, with each size scaled by its spread.
 
-        The score rises linearly from 0 at 23 MiB to 100 at 1000 MiB per container. `Score.why` has the node's
-        ImageShares.
+        The score rises linearly with that total. It is 0 at 23 MiB, and 100 at 1000 MiB times the number of
+        containers. `Score.why` has the node's ImageShares.
         """
         shares = state.get(node_info.node.name)
         if shares is None:

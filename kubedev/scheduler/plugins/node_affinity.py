@@ -98,7 +98,7 @@ class NodeAffinity:
 
 
 def _node_names(terms: Sequence[NodeSelectorTerm]) -> frozenset[str] | None:
-    """Return the node names that the terms allow, or None if any term doesn't restrict the name."""
+    """Return the node names that the terms allow, or None if some term accepts a node with any name."""
     names: frozenset[str] = frozenset()
     for term in terms:
         by_name = [

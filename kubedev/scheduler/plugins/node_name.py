@@ -11,7 +11,7 @@ __all__ = ["NodeName"]
 
 @dataclass(frozen=True, slots=True)
 class NodeName:
-    """Allow a pod that sets `spec.nodeName` only on that node.
+    """If a pod sets `spec.nodeName`, filter out all other nodes.
 
     Go: `pkg/scheduler/framework/plugins/nodename/node_name.go`.
     """

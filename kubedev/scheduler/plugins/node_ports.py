@@ -47,10 +47,10 @@ def ports_conflict(used: Iterable[HostPort], wanted: Iterable[HostPort]) -> bool
 
 
 def conflicting_port(used: Iterable[HostPort], wanted: Iterable[HostPort]) -> HostPort | None:
-    """Return the first wanted port that is in use, or None.
+    """Return the first port in `wanted` that conflicts with a port in `used`, or None.
 
-    Two ports conflict if they have the same protocol and number, and their addresses are equal or either one is the
-    wildcard address.
+    Each port is an (address, protocol, number) tuple. Two ports conflict if they have the same protocol and number, and
+    their addresses overlap. Addresses overlap if they are equal or if either one is the wildcard address.
 
     Go: `pkg/scheduler/framework/types.go: HostPortInfo.CheckConflict`.
     """

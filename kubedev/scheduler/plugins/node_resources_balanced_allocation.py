@@ -48,7 +48,10 @@ class NodeResourcesBalancedAllocation:
     def pre_score(
         self, pod: Pod, nodes: Sequence[NodeInfo], context: Context
     ) -> tuple[tuple[int, ...], Status]:
-        """Compute the pod's request for each scored resource. Newer versions skip a pod that requests none."""
+        """Compute the pod's request for each scored resource.
+
+        Newer Kubernetes versions skip this plugin if the pod requests none of these resources.
+        """
         requests = requests_of(pod, self.resources, None)
         skip = BALANCE_SKIPS_BEST_EFFORT in self.gates and not any(requests)
         return requests, Status(Code.SKIP) if skip else SUCCESS
@@ -69,7 +72,10 @@ class NodeResourcesBalancedAllocation:
 
 
 def standard_deviation(fractions: Sequence[float]) -> float:
-    """Return the standard deviation, or 0 for fewer than two values. The order of operations matches Go's."""
+    """Return the standard deviation, or 0 for fewer than two values.
+
+    The operations are in the same order as in Go, so that the floating-point rounding is the same.
+    """
     if len(fractions) == 2:
         return abs((fractions[0] - fractions[1]) / 2)
     if len(fractions) < 2:

@@ -34,9 +34,11 @@ __all__ = ["NodeResourcesFit"]
 
 @dataclass(frozen=True, slots=True)
 class NodeResourcesFit:
-    """Filter out nodes that lack a requested resource, and score the rest by how full they would be.
+    """Filter out nodes that don't have enough of a requested resource, and score the rest by how full they would be.
 
-    `shape` is only used by the RequestedToCapacityRatio strategy.
+    `resources` lists the resources to score. `shape` maps utilization to score, and is used only by the
+    RequestedToCapacityRatio strategy. The filter doesn't check `ignored_resources`, or resources whose domain (such as
+    `example.com`) is in `ignored_groups`.
     """
 
     strategy: Strategy = Strategy.LEAST_ALLOCATED
@@ -59,7 +61,10 @@ class NodeResourcesFit:
         return compute_pod_resource_request(pod), SUCCESS, None
 
     def filter(self, state: Resource, pod: Pod, node_info: NodeInfo) -> Status:
-        """Filter out the node if it lacks resources, with one reason for each. `Status.why` has the amounts."""
+        """Filter out the node if any resource is insufficient, with one reason for each such resource.
+
+        `Status.why` has the amounts.
+        """
         insufficient = fits(state, node_info, self.ignored_resources, self.ignored_groups)
         if not insufficient:
             return SUCCESS

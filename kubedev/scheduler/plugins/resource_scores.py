@@ -1,5 +1,8 @@
 """Utilization arithmetic shared by the NodeResourcesFit and NodeResourcesBalancedAllocation plugins.
 
+A *shape* is a list of points that defines a node's score as a function of its utilization. It is used by the
+RequestedToCapacityRatio strategy.
+
 Go source: `pkg/scheduler/framework/plugins/noderesources`.
 """
 
@@ -87,10 +90,12 @@ def requests_of(
 
 
 def usage(node_info: NodeInfo, name: str, request: int, cpu_and_memory: Resource) -> tuple[int, int]:
-    """Return a resource's requested total, including the incoming pod, and its allocatable amount on the node.
+    """Return two amounts of a resource: the node's total requests including the new `request`, and its allocatable.
 
-    The result is (0, 0) for a scalar resource that the pod doesn't request or that the node doesn't have. The node's
-    existing CPU and memory requests are read from `cpu_and_memory`.
+    The result is (0, 0) for a scalar resource, such as a GPU, that the pod doesn't request or the node doesn't have.
+
+    The node's existing CPU and memory requests are read from `cpu_and_memory`. This lets the caller choose whether they
+    include default amounts for the containers that set no request.
 
     Go: `calculateResourceAllocatableRequest`.
     """

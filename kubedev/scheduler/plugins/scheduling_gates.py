@@ -1,4 +1,4 @@
-"""The SchedulingGates plugin, which keeps a gated pod out of the active queue."""
+"""The SchedulingGates plugin, which keeps a pod out of the active queue while it has `spec.schedulingGates`."""
 
 from dataclasses import dataclass
 

@@ -1,4 +1,4 @@
 """Preemption, which deletes lower-priority pods to make room for a pending pod.
 
-The pending pod is then *nominated* to their node, so that pods of equal or lower priority don't take that room.
+The pending pod is then *nominated* to that node, so that pods of equal or lower priority don't take the room.
 """

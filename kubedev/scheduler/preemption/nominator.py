@@ -1,4 +1,4 @@
-"""Track the nodes that pending pods are nominated to, after preemption has made room for them.
+"""Track which node each pending pod is *nominated* to, meaning that preemption has made room for it there.
 
 The scheduler keeps nominations in memory, because an update to `status.nominatedNodeName` takes time to come
 back from the API server.
@@ -21,16 +21,16 @@ class Nominator:
     nominations: Mapping[str, tuple[Pod, str]] = field(default_factory=dict)
 
     def add(self, pod: Pod, node_name: str | None = None) -> "Nominator":
-        """Nominate the pod to a node. None means the node in the pod's status, and "" removes the nomination.
+        """Nominate the pod to a node. If `node_name` is None, use the pod's status. If it is "", remove the nomination.
 
-        Go: `nominator.addNominatedPodUnlocked`, which keeps a removed nomination under the empty node name.
+        Go: `nominator.addNominatedPodUnlocked`. Unlike this method, it stores "" as if it were a node's name.
         """
         node = pod.nominated_node_name if node_name is None else node_name
         rest = self.delete(pod.uid)
         return Nominator({**rest.nominations, pod.uid: (pod, node)}) if node else rest
 
     def update(self, old: Pod, new: Pod) -> "Nominator":
-        """Update a pending pod. If neither version has a nominated node, keep the nomination that is in memory.
+        """Update a pending pod. If neither version's status has a nominated node, keep the nomination in memory.
 
         Go: `nominator.UpdateNominatedPod`.
         """

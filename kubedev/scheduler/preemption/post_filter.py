@@ -30,10 +30,10 @@ class FailedCycle:
 class PostFilterResult:
     """The result of a PostFilter plugin.
 
-    - `nominated_node_name` is the nominated node after a success. After a failure, None keeps the pod's current
-      nomination, and "" clears it.
-    - `why` holds the plugin's own details. For DefaultPreemption, that is a `Preemption`.
-    - `before` holds the details from earlier plugins that couldn't help.
+    - After a success, `nominated_node_name` is the node on which the plugin made room. After a failure, it is either
+      None, which keeps the pod's current nomination, or "", which clears it.
+    - `why` holds the plugin's details, such as the `Preemption` record of DefaultPreemption.
+    - `before` holds the details of the plugins that ran earlier and couldn't help.
     """
 
     status: Status = SUCCESS
@@ -54,9 +54,10 @@ class PostFilterResult:
 
 
 def run_post_filters(cycle: FailedCycle) -> PostFilterResult | None:
-    """Run the PostFilter plugins until one returns a code other than Unschedulable. Return None if there are none.
+    """Run the PostFilter plugins until one returns a code other than Unschedulable.
 
-    If they all return Unschedulable, the result has all of their reasons and the last nomination that isn't None.
+    If they all return Unschedulable, the result has all of their reasons, and the last `nominated_node_name` that isn't
+    None. If the profile has no PostFilter plugins, return None.
     """
     last: PostFilterResult | None = None
     before: tuple[object, ...] = ()

@@ -1,6 +1,7 @@
 """Preemption removes lower-priority pods to make room for a pod that doesn't fit on any node.
 
-The pods to remove are called victims, and a node where removing them would help is a candidate.
+The pods to remove are called *victims*. A *trial* simulates preemption on one node, and a node where the trial
+succeeds is a *candidate*. The pod is *nominated* to the best candidate, which holds the room until the victims exit.
 
 Go source: `pkg/scheduler/framework/preemption/preemption.go` and
 `framework/plugins/defaultpreemption/default_preemption.go`.
@@ -40,7 +41,10 @@ class Criterion:
 
 
 def latest_start(trial: NodeTrial) -> float:
-    """Return the earliest start time among the highest-priority victims, negated so that a later start wins."""
+    """Return a value that is smallest for the candidate whose victims started most recently.
+
+    Only the highest-priority victims count. The value is the earliest of their start times, negated.
+    """
     highest = max(map(priority_of, trial.victims))
     return -min(start_time_of(pod) for pod in trial.victims if priority_of(pod) == highest)
 
@@ -48,7 +52,7 @@ def latest_start(trial: NodeTrial) -> float:
 CRITERIA = (
     Criterion("fewest broken disruption budgets", lambda trial: trial.num_pdb_violations),
     Criterion("lowest highest priority", lambda trial: max(map(priority_of, trial.victims))),
-    # Adding 2^31 removes negative priorities. Otherwise, extra victims could lower the sum and win.
+    # Adding 2^31 makes every priority non-negative. Otherwise, an extra victim could lower the sum.
     Criterion("smallest sum of priorities", lambda trial: sum(priority_of(p) + 2**31 for p in trial.victims)),
     Criterion("fewest victims", lambda trial: len(trial.victims)),
     Criterion("latest start of the most important victims", latest_start),
@@ -58,7 +62,7 @@ CRITERIA = (
 
 @dataclass(frozen=True, slots=True)
 class Round:
-    """The result of applying one criterion. `values` has each candidate's value, and `left` names those that remain."""
+    """The result of applying one criterion. `values` is by node name, and `left` names the nodes that remain."""
 
     criterion: str
     values: Mapping[str, float]
@@ -97,7 +101,7 @@ class DefaultPreemption:
     """The PostFilter plugin that performs preemption.
 
     In a large cluster, it stops trying nodes once it has found enough candidates. The two `min_candidate_nodes_...`
-    settings say how many that is. `offset` is the index of the first node to try, which Kubernetes picks at random.
+    settings say how many are enough. `offset` is the index of the first node to try. Kubernetes picks it at random.
     """
 
     min_candidate_nodes_percentage: int = 10
@@ -126,7 +130,9 @@ class DefaultPreemption:
     def dry_run(self, cycle: FailedCycle) -> tuple[NodeTrial, ...]:
         """Simulate preemption on the nodes where it might help, until there are enough candidates.
 
-        Go: `Evaluator.DryRunPreemption`, which lists the candidates that violate no disruption budget first.
+        The search also continues until at least one candidate violates no disruption budget.
+
+        Go: `Evaluator.DryRunPreemption`. Unlike this method, it returns those candidates first.
         """
         potential_nodes = cycle.statuses.nodes_for_status_code(cycle.snapshot.node_infos, Code.UNSCHEDULABLE)
         if not potential_nodes:
@@ -152,7 +158,10 @@ class DefaultPreemption:
         return min(max(share, self.min_candidate_nodes_absolute), num_nodes)
 
     def hopeless(self, cycle: FailedCycle, trials: tuple[NodeTrial, ...]) -> PostFilterResult:
-        """Report why preemption doesn't help on any node. Unless a trial had an error, clear the pod's nomination."""
+        """Return the result that explains why preemption doesn't help on any node.
+
+        The result clears the pod's nomination, unless a trial had an error.
+        """
         errors = [trial.status.message for trial in trials if trial.status.code is Code.ERROR]
         if errors:
             text = errors[0] if len(errors) == 1 else f"[{', '.join(errors)}]"

@@ -1,8 +1,9 @@
-"""Choose the preemption victims on one node. This is a simulation, so no pod is actually removed.
+"""Choose the *victims* on one node, which are the pods to preempt. No pod is actually removed here.
 
 The scheduler simulates removing all lower-priority pods. If the incoming pod then fits, the scheduler adds back
-(reprieves) as many of them as it can. It starts with the pods whose removal would violate a disruption budget,
-and within each group it starts with the most important pod.
+(*reprieves*) as many of them as it can. It first tries the pods whose removal would violate a disruption budget, and
+then the others. Within each group, the more *important* pods come first: those with a higher priority, or with the
+same priority and an earlier start.
 
 Go source: `pkg/scheduler/framework/plugins/defaultpreemption/default_preemption.go`.
 """
@@ -57,10 +58,11 @@ class Reprieve:
 class NodeTrial:
     """The result of simulating preemption on one node.
 
-    If preemption helps, `status` is a success and `victims` holds the pods to remove. Otherwise, `status`
-    explains why it doesn't. `potential` holds all lower-priority pods. `victims` and `potential` both start with
-    the most important pod. `num_pdb_violations` is the number of victims whose removal violates a
-    PodDisruptionBudget.
+    - `status` is a success if preemption helps. Otherwise, it explains why not.
+    - `potential` has the potential victims, which are all lower-priority pods, most important first.
+    - `reprieves` has the attempts to add them back.
+    - `victims` has the pods to remove, most important first.
+    - `num_pdb_violations` is the number of victims whose removal violates a PodDisruptionBudget.
     """
 
     node_name: str
@@ -145,8 +147,8 @@ class Trial:
 def pods_with_budget_violation(pods: Iterable[Pod], budgets: Sequence[PodDisruptionBudget]) -> frozenset[str]:
     """Return the UIDs of the pods that would violate a disruption budget if they were removed in this order.
 
-    The number of allowed disruptions comes from the budget's status, which may be stale. Pods that it already
-    lists as disrupted aren't counted again. A budget with a missing, empty or invalid selector matches no pods.
+    The number of allowed disruptions comes from the budget's status, which may be stale. A pod that the status already
+    lists as disrupted isn't counted again. A budget with a missing, empty or invalid selector matches no pods.
 
     Go: `filterPodsWithPDBViolation`.
     """

@@ -1,8 +1,8 @@
-"""A faster way to choose victims, used when other pods affect the filters only through their requests.
+"""A faster way to choose the pods to preempt (the *victims*) on one node.
 
-It does arithmetic on resource totals instead of running the filters for each pod, and gives the same result as the
-general algorithm in the `victims` module. If a caller reads `NodeTrial.reprieves`, the general algorithm computes
-them on demand.
+It applies when NodeResourcesFit is the only filter that looks at the node's pods. Instead of running the filters again
+for each pod, it adds and subtracts resource requests. The result is the same as that of the general algorithm in the
+`victims` module. If a caller reads `NodeTrial.reprieves`, the general algorithm computes them on demand.
 """
 
 from collections.abc import Sequence
@@ -52,7 +52,7 @@ def try_node(checker: NodeChecker, node_info: NodeInfo, budgets: Sequence[PodDis
 
 @lru_cache(maxsize=2)  # The result is the same for every node in a cycle.
 def required_resources(checker_key: IdentityKey[NodeChecker]) -> tuple[tuple[str, int], ...] | None:
-    """Return the resource names and amounts that the pod needs, or None if a filter rules out the fast path."""
+    """Return the name and amount of each resource that the pod needs, or None if the fast path doesn't apply."""
     checker = checker_key.value
     requests: list[tuple[str, int]] = []
     plugins = {plugin.name: plugin for plugin in checker.framework.at("filter")}
@@ -68,7 +68,7 @@ def required_resources(checker_key: IdentityKey[NodeChecker]) -> tuple[tuple[str
 
 @dataclass(frozen=True, slots=True)
 class NodeTotals:
-    """A lightweight substitute for a NodeInfo with some pods removed. `pods` provides only the number of pods."""
+    """A lightweight substitute for a NodeInfo. `pods` is a range, because the filters only need its length."""
 
     node: Node
     allocatable: Resource
@@ -117,10 +117,10 @@ def select_victims_by_totals(
 def find_victims(
     order: Sequence[PodInfo], requests: Sequence[tuple[str, int]], free: Sequence[int], free_slots: int
 ) -> list[Pod]:
-    """Add the pods back in order, and return those that would leave too little room for the incoming pod.
+    """Add the removed pods back in order, and return those that would leave too little room for the incoming pod.
 
-    `free` is the free amount of each resource in `requests`, and `free_slots` is the number of free pod slots. Both are
-    measured with all of these pods removed.
+    `free` is the free amount of each resource in `requests`, and `free_slots` is how many more pods the node accepts.
+    Both are measured before any pod is added back.
     """
     victims: list[Pod] = []
     for info in order:

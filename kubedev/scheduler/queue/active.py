@@ -16,6 +16,7 @@ from kubedev.scheduler.queue.queued_pod import QueuedPod, sort_key
 __all__ = ["ActiveQueue"]
 
 Order = tuple[tuple[int, float], int]
+"""A pod's `sort_key`, followed by a sequence number that breaks ties."""
 
 
 class Heap(NamedTuple):

@@ -129,7 +129,7 @@ def scaled_down(new: Pod, old: Pod) -> bool:
 def node_scheduling_properties_change(new: Node, old: Node) -> tuple[ClusterEvent, ...]:
     """Return the cluster events for a node update. There are none if no relevant field changed.
 
-    Uncordoning counts as a taint change. Cordoning isn't an event, because it can't make any pod schedulable.
+    Uncordoning counts as a taint change. Cordoning causes no event, because it can't make any pod schedulable.
 
     Go: `pkg/scheduler/framework/events.go: NodeSchedulingPropertiesChange`.
     """

@@ -1,8 +1,8 @@
 """The events and queueing hints of the default plugins.
 
 Each `after_...` function is a *queueing hint*, which decides whether an event might make a rejected pod
-schedulable. It takes that pod, and the changed object before and after the event. The plugin that uses a hint is
-named in parentheses in its docstring.
+schedulable. `pod` is the rejected pod, and `old` and `new` are the changed object before and after the event. Each
+hint's docstring names its plugin in parentheses.
 
 Go source: the methods `EventsToRegister` and `isSchedulableAfter...` in `pkg/scheduler/framework/plugins`.
 """
@@ -104,7 +104,7 @@ def after_pod_deleted(pod: Pod, old: Pod, new: Pod | None) -> Hint:
 def after_node_capacity_change(pod: Pod, old: Node | None, new: Node) -> Hint:
     """Requeue the pod if the node is new or has more of a resource that the pod requests (NodeResourcesFit).
 
-    The node must also be large enough for the pod when it is empty.
+    In both cases, the pod stays unschedulable if it wouldn't fit even on the empty node.
     """
     if fits(compute_pod_resource_request(pod), NodeInfo.of(new)):
         return Hint(False, f"the pod wouldn't fit on {new.name} even if it were empty")
@@ -116,7 +116,7 @@ def after_node_capacity_change(pod: Pod, old: Node | None, new: Node) -> Hint:
 
 
 def has_more_of_requested_resources(pod: Pod, old: Node, new: Node) -> bool:
-    """Return whether allocatable increased for `pods` or for any resource that the pod requests.
+    """Return whether the node now accepts more pods, or has more of a resource that the pod requests.
 
     Go: `pkg/scheduler/framework/plugins/noderesources/fit.go: haveAnyRequestedResourcesIncreased`.
     """
@@ -137,7 +137,7 @@ def has_more_of_requested_resources(pod: Pod, old: Node, new: Node) -> bool:
 def after_neighbor_change(pod: Pod, old: Pod | None, new: Pod | None) -> Hint:
     """Requeue the pod if a change to a bound pod might satisfy its affinity rules (InterPodAffinity).
 
-    That is the case if the bound pod now matches its affinity, or no longer matches its anti-affinity.
+    That is the case if the bound pod now matches the affinity terms, or no longer matches the anti-affinity terms.
     """
     changed = new or old
     if changed is None or any(version is not None and not version.node_name for version in (old, new)):

@@ -1,8 +1,9 @@
 """The scheduling queue, which holds pending pods and decides when to retry them.
 
 A pod waits in the active queue, in the backoff queue or among the unschedulable pods. While the scheduler is trying
-to place it, the pod is *in flight*. `queue_transitions` defines these places and the moves between them. The queue
-is immutable, so each operation returns a new queue, with the moves it made appended to `moves`.
+to place it, the pod is *in flight*. `queue_transitions` defines these places and the moves between them.
+
+The queue is immutable, so each operation returns a new queue. The operation logs its moves in that queue's `moves`.
 
 Go source: `pkg/scheduler/backend/queue/scheduling_queue.go` and `active_queue.go`.
 """
@@ -45,7 +46,7 @@ class SchedulingQueue(QueueState):
     """
 
     def without_moves(self) -> "SchedulingQueue":
-        """Return the same queue with an empty log of moves (`moves`) and an empty log of hint results (`asked`)."""
+        """Return the queue with its logs of moves (`moves`) and of queueing hint results (`asked`) cleared."""
         return replace(self, moves=(), asked=()) if self.moves or self.asked else self
 
     # Operations on one pod
@@ -143,8 +144,8 @@ class SchedulingQueue(QueueState):
     ) -> "SchedulingQueue":
         """Requeue the unschedulable pods that a cluster event might help.
 
-        `old` and `new` are the object before and after the event. Either is None if the object didn't exist at
-        that point.
+        `old` and `new` are the changed object before and after the event, or None if it didn't exist at that point.
+        Pods for which `pre_check` returns False are left alone.
 
         Go: `PriorityQueue.MoveAllToActiveOrBackoffQueue`.
         """
@@ -179,7 +180,10 @@ class SchedulingQueue(QueueState):
         return operation.result()
 
     def can_skip_backoff(self) -> bool:
-        """Return whether the active queue is empty, and a pod that a plugin rejected is in backoff."""
+        """Return whether `skip_backoff` would move a pod.
+
+        It would if the active queue is empty, and some pod is in backoff because a plugin rejected it.
+        """
         return not self.active and any(map(_was_rejected, self.backoff.values()))
 
     def skip_backoff(self, now: float) -> "SchedulingQueue":
@@ -215,7 +219,7 @@ class SchedulingQueue(QueueState):
         return operation.result()
 
     def nominate(self, pod: Pod, node_name: str | None) -> "SchedulingQueue":
-        """Record the node that a pod is nominated to. If `node_name` is None, read it from the pod's status.
+        """Record the node where preemption made room for a pod. If `node_name` is None, read it from the pod's status.
 
         Go: `nominator.AddNominatedPod`.
         """

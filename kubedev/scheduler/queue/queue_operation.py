@@ -1,7 +1,8 @@
-"""The steps that queue operations use to move pods between the parts of the scheduling queue.
+"""The low-level steps from which the scheduling queue's operations are built.
 
-A pod is *in flight* while it is being scheduled or bound. A *queueing hint* is a plugin's function that decides
-whether an event might make a rejected pod schedulable (see `queueing_hints`).
+A pod is *in flight* while it is being scheduled or bound. It is *gated* while a scheduling gate or another
+PreEnqueue plugin blocks it. A *queueing hint* is a plugin's function that decides whether an event might make a
+rejected pod schedulable (see `queueing_hints`).
 
 Go source: `pkg/scheduler/backend/queue/scheduling_queue.go`.
 """
@@ -120,7 +121,7 @@ class QueueOperation(Generic[Q]):
             self.in_flight.append(InFlight(event=event, old=old, new=new))
 
     def record_if_in_flight(self, events: Iterable[ClusterEvent], old: Pod | None, new: Pod) -> bool:
-        """If the pod is in flight, record the events and any new version of the pod. Return whether it is in flight.
+        """Return whether the pod is in flight. If it is, also record the events and any new version of the pod.
 
         Go: `activeQueue.addEventsIfPodInFlight`.
         """
@@ -152,16 +153,16 @@ class QueueOperation(Generic[Q]):
         hints = self.before.profile_of(queued.pod).hints()
         decisions = [is_worth_requeuing(hints, queued, event, old, new) for event in events]
         results = [HintResult.of(queued, *pair) for pair in zip(events, decisions, strict=True)]
-        # Skip updates for which no hint ran, such as status changes.
+        # Log only the updates for which a hint ran. That leaves out status changes, for example.
         self.asked += [result for result in results if result.plugin]
         self.requeue(
             queued, place, Trigger.POD_UPDATED, max(decisions, key=lambda decision: decision.strategy)
         )
 
     def replay(self, queued: QueuedPod) -> RequeueDecision:
-        """Return the best queueing strategy among the events that happened while the pod was in flight.
+        """Decide how to requeue a pod after a failed attempt, based on the events that happened during that attempt.
 
-        Go: `PriorityQueue.determineSchedulingHintForInFlightPod`.
+        The event that requeues the pod soonest wins. Go: `PriorityQueue.determineSchedulingHintForInFlightPod`.
         """
         if not queued.unschedulable_plugins | queued.pending_plugins:
             return RequeueDecision(

@@ -39,8 +39,8 @@ class Durations:
 class QueueState:
     """The contents of the queue at one point in time. Waiting pods are keyed by `namespace/name`.
 
-    `framework` is the first profile, and `more_profiles` has the rest. Each profile handles the pods whose
-    `schedulerName` matches its name.
+    All scheduler profiles share one queue. `framework` is the first profile, and `more_profiles` has the rest. Each
+    profile handles the pods whose `schedulerName` matches its name.
 
     Go: `pkg/scheduler/backend/queue/scheduling_queue.go: PriorityQueue`.
     """
@@ -56,7 +56,7 @@ class QueueState:
     moves: tuple[Move, ...] = ()
     """A log of the moves since the last call to `without_moves`."""
     asked: tuple[HintResult, ...] = ()
-    """A log of the queueing hints' results since the last `without_moves`, including those that didn't move a pod."""
+    """A log of whether each event requeued each waiting pod, and why. `without_moves` clears it too."""
     more_profiles: tuple[Framework, ...] = ()
 
     @property

@@ -20,7 +20,7 @@ class Place(Enum):
     BACKOFF = "backoffQ"
     """The pod is retried when its backoff expires. The default backoffs are 1, 2, 4, 8 and then 10 seconds."""
     UNSCHEDULABLE = "unschedulable"
-    """Plugins rejected the pod. It waits for an event that might help, or until a five-minute timeout."""
+    """Plugins rejected the pod. It waits until an event might help it, or until five minutes have passed."""
     GATED = "gated"
     """A scheduling gate or another PreEnqueue plugin is blocking the pod."""
     IN_FLIGHT = "in flight"
@@ -54,8 +54,11 @@ class Move:
 
 
 WAITING = (Place.ACTIVE, Place.BACKOFF, Place.UNSCHEDULABLE, Place.GATED)
+"""The places that hold a pod between scheduling attempts."""
 ENTERING = frozenset({Place.ACTIVE, Place.GATED})
+"""Where a pod can end up when it is sent to the active queue, since a PreEnqueue plugin may block it."""
 RETRIED = frozenset({Place.ACTIVE, Place.BACKOFF, Place.GATED})
+"""Where a pod can end up when it is requeued."""
 
 TRANSITIONS: Mapping[tuple[Place, Trigger], frozenset[Place]] = {
     (Place.OUTSIDE, Trigger.POD_ADDED): ENTERING,

@@ -27,10 +27,11 @@ class QueuedPod:
     attempts: int = 0
     initial_attempt_timestamp: float | None = None
     unschedulable_plugins: frozenset[str] = frozenset()
-    """The plugins that rejected the pod in its last attempt. Their hints decide which events requeue it."""
+    """The plugins that rejected the pod in its last attempt. Their queueing hints decide which events requeue it."""
     pending_plugins: frozenset[str] = frozenset()
-    """The plugins that returned Pending. If one of their hints requeues the pod, it skips the backoff."""
+    """The plugins that returned Pending. If one of their hints requeues the pod, the pod skips the backoff."""
     gated: bool = False
+    """Whether a scheduling gate or another PreEnqueue plugin is blocking the pod."""
 
     @property
     def key(self) -> str:
@@ -40,9 +41,10 @@ class QueuedPod:
 
 @dataclass(frozen=True, slots=True)
 class InFlight:
-    """An entry in the in-flight list, which tracks the pods that are being scheduled or bound.
+    """An entry in the in-flight list.
 
-    The list also records the cluster events that happen in the meantime, in order.
+    That list has the pods that are being scheduled or bound, interleaved with the cluster events that happen in the
+    meantime. If a pod's attempt fails, the events after its entry are the ones that it missed.
 
     An entry is either a pod (`queued`) or an `event` with the `old` and `new` object. `gone` marks a pod that was
     deleted or bound while in flight, and so must not be requeued.
@@ -61,7 +63,7 @@ def is_pod(entry: InFlight, uid: str) -> bool:
 
 
 def without(line: Sequence[InFlight], uid: str) -> tuple[InFlight, ...]:
-    """Remove a pod from the in-flight list, along with the events that happened before all remaining pods were popped.
+    """Remove a pod from the in-flight list. Also drop the events that came before the first remaining pod.
 
     Go: `pkg/scheduler/backend/queue/active_queue.go: done`.
     """

@@ -43,7 +43,7 @@ class Hint(NamedTuple):
 
 
 HintFunction = Callable[[Pod, Any, Any], Hint]
-"""Takes the rejected pod, and the changed object before and after the event (None if it didn't exist then)."""
+"""A hint's arguments are the rejected pod and the changed object's old and new versions, which may be None."""
 
 
 def queue(pod: Pod, old: Any, new: Any) -> Hint:
@@ -91,8 +91,8 @@ HintMap = tuple[PluginHint, ...]
 def hint_map(registered: Iterable[tuple[str, Iterable[RegisteredEvent]]]) -> HintMap:
     """Combine the events that all plugins registered for.
 
-    In v1.32, a plugin that registers for new nodes also gets all taint changes, unless it has registered for those
-    itself. Otherwise, it could miss a node that was still tainted when it was added (Kubernetes issue 109437).
+    In v1.32, a plugin that registers for new nodes but not for taint changes gets all taint changes anyway. Otherwise,
+    it could miss a node that was still tainted when it was added (Kubernetes issue 109437).
 
     Go: `pkg/scheduler/scheduler.go: buildQueueingHintMap`.
     """
@@ -145,8 +145,9 @@ class RequeueDecision(NamedTuple):
 class HintResult:
     """A record of how one event affected one waiting pod.
 
-    `pod` is the pod's `namespace/name`, and `event` is the event's label. `plugin` is empty if no hint ran, for
-    example because the event is a wildcard or because none of the rejecting plugins registered for it.
+    `pod` is the pod's `namespace/name`, and `event` is a name such as `NodeAdd`. `plugin` names the plugin whose hint
+    decided. It is empty if no hint ran, for example because the event applies to all pods, or because none of the
+    plugins that rejected the pod registered for it.
     """
 
     pod: str

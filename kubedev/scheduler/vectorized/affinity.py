@@ -1,8 +1,8 @@
 """The vectorized implementation of InterPodAffinity.
 
-For the incoming pod's terms, we count the matching pods on each node and sum the counts by domain. For the
-existing pods' terms, we use the plugin's own node-by-node code, but only on nodes that have pods with such terms. The
-result is cached for later pods with the same namespace and labels.
+The *incoming* pod is the one being scheduled. For its affinity terms, we count the matching pods on each node and sum
+the counts by domain. For the existing pods' terms, we use the plugin's own node-by-node code, but only on nodes that
+have pods with such terms. The result is cached for later pods with the same namespace and labels.
 
 A *domain* is the set of nodes that share a label's value, such as one zone. A *row* is a node's index in the
 `Table`, and a *mask* is an array with one boolean per row.
@@ -41,14 +41,16 @@ from kubedev.scheduler.vectorized.verdict import Verdict
 __all__ = ["FilterState", "ScoreState", "filter_nodes", "pre_filter", "pre_score", "score_nodes"]
 
 Domain = tuple[str, str]
+"""A label's key and value."""
 Points = Mapping[str, Ints]
+"""For each label key, an array with one number per domain. The numbers are scores or counts of matching terms."""
 
 
 class FilterState(Lazy[object]):
-    """The plugin's ordinary filter state, computed lazily, plus the data that the vectorized filter uses.
+    """The data for the vectorized filter. `resolve` computes the plugin's own state, which only some callers need.
 
-    `terms` are the incoming pod's terms. `existing` counts, per domain, the existing pods' anti-affinity terms that
-    match the incoming pod.
+    `terms` has the incoming pod's terms. `existing` has, for each domain, the number of existing pods' anti-affinity
+    terms that match the incoming pod.
     """
 
     __slots__ = ("existing", "terms")
@@ -136,7 +138,7 @@ def pod_cache_key(pod: Pod, context: Context) -> tuple[Hashable, Mapping[str, st
 
 
 def domains_of(info: NodeInfo, terms: Iterable[tuple[AffinityTerm, int]]) -> Iterable[tuple[Domain, int]]:
-    """Yield the node's domain and the amount for each term, skipping terms whose topology label the node lacks."""
+    """Given (term, amount) pairs, yield (domain, amount) pairs for the node. Skip terms whose label the node lacks."""
     for term, amount in terms:
         value = info.node.labels.get(term.topology_key)
         if value is not None:

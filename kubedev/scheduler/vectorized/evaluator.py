@@ -1,7 +1,8 @@
 """Evaluate one pod against all nodes at once, using NumPy.
 
 The results are the same as those of the *reference implementation*, which is the node-by-node code in
-`scheduler.filtering` and `scheduler.scoring`. A *row* is a node's index in the `Table`.
+`scheduler.filtering` and `scheduler.scoring`. A *row* is a node's index in the `Table`. A node is *feasible* if it
+passes all filters.
 
 The chosen node, the FailedScheduling message and the node counts are computed immediately. Details about individual
 nodes are computed lazily, by the reference implementation.
@@ -43,7 +44,7 @@ from kubedev.scheduler.vectorized.verdict import PASSED, Verdict, first_rejectio
 __all__ = ["VectorizedEvaluator"]
 
 MAX_EAGER_NODES = 8
-"""If no more than this many nodes fit, we list them immediately instead of lazily."""
+"""Up to this many feasible nodes are listed immediately. A longer list is built lazily."""
 
 
 class NotVectorizableError(Exception):
@@ -70,12 +71,13 @@ class LazyStates(Mapping[str, Any]):
 class FilterProgress:
     """The mutable filter results while a cycle is in progress.
 
-    `statuses` lists the distinct rejection statuses. `rejected` is 0 for a row that has passed so far. For any other
-    row, it is 1 plus the index of the row's status in `statuses`.
+    - `statuses` lists the distinct rejection statuses.
+    - `rejected` is 0 for a row that has passed so far. A value of n means that the row's status is `statuses[n - 1]`.
+    - `filter_index` has the index of the first vectorized filter that rejected each row, or the number of filters if
+      none did. It is -1 once `record` has set the row's final result.
 
-    `filter_index` has the index of the first vectorized filter that rejected each row, or the number of filters if
-    none did. The filters before that index that aren't vectorized still have to run on the row, and may change its
-    status. `record` sets the index to -1, because no more filters need to run.
+    Some filters aren't vectorized. Those that come before a row's `filter_index` still have to run on that row. If one
+    of them rejects it, that status wins.
     """
 
     def __init__(self, rejected: Ints, statuses: Sequence[Status], filter_index: Ints) -> None:
@@ -83,7 +85,7 @@ class FilterProgress:
         self._numbers: dict[Status, int] = {}
 
     def record(self, row: int, status: Status) -> None:
-        """Record the final filter result for one row. If it is an error, fall back to the reference implementation."""
+        """Record the final filter result for one row. Raises NotVectorizableError if that result is an error."""
         self.filter_index[row] = -1
         self.rejected[row] = 0
         if status.is_success:
@@ -174,7 +176,7 @@ class VectorizedEvaluator:
         return run_pre_filter(plugin, pod, context)
 
     def _nominated(self, checker: Lazy[NodeChecker]) -> tuple[int, Status] | None:
-        """Return the row and filter status of the pod's nominated node, or None if there is no such node."""
+        """Return the row and filter status of the node where preemption made room for the pod, or None."""
         name = self.pod.nominated_node_name
         if not name or self.snapshot.by_name.get(name) is None:
             return None

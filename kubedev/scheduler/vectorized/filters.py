@@ -31,10 +31,10 @@ from kubedev.scheduler.vectorized.verdict import PASSED, Verdict
 __all__ = ["FILTERS"]
 
 Filter = Callable[[Table, Any, Any, Pod], Verdict | None]
-"""Takes the table, plugin, plugin state and pod. Returns None if the plugin must be run one node at a time."""
+"""A filter takes the table, plugin, plugin state and pod. It returns None if the plugin must run node by node."""
 
 MAX_RESOURCES = 60
-"""The most resources that `fit` can handle, because its result has one bit for each insufficient resource."""
+"""The maximum number of requested resources. NodeResourcesFit's result needs one bit of an int64 for each."""
 UNRESOLVABLE = 1 << (MAX_RESOURCES + 1)
 """The bit that marks a node that would be too small even if it were empty."""
 
@@ -88,8 +88,8 @@ def node_only_filter(
 ) -> Filter:
     """Build a caching filter for a plugin that depends only on the Node object.
 
-    `pod_key` returns the parts of the state and the pod that the plugin uses, and `node_key` returns the
-    parts of the node. Both serve as cache keys.
+    `pod_key` returns the parts of the pod and of the plugin's state that affect the result. `node_key` does the same
+    for a node. Pods with equal keys share their results, and so do nodes.
     """
 
     def verdict(table: Table, plugin: Any, state: Any, pod: Pod) -> Verdict:
@@ -108,7 +108,10 @@ def node_only_filter(
 
 
 def fit(table: Table, plugin: NodeResourcesFit, state: Resource, pod: Pod) -> Verdict | None:
-    """Run NodeResourcesFit. The result has a bit per insufficient resource, and is cached for equal requests."""
+    """Run NodeResourcesFit on all nodes. The result is cached for pods with the same requests.
+
+    Each node's code is a bit mask. Bit 0 means too many pods, and the next bits mark the insufficient resources.
+    """
     ignored = plugin.ignored_resources, plugin.ignored_groups
     requests = tuple(request for request in wanted(state) if not is_ignored(request[0], *ignored))
     if len(requests) > MAX_RESOURCES:

@@ -24,10 +24,11 @@ __all__ = ["FilteredRows", "LazyNodeToStatus", "LazyScores", "lazy_scores", "laz
 
 @dataclass(frozen=True, slots=True)
 class FilteredRows:
-    """The filter results for all rows. `feasible` has the rows that fit, in the order in which they were found.
+    """The filter results for all rows.
 
-    `statuses` lists the distinct rejection statuses. `rejected` is 0 for a row that passed or wasn't checked. For any
-    other row, it is 1 plus the index of the row's status in `statuses`.
+    - `feasible` has the rows that fit, in the order in which they were found.
+    - `rejected` is 0 for a row that passed or wasn't checked. A value of n means that its status is `statuses[n - 1]`.
+    - `statuses` lists the distinct rejection statuses.
     """
 
     feasible: Ints
@@ -97,7 +98,7 @@ class LazyScores(LazyValue, Scores):
 
 
 def lazy_scores(reference: Lazy[Scores], nodes: int, plugins: int, skipped: tuple[str, ...]) -> LazyScores:
-    """Wrap the reference implementation's lazy scores. `nodes` and `plugins` are the numbers of each."""
+    """Wrap the reference implementation's lazy scores. The two counts let `len` work without computing them."""
     return LazyScores(
         LazyMapping(lambda: reference.resolve().totals, nodes),
         LazySequence(lambda: tuple(reference.resolve().plugins), plugins),

@@ -1,7 +1,7 @@
 """Vectorized versions of the default score plugins.
 
-Each one returns the raw and normalized scores of the feasible nodes. These nodes are given as *rows*, which are
-their indexes in the `Table`.
+Each scorer returns the raw and normalized scores of the nodes that passed the filters. These nodes are given as
+*rows*, which are their indexes in the `Table`.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -30,14 +30,16 @@ __all__ = ["SCORES"]
 
 Scored = tuple[Ints, Ints]
 Scorer = Callable[[Table, Any, Any, Pod, Ints], Scored | None]
-"""Takes the table, plugin, plugin state, pod and rows. Returns None if the plugin must run one node at a time."""
+"""A scorer takes the table, plugin, plugin state, pod and rows. It returns None if the plugin must run node by node."""
 
 
 def requested_and_allocatable(table: Table, name: str, request: int, kind: str) -> tuple[Ints, Ints] | None:
-    """Return each node's requested total for a resource, including the incoming pod, and its allocatable amount.
+    """Return two columns for a resource: the total requests including the new `request`, and the allocatable amount.
 
-    `kind` selects the table's columns for CPU and memory requests, and is `requested` or `non-zero`. Return None if
-    the resource doesn't affect any node's score. Go: `calculateResourceAllocatableRequest`.
+    `kind` chooses between the table's "requested" and "non-zero" columns for CPU and memory. The latter include a
+    default amount for each container that sets no request. Return None if the resource doesn't affect any node's score.
+
+    Go: `calculateResourceAllocatableRequest`.
     """
     if name in (CPU, MEMORY):
         requested, allocatable = table.columns[f"{kind}/{name}"], table.columns[f"allocatable/{name}"]
@@ -65,7 +67,7 @@ def score_balanced_allocation(
 
 
 def select_rows(table: Table, raw: Ints, rows: Ints) -> Scored:
-    """Return the scores of these rows twice, as raw and as normalized scores, for a plugin that doesn't normalize."""
+    """Return the (raw, normalized) scores of these rows for a plugin that doesn't normalize, so both are the same."""
     selected = raw if rows is table.rows else raw[rows]
     return selected, selected
 
@@ -84,7 +86,11 @@ def compute_balance(table: Table, plugin: NodeResourcesBalancedAllocation, state
 
 
 def deviations(fractions: Sequence[tuple[Floats, Bools]], size: int) -> Floats:
-    """Return each row's standard deviation, or 0 for fewer than two values. The order of operations matches Go's."""
+    """Return each row's standard deviation, or 0 if it has fewer than two values.
+
+    `fractions` has a pair for each resource: its utilization, and a mask of the nodes that have it. The operations are
+    in the same order as in Go, so that the floating-point rounding is the same.
+    """
     if len(fractions) < 2:
         return np.zeros(size)
     num_resources = sum(included.astype(np.int64) for _, included in fractions)

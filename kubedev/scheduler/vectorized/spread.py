@@ -32,7 +32,7 @@ __all__ = ["HardState", "SoftState", "filter_nodes", "pre_filter", "pre_score", 
 
 
 class HardState(Lazy[object]):
-    """The plugin's ordinary filter state, computed lazily, plus the hard constraints."""
+    """The hard constraints. `resolve` computes the plugin's own filter state, which only some callers need."""
 
     __slots__ = ("constraints",)
 
@@ -132,7 +132,10 @@ def _matching(constraint: Constraint, pod: Pod) -> tuple[Hashable, Callable[[Nod
 
 
 def eligible_nodes(table: Table, constraint: Constraint, pod: Pod) -> Bools | None:
-    """Return a mask of the nodes that the constraint's inclusion policies allow, or None if they exclude nothing."""
+    """Return a mask of the nodes whose pods count toward the constraint, or None if no policy restricts them.
+
+    The constraint's `nodeAffinityPolicy` and `nodeTaintsPolicy` can exclude nodes.
+    """
     required = required_node_affinity(pod)
     ignores_affinity = constraint.node_affinity_policy != "Honor" or required == RequiredNodeAffinity()
     if ignores_affinity and constraint.node_taints_policy != "Honor":

@@ -1,8 +1,10 @@
-"""A snapshot of the nodes as NumPy columns, with one row per node in the order in which nodes are checked.
+"""A snapshot of the nodes as NumPy columns. Each node has a row, and the rows are in the order of filtering.
 
 A table is reused for later snapshots, and only the rows that changed are rewritten. Between two cycles, that is
-usually the one node on which a pod was assumed. The table is only a cache and isn't part of the scheduler's state,
-so it can be updated to match any snapshot, including an older one.
+usually just the node that was chosen for the previous pod. The table is only a cache and isn't part of the scheduler's
+state, so it can be updated to match any snapshot, including an older one.
+
+A *scalar resource* is any resource other than CPU, memory, ephemeral storage and pods, such as a GPU.
 """
 
 import threading
@@ -33,11 +35,17 @@ MAX_LOG_LENGTH = 100_000
 
 BASE_COLUMNS = ("pods", "allowed", *(f"{kind}/{name}" for name in (CPU, MEMORY, EPHEMERAL_STORAGE) for kind in
            ("requested", "allocatable")), f"non-zero/{CPU}", f"non-zero/{MEMORY}")  # fmt: skip
+"""The columns that every table has, in the order in which `Table._write` fills them.
+
+`pods` is the number of pods, and `allowed` is their limit. The `non-zero` columns are like the `requested` ones, but
+include a default amount for each container that sets no request.
+"""
 
 
 class Table:
     """The columns for one list of nodes.
 
+    - `columns` has the BASE_COLUMNS. Other columns are derived on demand, and cached.
     - `infos` has the NodeInfo that each row currently reflects.
     - `pods_log` lists the rows that have changed in any way, and `node_log` those whose Node object has changed.
       Cached columns use these logs to update only the affected rows.
@@ -167,7 +175,7 @@ class Table:
         of_row: Callable[[NodeInfo], int],
         of_node: bool = False,
     ) -> Ints:
-        """Return a cached column that `make` computes for all rows at once, and `of_row` updates for changed rows."""
+        """Return a cached column. `make` computes the whole column, and `of_row` recomputes one row that changed."""
 
         def update(numbers: Ints, rows: set[int]) -> Ints:
             for row in rows:
@@ -178,7 +186,7 @@ class Table:
         return column
 
     def summed(self, key: Hashable, of_row: Callable[[NodeInfo], int], label: str) -> Ints:
-        """Return a cached column's sums for each domain of a label. The caller must not modify the result."""
+        """Return a cached column, summed over each topology domain of a label. Don't modify the result."""
         column, domains = self.column(key, of_row), self.domains(label)
 
         def make() -> DomainSums:

@@ -15,11 +15,11 @@ __all__ = ["PASSED", "Verdict", "first_rejections"]
 class Verdict:
     """One filter's results for all nodes.
 
-    `codes` has a number for each node, which is 0 if the node passed. It is None if all nodes passed. `statuses` maps
-    every other number to a rejection status.
+    `codes` has a number for each node. The number is 0 if the node passed, and otherwise it is a key of `statuses`. If
+    all nodes passed, `codes` is None.
 
-    These statuses hold only the code, reasons and plugin, which many nodes share. `Status.why` differs between
-    nodes, so it is computed only when a caller reads a node's status.
+    Many nodes share each status, so the statuses have only the code, reasons and plugin. `Status.why` differs between
+    nodes, and is computed only when a caller reads a node's status.
     """
 
     codes: Ints | None = None
@@ -27,7 +27,10 @@ class Verdict:
 
     @classmethod
     def of(cls, refusals: Sequence[tuple[Bools, Status]]) -> "Verdict":
-        """Build a verdict from (mask, status) pairs. Each node gets the status of the first mask that includes it."""
+        """Build a verdict from (mask, status) pairs, where a mask has one boolean per node.
+
+        Each node gets the status of the first mask that includes it.
+        """
         nonempty = [(mask, status) for mask, status in refusals if mask.any()]
         if not nonempty:
             return PASSED
@@ -42,13 +45,13 @@ PASSED = Verdict()
 
 
 def first_rejections(verdicts: Sequence[Verdict], size: int) -> tuple[Ints, tuple[Status, ...], Ints]:
-    """Find each node's first rejection among the verdicts.
+    """Find each node's first rejection, given one verdict per filter. `size` is the number of nodes.
 
-    Return three values:
+    Return `(rejected, statuses, filter_index)`:
 
-    1. For each node, 1 plus the index of its status in the second value, or 0 if the node passed.
-    2. The rejection statuses.
-    3. For each node, the index of the filter that rejected it, or `len(verdicts)` if none did.
+    - `rejected` is 0 for a node that passed. A value of n means that the node's status is `statuses[n - 1]`.
+    - `statuses` lists the rejection statuses.
+    - `filter_index` has the index of the filter that rejected each node, or `len(verdicts)` if none did.
     """
     rejected, filter_index = np.zeros(size, dtype=np.int64), np.full(size, len(verdicts), dtype=np.int64)
     statuses: list[Status] = []

@@ -43,7 +43,8 @@ class DomainPoints(NamedTuple):
 class InterPodAffinity:
     """Filter and score nodes based on the pods that run in the same topology domain.
 
-    `hard_pod_affinity_weight` is the weight that an existing pod's required affinity term has in scoring.
+    If the new pod matches an existing pod's required affinity term, that pod's domain gains `hard_pod_affinity_weight`
+    points.
     """
 
     hard_pod_affinity_weight: int = 1
@@ -77,8 +78,8 @@ class InterPodAffinity:
     def filter(self, state: FilterState, pod: Pod, node_info: NodeInfo) -> Status:
         """Check the pod's affinity, then its anti-affinity, and then the anti-affinity of existing pods.
 
-        If one of the pod's own terms isn't satisfied, `Status.why` has that term. If an existing pod's
-        anti-affinity rejects the pod, it has the (key, value) of that pod's domain.
+        If one of the pod's own terms isn't satisfied, `Status.why` has that term. If an existing pod's anti-affinity
+        is the problem, `Status.why` has that pod's domain as a (label key, label value) pair.
         """
         labels = node_info.node.labels
         if (term := _unsatisfied_affinity(state, labels)) is not None:
@@ -130,8 +131,8 @@ class InterPodAffinity:
 def _unsatisfied_affinity(state: FilterState, labels: Mapping[str, str]) -> AffinityTerm | None:
     """Return an affinity term that the node doesn't satisfy, or None.
 
-    If no existing pod matches the terms but the pod itself does, it is the first of a group that wants to run
-    together. It can then go to any node that has the topology labels.
+    The first pod of a group that wants to run together is a special case. If the pod matches its own terms and no
+    existing pod does, it can go to any node that has the topology labels.
     """
     empty_domain = None
     for term in state.terms.required_affinity:

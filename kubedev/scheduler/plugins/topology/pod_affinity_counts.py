@@ -33,7 +33,7 @@ __all__ = [
 ]
 
 Points = Mapping[str, Mapping[str, int]]
-"""The points of each domain, by topology key and then by value."""
+"""Each domain's contribution to its nodes' scores, by label key and then by label value."""
 Counts = dict[str, dict[str, int]]
 
 

@@ -1,6 +1,8 @@
 """The PodTopologySpread plugin, which spreads matching pods evenly across topology domains.
 
-A constraint is *hard* if its `whenUnsatisfiable` is DoNotSchedule, and *soft* if it is ScheduleAnyway.
+A *domain* is the set of nodes that share a label's value, such as one zone. Its *skew* is how many more matching pods
+it has than the domain with the fewest. A constraint is *hard* if its `whenUnsatisfiable` is DoNotSchedule, and *soft*
+if it is ScheduleAnyway. Hard constraints filter the nodes, and soft ones score them.
 
 Go source: `pkg/scheduler/framework/plugins/podtopologyspread/{filtering,scoring}.go`.
 """
@@ -58,10 +60,10 @@ class SpreadPoints(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class PodTopologySpread:
-    """Filter out nodes where the pod would make the spread too uneven, and prefer nodes where it evens it out.
+    """Filter out nodes where the pod would cause too much skew, and prefer domains with fewer matching pods.
 
-    `defaults` apply to pods that have no constraints of their own. `system_defaulted` means that they are
-    Kubernetes' built-in defaults, which also score nodes that lack the topology labels.
+    `defaults` has the constraints for pods that have none of their own. `system_defaulted` is true if these are
+    Kubernetes' built-in defaults. With those, a node is scored even if it lacks some of the topology labels.
     """
 
     defaults: tuple[TopologySpreadConstraint, ...] = SYSTEM_DEFAULT_CONSTRAINTS

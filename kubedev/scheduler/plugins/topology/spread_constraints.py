@@ -40,6 +40,7 @@ SYSTEM_DEFAULT_CONSTRAINTS = (
     TopologySpreadConstraint(5, "topology.kubernetes.io/zone", "ScheduleAnyway"),
 )
 SPREAD_OWNERS = {("v1", "ReplicationController"), ("apps/v1", "ReplicaSet"), ("apps/v1", "StatefulSet")}
+"""The (apiVersion, kind) of the controllers whose pods the default constraints spread."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,9 +55,10 @@ class Constraint:
     node_taints_policy: str = "Ignore"
 
     def counts_node(self, pod: Pod, node: Node, required: RequiredNodeAffinity) -> bool:
-        """Return whether the node is included in the counts.
+        """Return whether the pods on a node count toward this constraint.
 
-        The Honor policies exclude nodes that the pod can't use because of its node affinity or the node's taints.
+        If `node_affinity_policy` is Honor, the node must match the pod's node affinity (`required`). If
+        `node_taints_policy` is Honor, the pod must tolerate the node's taints.
 
         Go: `matchNodeInclusionPolicies`.
         """
@@ -70,7 +72,10 @@ class Constraint:
 def constraints_of(
     constraints: Sequence[TopologySpreadConstraint], labels: Mapping[str, str], action: str
 ) -> tuple[Constraint, ...]:
-    """Parse the constraints whose `whenUnsatisfiable` is `action`, given the pod's labels. Raises SelectorError."""
+    """Parse the constraints whose `whenUnsatisfiable` equals `action`. Raises SelectorError.
+
+    `labels` are the pod's labels, which provide the values for `matchLabelKeys`.
+    """
     return tuple(
         _parse(constraint, labels) for constraint in constraints if constraint.when_unsatisfiable == action
     )
@@ -86,7 +91,8 @@ def default_constraints(
 ) -> tuple[Constraint, ...]:
     """Return the cluster's default constraints for a pod that has none of its own.
 
-    They select the pods that belong to the same Services and controller. A pod that has neither gets no constraints.
+    They select the pods that belong to the same Services and controller as this pod. A pod without a Service or a
+    controller gets no constraints.
 
     Go: `buildDefaultConstraints`, `DefaultSelector`.
     """

@@ -1,6 +1,7 @@
 """Count the cluster's pods for the PodTopologySpread plugin. This happens once per cycle, and not once per node.
 
-Pods are counted per *topology domain*, which is the set of nodes that share a label's value, such as one zone.
+Pods are counted per *topology domain*, which is the set of nodes that share a label's value, such as one zone. That
+label's name is the *topology key*. The *smallest* domain is the one with the fewest matching pods.
 
 Go source: `pkg/scheduler/framework/plugins/podtopologyspread/{filtering,scoring}.go`.
 """
@@ -36,6 +37,7 @@ TwoSmallest = tuple[tuple[str, int], tuple[str, int]]
 """The two domains with the fewest pods for one topology key, as (value, count) pairs. Go: `criticalPaths`."""
 
 NO_DOMAIN: TwoSmallest = (("", 2**31 - 1), ("", 2**31 - 1))
+"""The initial value of a TwoSmallest. Its counts are so high that any real domain replaces them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,10 +52,11 @@ class FilterState:
 
 
 class Skew(NamedTuple):
-    """The numbers that determine the skew if the pod goes to a domain.
+    """The numbers that determine how uneven the spread would be if the pod were placed in one domain.
 
-    `match_num` is the number of matching pods in the domain, and `self_match_num` is 1 if the pod matches too.
-    `min_match_num` is the count in the smallest domain, or 0 if there are fewer domains than `min_domains`.
+    - `match_num` is the number of matching pods in the domain.
+    - `self_match_num` is 1 if the pod matches its own constraint, and 0 otherwise.
+    - `min_match_num` is the count in the smallest domain, or 0 if there are fewer domains than `min_domains`.
     """
 
     topology_key: str
@@ -83,7 +86,7 @@ class ScoreState:
 
 
 def skew_in(state: FilterState, constraint: Constraint, value: str) -> Skew | None:
-    """Return the skew for one domain, or None if the topology key has no domains and the constraint is skipped."""
+    """Return the skew for the domain with this label value. If no domains were counted for its key, return None."""
     key = constraint.topology_key
     domains = len(state.counts.counted.get(key, ()))
     if domains == 0:
@@ -128,9 +131,9 @@ def count_for_score(
     node_infos: Sequence[NodeInfo],
     require_all: bool,
 ) -> ScoreState:
-    """Count the matching pods in the domains of the feasible nodes.
+    """Count the matching pods in the domains of the feasible nodes, which are the nodes that passed the filters.
 
-    `nodes` are the feasible nodes, and `node_infos` are all nodes. If `require_all` is true, a node is ignored
+    `nodes` has the feasible nodes, and `node_infos` has all nodes. If `require_all` is true, a node is ignored
     unless it has every constraint's topology label. Hostname constraints aren't counted here, because the plugin's
     `score` method counts them for each node.
     """
@@ -155,7 +158,10 @@ def count_for_score(
 def _domains(
     constraints: Sequence[Constraint], nodes: Sequence[NodeInfo]
 ) -> tuple[dict[str, dict[str, int]], tuple[float, ...]]:
-    """Return the nodes' domains with counts of 0, and each constraint's weight, which is ln(domains + 2)."""
+    """Return a count of 0 for each of the nodes' domains, and the constraints' weights.
+
+    A constraint's weight is ln(number of domains + 2).
+    """
     counts: dict[str, dict[str, int]] = {c.topology_key: {} for c in constraints}
     weights = []
     for c in constraints:

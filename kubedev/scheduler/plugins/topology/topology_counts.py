@@ -15,8 +15,9 @@ __all__ = ["TopologyCounts"]
 class TopologyCounts:
     """The number of matching pods in each domain.
 
-    `counted` is computed once per cycle, by key and then by value. When preemption simulates adding or removing a
-    pod, only the difference is stored, in `changes`. That avoids copying the counts for each of thousands of nodes.
+    `counted` has the counts by label key and then by label value, and is computed once per cycle. When preemption
+    simulates adding or removing a pod, only the difference is stored, in `changes`. That avoids copying all counts for
+    every node that preemption tries. `total` is the sum over all domains, including the changes.
     """
 
     counted: Mapping[str, Mapping[str, int]] = field(default_factory=dict)

@@ -29,11 +29,11 @@ BIND_COMPLETED = "pv.kubernetes.io/bind-completed"
 class PodVolumeClaims:
     """A pod's claims, grouped by binding state.
 
-    - `bound` claims already have a volume.
-    - `unbound_delayed` claims use WaitForFirstConsumer, so they are bound when the pod is scheduled.
-    - `unbound_immediate` claims must be bound before the pod can be scheduled.
-    - `volumes` has the volumes of the delayed claims' StorageClasses, by class name. They include the scheduler's
-      own changes that the API server hasn't confirmed yet.
+    - `bound` has the claims that already have a volume.
+    - `unbound_delayed` has those that use WaitForFirstConsumer, and so are bound when the pod is scheduled.
+    - `unbound_immediate` has those that must be bound before the pod can be scheduled.
+    - `volumes` has the volumes of each StorageClass that a delayed claim uses, by class name. It reflects the
+      scheduler's own changes, even if the API server hasn't confirmed them yet.
     """
 
     storage: Storage
@@ -68,9 +68,9 @@ def why_claims_are_unusable(storage: Storage, pod: Pod) -> str:
 
 
 def pod_volume_claims(storage: Storage, pod: Pod) -> PodVolumeClaims:
-    """Group a pod's claims by binding state. An unbound claim that already names a volume counts as immediate.
+    """Group a pod's claims by binding state. Raises ValueError with Kubernetes' message.
 
-    Raises ValueError with Kubernetes' message.
+    A claim that names a volume but isn't fully bound yet goes in `unbound_immediate`.
     """
     bound, delayed, immediate = [], [], []
     for pod_claim in pod_claims(pod):

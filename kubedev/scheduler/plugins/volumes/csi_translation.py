@@ -1,6 +1,7 @@
-"""Translate legacy in-tree volumes into their CSI equivalents, for CSI migration.
+"""Translate in-tree volumes into their CSI equivalents.
 
-An annotation on each CSINode lists the in-tree plugins that CSI drivers have replaced on that node.
+An *in-tree* volume uses a legacy plugin that is built into Kubernetes, such as `awsElasticBlockStore`. A plugin is
+*migrated* on a node once a CSI driver has replaced it there. An annotation on each CSINode lists those plugins.
 
 Go source: `k8s.io/csi-translation-lib`.
 """
@@ -71,7 +72,7 @@ IN_TREE_PLUGINS: Mapping[str, InTreePlugin] = {
     "azureFile": InTreePlugin("kubernetes.io/azure-file", "file.csi.azure.com"),
     "vsphereVolume": InTreePlugin("kubernetes.io/vsphere-volume", "csi.vsphere.vmware.com"),
 }
-"""The plugins by volume source field. The last two have CSI drivers, but the scheduler doesn't translate them."""
+"""The plugins, keyed by their field name in a volume's spec. The scheduler doesn't translate the last two."""
 
 TRANSLATED = frozenset(
     IN_TREE_PLUGINS[kind].name
@@ -117,7 +118,7 @@ def translate_inline(sources: Mapping[str, Source]) -> CSIVolume:
 
 
 def translate_volume(volume: PersistentVolume) -> PersistentVolume:
-    """Return an in-tree PersistentVolume with a CSI source, and with node affinity that uses the driver's labels.
+    """Convert an in-tree PersistentVolume into a CSI one, whose node affinity uses the CSI driver's labels.
 
     Raises TranslationError. Go: `TranslateInTreePVToCSI`.
     """

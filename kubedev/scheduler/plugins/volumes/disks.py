@@ -26,7 +26,7 @@ def disks_conflict(mine: Volume, theirs: Volume) -> bool:
 
 
 def sources_conflict(kind: str, source: Source, other: Source) -> bool:
-    """Return whether two sources conflict. Read-only users can share a disk, unless it is an EBS volume."""
+    """Return whether two volume sources conflict. Pods can share a read-only disk, unless it is an AWS EBS volume."""
     if kind == "awsElasticBlockStore":
         return bool(source["volumeID"] == other["volumeID"])
     if source["readOnly"] and other["readOnly"]:

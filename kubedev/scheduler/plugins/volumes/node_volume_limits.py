@@ -1,5 +1,9 @@
 """The NodeVolumeLimits plugin, which enforces each CSI driver's limit on the volumes attached to a node.
 
+An *in-tree* volume uses a legacy plugin that is built into Kubernetes, such as `awsElasticBlockStore`. It counts
+against the limit of the CSI driver that replaces that plugin. An *inline* volume is defined in the pod, without a
+claim.
+
 Go source: `pkg/scheduler/framework/plugins/nodevolumelimits/csi.go`.
 """
 
@@ -49,7 +53,7 @@ class VolumeLimit(NamedTuple):
 
 
 class MissingClaimError(ValueError):
-    """Raised when one of the incoming pod's claims doesn't exist. The pod fits no node until it is created."""
+    """Raised when a claim of the pod being scheduled doesn't exist. Until the claim is created, no node fits."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,8 +103,9 @@ class NodeVolumeLimits:
 def attachable_volumes(state: Storage, pod: Pod, csi_node: CSINode | None, is_new: bool) -> set[CSIVolume]:
     """Return the pod's volumes that count against a driver's limit.
 
-    A missing claim raises MissingClaimError for the incoming pod (`is_new`), and is ignored for an existing pod.
-    Other problems raise ValueError with Kubernetes' message.
+    `is_new` is true for the pod being scheduled, and false for a pod that is already on the node. A missing claim
+    raises MissingClaimError in the first case, and is ignored in the second. Other problems raise ValueError with
+    Kubernetes' message.
 
     Go: `filterAttachableVolumes`.
     """
@@ -137,7 +142,10 @@ def look_up_claim(
 
 
 def inline_volume(volume: Volume, csi_node: CSINode | None) -> CSIVolume | None:
-    """Translate an inline in-tree volume, or return None if it doesn't count. Go: `checkAttachableInlineVolume`."""
+    """Return the CSI equivalent of an inline in-tree volume, or None if it doesn't count against a limit.
+
+    Go: `checkAttachableInlineVolume`.
+    """
     plugin = in_tree_plugin(volume.sources)
     if plugin is None or not is_counted(plugin, csi_node):
         return None
@@ -150,7 +158,7 @@ def inline_volume(volume: Volume, csi_node: CSINode | None) -> CSIVolume | None:
 def claimed_volume(
     state: Storage, claim: PersistentVolumeClaim, csi_node: CSINode | None
 ) -> CSIVolume | None:
-    """Return a claim's CSI volume. If it has no volume yet, derive one from its class. Go: `getCSIDriverInfo`."""
+    """Return a claim's CSI volume, or a placeholder if it has no volume yet. Go: `getCSIDriverInfo`."""
     volume = state.volumes.get(claim.volume_name)
     if volume is None:
         return provisioned_volume(state, claim, csi_node)

@@ -34,9 +34,9 @@ class Provisions:
 def check_volume_provisions(
     storage: Storage, claims: Iterable[PersistentVolumeClaim], node: Node
 ) -> Provisions:
-    """Check whether volumes can be provisioned for all claims. Capacity is checked per claim, and not for their sum.
+    """Check whether volumes can be provisioned for all claims. Raises ValueError with Kubernetes' message.
 
-    Raises ValueError with Kubernetes' message.
+    Each claim is compared with the available capacity separately, so together they may exceed it.
     """
     to_provision = []
     for claim in claims:
@@ -73,7 +73,7 @@ def has_enough_capacity(
 
 
 def has_access(node: Node, capacity: CSIStorageCapacity) -> bool:
-    """Return whether the node matches the capacity's topology. A capacity without a topology matches no node."""
+    """Return whether the node can use this storage. If `nodeTopology` isn't set, no node can."""
     if capacity.node_topology is None:
         return False
     try:

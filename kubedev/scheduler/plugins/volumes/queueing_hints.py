@@ -1,8 +1,8 @@
 """The events and queueing hints of the volume plugins.
 
 Each `after_...` function is a *queueing hint*, which decides whether an event might make a rejected pod
-schedulable. It takes that pod, and the changed object before and after the event. The plugins that use a hint are
-named in parentheses in its docstring.
+schedulable. `pod` is the rejected pod, and `old` and `new` are the changed object before and after the event. Each
+hint's docstring names its plugins in parentheses.
 
 Go source: the plugins' `EventsToRegister` and `isSchedulableAfter...` methods.
 """
@@ -60,7 +60,7 @@ def after_user_deleted(pod: Pod, old: Pod, new: None) -> Hint:
 
 
 def after_volume_user_deleted(pod: Pod, old: Pod, new: None) -> Hint:
-    """Requeue the pod if a deleted, bound pod had a volume that may have counted toward a limit (NodeVolumeLimits)."""
+    """Requeue the pod if deleting a bound pod may have freed a volume attachment on its node (NodeVolumeLimits)."""
     had_attachable = any(
         claim_name_of(old, volume) or in_tree_plugin(volume.sources) for volume in old.volumes
     )
@@ -91,7 +91,7 @@ def after_class_change(pod: Pod, old: StorageClass | None, new: StorageClass) ->
 
 
 def after_csi_node_change(pod: Pod, old: CSINode | None, new: CSINode) -> Hint:
-    """Requeue the pod if the CSINode is new, or if its list of migrated plugins changed (VolumeBinding)."""
+    """Requeue the pod if the CSINode is new, or if its list of plugins migrated to CSI changed (VolumeBinding)."""
     if old is None or old.annotations.get(MIGRATED_PLUGINS, "") != new.annotations.get(MIGRATED_PLUGINS, ""):
         return Hint(True, f"{new.name} is new, or its migrated plugins changed")
     return Hint(False, f"the migrated plugins of {new.name} didn't change")

@@ -30,6 +30,7 @@ REGION_BETA = "failure-domain.beta.kubernetes.io/region"
 TOPOLOGY_LABELS = (ZONE_BETA, REGION_BETA, ZONE, REGION)
 BETA_TO_GA = {ZONE_BETA: ZONE, REGION_BETA: REGION}
 DELIMITER = "__"
+"""Separates the zones in the label of a volume that spans several, as in `us-east1-a__us-east1-b`."""
 
 
 class VolumeTopology(NamedTuple):
@@ -65,7 +66,7 @@ def matches_node_affinity(volume: PersistentVolume, labels: Labels) -> bool:
 def allows(terms: Sequence[Sequence[TopologyRequirement]], labels: Labels) -> bool:
     """Return whether a node's labels match a StorageClass's allowed topologies.
 
-    With no terms, every node matches. Otherwise, the node must match a term that isn't empty.
+    If there are no terms, every node matches. Otherwise, at least one term must match. An empty term never matches.
 
     Go: `MatchTopologySelectorTerms`.
     """

@@ -130,11 +130,9 @@ def find_pod_volumes(claims: PodVolumeClaims, node: Node, gates: frozenset[str] 
 
 
 def check_bound_claims(claims: PodVolumeClaims, node: Node) -> tuple[bool, bool]:
-    """Find the first problem with the bound claims, and return two flags that describe it.
+    """Find the first problem with the bound claims, and return (wrong node, missing volume) as two booleans.
 
-    The first is true if a volume's node affinity doesn't match the node. The second is true if a volume is missing.
-
-    Go: `checkBoundClaims`.
+    The node is wrong if it doesn't match a volume's node affinity. Go: `checkBoundClaims`.
     """
     for claim in claims.bound:
         volume = claims.storage.volume(claim.volume_name)
@@ -146,7 +144,10 @@ def check_bound_claims(claims: PodVolumeClaims, node: Node) -> tuple[bool, bool]
 
 
 def translate_for_node(storage: Storage, volume: PersistentVolume, node_name: str) -> PersistentVolume:
-    """Return the volume, translated to CSI if the node has migrated its plugin. Go: `tryTranslatePVToCSI`."""
+    """Return the volume as the node sees it. Go: `tryTranslatePVToCSI`.
+
+    If the node has replaced the volume's legacy plugin with a CSI driver, the volume is translated to CSI.
+    """
     plugin = in_tree_plugin(volume.sources)
     if plugin is None or not is_migrated(plugin, storage.csi_nodes.get(node_name)):
         return volume

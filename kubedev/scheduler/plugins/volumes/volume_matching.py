@@ -1,6 +1,6 @@
 """Choose a PersistentVolume for a claim.
 
-A volume that is reserved for the claim wins. If there is none, the smallest matching volume wins.
+A *pre-bound* volume, whose `claimRef` already refers to the claim, wins. Otherwise, the smallest matching volume wins.
 
 The scheduler calls this for a specific node, and the PersistentVolume controller calls it without a node.
 
@@ -41,9 +41,8 @@ def find_matching_volume(
 ) -> PersistentVolume | None:
     """Return the best volume for a claim, or None. `excluded` names the volumes that are already taken.
 
-    A volume whose `claimRef` refers to the claim wins regardless of its phase, access modes and labels. If its node
-    affinity doesn't match the node, no other volume is tried. If `node` is None and `delay_binding` is true, the
-    claim can only get such a pre-bound volume.
+    A pre-bound volume wins regardless of its phase, access modes and labels. If its node affinity doesn't match the
+    node, no other volume is tried. If `node` is None and `delay_binding` is true, only a pre-bound volume can match.
 
     Raises ValueError with Kubernetes' message.
     """

@@ -38,7 +38,10 @@ class UsedClaims:
 
 @dataclass(frozen=True, slots=True)
 class VolumeRestrictions:
-    """Filter out nodes that already use one of the pod's disks, or all nodes if a ReadWriteOncePod claim is in use."""
+    """Filter out nodes that already use one of the pod's disks.
+
+    If another pod uses one of this pod's ReadWriteOncePod claims, all nodes are filtered out.
+    """
 
     name: str = "VolumeRestrictions"
     gates: frozenset[str] = frozenset()
