@@ -109,7 +109,7 @@ def _captions(run: RunValues) -> dict[str, tuple[str, str]]:
         "Schedule": (
             "The scheduler assigns the pod to a node",
             "The scheduler adds up what each node's pods have requested, and finds a node with room for one more "
-            "GPU. It records this choice in the API server, which is called **binding**. It doesn't choose a GPU.",
+            "GPU. Then it **binds** the pod to that node by telling the API server. It doesn't choose a GPU.",
         ),
         "Allocate": (
             "The kubelet allocates a GPU and starts the container",

@@ -54,7 +54,7 @@ def lifetime_tour() -> list[Step]:
             "This is the pod that you created. `load-model` has exited, but the reservation doesn't shrink.",
         ),
         (
-            "Second init",
+            "Second init container",
             cpu_pod(INIT_CONTAINERS, APP_CONTAINERS),
             "Init containers run one at a time, so only the largest one counts",
             "Add a second init container, `migrate`. It starts after `load-model` exits, so the peak is still 8.",

@@ -93,7 +93,7 @@ def effective_request_exercise() -> Exercise:
         ],
         size=_case_size,
         hints=[
-            "Go through `init_containers` in order. Which other containers are running at the same time as each one?",
+            "Go through `init_containers` in order. While each one runs, which other containers are running too?",
             "Keep two variables: the total of the sidecars that have started so far, and the largest total so far.",
             "After the loop, compare the peak with all sidecars plus all app containers. Add the overhead last.",
         ],

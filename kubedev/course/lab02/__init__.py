@@ -99,11 +99,11 @@ _STORIES: dict[str, tuple[tuple[str, ...], str]] = {
     ),
     "A second plugin registers": (
         ("register", "second plugin"),
-        "A plugin with 2 GPUs has taken over the name.",
+        "A plugin with 2 GPUs has taken over the resource name.",
     ),
     "A second plugin fails, then the first exits": (
         ("register", "second plugin fails", "stop"),
-        "Because of a bug in Kubernetes 1.32, the kubelet misses the exit.",
+        "Because of a bug in Kubernetes 1.32, the kubelet doesn't notice the exit.",
     ),
 }
 """The options of the "registration-states" explorer. Each has the `_STEPS` to perform, and a caption."""
@@ -215,8 +215,8 @@ def same_name() -> Question:
         answer=allocatable,
         explanation=(
             "**The newest registration replaces the older one, and neither plugin gets an error.** That lets a "
-            "restarted plugin take over its own name. Two plugins that run side by side need different names, "
-            "or each new list overwrites the other plugin's."
+            "restarted plugin take over its own name. Two plugins that run side by side need different names. "
+            "Otherwise, they keep overwriting each other's device lists."
         ),
         after=_draw_plugins(plugins, active),
     )
@@ -306,7 +306,7 @@ def missing_gpus() -> Scenario:
         ],
         hints=[
             'Which API version does the kubelet support? You can set `gpu_plugin.version = "..."`.',
-            "Is the plugin's socket in `broken.sockets()`? What does a kubelet do to that directory when it starts?",
+            "Is the plugin's socket in `broken.sockets()`? What does a kubelet do to existing sockets when it starts?",
             "If `Register` succeeds and the pod still waits, compare the resource names letter by letter.",
         ],
         solution=solution,

@@ -220,8 +220,8 @@ def stream_returns() -> Question:
         ],
         answer=status,
         explanation=(
-            "**The kubelet treats every end of the stream like a crash, and it never reopens the stream.** "
-            "It opens a new one only after a new `Register` call. From the outside, the plugin looks fine."
+            "**No matter how the stream ends, the kubelet treats it as a crash and doesn't reconnect.** "
+            "It opens a new stream only after a new `Register` call. From the outside, the plugin looks fine."
         ),
     )
 

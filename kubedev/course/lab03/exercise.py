@@ -101,7 +101,7 @@ def handle_update_exercise() -> Exercise:
                     resource,
                     {d: health for d, health in devices.items() if health in (HEALTHY, UNHEALTHY)},
                 ),
-                "Every device in the message counts toward capacity. Which set gets one with an unexpected status?",
+                "Every device counts toward capacity. Which set should a device with an unexpected status go in?",
             ),
         ],
     )

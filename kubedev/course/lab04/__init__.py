@@ -84,7 +84,7 @@ def too_few_aligned() -> Question:
             Choice(
                 None,
                 "None, because the pod is rejected",
-                "At this point the affinity only decides which GPUs come first. Five are available, so the pod runs.",
+                "Here the affinity only decides which GPUs are taken first. Five GPUs are available, so the pod runs.",
             ),
             Choice(
                 0,
@@ -94,7 +94,7 @@ def too_few_aligned() -> Question:
             Choice(2, "d2, d3 and one from NUMA node 1"),
         ],
         answer=None if chosen is None else len(chosen & {"d2", "d3"}),
-        explanation="**The kubelet takes the aligned GPUs first, and unaligned ones for the rest.**",
+        explanation="**The kubelet takes the aligned GPUs first, and then makes up the rest with unaligned ones.**",
         after=_draw_node(BUSY_NODE, "The container gets d2, d3 and d4", decided=True),
     )
 
@@ -213,7 +213,7 @@ def frozen_plugin() -> Question:
             Choice(
                 ("Pending", "Running"),
                 "`trainer` waits, `web` runs",
-                "`web` doesn't need the plugin, but it does need its turn in admission.",
+                "`web` doesn't need the plugin, but the kubelet has to finish admitting `trainer` first.",
             ),
             Choice(("Pending", "Pending"), "Both wait"),
         ],
@@ -257,8 +257,8 @@ def preference_explorer(**values: Any) -> Diagram:
     gpus=Slider("GPUs", 1, 64, value=32),
     numa=Stepper("NUMA nodes", 1, 8, value=4),
     needed=Slider("GPUs requested", 1, 64, value=10),
-    in_use=Slider("Share in use", 0, 100, value=25, step=5, unit="%", more=True),
-    unhealthy=Slider("Share unhealthy", 0, 100, value=10, step=5, unit="%", more=True),
+    in_use=Slider("GPUs in use", 0, 100, value=25, step=5, unit="%", more=True),
+    unhealthy=Slider("Unhealthy GPUs", 0, 100, value=10, step=5, unit="%", more=True),
 )
 def large_node_explorer(gpus: int, numa: int, needed: int, in_use: int, unhealthy: int) -> Diagram:
     """Draw how the kubelet picks GPUs on a node of any size, with NUMA node 0 as the affinity."""

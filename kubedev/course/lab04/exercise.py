@@ -69,7 +69,7 @@ def judge_choice(case: Mapping[str, Any], actual: Collection[str] | None) -> str
     for name in ("aligned", "preferred"):
         if len(chosen & case[name]) < len(expected & case[name]):
             skipped = min((expected - chosen) & case[name])
-            return f"You skipped {skipped}, which is available and {name}, for a GPU that isn't {name}."
+            return f"You skipped {skipped}, which is available and {name}, and chose a GPU that isn't {name}."
     return None
 
 
@@ -147,7 +147,7 @@ def allocation_exercise() -> Exercise:
         ),
         diagram=_draw_case,
         hints=[
-            "Start with the available GPUs. Which two sets do you need for that, and when are there too few?",
+            "Which two sets tell you which GPUs are available? What should you return if there are too few GPUs?",
             "Can you put all available GPUs in order, from best to worst, and then take the first `needed`?",
             "The order is: aligned and preferred, then aligned, then preferred, and then the rest.",
         ],

@@ -66,7 +66,7 @@ def three_gpus() -> Question:
             Choice(
                 _NOT_PREFERRED,
                 "{0, 1}, not preferred",
-                "A preferred mask can have several NUMA nodes. Could this request ever fit on fewer?",
+                "A preferred mask can have several NUMA nodes. Could this request ever fit on just one?",
             ),
         ],
         answer=_hints(machine, 3),
@@ -86,7 +86,9 @@ def one_gpu_reports_topology() -> Question:
         context="After an upgrade, the plugin reports a NUMA node for d0 only. All four GPUs are free and healthy.",
         data=draw_machine(machine, "d0 is on NUMA node 0, and d1, d2 and d3 have no topology"),
         choices=[
-            Choice(None, "No preference", "That is only the answer when no GPU at all reports a NUMA node."),
+            Choice(
+                None, "No preference", "That would be the answer if none of the GPUs reported a NUMA node."
+            ),
             Choice(
                 (("{0}", True), ("{0,1}", False)),
                 "{0} (preferred) and {0, 1} (not preferred)",
@@ -97,7 +99,7 @@ def one_gpu_reports_topology() -> Question:
         answer=_hints(machine, 2),
         explanation=(
             "**One GPU with topology turns on hints for the whole resource.** From then on, only GPUs that report "
-            "a NUMA node count. No mask has more than d0, so none can provide two GPUs."
+            "a NUMA node count. That leaves just d0, so no mask can provide two GPUs."
         ),
         after=_draw_answer(machine, 2, "No mask has two GPUs"),
     )
@@ -112,7 +114,9 @@ def unhealthy_or_unlisted() -> Question:
         context="d1 and d3 have failed. Plugin A reports them as unhealthy, and plugin B leaves them off its list.",
         data=draw_machine(with_plugin_a, "Two NUMA nodes, each with one free GPU and one failed GPU"),
         choices=[
-            Choice((True, True), "Both", "Unhealthy GPUs still count toward the minimum, as GPUs in use do."),
+            Choice(
+                (True, True), "Both", "Unhealthy GPUs still count toward the minimum, just like GPUs in use."
+            ),
             Choice((False, True), "Only plugin B"),
             Choice(
                 (False, False), "Neither", "The kubelet can't count a GPU that isn't on the plugin's list."

@@ -104,15 +104,17 @@ def combination_steps() -> list[Step]:
             caption = "The merged mask is empty, so this combination is discarded."
         else:
             title = f"{masks} merge to {hint_label(merged, ', ')}"
-            reason = "the masks differ" if cpu.numa_node_affinity != gpu.numa_node_affinity else ""
+            masks_differ = cpu.numa_node_affinity != gpu.numa_node_affinity
             not_preferred = [name for name, hint in (("CPU", cpu), ("GPU", gpu)) if not hint.preferred]
             caption = (
-                f"The result isn't preferred, because the {not_preferred[0]} hint isn't preferred and {reason}."
-                if reason
+                f"The result isn't preferred, because the masks differ and the {not_preferred[0]} hint isn't preferred."
+                if masks_differ
                 else "The masks are equal, but neither hint is preferred, so the result isn't either."
             )
         steps.append(Step(f"Combination {index + 1}", _draw(combinations, index + 1, index, title, caption)))
     winner = [combination.merged for combination in combinations].index(merge.hint)
     title = f"The best hint is {hint_label(merge.hint, ', ')}, but it isn't preferred"
-    caption = "No merged hint is preferred. {0} and {1} are the narrowest, and the lower number wins the tie."
+    caption = (
+        "No merged hint is preferred. {0} and {1} are the narrowest, and the lower NUMA node wins the tie."
+    )
     return [*steps, Step("Best hint", _draw(combinations, len(combinations) + 1, winner, title, caption))]

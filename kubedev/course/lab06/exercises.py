@@ -97,10 +97,13 @@ def _judge_merge(case: Mapping[str, Any], actual: Any) -> str | None:
         {(frozenset(mask), bool(preferred)) for mask, preferred in hints}
         for hints in (_kubelet_merge(**case), actual)
     )
-    for hints, problem in ((given - expected, "shouldn't be in the list"), (expected - given, "is missing")):
+    for hints, message in (
+        (given - expected, "The hint `({}, {})` shouldn't be in the list."),
+        (expected - given, "The hint `({}, {})` is missing."),
+    ):
         if hints:
             mask, preferred = min(hints, key=lambda hint: (len(hint[0]), sorted(hint[0]), hint[1]))
-            return f"The hint `({mask_label(mask) if mask else 'set()'}, {preferred})` {problem}."
+            return message.format(mask_label(mask) if mask else "set()", preferred)
     return None
 
 
@@ -151,7 +154,10 @@ def merge_hints_exercise() -> Exercise:
             Mistake(
                 keeps_empty_masks, "What happens to a combination whose masks have no NUMA node in common?"
             ),
-            Mistake(takes_the_union, "Does the merged mask hold the NUMA nodes of either mask, or of both?"),
+            Mistake(
+                takes_the_union,
+                "Should the merged mask be the union of the two masks, or their intersection?",
+            ),
             Mistake(one_preferred_is_enough, "Is it enough for one of the two hints to be preferred?"),
         ],
     )
@@ -258,7 +264,7 @@ def idle_node() -> Scenario:
                 lambda cluster: (
                     cluster.pod("trainer").phase == "Running" and len(cluster.devices_of("trainer")) == 3
                 ),
-                "The GPUs prefer only {0, 1}. How many CPUs are too many for one NUMA node?",
+                "The GPUs prefer only {0, 1}. How many CPUs must you request to need two NUMA nodes?",
             ),
             Goal(
                 "`trainer` requests at least 4 CPUs.", _requests_enough_cpu, "The job needs at least 4 CPUs."
@@ -270,7 +276,7 @@ def idle_node() -> Scenario:
             ),
         ],
         hints=[
-            "Each NUMA node has eight CPUs, and the minimum counts all of them, including the reserved one.",
+            "Each NUMA node has eight CPUs. The reserved CPU also counts when the kubelet works out the minimum.",
             "There is a second way. Which containers get no CPU hints at all?",
         ],
         solution=solution,

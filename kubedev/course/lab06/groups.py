@@ -21,9 +21,9 @@ def draw_groups(mask: int | None) -> Diagram:
     devices = {name: Device(name, numa_nodes=nodes) for name, nodes in _NUMA_NODES.items()}
     by_affinity = filter_by_affinity(devices, frozenset(devices), mask)
     groups = (
-        ("Aligned", "It has a NUMA node in the mask.", by_affinity.aligned),
-        ("Unaligned", "All its NUMA nodes are outside the mask.", by_affinity.unaligned),
-        ("No affinity", "It has no topology, or there is no mask.", by_affinity.no_affinity),
+        ("Aligned", "On a NUMA node that is in the mask", by_affinity.aligned),
+        ("Unaligned", "Only on NUMA nodes outside the mask", by_affinity.unaligned),
+        ("No affinity", "No topology, or no mask to compare with", by_affinity.no_affinity),
     )
     canvas = Canvas(height=290)
     sources = dict(zip(devices, spread(len(devices), 0, WIDTH, max_step=150), strict=True))

@@ -104,7 +104,9 @@ def after_the_rejection() -> Question:
         data=pods,
         choices=[
             Choice(
-                "Running", "It starts", "A `Pending` pod would, but the kubelet never retries a rejected pod."
+                "Running",
+                "It starts",
+                "A `Pending` pod would start now, but the kubelet never retries a rejected pod.",
             ),
             Choice(
                 "Pending",

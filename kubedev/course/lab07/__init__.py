@@ -114,7 +114,11 @@ def room_after_init() -> Question:
         context="`warmup` used d0, d1 and d2, and it has exited. `main` is running with d0.",
         data=status,
         choices=[
-            Choice(0, "None", "You added 3 and 1, but `main` reuses one of the GPUs that `warmup` had."),
+            Choice(
+                0,
+                "None",
+                "You added the two containers' requests, but `main` reuses one of the GPUs that `warmup` had.",
+            ),
             Choice(1, "1 GPU"),
             Choice(
                 3, "3 GPUs", "Three GPUs are idle, but a container doesn't give its GPUs back when it exits."
@@ -205,7 +209,7 @@ def does_not_fit() -> Scenario:
     """Have the student reorder a pod's init containers so that it fits on the node."""
 
     def solution(broken: Cluster) -> None:
-        # warmup needs all four GPUs, so it has to exit before the sidecar takes one for good.
+        # warmup needs all four GPUs, so it has to exit before the sidecar takes one and keeps it.
         manifest = """
         apiVersion: v1
         kind: Pod

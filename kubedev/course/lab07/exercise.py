@@ -101,8 +101,8 @@ def reuse_exercise() -> Exercise:
         ),
         diagram=_draw_case,
         hints=[
-            "Go through the containers in order. Will this one still be running when the next one starts?",
-            "If it will have exited, add its devices to the set. Otherwise, remove them from the set.",
+            "Go through the containers in order. Which of them are still running when the next one starts?",
+            "If a container exits before the next one starts, add its devices to the set. Otherwise, remove them.",
         ],
         mistakes=[
             Mistake(

@@ -102,12 +102,12 @@ def cleanup_steps() -> list[Step]:
         before = draw(
             cluster,
             "After `trainer` is admitted, two GPUs are left over",
-            "All of the pod's containers have their GPUs, so nothing will take these two.",
+            "Every container in the pod already has its GPUs, so none of them will reuse these two.",
         )
         cluster.apply(pod_manifest("web", {"cpu": 1}))
         after = draw(
             cluster,
-            "Admitting `web` deletes the entry, but frees nothing",
+            "Admitting `web` deletes the leftover entry, but frees no GPUs",
             "`web` doesn't even ask for a GPU. The allocation records haven't changed, so `trainer` keeps all three.",
         )
     return [Step("One pod", before), Step("Another pod", after)]

@@ -137,7 +137,7 @@ def restore_allocations_exercise() -> Exercise:
         mistakes=[
             Mistake(
                 _trusts_the_file,
-                "A GPU could have failed while the kubelet was down. Can it trust the old list?",
+                "A GPU could have failed while the kubelet was down. Can the kubelet trust its old list?",
             ),
             Mistake(
                 _keeps_the_last_entry,

@@ -107,7 +107,10 @@ def three_nodes_explorer(cpus: int, gpus: int, memory: int, tainted: frozenset[s
     else:
         title = f"{request_text}, and no node can take it"
         reasons = sum(len(node.reasons) for node in verdicts)
-        caption = f"The scheduler found {reasons} reasons on {len(nodes)} nodes. The message counts the nodes for each reason."
+        caption = (
+            f"The scheduler found {reasons} reasons on {len(nodes)} nodes. "
+            "The message says how many nodes have each reason."
+        )
     return draw_fits(decision, nodes, title, caption, resources=RESOURCES)
 
 

@@ -112,7 +112,7 @@ def gpu_score_exercise() -> Exercise:
                 lambda request, requested, allocatable: (
                     request and (allocatable - requested - request) * 100 // allocatable
                 ),
-                "That is the share that stays free, which spreads pods. Which node should get the higher score?",
+                "You scored the GPUs that stay free, and that spreads pods out. Which node should score higher?",
             ),
         ],
         diagram=_draw_case,
@@ -177,7 +177,7 @@ def packing_the_wrong_thing() -> Scenario:
             Goal(
                 "Next time, the scheduler would put `notebook` on the same node as `inference`.",
                 _packs_gpus,
-                "Which resources does the configuration pack, and which node has more of those requested?",
+                "Which resources does the configuration score? Going by those resources, which node is fuller?",
             ),
             Goal(
                 "`trainer` is running with 8 GPUs.",

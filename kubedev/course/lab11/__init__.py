@@ -77,7 +77,7 @@ def victim_search_tour() -> list[Step]:
         (
             "Remove",
             "First, remove every pod with a lower priority",
-            "Only `chat-api` stays, and `hotfix` fits. If it still didn't fit, the scheduler would give up on this node.",
+            "Only `chat-api` stays, and `hotfix` fits. If it still didn't fit, the scheduler would skip this node.",
         ),
         (
             "fine-tune",
@@ -157,7 +157,7 @@ def one_victim_or_three() -> Question:
             ),
         ],
         answer=preemption.tied,
-        explanation="**The scheduler first compares each node's highest-priority victim.** It preempts three pods "
+        explanation="**The victims' priority matters more than their number.** The scheduler preempts three pods "
         "with priority 400 rather than one with priority 500. It doesn't consider how much work they lose.",
         after=draw_node_choice(
             pod.pod(), nodes, preemption, GPU, f"The scheduler chooses {preemption.node_name}"

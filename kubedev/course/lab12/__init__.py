@@ -92,7 +92,7 @@ def new_pod_after_a_spike() -> Question:
             Choice(
                 (False, "Running"),
                 "Nothing was evicted, and the new pod runs",
-                "The grace period only delays evictions. The MemoryPressure condition was set as soon as the dip began.",
+                "The grace period only delays evictions. The node reported MemoryPressure as soon as the dip began.",
             ),
             Choice((False, "Pending"), "Nothing was evicted, but the new pod is Pending"),
             Choice(

@@ -40,10 +40,13 @@ def eviction_order(pods: dict[str, dict[str, int]]) -> list[str]:
     return sorted(pods, key=key)
 
 
-_RULES = {
-    OVER_REQUEST: "it is over its request and `{other}` isn't",
-    PRIORITY: "the first rule ties and it has the lower priority",
-    AMOUNT: "the first two rules tie and its usage minus its request is larger",
+_WRONG_ORDER_MESSAGES = {
+    OVER_REQUEST: "`{pod}` must come before `{other}`, because it is over its request and `{other}` isn't.",
+    PRIORITY: "`{pod}` must come before `{other}`. They tie on the first rule, and `{pod}` has the lower priority.",
+    AMOUNT: (
+        "`{pod}` must come before `{other}`. They tie on the first two rules, "
+        "and usage minus request is larger for `{pod}`."
+    ),
 }
 
 
@@ -56,7 +59,7 @@ def _judge(case: Mapping[str, Pods], actual: Any) -> str | None:
     for first, second in pairwise(actual):
         rule = ranking.compare(ranked[first], ranked[second]).key
         if rule and list(ranked).index(second) < list(ranked).index(first):
-            return f"`{second}` must come before `{first}`, because {_RULES[rule].format(other=first)}."
+            return _WRONG_ORDER_MESSAGES[rule].format(pod=second, other=first)
     return None
 
 
@@ -109,11 +112,11 @@ def eviction_order_exercise() -> Exercise:
             sorted_by(lambda excess, priority, _: (priority, -excess), "Is priority the first rule?"),
             sorted_by(
                 lambda excess, priority, _: (excess > 0, priority, -excess),
-                "`False` sorts before `True`. Which pods does your first value put in front?",
+                "`False` sorts before `True`. Which pods does the first value in your key put in front?",
             ),
             sorted_by(
                 lambda excess, priority, _: (excess < 0, priority, -excess),
-                "Is a pod that uses exactly its request over it?",
+                "If a pod uses exactly as much as it requested, is it over its request?",
             ),
             sorted_by(
                 lambda excess, priority, _: (excess <= 0, priority, excess),
@@ -218,7 +221,7 @@ def next_night() -> Scenario:
         ],
         hints=[
             "The ranking never looks at limits. Which of the values that it does look at can you change?",
-            f"At its peak, `trainer` uses {PEAK_USAGE} GiB. Which request would keep it from being over?",
+            f"At its peak, `trainer` uses {PEAK_USAGE} GiB. How large must its request be to cover that?",
         ],
         solution=solution,
         mistakes=[

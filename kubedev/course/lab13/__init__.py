@@ -115,7 +115,7 @@ def added_proxy() -> Question:
             ),
             Choice(
                 (4, 0),
-                "main gets 4, and proxy shares",
+                "main gets 4, and proxy gets none",
                 "That would need a Guaranteed pod, and `proxy` has no limits.",
             ),
             Choice((0, 0), "Neither container"),
@@ -140,7 +140,9 @@ def where_web_runs() -> Question:
         "`web`, which requests half a CPU, was already running when `trainer` got its four exclusive CPUs.",
         data='cpuManagerPolicy: static\nreservedSystemCPUs: "0,8"\n',
         choices=[
-            Choice(1, "1 CPU", "A request sets the container's weight. It doesn't narrow its cpuset."),
+            Choice(
+                1, "1 CPU", "A request sets the container's CPU weight. It doesn't make the cpuset smaller."
+            ),
             Choice(10, "10 CPUs", "Reserved CPUs can't become exclusive, but they stay in the shared pool."),
             Choice(12, "12 CPUs"),
             Choice(

@@ -181,7 +181,8 @@ def two_names() -> Question:
         "What happens to the second pod?",
         context=(
             "A node has one card, A1. One plugin lists it as `acme.example/inference`, and another lists it as "
-            "`acme.example/training`. A pod is using it under the first name when a second pod asks for the other."
+            "`acme.example/training`. One pod is using the card under the first name. "
+            "Then a second pod requests it under the second name."
         ),
         choices=[
             Choice("Running", "It runs on the same card"),

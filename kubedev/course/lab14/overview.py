@@ -17,12 +17,12 @@ _STEPS = (
     (
         "Register",
         "The plugin serves a socket and registers",
-        "It tells the kubelet its resource name. The kubelet connects back and asks which optional calls it supports.",
+        "The plugin sends its resource name. The kubelet connects back and asks which optional calls are supported.",
     ),
     (
         "List",
         "The plugin lists the cards",
-        "Your class turns the driver's data into device IDs and health. The server sends that list to the kubelet.",
+        "Your class turns the driver's data into a list of IDs and their health. The server sends it to the kubelet.",
     ),
     (
         "Allocate",
@@ -70,8 +70,8 @@ def _draw(step: int, statuses: dict[str, str], allocated: tuple[str, ...]) -> Di
     canvas.panel(396, 0, 424, 330, "Your device plugin", icon="plugin")
     server = canvas.card(410, 50, 130, 240, "gRPC server", "acme.sock", dashed=not step)
     plugin = canvas.card(566, 50, 242, 240, "AcmePlugin", "a plain Python class", dashed=not step)
-    canvas.text(server.cx, 309, "You build it second", size=13, color="muted", anchor="middle")
-    canvas.text(plugin.cx, 309, "You write it first", size=13, color="muted", anchor="middle")
+    canvas.text(server.cx, 309, "You write this second", size=13, color="muted", anchor="middle")
+    canvas.text(plugin.cx, 309, "You write this first", size=13, color="muted", anchor="middle")
     if step:
         start, end = (server.x, 95), (kubelet.right, 95)
         canvas.arrow(start, end, label="Register", color="accent" if step == 1 else "edge")

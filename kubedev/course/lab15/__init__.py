@@ -71,7 +71,9 @@ def which_gpu() -> Question:
             Choice("d1", "d1, with 48Gi"),
             Choice("d2", "d2, with 80Gi", "The scheduler doesn't know that more memory is better."),
             Choice(
-                "d3", "d3, with 40Gi", "That would waste the least, but the scheduler doesn't compare sizes."
+                "d3",
+                "d3, with 40Gi",
+                "That would waste the least memory, but the scheduler doesn't compare sizes.",
             ),
         ],
         answer=taken[1],
@@ -111,7 +113,7 @@ def second_pod() -> Question:
             Choice(
                 ("Running", False),
                 "It gets one of the 80Gi GPUs",
-                "That would take a second claim. The devices belong to the claim, not to the pod.",
+                "That would require a second claim. The devices belong to the claim, not to the pod.",
             ),
             Choice(("Running", True), "It shares the GPU with `trainer`"),
             Choice(
@@ -146,7 +148,8 @@ def fallback_node() -> Question:
     return Question(
         "A claim lists one 80Gi GPU first and two 40Gi GPUs second. Which does it get?",
         context=(
-            "In this other cluster, all three GPUs are free and the pod fits on either node. The scheduler first "
+            "This is a different cluster. All three GPUs are free, and the pod fits on either node. "
+            "The scheduler first "
             "finds the nodes where a pod fits. Then it scores them, and by default it favors the emptier node."
         ),
         data=draw_gpus(fleet, notes=notes),
@@ -154,7 +157,7 @@ def fallback_node() -> Question:
             Choice(
                 "gpu-node-1",
                 "The 80Gi GPU on `gpu-node-1`",
-                "That's the claim's first choice, but the order only counts within one node.",
+                "That's the claim's first choice, but the scheduler doesn't use that order to compare nodes.",
             ),
             Choice("gpu-node-2", "The two 40Gi GPUs on `gpu-node-2`"),
         ],

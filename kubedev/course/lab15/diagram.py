@@ -98,7 +98,7 @@ def _title_and_caption(narrowing: Narrowing) -> tuple[str, str]:
         if any(route.stopped_by == SAME_SWITCH for route in routes):
             caption = "One node has enough suitable GPUs, but too few of them share a switch."
         elif passing:
-            caption = "A single node has to provide all of the GPUs, and no node has enough that pass."
+            caption = "A single node has to provide all of the GPUs, and no node has enough suitable ones."
         else:
             caption = "A device has to pass every selector, and none does."
         return "No node can satisfy the claim, so the pod stays Pending", caption

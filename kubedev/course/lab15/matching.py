@@ -155,7 +155,7 @@ def matching_exercise() -> Exercise:
         mistakes=[
             Mistake(
                 _never_backtracks,
-                "A later request found nothing. Could an earlier request have taken a different GPU?",
+                "No GPU was left for a later request. Could an earlier request have taken a different GPU?",
             ),
             Mistake(_closest_fit, "Does the scheduler compare sizes, or take the first solution that works?"),
             Mistake(

@@ -132,7 +132,9 @@ def execute(client: Client, arguments: Arguments, _stdin: str) -> str:
     if not variables.keys() >= set(names):
         unset = ", ".join(key for key in names if key not in variables)
         raise KubectlError(
-            "command terminated with exit code 1", f"The container doesn't have {unset}.", output=output
+            "command terminated with exit code 1",
+            f"The container's environment doesn't have {unset}.",
+            output=output,
         )
     return output
 

@@ -55,7 +55,7 @@ def describe(client: Client, arguments: Arguments, stdin: str) -> str:
         if resource.kind not in DESCRIBABLE_KINDS:
             raise KubectlError(
                 f"error: kubedev's kubectl can't describe {resource.plural}",
-                f"It describes {', '.join(BY_KIND[kind].plural for kind in DESCRIBABLE_KINDS)}. "
+                f"It can describe {', '.join(BY_KIND[kind].plural for kind in DESCRIBABLE_KINDS)}. "
                 f"For other types, use kubectl get {resource.plural} -o yaml.",
             )
     items = selection.items
