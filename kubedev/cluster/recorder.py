@@ -237,7 +237,7 @@ class Recording:
             )
         elif reason == "CreateContainerConfigError":
             self._emit_for_pod(pod, WARNING, "Failed", f"Error: {message}")
-        elif reason in (dra.FAILED, "Preempting"):
+        elif reason in (dra.PREPARE_FAILED, "Preempting"):
             self._emit_for_pod(pod, WARNING, reason, message)
 
     def _eviction_checked(self, before: ClusterState, after: ClusterState, node: str) -> None:

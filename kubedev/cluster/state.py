@@ -16,7 +16,7 @@ from kubedev.cluster.store import Store
 from kubedev.cluster.usage import MachineUsage, Usage
 from kubedev.kubelet.events import Effect
 from kubedev.kubelet.kubelet import KubeletState
-from kubedev.kubelet.pods import to_stop
+from kubedev.kubelet.pods import containers_to_stop
 from kubedev.scheduler.cycle import Decision
 from kubedev.scheduler.scheduler import SchedulerState
 
@@ -234,7 +234,7 @@ class ClusterState:
         if record is None:
             return False
         inits = [c.name for c in record.pod.init_containers if not c.restartable]
-        return container.name in (*inits, *to_stop(record))
+        return container.name in (*inits, *containers_to_stop(record))
 
     def _is_connected(self, plugin: PluginState) -> bool:
         """Return whether the kubelet considers a plugin connected."""

@@ -24,10 +24,10 @@ from kubedev.api.versions import (
 )
 from kubedev.kubelet.cgroups.node_allocatable import (
     NodeAllocatableConfig,
-    native,
     native_allocatable,
+    native_resources_only,
     node_allocatable_reservation,
-    over_reserved_text,
+    over_reservation_error,
 )
 from kubedev.kubelet.cpu import cpu_manager
 from kubedev.kubelet.cpu.cpu_manager import CPUManagerState
@@ -110,7 +110,9 @@ class KubeletConfig:
 
         Raises ValueError for an unknown switch.
         """
-        return _enabled(self.version, frozenset(self.switches), tuple(dict(self.feature_gates).items()))
+        return _enabled_features(
+            self.version, frozenset(self.switches), tuple(dict(self.feature_gates).items())
+        )
 
     @property
     def gates(self) -> dict[str, bool]:
@@ -163,7 +165,11 @@ class KubeletConfig:
 
     def check_reservations(self, node: Node) -> None:
         """Raise SettingsError with the kubelet's message if the reservations exceed the node's capacity."""
-        text = over_reserved_text(native(node.capacity), self.node_allocatable()) if self.reserves else None
+        text = (
+            over_reservation_error(native_resources_only(node.capacity), self.node_allocatable())
+            if self.reserves
+            else None
+        )
         if text is not None:
             raise SettingsError(text)
 
@@ -216,13 +222,15 @@ class KubeletConfig:
 
 # The gates that `featureGates` can enable in versions where they are off by default.
 # That setting can also disable any gate that is on by default.
-FEATURE_SWITCHES = frozenset(
+OPT_IN_GATES = frozenset(
     {CLAIMS_GATE, DRA_ADMIN_ACCESS, DRA_PRIORITIZED_LIST, POD_RESOURCES_GET, "ResourceHealthStatus"}
 )
 
 
 @lru_cache(maxsize=64)
-def _enabled(version: str, switches: frozenset[str], gates: tuple[tuple[str, bool], ...]) -> frozenset[str]:
-    turned_on = {name for name, on in gates if on and name in FEATURE_SWITCHES}
+def _enabled_features(
+    version: str, switches: frozenset[str], gates: tuple[tuple[str, bool], ...]
+) -> frozenset[str]:
+    turned_on = {name for name, on in gates if on and name in OPT_IN_GATES}
     turned_off = {name for name, on in gates if not on}
     return (find_version(version).gates - turned_off) | turned_on | check_switches(switches)

@@ -18,7 +18,7 @@ from kubedev.api.gocompat.text import quote
 from kubedev.api.names import MEMORY, is_huge_page_resource_name
 from kubedev.api.parsing.yaml_reader import YAMLError, documents
 from kubedev.api.versions import MERGE_EVICTION_DEFAULTS, find_version
-from kubedev.kubelet.config import FEATURE_SWITCHES, KubeletConfig, StringPairs
+from kubedev.kubelet.config import OPT_IN_GATES, KubeletConfig, StringPairs
 from kubedev.kubelet.cpu.cpuset import CPUSet, CPUSetError, format_cpus, parse_cpus
 from kubedev.kubelet.memory.memory_policy import MemoryReservation
 from kubedev.kubelet.pressure.settings import (
@@ -35,15 +35,15 @@ from kubedev.kubelet.topology.policy_options import (
 from kubedev.kubelet.topology.topology import BEST_EFFORT, NONE, RESTRICTED, SINGLE_NUMA_NODE
 
 __all__ = [
-    "CONFIGURATION",
+    "API_VERSION_AND_KIND",
     "KubeletConfiguration",
     "KubeletConfigurationError",
-    "document_of",
     "kubelet_configuration_reader",
     "load_kubelet_configuration",
+    "to_document",
 ]
 
-CONFIGURATION = ("kubelet.config.k8s.io/v1beta1", "KubeletConfiguration")
+API_VERSION_AND_KIND = ("kubelet.config.k8s.io/v1beta1", "KubeletConfiguration")
 """The apiVersion and kind of a kubelet configuration file."""
 
 
@@ -72,7 +72,7 @@ def load_kubelet_configuration(
         document = next(iter(documents(text)), None)
         if document is None:
             raise KubeletConfigurationError(
-                f"{source}: the file is empty. Add `apiVersion: {CONFIGURATION[0]}` and `kind: {CONFIGURATION[1]}`."
+                f"{source}: the file is empty. Add `apiVersion: {API_VERSION_AND_KIND[0]}` and `kind: {API_VERSION_AND_KIND[1]}`."
             )
         return _read_document(document.value, machine or KubeletConfig())
     except YAMLError as error:
@@ -92,8 +92,8 @@ def _read_document(values: Any, machine: KubeletConfig) -> KubeletConfiguration:
     """Convert a parsed YAML document to a configuration. Raises FieldError if it is invalid."""
     settings = Fields.of(values)
     header = settings.text("apiVersion"), settings.text("kind")
-    if header != CONFIGURATION:
-        raise FieldError("apiVersion, kind", expected(" ".join(CONFIGURATION), " ".join(header)))
+    if header != API_VERSION_AND_KIND:
+        raise FieldError("apiVersion, kind", expected(" ".join(API_VERSION_AND_KIND), " ".join(header)))
     config = replace(machine, **{field: reader(settings, name) for name, (field, reader) in FIELDS.items()})
     if (
         MERGE_EVICTION_DEFAULTS in config.all_switches
@@ -102,7 +102,7 @@ def _read_document(values: Any, machine: KubeletConfig) -> KubeletConfiguration:
     ):
         merged = {**DEFAULT_EVICTION_HARD, **dict(config.eviction_hard)}
         config = replace(config, eviction_hard=tuple(sorted(merged.items())))
-    _check(settings, config)
+    _validate(settings, config)
     return KubeletConfiguration(config, tuple(_notes(settings, config)))
 
 
@@ -112,7 +112,7 @@ def _read_document(values: Any, machine: KubeletConfig) -> KubeletConfiguration:
 FIVE_MINUTES = 300 * 10**9  # in nanoseconds
 
 
-def _text(default: str) -> Callable[[Fields, str], str]:
+def _text_reader(default: str) -> Callable[[Fields, str], str]:
     return lambda settings, name: settings.text(name, default)
 
 
@@ -161,15 +161,15 @@ def _reservations(settings: Fields, name: str) -> tuple[MemoryReservation, ...]:
 
 # Maps each field in the file to its KubeletConfig field and the function that reads it.
 FIELDS: Mapping[str, tuple[str, Callable[[Fields, str], Any]]] = {
-    "topologyManagerPolicy": ("topology_manager_policy", _text("none")),
-    "topologyManagerScope": ("topology_manager_scope", _text("container")),
+    "topologyManagerPolicy": ("topology_manager_policy", _text_reader("none")),
+    "topologyManagerScope": ("topology_manager_scope", _text_reader("container")),
     "topologyManagerPolicyOptions": ("topology_manager_policy_options", _string_pairs),
-    "cpuManagerPolicy": ("cpu_manager_policy", _text("none")),
+    "cpuManagerPolicy": ("cpu_manager_policy", _text_reader("none")),
     "cpuManagerPolicyOptions": ("cpu_manager_policy_options", _string_pairs),
     "kubeReserved": ("kube_reserved", _string_pairs),
     "systemReserved": ("system_reserved", _string_pairs),
     "reservedSystemCPUs": ("reserved_system_cpus", _cpus),
-    "memoryManagerPolicy": ("memory_manager_policy", _text("None")),
+    "memoryManagerPolicy": ("memory_manager_policy", _text_reader("None")),
     "reservedMemory": ("reserved_memory", _reservations),
     "evictionHard": ("eviction_hard", _optional_string_pairs),
     "evictionSoft": ("eviction_soft", _string_pairs),
@@ -183,7 +183,7 @@ FIELDS: Mapping[str, tuple[str, Callable[[Fields, str], Any]]] = {
 MERGE_FIELD = "mergeDefaultEvictionSettings"
 
 # Feature gates that the simulated kubelet reads directly.
-GATES = frozenset(
+DIRECTLY_READ_GATES = frozenset(
     {
         "CPUManagerPolicyAlphaOptions",
         "CPUManagerPolicyBetaOptions",
@@ -221,7 +221,7 @@ IGNORED_FIELDS = frozenset(_IGNORED_FIELDS.split())
 
 
 # For each field that has a fixed set of values: what error messages call the value, and the valid choices.
-POLICIES = {
+FIELD_CHOICES = {
     "topologyManagerPolicy": ("policy", (NONE, BEST_EFFORT, RESTRICTED, SINGLE_NUMA_NODE)),
     "topologyManagerScope": ("scope", ("container", "pod")),
     "cpuManagerPolicy": ("policy", ("none", "static")),
@@ -229,9 +229,9 @@ POLICIES = {
 }
 
 
-def _check(settings: Fields, config: KubeletConfig) -> None:
+def _validate(settings: Fields, config: KubeletConfig) -> None:
     """Run the kubelet's startup checks that don't depend on the hardware. Raises FieldError if one fails."""
-    for name, (noun, choices) in POLICIES.items():
+    for name, (noun, choices) in FIELD_CHOICES.items():
         value = getattr(config, FIELDS[name][0])
         if value not in choices:
             raise FieldError(name, f"unknown {noun}: {quote(value)} (choose from {', '.join(choices)})")
@@ -286,7 +286,7 @@ def _notes(settings: Fields, config: KubeletConfig) -> Iterator[str]:
     if MERGE_EVICTION_DEFAULTS in config.all_switches:
         known.add(MERGE_FIELD)
     ignored = [name for name in settings.values if name in IGNORED_FIELDS]
-    modeled = GATES | FEATURE_SWITCHES | find_version(config.version).gates
+    modeled = DIRECTLY_READ_GATES | OPT_IN_GATES | find_version(config.version).gates
     ignored += [
         f"featureGates.{gate}" for gate in settings.child("featureGates").values if gate not in modeled
     ]
@@ -302,9 +302,9 @@ def _notes(settings: Fields, config: KubeletConfig) -> Iterator[str]:
 # Writing a configuration file
 
 
-def document_of(config: KubeletConfig) -> dict[str, Any]:
+def to_document(config: KubeletConfig) -> dict[str, Any]:
     """Convert a configuration to a KubeletConfiguration document, omitting defaults, hardware, and switches."""
-    version, kind = CONFIGURATION
+    version, kind = API_VERSION_AND_KIND
     document: dict[str, Any] = {"apiVersion": version, "kind": kind}
     default = {field.name: getattr(KubeletConfig(), field.name) for field in fields(KubeletConfig)}
     for name, (field_name, _) in FIELDS.items():

@@ -18,12 +18,12 @@ from kubedev.api.types.resource_claims import DeviceResult, ResourceClaim
 from kubedev.core.run_options import DeviceRunContainerOptions
 from kubedev.deviceplugin.dra_driver import prepare_devices
 
-__all__ = ["FAILED", "with_claims"]
+__all__ = ["PREPARE_FAILED", "add_claimed_devices"]
 
-FAILED = "FailedPrepareDynamicResources"
+PREPARE_FAILED = "FailedPrepareDynamicResources"
 
 
-def with_claims(
+def add_claimed_devices(
     options: DeviceRunContainerOptions | None,
     pod: Pod,
     container: Container,

@@ -7,9 +7,9 @@ from dataclasses import replace
 
 from kubedev.api.objects import Condition, Node
 
-__all__ = ["HEALTHY", "registered_node"]
+__all__ = ["HEALTHY_CONDITIONS", "registered_node"]
 
-HOSTNAME = "kubernetes.io/hostname"
+HOSTNAME_LABEL = "kubernetes.io/hostname"
 DEPRECATED_LABELS = {
     "kubernetes.io/os": "beta.kubernetes.io/os",
     "kubernetes.io/arch": "beta.kubernetes.io/arch",
@@ -19,7 +19,7 @@ DEPRECATED_LABELS = {
 }
 """Maps a label to its deprecated name. The last three have no default, so a node gets them only if it sets a value."""
 DEFAULT_LABELS = {"kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64"}
-HEALTHY = (
+HEALTHY_CONDITIONS = (
     ("MemoryPressure", "False", "KubeletHasSufficientMemory", "kubelet has sufficient memory available"),
     ("DiskPressure", "False", "KubeletHasNoDiskPressure", "kubelet has no disk pressure"),
     ("PIDPressure", "False", "KubeletHasSufficientPID", "kubelet has sufficient PID available"),
@@ -33,12 +33,16 @@ def registered_node(node: Node, now: float = 0.0) -> Node:
 
     The operating system defaults to linux, and the architecture to amd64.
     """
-    labels = {HOSTNAME: node.name, **DEFAULT_LABELS, **node.labels}
+    labels = {HOSTNAME_LABEL: node.name, **DEFAULT_LABELS, **node.labels}
     for name, deprecated_name in DEPRECATED_LABELS.items():
         if value := node.labels.get(name) or node.labels.get(deprecated_name) or labels.get(name):
             labels.setdefault(deprecated_name, value)
             if name not in node.labels:
                 labels[name] = value
     existing = {condition.type for condition in node.conditions}
-    added = (Condition(*fields, last_transition_time=now) for fields in HEALTHY if fields[0] not in existing)
+    added = (
+        Condition(*fields, last_transition_time=now)
+        for fields in HEALTHY_CONDITIONS
+        if fields[0] not in existing
+    )
     return replace(node, labels=labels, conditions=(*node.conditions, *added))

@@ -21,41 +21,14 @@ from kubedev.api.objects import Pod
 from kubedev.api.switches import CLAIMS_GATE
 from kubedev.core import device_manager, registration
 from kubedev.core.list_and_watch import pods_to_update
-from kubedev.kubelet import pod_resources
+from kubedev.kubelet import events, pod_resources
 from kubedev.kubelet.admission import admit
-from kubedev.kubelet.dra import FAILED, with_claims
-from kubedev.kubelet.events import (
-    Answered,
-    Ask,
-    ClaimsChanged,
-    CloseStream,
-    ContainerExited,
-    DriverRegistered,
-    KubeletEvent,
-    KubeletRestarted,
-    ListReceived,
-    NodeStatusDue,
-    NodeUpdated,
-    OpenStream,
-    PluginRegistering,
-    PodBound,
-    PodDeleted,
-    PodRemoved,
-    PodResourcesAsked,
-    PodResourcesReply,
-    PodTerminated,
-    Reply,
-    SourcesReady,
-    StatsCollected,
-    StopContainer,
-    StreamDiscarded,
-    StreamEnded,
-)
+from kubedev.kubelet.dra import PREPARE_FAILED, add_claimed_devices
 from kubedev.kubelet.kubelet_state import (
     Effects,
     KubeletState,
     PendingConversation,
-    Stepped,
+    StepResult,
     Topic,
     new_kubelet,
 )
@@ -72,13 +45,13 @@ from kubedev.kubelet.pod_status import (
 from kubedev.kubelet.pods import (
     Admission,
     PodRecord,
-    all_have_run,
+    all_containers_started,
+    containers_to_start,
+    containers_to_stop,
     find_back_off,
-    outcome,
+    pod_outcome,
     record_exit,
     record_start,
-    to_start,
-    to_stop,
     transition,
 )
 from kubedev.kubelet.pressure.monitor import run_eviction_check
@@ -88,53 +61,53 @@ from kubedev.kubelet.topology.providers import lift_to_kubelet_state
 __all__ = ["KubeletState", "PendingConversation", "new_kubelet", "step"]
 
 
-def step(state: KubeletState, event: KubeletEvent, now: float) -> Stepped:
+def step(state: KubeletState, event: events.KubeletEvent, now: float) -> StepResult:
     """Handle one event, and return the new state and the effects to carry out. `now` is in seconds."""
     match event:
-        case PluginRegistering():
+        case events.PluginRegistering():
             return _begin_conversation(replace(state, next_client=state.next_client + 1), event, now)
-        case Answered(call_id, answer):
+        case events.Answered(call_id, answer):
             return _resume_conversation(state, call_id, answer, now)
-        case ListReceived(client, devices):
+        case events.ListReceived(client, devices):
             resource = registration.resource_of(state.devices, client)
             if resource is None:  # this client has been replaced or disconnected
                 return state, ()
-            changed = pods_to_update(state.devices, resource, devices)
+            changed_uids = pods_to_update(state.devices, resource, devices)
             state = replace(state, devices=device_manager.list_and_watch(state.devices, resource, devices))
             state, effects = write_node_status(state, now)
-            statuses = [build_status(state, state.pods[uid]) for uid in changed if uid in state.pods]
+            statuses = [build_status(state, state.pods[uid]) for uid in changed_uids if uid in state.pods]
             return state, (*effects, *statuses)
-        case StreamEnded(client):
-            manager, close = device_manager.stream_ended(state.devices, client, now)
+        case events.StreamEnded(client):
+            manager, clients_to_close = device_manager.stream_ended(state.devices, client, now)
             state, effects = write_node_status(replace(state, devices=manager), now)
-            return state, tuple(CloseStream(c) for c in close) + effects
-        case StreamDiscarded(client):
+            return state, tuple(events.CloseStream(c) for c in clients_to_close) + effects
+        case events.StreamDiscarded(client):
             return replace(state, devices=registration.forget_superseded(state.devices, client)), ()
-        case NodeStatusDue():
+        case events.NodeStatusDue():
             return _chain(state, now, write_node_status, _retry_containers)
-        case StatsCollected():
+        case events.StatsCollected():
             return _chain(state, now, lambda s, at: run_eviction_check(s, event, at), _resume_admission)
-        case NodeUpdated(node):
+        case events.NodeUpdated(node):
             return replace(state, node=node), ()
-        case PodBound() | PodDeleted() | PodRemoved() | SourcesReady():
+        case events.PodBound() | events.PodDeleted() | events.PodRemoved() | events.SourcesReady():
             return _sync_loop(replace(state, waiting=(*state.waiting, event)), now)
-        case ClaimsChanged(uid, claims):
+        case events.ClaimsChanged(uid, claims):
             if uid in state.pods:
                 state = with_pod(state, replace(state.pods[uid], claims=claims))
-            return _retry_containers(state, now, FAILED)
-        case DriverRegistered(driver):
+            return _retry_containers(state, now, PREPARE_FAILED)
+        case events.DriverRegistered(driver):
             drivers = tuple(dict.fromkeys((*state.drivers, driver)))
-            return _retry_containers(replace(state, drivers=drivers), now, FAILED)
-        case PodResourcesAsked(request_id, request):
-            state, response = pod_resources.answer(state, request)
-            return state, (PodResourcesReply(request_id, response),)
-        case ContainerExited(uid, container, exit_code):
+            return _retry_containers(replace(state, drivers=drivers), now, PREPARE_FAILED)
+        case events.PodResourcesAsked(request_id, request):
+            state, response = pod_resources.handle_request(state, request)
+            return state, (events.PodResourcesReply(request_id, response),)
+        case events.ContainerExited(uid, container, exit_code):
             return _container_exited(state, uid, container, exit_code, now)
-        case KubeletRestarted(checkpoint, reboot, config):
+        case events.KubeletRestarted(checkpoint, reboot, config):
             return restart(state, checkpoint, reboot, now, config)
 
 
-def _chain(state: KubeletState, now: float, *steps: Any) -> Stepped:
+def _chain(state: KubeletState, now: float, *steps: Any) -> StepResult:
     """Run several steps in order, and collect their effects."""
     effects: Effects = ()
     for next_step in steps:
@@ -148,11 +121,11 @@ def _chain(state: KubeletState, now: float, *steps: Any) -> Stepped:
 
 def _new_conversation(state: KubeletState, topic: Topic, now: float) -> Conversation[KubeletState, Any]:
     match topic:
-        case PluginRegistering(request=request):
+        case events.PluginRegistering(request=request):
             client = state.next_client - 1
             registering = registration.register(state.devices, request, state.socket_dir, client)
             return lift_to_kubelet_state(state, registering)
-        case PodBound(pod):
+        case events.PodBound(pod):
             return admit(state, pod)
         case (uid, container):
             pod = state.pods[uid].pod
@@ -167,11 +140,12 @@ def _new_conversation(state: KubeletState, topic: Topic, now: float) -> Conversa
     raise TypeError(f"unknown conversation topic: {topic!r}")
 
 
-def _begin_conversation(state: KubeletState, topic: Topic, now: float) -> Stepped:
+def _begin_conversation(state: KubeletState, topic: Topic, now: float) -> StepResult:
     return _replay(state, PendingConversation(topic, state.next_call, Call("", "", ""), state), now)
 
 
-def _resume_conversation(state: KubeletState, call_id: int, answer: Answer, now: float) -> Stepped:
+def _resume_conversation(state: KubeletState, call_id: int, answer: Answer, now: float) -> StepResult:
+    """Pass a plugin's answer to the conversation in `state.talks` that is waiting for it."""
     if call_id not in state.talks:  # the kubelet has restarted since it made the call
         return state, ()
     pending = state.talks[call_id]
@@ -184,7 +158,7 @@ def _resume_conversation(state: KubeletState, call_id: int, answer: Answer, now:
     return state, effects
 
 
-def _replay(state: KubeletState, pending: PendingConversation, now: float) -> Stepped:
+def _replay(state: KubeletState, pending: PendingConversation, now: float) -> StepResult:
     """Replay a conversation with its recorded answers, until it makes a new call or finishes."""
     conversation = _new_conversation(pending.begun, pending.about, now)
     try:
@@ -200,21 +174,23 @@ def _replay(state: KubeletState, pending: PendingConversation, now: float) -> St
     pending = replace(
         pending, call_id=call_id, call=call, begun=replace(pending.begun, talks={}), answers=answers
     )
-    return replace(new_state, next_call=call_id + 1, talks={**new_state.talks, call_id: pending}), (
-        Ask(call_id, call),
-    )
+    new_state = replace(new_state, next_call=call_id + 1, talks={**new_state.talks, call_id: pending})
+    return new_state, (events.Ask(call_id, call),)
 
 
-def _handle_result(state: KubeletState, pending: PendingConversation, result: Any, now: float) -> Stepped:
+def _handle_result(state: KubeletState, pending: PendingConversation, result: Any, now: float) -> StepResult:
     match pending.about:
-        case PluginRegistering(register_id, request):
+        case events.PluginRegistering(register_id, request):
             client = pending.begun.next_client - 1
             if result is not None:
-                return state, (Reply(register_id, request.resource_name, result),)
+                return state, (events.Reply(register_id, request.resource_name, result),)
             socket = state.devices.connections[client].socket
             resource = request.resource_name
-            return state, (Reply(register_id, resource, None), OpenStream(client, resource, socket))
-        case PodBound(pod):
+            return state, (
+                events.Reply(register_id, resource, None),
+                events.OpenStream(client, resource, socket),
+            )
+        case events.PodBound(pod):
             return _finish_admission(state, pod.uid, result, now)
         case (str() as uid, str() as container):
             return _finish_start(state, uid, container, result, now)
@@ -224,29 +200,29 @@ def _handle_result(state: KubeletState, pending: PendingConversation, result: An
 # Pods
 
 
-def _sync_loop(state: KubeletState, now: float) -> Stepped:
+def _sync_loop(state: KubeletState, now: float) -> StepResult:
     """Process the queued pod events in order, until an admission has to wait for a plugin or for preempted pods."""
     effects: Effects = ()
     while state.waiting and not (
-        state.making_room or any(isinstance(t.about, PodBound) for t in state.talks.values())
+        state.making_room or any(isinstance(t.about, events.PodBound) for t in state.talks.values())
     ):
-        first = state.waiting[0]
+        event = state.waiting[0]
         state = replace(state, waiting=state.waiting[1:])
-        match first:
-            case SourcesReady():
+        match event:
+            case events.SourcesReady():
                 state = replace(state, devices=device_manager.sources_ready(state.devices), found={})
                 new_effects: Effects = ()
-            case PodDeleted(uid):
+            case events.PodDeleted(uid):
                 state, new_effects = _delete(state, uid)
-            case PodRemoved(uid):
+            case events.PodRemoved(uid):
                 state, new_effects = _remove(state, uid)
-            case PodBound():
-                state, new_effects = _handle_bound_pod(state, first, now)
+            case events.PodBound():
+                state, new_effects = _handle_bound_pod(state, event, now)
         effects += new_effects
     return state, effects
 
 
-def _handle_bound_pod(state: KubeletState, event: PodBound, now: float) -> Stepped:
+def _handle_bound_pod(state: KubeletState, event: events.PodBound, now: float) -> StepResult:
     """Start admitting a new pod, or one that is delivered again after a kubelet restart.
 
     A pod that has finished or is being deleted skips admission.
@@ -258,13 +234,15 @@ def _handle_bound_pod(state: KubeletState, event: PodBound, now: float) -> Stepp
     if pod.phase in ("Succeeded", "Failed"):
         if not record.running:
             return state, ()
-        record = transition(record, "refused before the restart", pod.reason, pod.message)
+        record = transition(record, "already finished", pod.reason, pod.message)
         record = replace(record, told=(pod.phase, pod.reason, pod.message))
-        return with_pod(state, record), tuple(StopContainer(pod.uid, name) for name in to_stop(record))
-    return _begin_conversation(with_pod(state, transition(record, "its turn")), event, now)
+        return with_pod(state, record), tuple(
+            events.StopContainer(pod.uid, name) for name in containers_to_stop(record)
+        )
+    return _begin_conversation(with_pod(state, transition(record, "admission started")), event, now)
 
 
-def _finish_admission(state: KubeletState, uid: str, admission: Admission, now: float) -> Stepped:
+def _finish_admission(state: KubeletState, uid: str, admission: Admission, now: float) -> StepResult:
     record = replace(state.pods[uid], admission=admission)
     if admission.preemption.victims and not state.making_room:
         state, effects = evict(replace(with_pod(state, record), making_room=uid), admission.preemption.kills)
@@ -274,14 +252,14 @@ def _finish_admission(state: KubeletState, uid: str, admission: Admission, now: 
     if admission.admit:
         state, effects = _sync_pod(with_pod(state, transition(record, "admitted")), uid, now)
     else:
-        record = transition(record, "refused", admission.reason, f"Pod was rejected: {admission.message}")
+        record = transition(record, "rejected", admission.reason, f"Pod was rejected: {admission.message}")
         state, effects = report_status(with_pod(state, record), uid)
-    stops = tuple(StopContainer(uid, name) for name in to_stop(state.pods[uid]))
+    stops = tuple(events.StopContainer(uid, name) for name in containers_to_stop(state.pods[uid]))
     state, new_effects = _sync_loop(state, now)
     return state, effects + stops + new_effects
 
 
-def _resume_admission(state: KubeletState, now: float) -> Stepped:
+def _resume_admission(state: KubeletState, now: float) -> StepResult:
     """Resume the admission of a critical pod once the pods that it preempted have terminated."""
     record = state.pods.get(state.making_room)
     if record is None or record.admission is None:
@@ -292,12 +270,14 @@ def _resume_admission(state: KubeletState, now: float) -> Stepped:
     return _finish_admission(state, record.pod.uid, record.admission, now)
 
 
-def _sync_pod(state: KubeletState, uid: str, now: float) -> Stepped:
+def _sync_pod(state: KubeletState, uid: str, now: float) -> StepResult:
     """Start the pod's containers that are ready to start, and report its status."""
     effects: Effects = ()
     # A start that needs no plugin call finishes immediately, which may let the next container start.
-    while outcome(state.pods[uid]) is None and (due := to_start(state.pods[uid], now)):
-        for container in due:
+    while pod_outcome(state.pods[uid]) is None and (
+        ready_containers := containers_to_start(state.pods[uid], now)
+    ):
+        for container in ready_containers:
             record = record_start(state.pods[uid], container.name, now)
             state, new_effects = _begin_conversation(with_pod(state, record), (uid, container.name), now)
             effects += new_effects
@@ -306,10 +286,10 @@ def _sync_pod(state: KubeletState, uid: str, now: float) -> Stepped:
         if state.pods[uid].waiting_for:
             break
     record = state.pods[uid]
-    if record.phase == "Starting" and all_have_run(record):
-        state, new_effects = report_status(with_pod(state, transition(record, "all containers run")), uid)
+    if record.phase == "Starting" and all_containers_started(record):
+        state, new_effects = report_status(with_pod(state, transition(record, "all containers started")), uid)
         record, effects = state.pods[uid], effects + new_effects
-    trigger = outcome(record)
+    trigger = pod_outcome(record)
     if trigger is not None and record.active and not record.running:
         record = transition(record, trigger)
     elif not record.waiting_for and (back_off := find_back_off(record, now)):
@@ -318,7 +298,7 @@ def _sync_pod(state: KubeletState, uid: str, now: float) -> Stepped:
     return state, effects + new_effects
 
 
-def _finish_start(state: KubeletState, uid: str, container: str, result: Any, now: float) -> Stepped:
+def _finish_start(state: KubeletState, uid: str, container: str, result: Any, now: float) -> StepResult:
     """Start a container with the device options in `result`. If `result` is an error message, retry later."""
     record = state.pods.get(uid)
     if record is None or record.phase not in ("Starting", "Running"):
@@ -328,9 +308,9 @@ def _finish_start(state: KubeletState, uid: str, container: str, result: Any, no
     if not isinstance(result, str) and CLAIMS_GATE in state.config.all_switches:
         spec = _find_container(record.pod, container)
         try:
-            result = with_claims(result, record.pod, spec, dict(record.claims), state.drivers)
+            result = add_claimed_devices(result, record.pod, spec, dict(record.claims), state.drivers)
         except ValueError as error:
-            reason, result = FAILED, f"Failed to prepare dynamic resources: {error}"
+            reason, result = PREPARE_FAILED, f"Failed to prepare dynamic resources: {error}"
     if isinstance(result, str):
         record = replace(record, waiting_for=container, reason=reason, message=result)
         return report_status(with_pod(state, record), uid)
@@ -340,7 +320,7 @@ def _finish_start(state: KubeletState, uid: str, container: str, result: Any, no
     return with_pod(state, record), (started,)
 
 
-def _retry_containers(state: KubeletState, now: float, reason: str = "") -> Stepped:
+def _retry_containers(state: KubeletState, now: float, reason: str = "") -> StepResult:
     """Retry containers that failed to start or are in backoff. If `reason` is set, only in pods with that reason."""
     effects: Effects = ()
     for uid, record in state.pods.items():
@@ -352,20 +332,24 @@ def _retry_containers(state: KubeletState, now: float, reason: str = "") -> Step
     return state, effects
 
 
-def _delete(state: KubeletState, uid: str) -> Stepped:
+def _delete(state: KubeletState, uid: str) -> StepResult:
     record = state.pods.get(uid)
     if record is None:  # the pod had finished before the kubelet restarted
-        return state, (PodTerminated(uid),)
+        return state, (events.PodTerminated(uid),)
     if record.phase == "Terminating":
         return state, ()
     if not record.running:
         return _forget_pod(state, uid)
     after = transition(record, "deleted")
-    stops = tuple(StopContainer(uid, name) for name in to_stop(after) if name not in to_stop(record))
+    stops = tuple(
+        events.StopContainer(uid, name)
+        for name in containers_to_stop(after)
+        if name not in containers_to_stop(record)
+    )
     return with_pod(state, after), stops
 
 
-def _remove(state: KubeletState, uid: str) -> Stepped:
+def _remove(state: KubeletState, uid: str) -> StepResult:
     """Stop a pod that no longer exists in the API server.
 
     Its devices can go to another pod immediately, even though its containers may still be running.
@@ -375,11 +359,15 @@ def _remove(state: KubeletState, uid: str) -> Stepped:
     return _delete(with_pod(state, replace(state.pods[uid], removed=True)), uid)
 
 
-def _forget_pod(state: KubeletState, uid: str) -> Stepped:
-    return replace(state, pods={k: r for k, r in state.pods.items() if k != uid}), (PodTerminated(uid),)
+def _forget_pod(state: KubeletState, uid: str) -> StepResult:
+    return replace(state, pods={k: r for k, r in state.pods.items() if k != uid}), (
+        events.PodTerminated(uid),
+    )
 
 
-def _container_exited(state: KubeletState, uid: str, container: str, exit_code: int, now: float) -> Stepped:
+def _container_exited(
+    state: KubeletState, uid: str, container: str, exit_code: int, now: float
+) -> StepResult:
     before = state.pods.get(uid)
     if before is None:
         return state, ()
@@ -389,7 +377,11 @@ def _container_exited(state: KubeletState, uid: str, container: str, exit_code: 
         return _chain(state, now, lambda state, _: _forget_pod(state, uid), _resume_admission)
     if record.phase == "Evicting" and not record.running:
         return _chain(state, now, lambda state, _: finish_eviction(state, uid), _resume_admission)
-    stops = tuple(StopContainer(uid, name) for name in to_stop(record) if name not in to_stop(before))
+    stops = tuple(
+        events.StopContainer(uid, name)
+        for name in containers_to_stop(record)
+        if name not in containers_to_stop(before)
+    )
     if record.phase not in ("Starting", "Running"):
         return state, stops
     state, effects = _sync_pod(state, uid, now)

@@ -22,10 +22,10 @@ from kubedev.kubelet.pressure.eviction import EvictionRound
 from kubedev.kubelet.topology.hints import TopologyHint
 from kubedev.kubelet.topology.topology import AffinityStore, TopologyManager
 
-__all__ = ["Effects", "KubeletState", "PendingConversation", "Stepped", "Topic", "new_kubelet"]
+__all__ = ["Effects", "KubeletState", "PendingConversation", "StepResult", "Topic", "new_kubelet"]
 
 Effects = tuple[Effect, ...]
-Stepped = tuple["KubeletState", Effects]
+StepResult = tuple["KubeletState", Effects]
 """The result of handling an event: the new state, and the effects to carry out."""
 
 Topic = PluginRegistering | PodBound | tuple[str, str]
@@ -90,7 +90,7 @@ class KubeletState:
 
     def active_pods(self) -> tuple[Pod, ...]:
         """Return the pods that may hold devices, including the one being admitted."""
-        return _active(IdentityKey(self.pods))
+        return _active_pods(IdentityKey(self.pods))
 
     def cpuset(self, pod_uid: str, container: str) -> frozenset[int]:
         """Return the CPUs that a container may run on. Without the static policy, that is all of them."""
@@ -124,7 +124,7 @@ class KubeletState:
 
 
 @lru_cache(maxsize=16)  # every manager asks for the active pods during one admission
-def _active(records_key: IdentityKey[Mapping[str, PodRecord]]) -> tuple[Pod, ...]:
+def _active_pods(records_key: IdentityKey[Mapping[str, PodRecord]]) -> tuple[Pod, ...]:
     return tuple([record.pod for record in records_key.value.values() if record.active])
 
 

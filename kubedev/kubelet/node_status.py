@@ -13,7 +13,7 @@ from kubedev.core import device_manager, registration
 from kubedev.core.capacity import CHECKPOINT_FILE, Capacity, should_reset_extended_resource_capacity
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.events import CloseStream, NodeStatus
-from kubedev.kubelet.kubelet_state import Effects, KubeletState, Stepped
+from kubedev.kubelet.kubelet_state import Effects, KubeletState, StepResult
 from kubedev.kubelet.pods import recover_record
 
 __all__ = ["restart", "with_devices", "without_extended_resources", "write_node_status"]
@@ -52,7 +52,7 @@ def without_extended_resources(node: Node) -> Node:
     return replace(node, capacity={**node.capacity, **zeros}, allocatable={**node.allocatable, **zeros})
 
 
-def write_node_status(state: KubeletState, now: float) -> Stepped:
+def write_node_status(state: KubeletState, now: float) -> StepResult:
     """Get the device manager's counts, and update the node's status if they have changed.
 
     A real kubelet does this every ten seconds. To save you the wait, kubedev also does it as soon as a plugin sends
@@ -72,7 +72,7 @@ def restart(
     reboot: bool,
     now: float,
     config: KubeletConfig | None = None,
-) -> Stepped:
+) -> StepResult:
     """Restart the kubelet, restoring its state from its checkpoint files and the container runtime.
 
     All plugin connections are closed, and unanswered calls to plugins are abandoned. Plugins then register again
@@ -90,7 +90,7 @@ def restart(
         memory_file = memory_file if state.memory.assignments else None
         config.check_reservations(state.node)
     config = config or state.config
-    streams = tuple(CloseStream(client) for client in registration.clients(state.devices))
+    close_streams = tuple(CloseStream(client) for client in registration.clients(state.devices))
     recovered = {
         uid: recover_record(record, reboot)
         for uid, record in state.pods.items()
@@ -114,6 +114,6 @@ def restart(
         next_call=state.next_call,
         next_client=state.next_client,
     )
-    changed = (NodeStatus(node.capacity, node.allocatable),) if node != state.node else ()
+    reset_effects = (NodeStatus(node.capacity, node.allocatable),) if node != state.node else ()
     state, effects = write_node_status(fresh, now)
-    return state, (*streams, *(effects or changed))
+    return state, (*close_streams, *(effects or reset_effects))

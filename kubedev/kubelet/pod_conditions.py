@@ -33,9 +33,9 @@ def pod_conditions(record: PodRecord) -> tuple[Condition, ...]:
     if record.over and not (record.admission and record.admission.admit):
         return ()
     containers_ready = _containers_ready(record)
-    sandbox = bool(record.starting or record.running or record.exits) and not record.over
+    has_sandbox = bool(record.starting or record.running or record.exits) and not record.over
     return (
-        condition("PodReadyToStartContainers", "True" if sandbox else "False"),
+        condition("PodReadyToStartContainers", "True" if has_sandbox else "False"),
         _initialized(record),
         _ready(record, containers_ready),
         containers_ready,

@@ -37,10 +37,12 @@ from kubedev.kubelet.pods import PodRecord
 if TYPE_CHECKING:
     from kubedev.kubelet.kubelet_state import KubeletState
 
-__all__ = ["answer", "get_allocatable_resources"]
+__all__ = ["get_allocatable_resources", "handle_request"]
 
 
-def answer(state: "KubeletState", request: PodResourcesRequest) -> "tuple[KubeletState, PodResourcesAnswer]":
+def handle_request(
+    state: "KubeletState", request: PodResourcesRequest
+) -> "tuple[KubeletState, PodResourcesAnswer]":
     """Handle a PodResources request, and return the new state and the response.
 
     Only List changes the state, because it makes the device manager release the devices of inactive pods. Get
@@ -56,7 +58,7 @@ def answer(state: "KubeletState", request: PodResourcesRequest) -> "tuple[Kubele
             pods = tuple(_pod_resources(state, record.pod) for record in listed)
             return state, ListPodResourcesResponse(pods)
         case GetPodResourcesRequest(name, namespace):
-            return state, _get(state, name, namespace)
+            return state, _get_pod(state, name, namespace)
         case AllocatableResourcesRequest():
             cpus = state.cpus.policy.assignable if state.cpus.policy else ()
             return state, get_allocatable_resources(state.devices, cpus, state.memory.allocatable)
@@ -76,7 +78,7 @@ def _existing_pods(state: "KubeletState") -> Iterator[PodRecord]:
     return (record for record in state.pods.values() if not record.removed)
 
 
-def _get(state: "KubeletState", name: str, namespace: str) -> PodResourcesAnswer:
+def _get_pod(state: "KubeletState", name: str, namespace: str) -> PodResourcesAnswer:
     if POD_RESOURCES_GET not in state.config.all_switches:
         return RpcError("Unknown", "PodResources API Get method disabled")
     for record in _existing_pods(state):

@@ -1,7 +1,7 @@
 """Pod status updates, and the termination of evicted pods.
 
 The kubelet reports an evicted pod as Failed only after its containers have exited. A function that returns
-`Stepped` returns the new state and the requests for its caller to carry out (see `events.py`).
+`StepResult` returns the new state and the requests for its caller to carry out (see `events.py`).
 
 Source: `pkg/kubelet/status/status_manager.go: mergePodStatus`, `pkg/kubelet/pod_workers.go: killPodNow`.
 """
@@ -12,9 +12,9 @@ from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
 from kubedev.core.capacity import allocated_resources_status
 from kubedev.kubelet.events import PodStatus, StopContainer
-from kubedev.kubelet.kubelet_state import Effects, KubeletState, Stepped
+from kubedev.kubelet.kubelet_state import Effects, KubeletState, StepResult
 from kubedev.kubelet.pod_conditions import pod_conditions
-from kubedev.kubelet.pods import PodRecord, api_phase, to_stop, transition
+from kubedev.kubelet.pods import PodRecord, api_phase, containers_to_stop, transition
 from kubedev.kubelet.pressure.messages import Kill
 
 __all__ = ["back_off_message", "build_status", "evict", "finish_eviction", "report_status", "with_pod"]
@@ -49,7 +49,7 @@ def back_off_message(pod: Pod, container: str, seconds: float) -> str:
     )
 
 
-def report_status(state: KubeletState, uid: str) -> Stepped:
+def report_status(state: KubeletState, uid: str) -> StepResult:
     """Report the pod's status to the API server if it has changed. Nothing is reported during an eviction."""
     record = state.pods[uid]
     summary = (api_phase(record), record.reason, record.message)
@@ -61,7 +61,7 @@ def report_status(state: KubeletState, uid: str) -> Stepped:
     )
 
 
-def evict(state: KubeletState, kills: Iterable[Kill]) -> Stepped:
+def evict(state: KubeletState, kills: Iterable[Kill]) -> StepResult:
     """Start evicting pods. Each one becomes Failed once it has no running containers, which may be immediately."""
     effects: Effects = ()
     for kill in kills:
@@ -72,18 +72,20 @@ def evict(state: KubeletState, kills: Iterable[Kill]) -> Stepped:
         record = transition(before, "evicted", kill.reason, kill.message)
         record = replace(record, disruption_target=kill.disruption_target, waiting_for="")
         stops = tuple(
-            StopContainer(kill.uid, name) for name in to_stop(record) if name not in to_stop(before)
+            StopContainer(kill.uid, name)
+            for name in containers_to_stop(record)
+            if name not in containers_to_stop(before)
         )
         state, new_effects = finish_eviction(with_pod(state, record), kill.uid)
         effects += stops + new_effects
     return state, effects
 
 
-def finish_eviction(state: KubeletState, uid: str) -> Stepped:
+def finish_eviction(state: KubeletState, uid: str) -> StepResult:
     """Mark an evicted pod as Failed if none of its containers is still running."""
     record = state.pods[uid]
     if record.phase != "Evicting" or record.running:
         return state, ()
     return report_status(
-        with_pod(state, transition(record, "its containers ended", record.reason, record.message)), uid
+        with_pod(state, transition(record, "containers exited", record.reason, record.message)), uid
     )

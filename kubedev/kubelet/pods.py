@@ -21,21 +21,21 @@ from kubedev.kubelet.pressure.critical_preemption import Preemption
 from kubedev.kubelet.topology.topology import TopologyAdmission
 
 __all__ = [
-    "POD_PHASES",
+    "PHASE_TRANSITIONS",
     "REBOOT_EXIT_CODE",
     "Admission",
     "BackOff",
     "Phase",
     "PodRecord",
-    "all_have_run",
+    "all_containers_started",
     "api_phase",
+    "containers_to_start",
+    "containers_to_stop",
     "find_back_off",
-    "outcome",
+    "pod_outcome",
     "record_exit",
     "record_start",
     "recover_record",
-    "to_start",
-    "to_stop",
     "transition",
 ]
 
@@ -44,13 +44,13 @@ Phase = Literal[
 ]
 
 # Maps (phase, trigger) to the next phase. `transition` allows only these changes.
-POD_PHASES: Mapping[tuple[Phase, str], Phase] = {
-    ("Waiting", "its turn"): "Admitting",
+PHASE_TRANSITIONS: Mapping[tuple[Phase, str], Phase] = {
+    ("Waiting", "admission started"): "Admitting",
     ("Waiting", "deleted"): "Terminating",
-    ("Waiting", "refused before the restart"): "Failed",
+    ("Waiting", "already finished"): "Failed",
     ("Admitting", "admitted"): "Starting",
-    ("Admitting", "refused"): "Failed",
-    ("Starting", "all containers run"): "Running",
+    ("Admitting", "rejected"): "Failed",
+    ("Starting", "all containers started"): "Running",
     ("Starting", "a container failed"): "Failed",
     ("Starting", "deleted"): "Terminating",
     ("Running", "all containers succeeded"): "Succeeded",
@@ -58,7 +58,7 @@ POD_PHASES: Mapping[tuple[Phase, str], Phase] = {
     ("Running", "deleted"): "Terminating",
     ("Starting", "evicted"): "Evicting",
     ("Running", "evicted"): "Evicting",
-    ("Evicting", "its containers ended"): "Failed",
+    ("Evicting", "containers exited"): "Failed",
     ("Evicting", "deleted"): "Terminating",
     ("Failed", "deleted"): "Terminating",
 }
@@ -169,9 +169,9 @@ def api_phase(record: PodRecord) -> str:
     return "Running" if record.phase == "Terminating" else record.phase
 
 
-def transition(record: PodRecord, what: str, reason: str = "", message: str = "") -> PodRecord:
-    """Move a pod to its next phase. Raises KeyError if POD_PHASES doesn't allow this trigger in the current phase."""
-    return replace(record, phase=POD_PHASES[record.phase, what], reason=reason, message=message)
+def transition(record: PodRecord, trigger: str, reason: str = "", message: str = "") -> PodRecord:
+    """Move a pod to its next phase. Raises KeyError if PHASE_TRANSITIONS doesn't allow this trigger in the current phase."""
+    return replace(record, phase=PHASE_TRANSITIONS[record.phase, trigger], reason=reason, message=message)
 
 
 def record_exit(record: PodRecord, container: str, exit_code: int, now: float) -> PodRecord:
@@ -207,16 +207,16 @@ def recover_record(record: PodRecord, reboot: bool) -> PodRecord:
     return PodRecord(record.pod, running=running, exits=tuple(exits.items()))
 
 
-def all_have_run(record: PodRecord) -> bool:
+def all_containers_started(record: PodRecord) -> bool:
     """Return whether every app container has started at least once, which means that the pod is no longer Pending."""
     return {c.name for c in record.pod.containers} <= record.running | dict(record.exits).keys()
 
 
-def outcome(record: PodRecord) -> Literal["all containers succeeded", "a container failed"] | None:
+def pod_outcome(record: PodRecord) -> Literal["all containers succeeded", "a container failed"] | None:
     """Return how the pod finished, or None if a container is running or has yet to run. Sidecars are ignored."""
     exits = dict(record.exits)
-    never = record.pod.restart_policy == "Never"
-    if never and any(exits.get(c.name, 0) for c in record.pod.init_containers if not c.restartable):
+    never_restarts = record.pod.restart_policy == "Never"
+    if never_restarts and any(exits.get(c.name, 0) for c in record.pod.init_containers if not c.restartable):
         return "a container failed"
     apps = record.pod.containers
     if any(c.name in record.running | record.starting or _may_start(record, c) for c in apps):
@@ -224,7 +224,7 @@ def outcome(record: PodRecord) -> Literal["all containers succeeded", "a contain
     return "a container failed" if any(exits[c.name] for c in apps) else "all containers succeeded"
 
 
-def to_start(record: PodRecord, now: float) -> tuple[Container, ...]:
+def containers_to_start(record: PodRecord, now: float) -> tuple[Container, ...]:
     """Return the containers that should start now, leaving out those in backoff.
 
     Init containers start one at a time, and then all app containers start together. A regular init container must
@@ -235,13 +235,13 @@ def to_start(record: PodRecord, now: float) -> tuple[Container, ...]:
     return tuple(c for c in due if c.name not in back_offs or not back_offs[c.name].left(now))
 
 
-def to_stop(record: PodRecord) -> tuple[str, ...]:
+def containers_to_stop(record: PodRecord) -> tuple[str, ...]:
     """Return the names of the containers that should stop now, because the pod is terminating or has finished.
 
     Sidecars stop after the other containers, one at a time and in reverse order.
     """
     not_admitted = record.phase in ("Waiting", "Admitting")
-    if not_admitted or (record.phase in ("Starting", "Running") and outcome(record) is None):
+    if not_admitted or (record.phase in ("Starting", "Running") and pod_outcome(record) is None):
         return ()
     sidecars = [c.name for c in record.pod.init_containers if c.restartable and c.name in record.running]
     return tuple(sorted(record.running - set(sidecars))) or tuple(sidecars[-1:])
@@ -257,16 +257,16 @@ def find_back_off(record: PodRecord, now: float) -> tuple[str, float] | None:
 
 
 def _next_containers(record: PodRecord) -> tuple[Container, ...]:
-    begun = record.starting | record.running
+    started = record.starting | record.running
     exits = dict(record.exits)
     for container in record.pod.init_containers:
         if container.name in record.running and container.restartable:
             continue
-        if container.name in begun:
+        if container.name in started:
             return ()
         if container.restartable or exits.get(container.name) != 0:
             return (container,)
-    return tuple(c for c in record.pod.containers if c.name not in begun and _may_start(record, c))
+    return tuple(c for c in record.pod.containers if c.name not in started and _may_start(record, c))
 
 
 def _may_start(record: PodRecord, container: Container) -> bool:

@@ -28,7 +28,7 @@ from kubedev.scheduler.plugins.taint_toleration import find_matching_untolerated
 
 __all__ = ["PredicateAdmission", "admit_by_predicates"]
 
-OS_LABEL, OUR_OS = "kubernetes.io/os", "linux"
+OS_LABEL, NODE_OS = "kubernetes.io/os", "linux"
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,15 +62,15 @@ def admit_by_predicates(
     A request for an extended resource that the node doesn't list is ignored, because the
     kubelet assumes that it is a cluster-level resource managed elsewhere.
     """
-    if pod.labels.get(OS_LABEL, OUR_OS) != OUR_OS:
+    if pod.labels.get(OS_LABEL, NODE_OS) != NODE_OS:
         text = "Failed to admit pod as the `kubernetes.io/os` label doesn't match node label"
         return PredicateAdmission(False, "PodOSSelectorNodeLabelDoesNotMatch", text)
-    if (os := Fields.of(pod.manifest).child("spec").child("os")).values and os.text("name") != OUR_OS:
+    if (os := Fields.of(pod.manifest).child("spec").child("os")).values and os.text("name") != NODE_OS:
         text = "Failed to admit pod as the OS field doesn't match node OS"
         return PredicateAdmission(False, "PodOSNotSupported", text)
     others = tuple(others)
     if node.labels:  # the kubelet sets its OS label before it checks node affinity
-        node = replace(node, labels={**node.labels, OS_LABEL: OUR_OS})
+        node = replace(node, labels={**node.labels, OS_LABEL: NODE_OS})
     node_info = NodeInfo.of(node, others)
     if scalars is not None:
         node_info = replace(node_info, allocatable=replace(node_info.allocatable, scalar_resources=scalars))
@@ -80,16 +80,16 @@ def admit_by_predicates(
     reasons += tuple(_failures(checked_pod, node_info))
     if not reasons:
         return PredicateAdmission(True)
-    handled = handle_admission_failure(pod, reasons, others)
-    if handled.preemption.error:
+    handling = handle_admission_failure(pod, reasons, others)
+    if handling.preemption.error:
         text = (
             "Unexpected error while attempting to recover from admission failure: preemption: error finding a "
-            f"set of pods to preempt: {handled.preemption.error}"
+            f"set of pods to preempt: {handling.preemption.error}"
         )
-        return PredicateAdmission(False, "UnexpectedAdmissionError", text, insufficient, handled.preemption)
-    if not handled.remaining:
-        return PredicateAdmission(True, "", "", insufficient, handled.preemption)
-    return PredicateAdmission(False, *_describe_failure(handled.remaining[0]), insufficient)
+        return PredicateAdmission(False, "UnexpectedAdmissionError", text, insufficient, handling.preemption)
+    if not handling.remaining:
+        return PredicateAdmission(True, "", "", insufficient, handling.preemption)
+    return PredicateAdmission(False, *_describe_failure(handling.remaining[0]), insufficient)
 
 
 def _describe_failure(reason: InsufficientResource | PredicateFailure) -> tuple[str, str]:

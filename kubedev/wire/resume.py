@@ -16,7 +16,7 @@ from kubedev.cluster.handlers.plugins import plugin_at
 from kubedev.cluster.state import ClusterState, ContainerState, PluginState
 from kubedev.core import registration
 from kubedev.kubelet import events as k
-from kubedev.kubelet.pods import to_stop
+from kubedev.kubelet.pods import containers_to_stop
 from kubedev.wire.kubelet_io import Stream
 
 __all__ = ["PluginProgress", "calls", "containers", "plugins", "register_ids", "stops", "streams"]
@@ -127,7 +127,7 @@ def stops(state: ClusterState) -> Iterator[tuple[str, k.StopContainer]]:
     for node, kubelet in state.kubelets.items():
         queued = list(_pending(state, node))
         for uid, record in kubelet.pods.items():
-            for stop in (k.StopContainer(uid, name) for name in to_stop(record)):
+            for stop in (k.StopContainer(uid, name) for name in containers_to_stop(record)):
                 if stop not in queued:
                     yield node, stop
 

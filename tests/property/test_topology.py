@@ -22,10 +22,10 @@ from kubedev.kubelet.topology.hints import (
     device_hints,
     generate_topology_hints,
     hint_count,
+    hints_as_tuple,
     wide_topology_hints,
-    written_out,
 )
-from kubedev.kubelet.topology.implicit_hints import Cover, WideHints, holds, smallest_size
+from kubedev.kubelet.topology.implicit_hints import Cover, WideHints, satisfies_all, smallest_size
 from kubedev.kubelet.topology.merge import (
     FilteredHints,
     Merge,
@@ -223,7 +223,7 @@ def implicit_hints(draw: st.DrawFn, nodes: Sequence[int]) -> WideHints | None:
         for given in draw(st.lists(amounts, min_size=1, max_size=2))
     )
     within = draw(st.one_of(st.just(mask_of(nodes)), masks))
-    if not holds(covers, within):
+    if not satisfies_all(covers, within):
         return None
     size = draw(st.one_of(st.just(smallest_size(nodes, covers)), st.integers(1, len(nodes))))
     also = tuple(draw(st.lists(masks, max_size=2, unique=True)))
@@ -267,7 +267,7 @@ def test_implicit_hints_equal_the_listed_hints(
     assert value.min_affinity_size == listed.min_affinity_size
     assert tuple(value.hints or ()) == listed.hints
     assert hint_count(value.hints) == hint_count(listed.hints)
-    assert written_out(value.hints) == written_out(listed.hints)[:64]
+    assert hints_as_tuple(value.hints) == hints_as_tuple(listed.hints)[:64]
 
 
 def is_and_of_one_hint_each(filtered: Sequence[FilteredHints], wanted: int, everything: int) -> bool:

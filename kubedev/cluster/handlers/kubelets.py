@@ -26,7 +26,7 @@ from kubedev.cluster.usage import MachineUsage
 from kubedev.core.checkpoint import checkpoint_text
 from kubedev.kubelet import events as k
 from kubedev.kubelet import kubelet
-from kubedev.kubelet.initial_node import HEALTHY, registered_node
+from kubedev.kubelet.initial_node import HEALTHY_CONDITIONS, registered_node
 from kubedev.kubelet.pod_conditions import KUBELET_CONDITIONS
 from kubedev.kubelet.pods import REBOOT_EXIT_CODE
 from kubedev.kubelet.pressure.messages import TERMINATION_BY_KUBELET
@@ -112,7 +112,7 @@ def ready_conditions(
     """
     conditions = {condition.type: condition for condition in there}
     own_by_type = {c.type: c for c in own if c.status != "Unknown"}
-    for name, status, reason, message in HEALTHY:
+    for name, status, reason, message in HEALTHY_CONDITIONS:
         if name not in conditions or conditions[name].status == "Unknown":
             posted = own_by_type.get(name, Condition(name, status, reason, message))
             conditions[name] = replace(posted, last_transition_time=now)

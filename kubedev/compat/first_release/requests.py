@@ -19,10 +19,10 @@ QOS_PARTS: Mapping[str, Mapping[str, str]] = {
 
 
 def against_limits(
-    hunger: limit_enforcement.Wants, cpu_limit: str, memory_limit: str
+    hunger: limit_enforcement.WorkloadNeeds, cpu_limit: str, memory_limit: str
 ) -> limit_enforcement.LimitsRun:
     """Simulate a container under a CPU limit and a memory limit."""
-    return limit_enforcement.against_limits(hunger, cpu_limit, memory_limit)
+    return limit_enforcement.simulate_limits(hunger, cpu_limit, memory_limit)
 
 
 def draw_lives(pods: Mapping[str, Pod], resource: str = CPU) -> Picture:

@@ -18,7 +18,9 @@ from kubedev.api.validators.pods_and_nodes import validate_pod
 from kubedev.compat.old_lab.node.admin import pod_yaml as pod_yaml
 from kubedev.compat.old_views.node.limits import limits_picture
 from kubedev.compat.old_views.node.pod_requests import arithmetic_picture, lives_picture, refused_picture
-from kubedev.kubelet.cgroups.limit_enforcement import PERIOD, Wants, against_limits
+from kubedev.kubelet.cgroups.limit_enforcement import PERIOD_MS
+from kubedev.kubelet.cgroups.limit_enforcement import WorkloadNeeds as Wants
+from kubedev.kubelet.cgroups.limit_enforcement import simulate_limits as against_limits
 from kubedev.lab.session import Lab
 from kubedev.lab.tables import Rows
 from kubedev.views.picture import Picture
@@ -194,4 +196,4 @@ def side_by_side(pods: Mapping[str, Pod], resource: str = CPU) -> LivePicture:
 
 def draw_limits(cpu_limit: str, memory_limit: str, threads: int = 4) -> Picture:
     """The same container against a CPU limit and a memory limit; the scale is that of eight threads."""
-    return limits_picture(against_limits(Wants(threads=threads), cpu_limit, memory_limit), most=8 * PERIOD)
+    return limits_picture(against_limits(Wants(threads=threads), cpu_limit, memory_limit), most=8 * PERIOD_MS)

@@ -11,7 +11,7 @@ from kubedev.api.gocompat.int64 import wrap_int64
 from kubedev.api.names import CPU, HUGE_PAGES_PREFIX, MEMORY, is_huge_page_resource_name
 from kubedev.api.objects import ResourceList
 from kubedev.api.quantity import Quantity, QuantityError
-from kubedev.kubelet.cgroups.oom import divide
+from kubedev.kubelet.cgroups.oom import divide_truncating
 from kubedev.kubelet.pressure.settings import PID
 
 __all__ = [
@@ -60,7 +60,7 @@ def milli_cpu_to_shares(milli_cpu: int) -> int:
     """Convert a CPU request to CPU shares, at 1024 per CPU with a minimum of 2. Go: `MilliCPUToShares`."""
     if milli_cpu == 0:
         return MIN_SHARES
-    shares = divide(wrap_int64(milli_cpu * SHARES_PER_CPU), 1000)
+    shares = divide_truncating(wrap_int64(milli_cpu * SHARES_PER_CPU), 1000)
     return max(MIN_SHARES, min(shares, MAX_SHARES))
 
 
@@ -68,7 +68,7 @@ def milli_cpu_to_quota(milli_cpu: int, period: int) -> int:
     """Convert a CPU limit to microseconds of CPU time per period. 0 means no limit. Go: `MilliCPUToQuota`."""
     if milli_cpu == 0:
         return 0
-    return max(divide(wrap_int64(milli_cpu * period), 1000), MIN_QUOTA)
+    return max(divide_truncating(wrap_int64(milli_cpu * period), 1000), MIN_QUOTA)
 
 
 def cpu_shares_to_weight(shares: int) -> int:

@@ -10,15 +10,15 @@ from dataclasses import dataclass
 from kubedev.api.quantity import Quantity
 from kubedev.kubelet.cgroups.conversions import QUOTA_PERIOD, milli_cpu_to_quota
 
-__all__ = ["MIB", "PERIOD", "LimitsRun", "Wants", "against_limits"]
+__all__ = ["MIB", "PERIOD_MS", "LimitsRun", "WorkloadNeeds", "simulate_limits"]
 
 MIB = 2**20
-PERIOD = QUOTA_PERIOD // 1000
+PERIOD_MS = QUOTA_PERIOD // 1000
 """The length of a CPU quota period, in milliseconds."""
 
 
 @dataclass(frozen=True, slots=True)
-class Wants:
+class WorkloadNeeds:
     """The CPU and memory needs of a workload.
 
     Attributes:
@@ -74,12 +74,12 @@ class LimitsRun:
         """Whether the run continues past the last reported period."""
         last = len(self.ran)
         grows = self.killed is None and max(self.memory, default=0) < self.peak
-        return self.done > last * PERIOD or grows or (self.killed or 0) >= last > 0
+        return self.done > last * PERIOD_MS or grows or (self.killed or 0) >= last > 0
 
 
-def against_limits(wants: Wants, cpu_limit: str, memory_limit: str) -> LimitsRun:
+def simulate_limits(wants: WorkloadNeeds, cpu_limit: str, memory_limit: str) -> LimitsRun:
     """Run a workload under a CPU limit and a memory limit. Each is a quantity, and `none` or 0 means no limit."""
-    max_per_period = wants.threads * PERIOD
+    max_per_period = wants.threads * PERIOD_MS
     quota = _quota(cpu_limit)
     limit_mib = 0 if memory_limit == "none" else Quantity.parse(memory_limit).value() / MIB
     allowed = min(quota or max_per_period, max_per_period)
@@ -90,12 +90,12 @@ def against_limits(wants: Wants, cpu_limit: str, memory_limit: str) -> LimitsRun
         wanted=tuple(max(min(work, max_per_period), 0) for work in remaining_work),
         most=max_per_period,
         quota=quota,
-        done=math.ceil(wants.work / allowed) * PERIOD,
-        free=math.ceil(wants.work / max_per_period) * PERIOD,
-        memory=tuple(_used(wants, period, killed) for period in range(wants.periods)),
+        done=math.ceil(wants.work / allowed) * PERIOD_MS,
+        free=math.ceil(wants.work / max_per_period) * PERIOD_MS,
+        memory=tuple(_memory_in_use(wants, period, killed) for period in range(wants.periods)),
         most_memory=wants.peak,
         memory_limit=int(limit_mib) or None,
-        peak=wants.peak if killed is None else _used(wants, killed, killed),
+        peak=wants.peak if killed is None else _memory_in_use(wants, killed, killed),
         killed=killed,
         cpu_words=cpu_limit,
         memory_words=memory_limit,
@@ -108,7 +108,7 @@ def _quota(limit: str) -> float | None:
     return milli_cpu_to_quota(milli, QUOTA_PERIOD) / 1000 or None
 
 
-def _used(workload: Wants, period: int, killed: int | None) -> int:
+def _memory_in_use(workload: WorkloadNeeds, period: int, killed: int | None) -> int:
     """Return the MiB in use at the end of a period, or 0 if the container was killed in an earlier one."""
     alive = killed is None or period <= killed
     return min(workload.step * (period + 1), workload.peak) if alive else 0

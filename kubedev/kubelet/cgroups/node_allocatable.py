@@ -31,14 +31,14 @@ __all__ = [
     "NodeAllocatableConfig",
     "Reservation",
     "cgroup_limits",
+    "excessive_reservations",
     "internal_capacity",
     "machine_capacity",
-    "native",
     "native_allocatable",
+    "native_resources_only",
     "node_allocatable_absolute",
     "node_allocatable_reservation",
-    "over_reserved",
-    "over_reserved_text",
+    "over_reservation_error",
     "set_machine_info",
 ]
 
@@ -150,7 +150,7 @@ def _not_below_zero(quantity: Quantity) -> Quantity:
     return Quantity(format=quantity.format) if quantity.sign() < 0 else quantity
 
 
-def over_reserved(capacity: ResourceList, config: NodeAllocatableConfig) -> dict[str, Reservation]:
+def excessive_reservations(capacity: ResourceList, config: NodeAllocatableConfig) -> dict[str, Reservation]:
     """Return the reservations that exceed capacity, sorted by resource. Any of them stops the kubelet from starting."""
     reservations = node_allocatable_reservation(capacity, config)
     return {
@@ -160,20 +160,20 @@ def over_reserved(capacity: ResourceList, config: NodeAllocatableConfig) -> dict
     }
 
 
-def over_reserved_text(capacity: ResourceList, config: NodeAllocatableConfig) -> str | None:
+def over_reservation_error(capacity: ResourceList, config: NodeAllocatableConfig) -> str | None:
     """Return the kubelet's startup error if reservations exceed capacity, or None. Go: `validateNodeAllocatable`.
 
     The message looks odd because Go prints the internal fields of each quantity.
     """
     sentences = [
-        f"Resource {quote(name)} has a reservation of {_go_fields(reservation.total)} but capacity of "
-        f"{_go_fields(capacity[name])}. Expected capacity >= reservation."
-        for name, reservation in over_reserved(capacity, config).items()
+        f"Resource {quote(name)} has a reservation of {_format_as_go_struct(reservation.total)} but capacity of "
+        f"{_format_as_go_struct(capacity[name])}. Expected capacity >= reservation."
+        for name, reservation in excessive_reservations(capacity, config).items()
     ]
     return f"invalid Node Allocatable configuration. {' '.join(sentences)}" if sentences else None
 
 
-def _go_fields(quantity: Quantity) -> str:
+def _format_as_go_struct(quantity: Quantity) -> str:
     number, pointer = (
         ("0 0", "0xADDRESS") if quantity.wide else (f"{quantity.mantissa} {quantity.exponent}", "<nil>")
     )
@@ -233,27 +233,27 @@ def set_machine_info(
         for name, quantity in old[1].items()
         if name in capacity or not is_extended_resource_name(name)
     }
-    allocatable |= _without(capacity, reservation)
+    allocatable |= _subtract(capacity, reservation)
     allocatable |= plugin_allocatable
     return capacity, _without_huge_pages(capacity, allocatable)
 
 
 def native_allocatable(capacity: ResourceList, config: NodeAllocatableConfig) -> dict[str, Quantity]:
     """Return the allocatable amount of every resource except extended resources."""
-    native_capacity = native(capacity)
+    native_capacity = native_resources_only(capacity)
     totals = {
         name: reservation.total
         for name, reservation in node_allocatable_reservation(native_capacity, config).items()
     }
-    return _without_huge_pages(native_capacity, _without(native_capacity, totals))
+    return _without_huge_pages(native_capacity, _subtract(native_capacity, totals))
 
 
-def native(capacity: ResourceList) -> dict[str, Quantity]:
+def native_resources_only(capacity: ResourceList) -> dict[str, Quantity]:
     """Return the resource list without its extended resources."""
     return {name: quantity for name, quantity in capacity.items() if not is_extended_resource_name(name)}
 
 
-def _without(capacity: ResourceList, reservation: ResourceList) -> dict[str, Quantity]:
+def _subtract(capacity: ResourceList, reservation: ResourceList) -> dict[str, Quantity]:
     return {
         name: _not_below_zero(quantity - reservation[name] if name in reservation else quantity)
         for name, quantity in capacity.items()

@@ -15,15 +15,15 @@ from kubedev.api.quantity import Quantity
 from kubedev.api.requests import pod_requests
 from kubedev.kubelet.pressure.critical import is_node_critical_pod
 
-__all__ = ["container_oom_score_adjust", "divide"]
+__all__ = ["container_oom_score_adjust", "divide_truncating"]
 
 GUARANTEED_ADJUST, BEST_EFFORT_ADJUST = -997, 1000
 
 
-def divide(number: int, by: int) -> int:
+def divide_truncating(number: int, divisor: int) -> int:
     """Divide two integers and truncate toward zero, as Go does."""
-    quotient = abs(number) // abs(by)
-    return quotient if (number < 0) == (by < 0) else -quotient
+    quotient = abs(number) // abs(divisor)
+    return quotient if (number < 0) == (divisor < 0) else -quotient
 
 
 def container_oom_score_adjust(
@@ -61,17 +61,19 @@ def _memory(container: Container) -> int:
 
 
 def _adjust_for_request(memory: int, capacity: int) -> int:
-    return 1000 - divide(wrap_int64(1000 * memory), capacity)
+    return 1000 - divide_truncating(wrap_int64(1000 * memory), capacity)
 
 
 def _pod_level(pod: Pod) -> Container | None:
     """Return the pod-level CPU and memory as a container, for computing the QoS class. Returns None if unset."""
     if pod.resources is None:
         return None
-    return Container("", requests=_supported(pod.resources.requests), limits=_supported(pod.resources.limits))
+    return Container(
+        "", requests=_cpu_and_memory(pod.resources.requests), limits=_cpu_and_memory(pod.resources.limits)
+    )
 
 
-def _supported(quantities: ResourceList) -> ResourceList:
+def _cpu_and_memory(quantities: ResourceList) -> ResourceList:
     return {name: quantities[name] for name in (CPU, MEMORY) if name in quantities}
 
 
@@ -83,4 +85,4 @@ def _unclaimed_memory_share(pod: Pod, requests: ResourceList) -> int:
         pod_requests(replace(pod, overhead={}, gates=frozenset())).get(MEMORY, Quantity()).value()
     )
     containers = len(pod.containers) + len(pod.init_containers)
-    return divide(requests[MEMORY].value() - container_total, containers)
+    return divide_truncating(requests[MEMORY].value() - container_total, containers)

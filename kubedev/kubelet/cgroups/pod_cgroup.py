@@ -39,7 +39,7 @@ __all__ = [
 
 MEMORY_MIN, MEMORY_HIGH, OOM_GROUP = "memory.min", "memory.high", "memory.oom.group"
 PAGE_SIZE = 4096
-NOTHING = Quantity()
+ZERO = Quantity()
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +87,7 @@ class LinuxContainerResources:
         )
 
 
-def _counted_limits(pod: Pod) -> tuple[ResourceList, tuple[ResourceList, ...]]:
+def _effective_limits(pod: Pod) -> tuple[ResourceList, tuple[ResourceList, ...]]:
     """Return the pod's total limits, and the effective limits of each container.
 
     An init container's effective limits include those of the sidecars that start before it.
@@ -95,17 +95,17 @@ def _counted_limits(pod: Pod) -> tuple[ResourceList, tuple[ResourceList, ...]]:
     limits: ResourceList = {}
     for container in pod.containers:
         limits = add_lists(limits, container.limits)
-    counted = [container.limits for container in pod.containers]
+    per_container = [container.limits for container in pod.containers]
     sidecars: ResourceList = {}
-    starting: ResourceList = {}
+    init_peak: ResourceList = {}
     for container in pod.init_containers:
         concurrent = add_lists(container.limits, sidecars)
         if container.restartable:
             limits = add_lists(limits, container.limits)
             sidecars = concurrent = add_lists(sidecars, container.limits)
-        counted.append(concurrent)
-        starting = max_lists(starting, concurrent)
-    return max_lists(limits, starting), tuple(counted)
+        per_container.append(concurrent)
+        init_peak = max_lists(init_peak, concurrent)
+    return max_lists(limits, init_peak), tuple(per_container)
 
 
 def _pod_level_limits(pod: Pod) -> ResourceList:
@@ -115,7 +115,7 @@ def _pod_level_limits(pod: Pod) -> ResourceList:
 
 def pod_limits(pod: Pod, overhead: bool = True) -> ResourceList:
     """Return a pod's total limits. Pod overhead is added only to resources that have a limit."""
-    limits = {**_counted_limits(pod)[0], **_pod_level_limits(pod)}
+    limits = {**_effective_limits(pod)[0], **_pod_level_limits(pod)}
     if overhead:
         for name, quantity in pod.overhead.items():
             if limits.get(name):
@@ -130,23 +130,23 @@ def resource_config_for_pod(pod: Pod, settings: CgroupSettings) -> ResourceConfi
     CustomCPUCFSQuotaPeriod, the quota is computed for a 100 ms period, but the configured period is still written.
     """
     requests, limits = pod_requests(pod), pod_limits(pod)
-    counted = [{**own_limits, **_pod_level_limits(pod)} for own_limits in _counted_limits(pod)[1]]
+    per_container = [{**own_limits, **_pod_level_limits(pod)} for own_limits in _effective_limits(pod)[1]]
     throttled = settings.cfs_quota and all(uid != pod.uid for uid, _ in settings.unthrottled)
     qos = get_pod_qos(pod).qos_class
     hugepages = huge_page_limits(requests)
-    shares = milli_cpu_to_shares(requests.get(CPU, NOTHING).milli_value())
+    shares = milli_cpu_to_shares(requests.get(CPU, ZERO).milli_value())
     period = settings.cfs_period if settings.custom_period else QUOTA_PERIOD
-    quota = milli_cpu_to_quota(limits.get(CPU, NOTHING).milli_value(), period) if throttled else -1
+    quota = milli_cpu_to_quota(limits.get(CPU, ZERO).milli_value(), period) if throttled else -1
     config = ResourceConfig(MIN_SHARES if qos == BEST_EFFORT else shares, hugepages=hugepages)
     if qos != BEST_EFFORT and (
-        qos == GUARANTEED or all(container_limits.get(CPU) for container_limits in counted)
+        qos == GUARANTEED or all(container_limits.get(CPU) for container_limits in per_container)
     ):
         config = replace(config, cpu_quota=quota, cpu_period=settings.cfs_period)
     if qos != BEST_EFFORT and (
-        qos == GUARANTEED or all(container_limits.get(MEMORY) for container_limits in counted)
+        qos == GUARANTEED or all(container_limits.get(MEMORY) for container_limits in per_container)
     ):
-        config = replace(config, memory=limits.get(MEMORY, NOTHING).value())
-    memory = requests.get(MEMORY, NOTHING).value()
+        config = replace(config, memory=limits.get(MEMORY, ZERO).value())
+    memory = requests.get(MEMORY, ZERO).value()
     if settings.memory_qos and memory > 0:
         config = replace(config, unified={MEMORY_MIN: str(memory)})
     return config
@@ -155,7 +155,7 @@ def resource_config_for_pod(pod: Pod, settings: CgroupSettings) -> ResourceConfi
 def container_resources(pod: Pod, container: Container, settings: CgroupSettings) -> LinuxContainerResources:
     """Return the resource settings for a container. Go: `generateLinuxContainerResources`."""
     limits, pod_level = container.limits, _pod_level_limits(pod)
-    cpu, memory = (limits.get(name) or pod_level.get(name, NOTHING) for name in (CPU, MEMORY))
+    cpu, memory = (limits.get(name) or pod_level.get(name, ZERO) for name in (CPU, MEMORY))
     resources = _linux_resources(container.requests.get(CPU), cpu, memory, settings)
     if settings.cfs_quota and (pod.uid, container.name) in settings.unthrottled:
         resources = replace(resources, cpu_quota=-1)
@@ -173,15 +173,15 @@ def container_resources(pod: Pod, container: Container, settings: CgroupSettings
 def sandbox_resources(pod: Pod, settings: CgroupSettings) -> LinuxContainerResources:
     """Return the combined settings of the pod's containers, without pod overhead. Go: `calculateSandboxResources`."""
     requests, limits = pod_requests(replace(pod, overhead={})), pod_limits(pod, overhead=False)
-    memory = limits.get(MEMORY, NOTHING)
-    return _linux_resources(requests.get(CPU), limits.get(CPU, NOTHING), memory, settings)
+    memory = limits.get(MEMORY, ZERO)
+    return _linux_resources(requests.get(CPU), limits.get(CPU, ZERO), memory, settings)
 
 
 def overhead_resources(pod: Pod, settings: CgroupSettings) -> LinuxContainerResources:
     """Return the settings for the pod's overhead alone. They are empty if the pod has no overhead."""
     if not pod.overhead and not Fields.of(pod.manifest).child("spec").has("overhead"):
         return LinuxContainerResources()
-    cpu, memory = (pod.overhead.get(name, NOTHING) for name in (CPU, MEMORY))
+    cpu, memory = (pod.overhead.get(name, ZERO) for name in (CPU, MEMORY))
     return _linux_resources(cpu, cpu, memory, settings)
 
 
@@ -211,14 +211,14 @@ def _container_huge_pages(limits: ResourceList) -> dict[str, int]:
 
 def _memory_qos(container: Container, settings: CgroupSettings) -> dict[str, str]:
     """Return the MemoryQoS files: memory.min (the request) and memory.high (the point where throttling begins)."""
-    request, limit = (
-        amounts.get(MEMORY, NOTHING).value() for amounts in (container.requests, container.limits)
-    )
+    request, limit = (amounts.get(MEMORY, ZERO).value() for amounts in (container.requests, container.limits))
     files = {MEMORY_MIN: str(request)} if request else {}
-    upper = limit or max(settings.allocatable_memory or 0, 0)
-    if request != limit and upper:
-        point = math.floor(float(request) + (float(upper) - float(request)) * settings.throttling_factor)
-        high = int(point / PAGE_SIZE) * PAGE_SIZE
+    ceiling = limit or max(settings.allocatable_memory or 0, 0)
+    if request != limit and ceiling:
+        throttle_at = math.floor(
+            float(request) + (float(ceiling) - float(request)) * settings.throttling_factor
+        )
+        high = int(throttle_at / PAGE_SIZE) * PAGE_SIZE
         if high and high > request:
             files[MEMORY_HIGH] = str(high)
     return files

@@ -22,7 +22,7 @@ from kubedev.kubelet.cgroups.conversions import (
     ResourceConfig,
     milli_cpu_to_shares,
 )
-from kubedev.kubelet.cgroups.oom import divide
+from kubedev.kubelet.cgroups.oom import divide_truncating
 from kubedev.kubelet.cgroups.pod_cgroup import MEMORY_MIN
 from kubedev.kubelet.pressure.settings import SettingsError
 
@@ -38,7 +38,7 @@ __all__ = [
 CgroupName = tuple[str, ...]
 """A cgroup's name as path components, such as ("kubepods", "burstable"). It is the same for both drivers."""
 
-SUFFIX, POD_PREFIX = ".slice", "pod"
+SLICE_SUFFIX, POD_PREFIX = ".slice", "pod"
 UNBOUNDED = 1 << 62  # a huge page limit so large that it never applies
 
 
@@ -86,7 +86,7 @@ class CgroupTree:
         path, prefix = "", ""
         for part in name:
             component = part.replace("-", "_")
-            path += f"/{prefix}{component}{SUFFIX}"
+            path += f"/{prefix}{component}{SLICE_SUFFIX}"
             prefix += f"{component}-"
         return path or "/"
 
@@ -94,7 +94,7 @@ class CgroupTree:
         """Convert a path back to a cgroup name."""
         if self.driver != "systemd":
             return _parse_cgroupfs(path)
-        last = path.rstrip("/").rpartition("/")[2].removesuffix(SUFFIX)
+        last = path.rstrip("/").rpartition("/")[2].removesuffix(SLICE_SUFFIX)
         return tuple(part.replace("_", "-") for part in last.split("-"))
 
     def pod_uid(self, path: str) -> str | None:
@@ -152,8 +152,8 @@ def update_cgroups(pods: Iterable[Pod], reserved: QOSReserved | None = None) -> 
                 configs[qos] = replace(configs[qos], unified={MEMORY_MIN: str(amount)})
     if reserved.memory_percent is not None and reserved.allocatable_memory:
         remaining = reserved.allocatable_memory
-        for qos, above in ((BURSTABLE, GUARANTEED), (BEST_EFFORT, BURSTABLE)):
-            remaining -= divide(wrap_int64(memory[above] * reserved.memory_percent), 100)
+        for qos, higher_class in ((BURSTABLE, GUARANTEED), (BEST_EFFORT, BURSTABLE)):
+            remaining -= divide_truncating(wrap_int64(memory[higher_class] * reserved.memory_percent), 100)
             configs[qos] = replace(configs[qos], memory=remaining)
     return configs
 

@@ -163,7 +163,7 @@ class Accumulator:
                 return
 
 
-def not_enough(count: int, available: CPUSet) -> CPUAssignment:
+def not_enough_cpus_error(count: int, available: CPUSet) -> CPUAssignment:
     """Return the error for a request that exceeds the available CPUs."""
     return CPUAssignment(
         error=f"not enough cpus available to satisfy request: requested={count}, available={len(available)}"
@@ -185,7 +185,7 @@ def take_by_topology_numa_packed(
     if accumulator.is_satisfied:
         return accumulator.result()
     if count > len(accumulator.free.cpus):
-        return not_enough(count, available)
+        return not_enough_cpus_error(count, available)
     accumulator.take_largest()
     if prefer_align_by_uncore_cache and not accumulator.is_satisfied:
         accumulator.take_uncore_caches()

@@ -15,7 +15,7 @@ from kubedev.kubelet.cpu.cpu_assignment import (
     Accumulator,
     CPUAssignment,
     Strategy,
-    not_enough,
+    not_enough_cpus_error,
     take_by_topology_numa_packed,
 )
 from kubedev.kubelet.cpu.cpu_topology import CPUTopology
@@ -39,16 +39,16 @@ def take_by_topology_numa_distributed(
     if accumulator.is_satisfied:
         return accumulator.result()
     if count > len(accumulator.free.cpus):
-        return not_enough(count, available)
+        return not_enough_cpus_error(count, available)
     free = {node: len(accumulator.free.cpus_in("numa_node", node)) for node in accumulator.numa_nodes()}
-    for size in _sizes(accumulator, group_size):
-        share = _best_share(free, size, count, group_size)
-        if share is not None:
-            return _take_share(accumulator, share, group_size)
+    for node_count in _node_counts_to_try(accumulator, group_size):
+        split = _best_split(free, node_count, count, group_size)
+        if split is not None:
+            return _take_split(accumulator, split, group_size)
     return take_by_topology_numa_packed(topology, available, count, strategy)
 
 
-def _sizes(accumulator: Accumulator, group_size: int) -> Iterable[int]:
+def _node_counts_to_try(accumulator: Accumulator, group_size: int) -> Iterable[int]:
     """Return the numbers of NUMA nodes to try. Go: `cpu_assignment.go: rangeNUMANodesNeededToSatisfy`."""
     details = accumulator.topology.details
     groups = math.ceil(len(details.cpus) / group_size)
@@ -59,7 +59,7 @@ def _sizes(accumulator: Accumulator, group_size: int) -> Iterable[int]:
 
 
 @dataclass(frozen=True, slots=True)
-class _Share:
+class _Split:
     """A plan for an even split.
 
     Each node in `nodes` supplies `per_node` CPUs. That leaves `remainder` CPUs, which come from `remainder_nodes`.
@@ -72,30 +72,30 @@ class _Share:
     remainder: int
 
 
-def _best_share(free: Mapping[int, int], size: int, count: int, group_size: int) -> _Share | None:
+def _best_split(free: Mapping[int, int], node_count: int, count: int, group_size: int) -> _Split | None:
     """Find the most balanced way to split the request over NUMA nodes, or return None if there is none.
 
-    `size` is the number of nodes to use. `free` maps each node to its number of free CPUs. The nodes are tried in
+    `free` maps each node to its number of free CPUs. The nodes are tried in
     that mapping's order.
     """
-    per_node = count // size // group_size * group_size
-    remainder = count - per_node * size
+    per_node = count // node_count // group_size * group_size
+    remainder = count - per_node * node_count
     best_balance = math.inf
     best_nodes: Sequence[int] | None = None
     best_remainder: Sequence[int] = ()
-    for nodes in _combinations(list(free), size):
+    for nodes in _combinations(list(free), node_count):
         if best_balance == 0:
             break
-        if not _can_serve(free, nodes, count, per_node, group_size):
+        if not _have_enough_cpus(free, nodes, count, per_node, group_size):
             continue
         free_after = {node: cpus - per_node if node in nodes else cpus for node, cpus in free.items()}
         balance, remainder_nodes = _best_remainder(free_after, nodes, remainder, group_size)
         if balance < best_balance:
             best_balance, best_nodes, best_remainder = balance, nodes, remainder_nodes
-    return None if best_nodes is None else _Share(best_nodes, per_node, best_remainder, remainder)
+    return None if best_nodes is None else _Split(best_nodes, per_node, best_remainder, remainder)
 
 
-def _can_serve(
+def _have_enough_cpus(
     free: Mapping[int, int], nodes: Sequence[int], count: int, per_node: int, group_size: int
 ) -> bool:
     groups = sum(free[node] // group_size for node in nodes)
@@ -111,11 +111,11 @@ def _best_remainder(
     """
     if remainder == 0:
         return _standard_deviation(free_after.values()), ()
-    with_room = [node for node in nodes if free_after[node] >= group_size]
+    nodes_with_room = [node for node in nodes if free_after[node] >= group_size]
     best_balance = math.inf
     best: Sequence[int] = ()
-    for size in range(len(with_room), 0, -1):
-        for subset in _combinations(with_room, size):
+    for size in range(len(nodes_with_room), 0, -1):
+        for subset in _combinations(nodes_with_room, size):
             after = _without_remainder(free_after, subset, remainder, group_size)
             if after is None:
                 continue
@@ -171,13 +171,13 @@ def _round(x: float) -> float:
     return math.floor(x * 1000 + 0.5) / 1000
 
 
-def _take_share(accumulator: Accumulator, share: _Share, group_size: int) -> CPUAssignment:
-    for node in share.nodes:
-        _take_from(accumulator, node, share.per_node)
-    remainder = share.remainder
+def _take_split(accumulator: Accumulator, split: _Split, group_size: int) -> CPUAssignment:
+    for node in split.nodes:
+        _take_from(accumulator, node, split.per_node)
+    remainder = split.remainder
     while remainder > 0:
         before = remainder
-        for node in share.remainder_nodes:
+        for node in split.remainder_nodes:
             if remainder > 0 and len(accumulator.free.cpus_in("numa_node", node)) >= group_size:
                 _take_from(accumulator, node, group_size)
                 remainder -= group_size
@@ -198,5 +198,5 @@ def _take_from(accumulator: Accumulator, node: int, count: int) -> None:
         accumulator.take(step)
 
 
-def _accounting_error(what: str, remaining: int) -> CPUAssignment:
-    return CPUAssignment(error=f"accounting error, {what} CPUs allocated, remaining: {remaining}")
+def _accounting_error(problem: str, remaining: int) -> CPUAssignment:
+    return CPUAssignment(error=f"accounting error, {problem} CPUs allocated, remaining: {remaining}")

@@ -108,10 +108,10 @@ def _restore(
         raise CPUManagerError(
             f"configured policy {quote(policy)} differs from state checkpoint policy {quote(saved_policy)}"
         )
-    default = _cpus("default cpu set", document["defaultCpuSet"])
+    default = _parse_saved_cpus("default cpu set", document["defaultCpuSet"])
     assignments = {
         uid: {
-            name: _cpus("cpuset", cpus, f" for container {quote(name)} in pod {quote(uid)}")
+            name: _parse_saved_cpus("cpuset", cpus, f" for container {quote(name)} in pod {quote(uid)}")
             for name, cpus in (containers or {}).items()
         }
         for uid, containers in entries.items()
@@ -146,13 +146,13 @@ def _parse_and_verify(source: str, entries: Reader, go_type: str) -> dict[str, A
     return document
 
 
-def _text_in_map(value: Any, over: Any, where: str) -> Any:
+def _text_in_map(value: Any, existing: Any, path: str) -> Any:
     """Read a string in a map. Go starts each map entry from the empty string, so the previous value is ignored."""
-    return text(value, "", where)
+    return text(value, "", path)
 
 
-def _cpus(what: str, cpus: str, where: str = "") -> CPUSet:
+def _parse_saved_cpus(label: str, cpus: str, location: str = "") -> CPUSet:
     try:
         return parse_cpus(cpus)
     except CPUSetError as error:
-        raise CPUManagerError(f"could not parse {what} {quote(cpus)}{where}: {error}") from None
+        raise CPUManagerError(f"could not parse {label} {quote(cpus)}{location}: {error}") from None

@@ -40,9 +40,12 @@ def parse_cpus(text: str) -> CPUSet:
 def _number(text: str) -> int:
     if not re.fullmatch(r"[+-]?[0-9]+", text):
         raise CPUSetError(f"strconv.Atoi: parsing {quote(text)}: invalid syntax")
-    sign, digits = text.startswith("-"), text.lstrip("+-").lstrip("0")
+    is_negative, digits = text.startswith("-"), text.lstrip("+-").lstrip("0")
     # An int64 has at most 19 digits.
-    if len(digits) > 19 or not -(1 << 63) <= (number := int(digits or "0") * (-1 if sign else 1)) < 1 << 63:
+    if (
+        len(digits) > 19
+        or not -(1 << 63) <= (number := int(digits or "0") * (-1 if is_negative else 1)) < 1 << 63
+    ):
         raise CPUSetError(f"strconv.Atoi: parsing {quote(text)}: value out of range")
     return number
 

@@ -23,16 +23,16 @@ from kubedev.kubelet.topology.hints import ResourceHints
 
 __all__ = ["get_pod_topology_hints", "get_topology_hints"]
 
-Answer = Mapping[str, ResourceHints] | None
+OptionalHints = Mapping[str, ResourceHints] | None
 
 
-def get_topology_hints(state: MemoryManagerState, pod: Pod, container: Container) -> Answer:
+def get_topology_hints(state: MemoryManagerState, pod: Pod, container: Container) -> OptionalHints:
     """Return a container's hints for each type of memory.
 
     The result is empty if no set of nodes has enough memory. It is None if the policy doesn't apply to the pod, or if
     the request is invalid or differs from what the container already holds.
     """
-    if state.policy is None or not _is_aligned(pod):
+    if state.policy is None or not _policy_applies_to(pod):
         return None
     try:
         requested = requested_resources(container)
@@ -41,9 +41,9 @@ def get_topology_hints(state: MemoryManagerState, pod: Pod, container: Container
         return None
 
 
-def get_pod_topology_hints(state: MemoryManagerState, pod: Pod) -> Answer:
+def get_pod_topology_hints(state: MemoryManagerState, pod: Pod) -> OptionalHints:
     """Return the hints for a whole pod. If a container already holds memory, the hints come from its assignment."""
-    if state.policy is None or not _is_aligned(pod):
+    if state.policy is None or not _policy_applies_to(pod):
         return None
     try:
         requested = pod_requested_resources(pod)
@@ -52,13 +52,13 @@ def get_pod_topology_hints(state: MemoryManagerState, pod: Pod) -> Answer:
         return None
 
 
-def _is_aligned(pod: Pod) -> bool:
+def _policy_applies_to(pod: Pod) -> bool:
     return get_pod_qos(pod).qos_class == GUARANTEED and pod_level_resources(pod) is None
 
 
 def _hints(
     state: MemoryManagerState, pod: Pod, requested: Mapping[str, int], containers: tuple[Container, ...]
-) -> Answer:
+) -> OptionalHints:
     for container in containers:
         held_blocks = state.blocks(pod.uid, container.name)
         if held_blocks is not None:

@@ -11,23 +11,30 @@ from dataclasses import replace
 from kubedev.kubelet.memory.memory_state import Block, MachineState, MemoryManagerError, NUMANodeState
 from kubedev.kubelet.topology.bitmask import nodes_of
 
-__all__ = ["are_equal", "check_known", "free_on", "release_memory", "reserve_memory", "violates_groups"]
+__all__ = [
+    "check_block_is_valid",
+    "free_bytes",
+    "machine_states_match",
+    "release_memory",
+    "reserve_memory",
+    "violates_groups",
+]
 
 
-def check_known(machine: MachineState, block: Block, who: str) -> None:
+def check_block_is_valid(machine: MachineState, block: Block, container_label: str) -> None:
     """Raise MemoryManagerError if a block uses a NUMA node or memory type that the machine doesn't have."""
     for node in block.numa_affinity:
         if node not in machine:
             raise MemoryManagerError(
-                f"[memorymanager] {who} the memory assignment uses the NUMA that does not exist"
+                f"[memorymanager] {container_label} the memory assignment uses the NUMA that does not exist"
             )
         if block.type not in machine[node].memory_map:
             raise MemoryManagerError(
-                f"[memorymanager] {who} the memory assignment uses memory resource that does not exist"
+                f"[memorymanager] {container_label} the memory assignment uses memory resource that does not exist"
             )
 
 
-def are_equal(one: MachineState, other: MachineState) -> bool:
+def machine_states_match(one: MachineState, other: MachineState) -> bool:
     """Return whether two machine states match. Free and reserved memory are compared per group, not per node.
 
     Source: `policy_static.go: areMachineStatesEqual`.
@@ -53,7 +60,7 @@ def are_equal(one: MachineState, other: MachineState) -> bool:
     )
 
 
-def free_on(machine: MachineState, mask: int, resource: str) -> int:
+def free_bytes(machine: MachineState, mask: int, resource: str) -> int:
     """Return the free bytes of one memory type on the mask's nodes."""
     return sum(machine[node].memory_map[resource].free for node in nodes_of(mask))
 

@@ -16,9 +16,9 @@ from kubedev.api.objects import Container, Pod
 from kubedev.api.qos import GUARANTEED, get_pod_qos
 from kubedev.api.requests import pod_level_resources
 from kubedev.kubelet.memory.memory_machine import (
-    are_equal,
-    check_known,
-    free_on,
+    check_block_is_valid,
+    free_bytes,
+    machine_states_match,
     release_memory,
     reserve_memory,
     violates_groups,
@@ -121,9 +121,9 @@ def start(
     for uid, containers in sorted(state.assignments.items()):
         for name, blocks in sorted(containers.items()):
             for block in blocks:
-                check_known(expected, block, f"(pod: {uid}, container: {name})")
+                check_block_is_valid(expected, block, f"(pod: {uid}, container: {name})")
                 expected = reserve_memory(expected, block.numa_affinity, block.type, block.size)
-    if not are_equal(state.machine, expected):
+    if not machine_states_match(state.machine, expected):
         raise MemoryManagerError("[memorymanager] the expected machine state is different from the real one")
     return state
 
@@ -208,7 +208,7 @@ def _best_hint(
         if affinity.preferred and not best.preferred:
             raise MemoryManagerError("[memorymanager] failed to find the default preferred hint")
     mask = best.numa_node_affinity or 0
-    if any(free_on(machine, mask, resource) < size for resource, size in requested.items()):
+    if any(free_bytes(machine, mask, resource) < size for resource, size in requested.items()):
         hints = calculate_hints(machine, requested, state.reusable.get(pod.uid, {}))
         wider = find_best_hint(hints, including=mask)
         if wider.numa_node_affinity is None:

@@ -17,7 +17,7 @@ from kubedev.kubelet.memory.memory_state import Block, MachineState, MemoryManag
 from kubedev.kubelet.topology.bitmask import MAX_NUMA_NODES, iterate_bit_masks, mask_of, nodes_of
 from kubedev.kubelet.topology.device_provider import pod_request
 from kubedev.kubelet.topology.hint import TopologyHint
-from kubedev.kubelet.topology.implicit_hints import Cover, WideHints, holds, smallest_size
+from kubedev.kubelet.topology.implicit_hints import Cover, WideHints, satisfies_all, smallest_size
 
 __all__ = [
     "Reusable",
@@ -76,7 +76,7 @@ def calculate_hints(
         return _wide_hints(machine, nodes, requested, reusable)
     # These lists are indexed by mask, where bit p stands for `nodes[p]`.
     free, allocatable = (
-        {r: _sums([getattr(machine[n].memory_map[r], field) for n in nodes]) for r in requested}
+        {r: _sums_by_mask([getattr(machine[n].memory_map[r], field) for n in nodes]) for r in requested}
         for field in ("free", "allocatable")
     )
     min_affinity_size = len(nodes)
@@ -86,7 +86,7 @@ def calculate_hints(
             continue
         min_affinity_size = min(min_affinity_size, mask.bit_count())
         reusable_here = reusable.get(mask, {})
-        if not cuts_a_group(machine, mask) and all(
+        if not conflicts_with_groups(machine, mask) and all(
             free[resource][index] + reusable_here.get(resource, 0) >= size
             for resource, size in requested.items()
         ):
@@ -114,11 +114,11 @@ def _wide_hints(
     unused = mask_of(n for n in nodes if not machine[n].number_of_assignments and len(machine[n].cells) == 1)
     family = WideHints(tuple(nodes), unused, free, size)
 
-    def serves(mask: int) -> bool:
+    def can_supply(mask: int) -> bool:
         reusable_here = reusable.get(mask, {})
         return (
-            holds(allocatable, mask)
-            and not cuts_a_group(machine, mask)
+            satisfies_all(allocatable, mask)
+            and not conflicts_with_groups(machine, mask)
             and all(
                 cover.on(mask) + reusable_here.get(resource, 0) >= cover.need
                 for resource, cover in zip(sorted(requested), free, strict=True)
@@ -126,14 +126,16 @@ def _wide_hints(
         )
 
     groups = {mask_of(state.cells) for state in machine.values()} | {1 << node for node in nodes}
-    extra_masks = {mask for mask in groups | reusable.keys() if not family.in_family(mask) and serves(mask)}
+    extra_masks = {
+        mask for mask in groups | reusable.keys() if not family.in_family(mask) and can_supply(mask)
+    }
     family = replace(family, also=tuple(sorted(extra_masks)))
     if family.in_family(unused):
         return family
     return tuple(family.hint(mask) for size in range(1, len(nodes) + 1) for mask in family.of_size(size))
 
 
-def _sums(values: Sequence[int]) -> list[int]:
+def _sums_by_mask(values: Sequence[int]) -> list[int]:
     """Return the sum of the values in each of the 2^n masks, indexed by mask."""
     sums = [0]
     for value in values:
@@ -153,7 +155,7 @@ def check_types(machine: MachineState, requested: Mapping[str, int]) -> None:
                 )
 
 
-def cuts_a_group(machine: MachineState, mask: int) -> bool:
+def conflicts_with_groups(machine: MachineState, mask: int) -> bool:
     """Return whether a mask conflicts with the existing groups.
 
     A mask with a single node conflicts if that node is part of a group. A mask with several nodes conflicts if one
@@ -190,8 +192,8 @@ def find_best_hint(hints: tuple[TopologyHint, ...] | WideHints, including: int =
     Source: `policy_static.go: findBestHint, extendTopologyManagerHint`.
     """
     if isinstance(hints, WideHints):
-        wanted, all_sizes = hints.min_affinity_size, range(1, len(hints.nodes) + 1)
-        found = (mask for size in (wanted, *all_sizes) for mask in hints.of_size(size, including))
+        preferred_size, all_sizes = hints.min_affinity_size, range(1, len(hints.nodes) + 1)
+        found = (mask for size in (preferred_size, *all_sizes) for mask in hints.of_size(size, including))
         return next(map(hints.hint, found), TopologyHint(None, False))
     masks = [hint for hint in hints if including & ~(hint.numa_node_affinity or 0) == 0]
 

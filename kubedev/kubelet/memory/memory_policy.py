@@ -55,12 +55,12 @@ class MemoryPolicy:
         sizes = {_resource_name(kib): kib * 1024 * count for kib, count in node.huge_pages.items()}
         tables = {r: _table(size, reserved.get(r, 0)) for r, size in sizes.items()}
         reserved_memory = reserved.get(MEMORY, 0)
-        return {**tables, MEMORY: _table(node.memory, reserved_memory, used=sum(sizes.values()))}
+        return {**tables, MEMORY: _table(node.memory, reserved_memory, huge_page_bytes=sum(sizes.values()))}
 
 
-def _table(total: int, reserved: int, used: int = 0) -> MemoryTable:
+def _table(total: int, reserved: int, huge_page_bytes: int = 0) -> MemoryTable:
     # As with Go's uint64, a negative result wraps around.
-    allocatable = (total - reserved - used) % 2**64
+    allocatable = (total - reserved - huge_page_bytes) % 2**64
     return MemoryTable(total, reserved, allocatable, 0, allocatable)
 
 

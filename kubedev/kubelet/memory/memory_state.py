@@ -110,7 +110,7 @@ def write_state(policy: str, machine: MachineState, assignments: Assignments) ->
 
 
 # The names of each MemoryTable field in JSON, Go, and Python.
-_TABLE = (
+_TABLE_FIELD_NAMES = (
     ("total", "TotalMemSize", "total"),
     ("systemReserved", "SystemReserved", "system_reserved"),
     ("allocatable", "Allocatable", "allocatable"),
@@ -121,7 +121,7 @@ _TABLE = (
 
 def _node_document(state: NUMANodeState) -> Document:
     tables = {
-        resource: {name: getattr(table, attribute) for name, _, attribute in _TABLE}
+        resource: {name: getattr(table, attribute) for name, _, attribute in _TABLE_FIELD_NAMES}
         for resource, table in state.memory_map.items()
     }
     return {
@@ -147,7 +147,7 @@ def _node_json(node: Document) -> str:
 
 
 def _table_json(table: Document) -> str:
-    return f"{{{','.join(f'{json_quote(name)}:{table[name]}' for name, _, _ in _TABLE)}}}"
+    return f"{{{','.join(f'{json_quote(name)}:{table[name]}' for name, _, _ in _TABLE_FIELD_NAMES)}}}"
 
 
 def _blocks_json(blocks: list[Document]) -> str:
@@ -194,7 +194,7 @@ def _node_text(node: Document | None) -> str:
 def _table_text(table: Document | None) -> str:
     if table is None:
         return "<nil>"
-    return f"<*>{{{' '.join(f'{go}:(uint64){table[name]}' for name, go, _ in _TABLE)}}}"
+    return f"<*>{{{' '.join(f'{go}:(uint64){table[name]}' for name, go, _ in _TABLE_FIELD_NAMES)}}}"
 
 
 def _pod_text(containers: Document | None) -> str:
@@ -228,7 +228,7 @@ def read_state(
         ) from None
 
 
-_TABLE_FIELDS = {name: uint64 for name, _, _ in _TABLE}
+_TABLE_FIELDS = {name: uint64 for name, _, _ in _TABLE_FIELD_NAMES}
 _NO_TABLE = dict.fromkeys(_TABLE_FIELDS, 0)
 _TABLES = map_of(pointer_to(struct(_TABLE_FIELDS), _NO_TABLE))
 _INTS = list_of(int64, 0)
@@ -270,7 +270,7 @@ def _node(document: Document | None) -> NUMANodeState:
     """Convert a node from the file. A null node, which makes Go panic, is treated as having no memory."""
     document = document or _NO_NODE
     tables = {
-        resource: MemoryTable(*(table[name] for name, _, _ in _TABLE))
+        resource: MemoryTable(*(table[name] for name, _, _ in _TABLE_FIELD_NAMES))
         for resource, table in (document["memoryMap"] or {}).items()
         if table is not None
     }

@@ -12,17 +12,17 @@ __all__ = ["is_critical_pod", "is_mirror_pod", "is_node_critical_pod", "is_stati
 
 SYSTEM_CRITICAL_PRIORITY = 2_000_000_000
 SYSTEM_NODE_CRITICAL = "system-node-critical"
-SOURCE, MIRROR = "kubernetes.io/config.source", "kubernetes.io/config.mirror"
+SOURCE_ANNOTATION, MIRROR_ANNOTATION = "kubernetes.io/config.source", "kubernetes.io/config.mirror"
 
 
 def is_static_pod(pod: Pod) -> bool:
     """Return whether the kubelet got the pod from a file or URL instead of from the API server."""
-    return pod.annotations.get(SOURCE, "api") != "api"
+    return pod.annotations.get(SOURCE_ANNOTATION, "api") != "api"
 
 
 def is_mirror_pod(pod: Pod) -> bool:
     """Return whether the pod is the API server's copy of a static pod."""
-    return MIRROR in pod.annotations
+    return MIRROR_ANNOTATION in pod.annotations
 
 
 def is_critical_pod(pod: Pod) -> bool:

@@ -24,8 +24,8 @@ from kubedev.kubelet.pressure.messages import Kill
 from kubedev.kubelet.pressure.stats import request_quantity
 
 __all__ = [
-    "PREEMPTED",
-    "PREEMPTING",
+    "PREEMPTION_MESSAGE",
+    "PREEMPTION_REASON",
     "FailureHandling",
     "PredicateFailure",
     "Preemption",
@@ -35,9 +35,9 @@ __all__ = [
     "pods_to_preempt",
 ]
 
-PREEMPTING = "Preempting"
-PREEMPTED = "Preempted in order to admit critical pod"
-DISRUPTION_TARGET = "Pod was preempted by Kubelet to accommodate a critical pod."
+PREEMPTION_REASON = "Preempting"
+PREEMPTION_MESSAGE = "Preempted in order to admit critical pod"
+DISRUPTION_TARGET_MESSAGE = "Pod was preempted by Kubelet to accommodate a critical pod."
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +77,8 @@ class Preemption:
     def kills(self) -> tuple[Kill, ...]:
         """One Kill per victim. Each pod keeps its own termination grace period."""
         return tuple(
-            Kill(pod.uid, PREEMPTING, PREEMPTED, disruption_target=DISRUPTION_TARGET) for pod in self.victims
+            Kill(pod.uid, PREEMPTION_REASON, PREEMPTION_MESSAGE, disruption_target=DISRUPTION_TARGET_MESSAGE)
+            for pod in self.victims
         )
 
 
@@ -106,9 +107,9 @@ def handle_admission_failure(
     """
     if not is_critical_pod(pod):
         return FailureHandling(tuple(reasons))
-    others = tuple(reason for reason in reasons if isinstance(reason, PredicateFailure))
-    if others:
-        return FailureHandling(others)
+    other_failures = tuple(reason for reason in reasons if isinstance(reason, PredicateFailure))
+    if other_failures:
+        return FailureHandling(other_failures)
     missing = [
         Requirement(r.resource_name, wrap_int64(r.requested - r.free))
         for r in reasons
@@ -130,10 +131,12 @@ def pods_to_preempt(pod: Pod, pods: Iterable[Pod], missing: Sequence[Requirement
         guaranteed = _choose_by_distance(
             by_class[GUARANTEED], subtract(missing, best_effort + burstable), GUARANTEED
         )
-        taken = [choice.pod for choice in guaranteed]
-        burstable_choices = _choose_by_distance(burstable, subtract(missing, best_effort + taken), BURSTABLE)
-        taken = [choice.pod for choice in burstable_choices] + taken
-        best_effort_choices = _choose_by_distance(best_effort, subtract(missing, taken), BEST_EFFORT)
+        chosen_pods = [choice.pod for choice in guaranteed]
+        burstable_choices = _choose_by_distance(
+            burstable, subtract(missing, best_effort + chosen_pods), BURSTABLE
+        )
+        chosen_pods = [choice.pod for choice in burstable_choices] + chosen_pods
+        best_effort_choices = _choose_by_distance(best_effort, subtract(missing, chosen_pods), BEST_EFFORT)
     except _NotEnoughError as error:
         return Preemption(error=str(error))
     victims = tuple(choice.pod for choice in (*best_effort_choices, *burstable_choices, *guaranteed))
@@ -146,8 +149,8 @@ class _NotEnoughError(Exception):
 
 def _raise_if_missing(missing: Sequence[Requirement]) -> None:
     if missing:
-        found = "".join(f"(res: {m.resource}, q: {m.quantity}), " for m in missing)
-        raise _NotEnoughError(f"no set of running pods found to reclaim resources: [{found}]")
+        details = "".join(f"(res: {m.resource}, q: {m.quantity}), " for m in missing)
+        raise _NotEnoughError(f"no set of running pods found to reclaim resources: [{details}]")
 
 
 def _choose_by_distance(
@@ -165,7 +168,7 @@ def _choose_by_distance(
         for i, pod in enumerate(candidates):
             distance = distance_of(pod, missing)
             nearer = distance < best_distance
-            if nearer or (distance == best_distance and _smaller(pod, candidates[best])):
+            if nearer or (distance == best_distance and _has_smaller_requests(pod, candidates[best])):
                 best, best_distance = i, distance
         choices.append(PreemptionChoice(candidates[best], qos_class, tuple(missing), best_distance))
         missing = subtract(missing, [candidates[best]])
@@ -213,7 +216,7 @@ def resource_request(pod: Pod, resource: str) -> int:
     return quantity.milli_value() if resource == CPU else quantity.value()
 
 
-def _smaller(pod: Pod, other: Pod) -> bool:
+def _has_smaller_requests(pod: Pod, other: Pod) -> bool:
     def amounts(candidate: Pod) -> tuple[int, int]:
         return resource_request(candidate, MEMORY), resource_request(candidate, CPU)
 

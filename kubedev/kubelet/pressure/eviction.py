@@ -38,7 +38,7 @@ __all__ = [
 ]
 
 MONITORING_INTERVAL = 10.0
-IMMEDIATE = 1  # the grace period for an immediate eviction, in seconds
+IMMEDIATE_GRACE_PERIOD = 1  # the grace period for an immediate eviction, in seconds
 CONTAINERS, IMAGES = "containers", "images"
 
 Reclaim = Callable[[tuple[str, ...]], Summary | None]
@@ -52,7 +52,10 @@ class Outcome(StrEnum):
     FAILED = "the node's file system layout couldn't be determined"
     NO_STATS = "no statistics were available"
     LOCAL_LIMITS = "pods that exceeded a local storage limit were evicted"
-    NOTHING_SHORT = "no threshold with new statistics has been met for its whole grace period"
+    # The name means that no resource is short. It is stored in exported runs, so it can't change.
+    NOTHING_SHORT = (
+        "no threshold is due, because none has both outlasted its grace period and been measured again"
+    )
     RECLAIMED = "removing dead containers and unused images freed enough space"
     NOT_RANKED = "there is no pod ranking for this signal"
     NO_PODS = "no pods are running"
@@ -167,11 +170,11 @@ def synchronize(
     check = _update_thresholds(config, state, thresholds, summary, now)
     stats = {pod_stats.uid: pod_stats for pod_stats in summary.pods}
     if config.local_storage_isolation:
-        kills = tuple(filter(None, (_over_limit(config, pod, stats) for pod in pods)))
+        kills = tuple(filter(None, (_kill_if_over_limit(config, pod, stats) for pod in pods)))
         if kills:
             events = tuple(_event(pod, kill) for pod in pods for kill in kills if kill.uid == pod.uid)
             return replace(check, outcome=Outcome.LOCAL_LIMITS, kills=kills, events=events)
-    first = t.reclaimable(check.acting)
+    first = t.first_reclaimable(check.acting)
     if first is None:
         return check
     return _relieve_pressure(config, check, first, stats, pods, reclaim)
@@ -203,11 +206,11 @@ def _update_thresholds(
     return EvictionRound(after, now, Outcome.NOTHING_SHORT, observations, crossed, acting)
 
 
-def _over_limit(config: EvictionConfig, pod: Pod, stats: Mapping[str, PodStats]) -> Kill | None:
+def _kill_if_over_limit(config: EvictionConfig, pod: Pod, stats: Mapping[str, PodStats]) -> Kill | None:
     if pod.uid not in stats or is_critical_pod(pod):
         return None
     message = find_exceeded_limit(pod, stats[pod.uid], config.image_fs)
-    return None if message is None else Kill(pod.uid, EVICTED, message, IMMEDIATE)
+    return None if message is None else Kill(pod.uid, EVICTED, message, IMMEDIATE_GRACE_PERIOD)
 
 
 def _relieve_pressure(
@@ -261,7 +264,7 @@ def reclaim_collectors(signal: str, image_fs: bool, split_fs: bool) -> tuple[str
 
 def _grace_period(config: EvictionConfig, threshold: t.Threshold, pod: Pod) -> int:
     if threshold.hard:
-        return IMMEDIATE
+        return IMMEDIATE_GRACE_PERIOD
     pod_grace_period = Fields.of(pod.manifest).child("spec").optional_integer("terminationGracePeriodSeconds")
     return (
         config.max_pod_grace_period

@@ -22,9 +22,9 @@ def find_exceeded_limit(pod: Pod, stats: PodStats, image_fs: bool) -> str | None
     filesystem (`image_fs`), a container's writable layer doesn't count toward its limit.
     """
     for messages in (
-        _empty_dirs(pod, stats),
-        _whole_pod(pod, stats),
-        _containers(pod, stats, image_fs),
+        _empty_dir_violations(pod, stats),
+        _pod_violations(pod, stats),
+        _container_violations(pod, stats, image_fs),
     ):
         message = next(messages, None)
         if message is not None:
@@ -32,7 +32,7 @@ def find_exceeded_limit(pod: Pod, stats: PodStats, image_fs: bool) -> str | None
     return None
 
 
-def _empty_dirs(pod: Pod, stats: PodStats) -> Iterator[str]:
+def _empty_dir_violations(pod: Pod, stats: PodStats) -> Iterator[str]:
     used = dict(stats.volumes)
     for volume in pod_volumes(pod):
         name = volume.text("name")
@@ -41,7 +41,7 @@ def _empty_dirs(pod: Pod, stats: PodStats) -> Iterator[str]:
             yield f"Usage of EmptyDir volume {quote(name)} exceeds the limit {quote(str(limit))}. "
 
 
-def _whole_pod(pod: Pod, stats: PodStats) -> Iterator[str]:
+def _pod_violations(pod: Pod, stats: PodStats) -> Iterator[str]:
     if not any(EPHEMERAL_STORAGE in c.limits for c in (*pod.containers, *pod.init_containers)):
         return
     limit = pod_limits(pod).get(EPHEMERAL_STORAGE)
@@ -49,7 +49,7 @@ def _whole_pod(pod: Pod, stats: PodStats) -> Iterator[str]:
         yield f"Pod ephemeral local storage usage exceeds the total limit of containers {limit}. "
 
 
-def _containers(pod: Pod, stats: PodStats, image_fs: bool) -> Iterator[str]:
+def _container_violations(pod: Pod, stats: PodStats, image_fs: bool) -> Iterator[str]:
     limits = {c.name: c.limits[EPHEMERAL_STORAGE] for c in pod.containers if EPHEMERAL_STORAGE in c.limits}
     for container in stats.containers if limits else ():
         used = fs_bytes(container.logs) + (0 if image_fs else fs_bytes(container.rootfs))

@@ -73,7 +73,7 @@ def eviction_message(
             break
     if stats is None:
         return EvictionMessage(message)
-    over_request = list(_over_request(resource, pod, stats))
+    over_request = list(_containers_over_request(resource, pod, stats))
     for name, used, request in over_request:
         message += (
             f"Container {name} was using {used}, request is {request}, has larger consumption of {resource}. "
@@ -86,17 +86,19 @@ def eviction_message(
     return EvictionMessage(message, annotations)
 
 
-def _over_request(resource: str, pod: Pod, stats: PodStats) -> Iterator[tuple[str, Quantity, Quantity]]:
+def _containers_over_request(
+    resource: str, pod: Pod, stats: PodStats
+) -> Iterator[tuple[str, Quantity, Quantity]]:
     requests: dict[str, Quantity] = {}
     for container in (*pod.containers, *pod.init_containers):
         requests.setdefault(container.name, container.requests.get(resource, Quantity()))
     for container_stats in stats.containers:
-        used = _used(resource, container_stats)
+        used = _container_usage(resource, container_stats)
         if used is not None and container_stats.name in requests and used > requests[container_stats.name]:
             yield container_stats.name, used, requests[container_stats.name]
 
 
-def _used(resource: str, stats: ContainerStats) -> Quantity | None:
+def _container_usage(resource: str, stats: ContainerStats) -> Quantity | None:
     if resource == MEMORY and stats.memory is not None:
         return Quantity(stats.memory, format=Format.BINARY_SI)
     parts = [usage.used_bytes for usage in (stats.rootfs, stats.logs) if usage is not None]

@@ -9,18 +9,18 @@ from dataclasses import replace
 
 from kubedev.api.objects import Condition, Node
 from kubedev.kubelet.events import NodeConditions, Reclaimed, StatsCollected
-from kubedev.kubelet.initial_node import HEALTHY
-from kubedev.kubelet.kubelet_state import Effects, KubeletState, Stepped
+from kubedev.kubelet.initial_node import HEALTHY_CONDITIONS
+from kubedev.kubelet.kubelet_state import Effects, KubeletState, StepResult
 from kubedev.kubelet.pod_status import evict
 from kubedev.kubelet.pressure.eviction import new_eviction_manager, synchronize
-from kubedev.kubelet.pressure.thresholds import CONDITIONS, elapsed
+from kubedev.kubelet.pressure.thresholds import CONDITIONS, elapsed_ns
 
 __all__ = ["run_eviction_check"]
 
 POD_CLEANUP_TIMEOUT = 30.0
 """The longest time, in seconds, that the eviction manager waits for evicted pods before its next check."""
 
-CONDITION_MESSAGES = {(name, False): (reason, message) for name, _, reason, message in HEALTHY} | {
+CONDITION_MESSAGES = {(name, False): (reason, message) for name, _, reason, message in HEALTHY_CONDITIONS} | {
     ("MemoryPressure", True): ("KubeletHasInsufficientMemory", "kubelet has insufficient memory available"),
     ("DiskPressure", True): ("KubeletHasDiskPressure", "kubelet has disk pressure"),
     ("PIDPressure", True): ("KubeletHasInsufficientPID", "kubelet has insufficient PID available"),
@@ -28,7 +28,7 @@ CONDITION_MESSAGES = {(name, False): (reason, message) for name, _, reason, mess
 """The reason and message of a node condition, keyed by (condition type, whether the node is under pressure)."""
 
 
-def run_eviction_check(state: KubeletState, event: StatsCollected, now: float) -> Stepped:
+def run_eviction_check(state: KubeletState, event: StatsCollected, now: float) -> StepResult:
     """Run one eviction check, and save its result in `state.look`.
 
     Returns the new state and the effects, which are requests for the caller to carry out, such as stopping a container.
@@ -38,7 +38,7 @@ def run_eviction_check(state: KubeletState, event: StatsCollected, now: float) -
     last = state.look
     if (
         last is not None
-        and elapsed(now, last.at) < POD_CLEANUP_TIMEOUT * 1e9
+        and elapsed_ns(now, last.at) < POD_CLEANUP_TIMEOUT * 1e9
         and _any_terminating(state, last.evicted)
     ):
         return state, ()

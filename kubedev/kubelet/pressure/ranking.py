@@ -113,11 +113,11 @@ def _ranked(pod: Pod, stats: PodStats | None, by: RankBy) -> Ranked:
     if by.resource == PIDS:
         count = stats.process_count or 0
         return Ranked(pod, priority, count, over=count * BILLION)
-    in_memory = by.resource == MEMORY
-    usage = (stats.memory or 0) if in_memory else disk_usage(stats, pod, by.measured, by.resource)
+    by_memory = by.resource == MEMORY
+    usage = (stats.memory or 0) if by_memory else disk_usage(stats, pod, by.measured, by.resource)
     request = request_quantity(pod, by.resource)
     # As in Go, the ephemeral storage request is subtracted even when ranking by inodes.
-    subtracted = request if in_memory else request_quantity(pod, EPHEMERAL_STORAGE)
+    subtracted = request if by_memory else request_quantity(pod, EPHEMERAL_STORAGE)
     over_request = usage * BILLION > request.rounded_up(NANO)
     return Ranked(pod, priority, usage, request, over_request, usage * BILLION - subtracted.rounded_up(NANO))
 
@@ -132,13 +132,13 @@ def rank_by_signal(signal: str, image_fs: bool, split_fs: bool) -> RankBy | None
     if signal == "pid.available":
         return RankBy(PIDS)
     filesystem, _, metric = signal.partition(".")
-    measured = _measured(image_fs, split_fs).get(filesystem)
+    measured = _data_kinds_by_filesystem(image_fs, split_fs).get(filesystem)
     if measured is None or metric not in ("available", "inodesFree"):
         return None
     return RankBy(INODES if metric == "inodesFree" else EPHEMERAL_STORAGE, measured)
 
 
-def _measured(image_fs: bool, split_fs: bool) -> dict[str, tuple[str, ...]]:
+def _data_kinds_by_filesystem(image_fs: bool, split_fs: bool) -> dict[str, tuple[str, ...]]:
     if not image_fs:
         everything = (IMAGES, ROOT, LOGS, LOCAL_VOLUMES)
         return dict.fromkeys(("nodefs", "imagefs", "containerfs"), everything)

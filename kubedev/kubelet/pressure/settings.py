@@ -55,15 +55,15 @@ def parse_threshold_config(
     If `allocatable_config` (enforceNodeAllocatable) contains `pods`, each hard memory threshold also applies to the
     kubepods cgroup, which contains all pods.
     """
-    thresholds = _statements(hard)
-    soft_thresholds = _statements(soft)
-    graces = _grace_periods(soft_grace)
+    thresholds = _parse_thresholds(hard)
+    soft_thresholds = _parse_thresholds(soft)
+    grace_periods = _grace_periods(soft_grace)
     reclaims = _minimum_reclaims(min_reclaim)
     for threshold in soft_thresholds:
-        if threshold.signal not in graces:
+        if threshold.signal not in grace_periods:
             text = f"grace period must be specified for the soft eviction threshold {threshold.signal}"
             raise SettingsError(text)
-        thresholds.append(replace(threshold, grace_period=graces[threshold.signal]))
+        thresholds.append(replace(threshold, grace_period=grace_periods[threshold.signal]))
     thresholds = [
         replace(threshold, min_reclaim=reclaims.get(threshold.signal), origin=number)
         for number, threshold in enumerate(thresholds, 1)
@@ -77,7 +77,7 @@ def parse_threshold_config(
     return tuple(thresholds)
 
 
-def _statements(statements: Mapping[str, str]) -> list[Threshold]:
+def _parse_thresholds(statements: Mapping[str, str]) -> list[Threshold]:
     found = []
     for signal, text in sorted(statements.items()):
         _check_signal(signal)
@@ -89,12 +89,12 @@ def _statements(statements: Mapping[str, str]) -> list[Threshold]:
 
 def _threshold_value(signal: str, text: str) -> ThresholdValue:
     if text.endswith("%"):
-        share = _percentage(text)
-        if share < 0:
+        fraction = _percentage(text)
+        if fraction < 0:
             raise SettingsError(f"eviction percentage threshold {signal} must be >= 0%: {text}")
-        if share > 1:
+        if fraction > 1:
             raise SettingsError(f"eviction percentage threshold {signal} must be <= 100%: {text}")
-        return ThresholdValue(percentage=share)
+        return ThresholdValue(percentage=fraction)
     quantity = _quantity(text)
     if quantity.sign() <= 0:
         raise SettingsError(f"eviction threshold {signal} must be positive: {quantity}")
@@ -120,10 +120,10 @@ def _minimum_reclaims(statements: Mapping[str, str]) -> dict[str, ThresholdValue
     for signal, text in sorted(statements.items()):
         _check_signal(signal)
         if text.endswith("%"):
-            share = _percentage(text)
-            if share <= 0:
+            fraction = _percentage(text)
+            if fraction <= 0:
                 raise SettingsError(f"eviction percentage minimum reclaim {signal} must be positive: {text}")
-            values[signal] = ThresholdValue(percentage=share)
+            values[signal] = ThresholdValue(percentage=fraction)
             continue
         quantity = _quantity(text)
         if quantity.sign() < 0:
@@ -160,13 +160,13 @@ def parse_reservation(flag: str, amounts: Mapping[str, str]) -> ResourceList:
     reserved = {}
     for resource, text in sorted(amounts.items()):
         try:
-            reserved[resource] = _reserved(resource, text)
+            reserved[resource] = _parse_reserved_quantity(resource, text)
         except SettingsError as error:
             raise SettingsError(f"--{flag} value failed to parse: {error}") from None
     return reserved
 
 
-def _reserved(resource: str, text: str) -> Quantity:
+def _parse_reserved_quantity(resource: str, text: str) -> Quantity:
     if resource not in (CPU, MEMORY, EPHEMERAL_STORAGE, PID):
         raise SettingsError(f"cannot reserve {quote(resource)} resource")
     try:

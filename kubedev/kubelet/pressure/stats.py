@@ -133,8 +133,8 @@ def _observations(summary: Summary) -> Iterator[tuple[str, Observation]]:
             yield f"{name}.inodesFree", Observation(Quantity.of(fs.inodes), Quantity.of(fs.inodes_free), at)
     pid = summary.pid
     if pid is not None and pid.max_pid is not None and pid.running is not None:
-        left = Quantity.of(pid.max_pid - pid.running)
-        yield "pid.available", Observation(Quantity.of(pid.max_pid), left, at)
+        available_pids = Quantity.of(pid.max_pid - pid.running)
+        yield "pid.available", Observation(Quantity.of(pid.max_pid), available_pids, at)
 
 
 def _bytes(number: int) -> Quantity:
@@ -185,8 +185,8 @@ def request_quantity(pod: Pod, resource: str) -> Quantity:
     for container in pod.init_containers:
         if resource in container.requests and total < container.requests[resource]:
             total = container.requests[resource]
-    if (shared := pod_level_resources(pod)) is not None:
-        total = shared.requests.get(resource) or total
+    if (pod_level := pod_level_resources(pod)) is not None:
+        total = pod_level.requests.get(resource) or total
     if total and resource in pod.overhead:
         total += pod.overhead[resource]
     return total

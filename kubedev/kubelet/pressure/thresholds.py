@@ -28,9 +28,9 @@ __all__ = [
     "by_eviction_priority",
     "conditions_since",
     "first_observed_at",
+    "first_reclaimable",
     "merge_thresholds",
     "node_conditions",
-    "reclaimable",
     "thresholds_met",
     "thresholds_met_grace_period",
     "thresholds_updated_stats",
@@ -140,7 +140,7 @@ FirstObserved = tuple[tuple[Threshold, float], ...]
 """Thresholds, each paired with the time at which it started to be met."""
 
 
-def elapsed(now: float, at: float) -> int:
+def elapsed_ns(now: float, at: float) -> int:
     """Return the time from `at` to `now` in whole nanoseconds, which avoids floating-point errors in comparisons."""
     return round(now * 1e9) - round(at * 1e9)
 
@@ -199,7 +199,7 @@ def first_observed_at(thresholds: Iterable[Threshold], last: FirstObserved, now:
 
 def thresholds_met_grace_period(observed: FirstObserved, now: float) -> tuple[Threshold, ...]:
     """Return the thresholds that have been met for their whole grace period."""
-    return tuple(t for t, at in observed if elapsed(now, at) >= round(t.grace_period * 1e9))
+    return tuple(t for t, at in observed if elapsed_ns(now, at) >= round(t.grace_period * 1e9))
 
 
 def thresholds_updated_stats(
@@ -208,10 +208,10 @@ def thresholds_updated_stats(
     """Return the thresholds that have new statistics since the last check. Statistics with no time count as new."""
     updated = []
     for threshold in thresholds:
-        now, before = observations.get(threshold.signal), last.get(threshold.signal)
-        if now is None:
+        current, previous = observations.get(threshold.signal), last.get(threshold.signal)
+        if current is None:
             continue
-        if before is None or now.time is None or before.time is None or now.time > before.time:
+        if previous is None or current.time is None or previous.time is None or current.time > previous.time:
             updated.append(threshold)
     return tuple(updated)
 
@@ -229,7 +229,7 @@ def add_conditions(conditions: Iterable[str], last: Mapping[str, float], now: fl
 
 def conditions_since(observed: Mapping[str, float], period: float, now: float) -> tuple[str, ...]:
     """Return the conditions observed within the last `period` seconds, sorted. Go: `nodeConditionsObservedSince`."""
-    return tuple(sorted(name for name, at in observed.items() if elapsed(now, at) < round(period * 1e9)))
+    return tuple(sorted(name for name, at in observed.items() if elapsed_ns(now, at) < round(period * 1e9)))
 
 
 def by_eviction_priority(thresholds: Iterable[Threshold]) -> tuple[Threshold, ...]:
@@ -243,17 +243,17 @@ def by_eviction_priority(thresholds: Iterable[Threshold]) -> tuple[Threshold, ..
     for threshold in thresholds:
         ordered.append(threshold)
         index = len(ordered) - 1
-        while index and _before(ordered[index], ordered[index - 1]):
+        while index and _sorts_before(ordered[index], ordered[index - 1]):
             ordered[index], ordered[index - 1] = ordered[index - 1], ordered[index]
             index -= 1
     return tuple(ordered)
 
 
-def _before(left: Threshold, right: Threshold) -> bool:
+def _sorts_before(left: Threshold, right: Threshold) -> bool:
     return left.signal in ("memory.available", "allocatableMemory.available") or right.signal not in SIGNALS
 
 
-def reclaimable(thresholds: Iterable[Threshold]) -> Threshold | None:
+def first_reclaimable(thresholds: Iterable[Threshold]) -> Threshold | None:
     """Return the first threshold whose signal has a resource to reclaim. Go: `getReclaimableThreshold`."""
     return next((t for t in thresholds if t.signal in SIGNALS), None)
 

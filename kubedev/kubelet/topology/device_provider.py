@@ -2,7 +2,7 @@
 
 A hint is a set of NUMA nodes that could satisfy a request. This module collects a pod's requests and devices, and
 `hints.device_hints` computes the hints from them. The `count` parameter chooses between two implementations that
-give the same result (see `hints.Counting`).
+give the same result (see `hints.CountFunction`).
 
 Source: `pkg/kubelet/cm/devicemanager/topology_hints.go: GetTopologyHints, GetPodTopologyHints`.
 """
@@ -13,11 +13,11 @@ from functools import partial
 from kubedev.api.objects import Container, Pod
 from kubedev.core.device_manager import update_allocated_devices
 from kubedev.core.device_state import DeviceManagerState, container_devices, is_device_plugin_resource
-from kubedev.kubelet.topology.hints import Counting, ResourceHints, count_at_once, device_hints
+from kubedev.kubelet.topology.hints import CountFunction, ResourceHints, count_at_once, device_hints
 
 __all__ = ["get_pod_topology_hints", "get_topology_hints", "pod_request"]
 
-Answer = tuple[DeviceManagerState, Mapping[str, ResourceHints]]
+StateAndHints = tuple[DeviceManagerState, Mapping[str, ResourceHints]]
 
 
 def get_topology_hints(
@@ -26,8 +26,8 @@ def get_topology_hints(
     container: Container,
     active_pods: Collection[Pod],
     numa_nodes: Sequence[int],
-    count: Counting = count_at_once,
-) -> Answer:
+    count: CountFunction = count_at_once,
+) -> StateAndHints:
     """Return the new state, and the hints for each device plugin resource in a container's limits.
 
     The state changes because the devices of inactive pods are released first.
@@ -51,8 +51,8 @@ def get_pod_topology_hints(
     pod: Pod,
     active_pods: Collection[Pod],
     numa_nodes: Sequence[int],
-    count: Counting = count_at_once,
-) -> Answer:
+    count: CountFunction = count_at_once,
+) -> StateAndHints:
     """Return the new state and the hints for a whole pod.
 
     If its containers already hold devices, these are counted together. Unlike a container's hints, a pod's hints
@@ -84,7 +84,7 @@ def _hints(
     numa_nodes: Sequence[int],
     held_devices: frozenset[str],
     reusable: frozenset[str],
-    count: Counting,
+    count: CountFunction,
 ) -> ResourceHints:
     devices = state.all_devices.get(resource, {})
     return device_hints(

@@ -23,10 +23,10 @@ from typing import Literal, Protocol, TypeVar
 from kubedev.api.messages import Device
 from kubedev.kubelet.topology.bitmask import MAX_NUMA_NODES, iterate_bit_masks, mask_of, superset_sums
 from kubedev.kubelet.topology.hint import TopologyHint
-from kubedev.kubelet.topology.implicit_hints import Cover, WideHints, holds, smallest_size
+from kubedev.kubelet.topology.implicit_hints import Cover, WideHints, satisfies_all, smallest_size
 
 __all__ = [
-    "Counting",
+    "CountFunction",
     "Hints",
     "MaskCounts",
     "MaskVerdict",
@@ -38,14 +38,14 @@ __all__ = [
     "generate_topology_hints",
     "has_topology_alignment",
     "hint_count",
+    "hints_as_tuple",
     "wide_topology_hints",
-    "written_out",
 ]
 
-# `Places` maps a device or CPU ID to its NUMA nodes. None means that it reported no topology, and () means that
+# `NUMANodesByID` maps a device or CPU ID to its NUMA nodes. None means that it reported no topology, and () means that
 # it reported a topology with no nodes.
 T = TypeVar("T", str, int)
-Places = Mapping[T, Sequence[int] | None]
+NUMANodesByID = Mapping[T, Sequence[int] | None]
 
 
 # A resource's hints. None means that it has no preference, and () means that no mask can satisfy the request.
@@ -53,7 +53,7 @@ Places = Mapping[T, Sequence[int] | None]
 Hints = tuple[TopologyHint, ...] | WideHints | None
 
 
-def written_out(hints: Hints) -> tuple[TopologyHint, ...]:
+def hints_as_tuple(hints: Hints) -> tuple[TopologyHint, ...]:
     """Return the hints as a tuple. For WideHints, return only the first 64."""
     return hints.first if isinstance(hints, WideHints) else hints or ()
 
@@ -121,16 +121,16 @@ class ResourceHints:
 # Counting
 
 
-class Counting(Protocol):
+class CountFunction(Protocol):
     """A function that counts the devices or CPUs in each mask.
 
-    `places` maps every device of the resource to its NUMA nodes. `available` holds the free devices, and `reusable`
-    holds those of the pod's earlier init containers. IDs that are missing from `places` aren't counted.
+    `nodes_by_id` maps every device of the resource to its NUMA nodes. `available` holds the free devices, and
+    `reusable` holds those of the pod's earlier init containers. IDs that are missing from `nodes_by_id` aren't counted.
     """
 
     def __call__(
         self,
-        places: Places[T],
+        nodes_by_id: NUMANodesByID[T],
         available: AbstractSet[T],
         reusable: AbstractSet[T],
         numa_nodes: Sequence[int],
@@ -140,13 +140,18 @@ class Counting(Protocol):
 
 
 def count_mask_by_mask(
-    places: Places[T], available: AbstractSet[T], reusable: AbstractSet[T], numa_nodes: Sequence[int]
+    nodes_by_id: NUMANodesByID[T],
+    available: AbstractSet[T],
+    reusable: AbstractSet[T],
+    numa_nodes: Sequence[int],
 ) -> tuple[MaskCounts, ...]:
     """Count as Kubernetes does, by checking every device for every mask."""
-    reusable_with_topology = _with_topology(places, reusable)
+    reusable_with_topology = _with_topology(nodes_by_id, reusable)
     counts = []
     for mask in iterate_bit_masks(numa_nodes):
-        inside = {id_ for id_, nodes in places.items() if any(n >= 0 and mask >> n & 1 for n in nodes or ())}
+        inside = {
+            id_ for id_, nodes in nodes_by_id.items() if any(n >= 0 and mask >> n & 1 for n in nodes or ())
+        }
         reused = len(reusable_with_topology & inside)
         counts.append(
             MaskCounts(
@@ -157,7 +162,10 @@ def count_mask_by_mask(
 
 
 def count_at_once(
-    places: Places[T], available: AbstractSet[T], reusable: AbstractSet[T], numa_nodes: Sequence[int]
+    nodes_by_id: NUMANodesByID[T],
+    available: AbstractSet[T],
+    reusable: AbstractSet[T],
+    numa_nodes: Sequence[int],
 ) -> tuple[MaskCounts, ...]:
     """Compute the same counts as `count_mask_by_mask`, in about devices + masks * nodes steps.
 
@@ -165,31 +173,33 @@ def count_at_once(
     the set of nodes they aren't attached to. `superset_sums` turns the sizes of those groups into the number of devices
     outside each mask.
     """
-    reusable_with_topology = _with_topology(places, reusable)
+    reusable_with_topology = _with_topology(nodes_by_id, reusable)
     masks = zip(iterate_bit_masks(range(len(numa_nodes))), iterate_bit_masks(numa_nodes), strict=True)
-    everything = _count_in_masks(places, places.keys(), numa_nodes)
-    free = _count_in_masks(places, available, numa_nodes)
-    reused = _count_in_masks(places, reusable_with_topology, numa_nodes)
+    everything = _count_in_masks(nodes_by_id, nodes_by_id.keys(), numa_nodes)
+    free = _count_in_masks(nodes_by_id, available, numa_nodes)
+    reused = _count_in_masks(nodes_by_id, reusable_with_topology, numa_nodes)
     return tuple(
         MaskCounts(m, everything[i], free[i], reused[i], len(reusable_with_topology) - reused[i])
         for i, m in masks
     )
 
 
-def _with_topology(places: Places[T], ids: AbstractSet[T]) -> set[T]:
+def _with_topology(nodes_by_id: NUMANodesByID[T], ids: AbstractSet[T]) -> set[T]:
     """Return the IDs of the devices that reported a topology.
 
     That includes a topology with no NUMA nodes, which puts the device outside every mask.
     """
-    return {id_ for id_ in ids if places.get(id_) is not None}
+    return {id_ for id_ in ids if nodes_by_id.get(id_) is not None}
 
 
-def _count_in_masks(places: Places[T], ids: AbstractSet[T], numa_nodes: Sequence[int]) -> list[int]:
+def _count_in_masks(
+    nodes_by_id: NUMANodesByID[T], ids: AbstractSet[T], numa_nodes: Sequence[int]
+) -> list[int]:
     """Count the IDs in each mask. The result is indexed by mask, where bit p stands for `numa_nodes[p]`."""
     by_unattached_nodes = [0] * (1 << len(numa_nodes))
-    listed = ids & places.keys()
+    listed = ids & nodes_by_id.keys()
     for id_ in listed:
-        nodes = places[id_] or ()
+        nodes = nodes_by_id[id_] or ()
         by_unattached_nodes[mask_of(p for p, node in enumerate(numa_nodes) if node not in nodes)] += 1
     return [len(listed) - missing for missing in superset_sums(by_unattached_nodes)]
 
@@ -200,11 +210,11 @@ def _count_in_masks(places: Places[T], ids: AbstractSet[T], numa_nodes: Sequence
 def generate_topology_hints(
     resource: str,
     request: int,
-    places: Places[T],
+    nodes_by_id: NUMANodesByID[T],
     available: AbstractSet[T],
     reusable: AbstractSet[T],
     numa_nodes: Sequence[int],
-    count: Counting = count_at_once,
+    count: CountFunction = count_at_once,
 ) -> ResourceHints:
     """Count the devices or CPUs in each mask, and turn the masks that satisfy the request into hints.
 
@@ -214,8 +224,8 @@ def generate_topology_hints(
     Go: `topology_hints.go: generateDeviceTopologyHints` and `policy_static.go: generateCPUTopologyHints`.
     """
     if len(numa_nodes) > MAX_NUMA_NODES:
-        return wide_topology_hints(resource, request, places, available, reusable, numa_nodes)
-    counts = count(places, available, reusable, numa_nodes)
+        return wide_topology_hints(resource, request, nodes_by_id, available, reusable, numa_nodes)
+    counts = count(nodes_by_id, available, reusable, numa_nodes)
     sizes = [mask_counts.mask.bit_count() for mask_counts in counts if mask_counts.all >= request]
     min_affinity_size = min(sizes, default=len(numa_nodes))
     masks = tuple(_verdict(mask_counts, request, min_affinity_size) for mask_counts in counts)
@@ -226,7 +236,7 @@ def generate_topology_hints(
 def wide_topology_hints(
     resource: str,
     request: int,
-    places: Places[T],
+    nodes_by_id: NUMANodesByID[T],
     available: AbstractSet[T],
     reusable: AbstractSet[T],
     numa_nodes: Sequence[int],
@@ -235,22 +245,24 @@ def wide_topology_hints(
     all_nodes = mask_of(numa_nodes)
 
     def amounts(*groups: AbstractSet[T]) -> tuple[tuple[int, int], ...]:
-        counts = Counter(_mask(places, id_, all_nodes) for ids in groups for id_ in ids & places.keys())
+        counts = Counter(
+            _mask(nodes_by_id, id_, all_nodes) for ids in groups for id_ in ids & nodes_by_id.keys()
+        )
         return tuple(sorted((mask, count) for mask, count in counts.items() if mask))
 
-    reusable_with_topology = _with_topology(places, reusable)
-    reusable_masks = sorted({_mask(places, id_, all_nodes) for id_ in reusable_with_topology})
+    reusable_with_topology = _with_topology(nodes_by_id, reusable)
+    reusable_masks = sorted({_mask(nodes_by_id, id_, all_nodes) for id_ in reusable_with_topology})
     covers = [Cover(amounts(available, reusable_with_topology), request)]
     covers += [Cover(((mask, 1),) if mask else (), 1) for mask in reusable_masks]
-    size = smallest_size(numa_nodes, (Cover(amounts(places.keys()), request),))
-    if not holds(covers, all_nodes):
+    size = smallest_size(numa_nodes, (Cover(amounts(nodes_by_id.keys()), request),))
+    if not satisfies_all(covers, all_nodes):
         return ResourceHints(resource, request, (), "counted", size)
     hints = WideHints(tuple(numa_nodes), all_nodes, tuple(covers), size)
     return ResourceHints(resource, request, hints, "counted", size)
 
 
-def _mask(places: Places[T], id_: T, all_nodes: int) -> int:
-    return mask_of(n for n in places[id_] or () if n >= 0 and all_nodes >> n & 1)
+def _mask(nodes_by_id: NUMANodesByID[T], id_: T, all_nodes: int) -> int:
+    return mask_of(n for n in nodes_by_id[id_] or () if n >= 0 and all_nodes >> n & 1)
 
 
 def _verdict(counts: MaskCounts, request: int, min_affinity_size: int) -> MaskVerdict:
@@ -275,7 +287,7 @@ def device_hints(
     numa_nodes: Sequence[int],
     allocated: AbstractSet[str] = frozenset(),
     reusable: AbstractSet[str] = frozenset(),
-    count: Counting = count_at_once,
+    count: CountFunction = count_at_once,
 ) -> ResourceHints:
     """Generate one resource's hints for a container or pod. `request` is the number of devices that it needs.
 
@@ -287,14 +299,14 @@ def device_hints(
     """
     if not has_topology_alignment(devices):
         return ResourceHints(resource, request, None, "no topology")
-    places = {id_: device.numa_nodes for id_, device in devices.items()}
+    nodes_by_id = {id_: device.numa_nodes for id_, device in devices.items()}
     if allocated:
         if len(allocated) != request:
             return ResourceHints(resource, request, (), "allocated in another number")
         regenerated = generate_topology_hints(
-            resource, request, places, allocated, frozenset(), numa_nodes, count
+            resource, request, nodes_by_id, allocated, frozenset(), numa_nodes, count
         )
         return replace(regenerated, reason="already allocated")
     if len(available | reusable) < request:
         return ResourceHints(resource, request, (), "too few")
-    return generate_topology_hints(resource, request, places, available, reusable, numa_nodes, count)
+    return generate_topology_hints(resource, request, nodes_by_id, available, reusable, numa_nodes, count)

@@ -18,7 +18,7 @@ from math import comb
 from kubedev.kubelet.topology.bitmask import mask_of, nodes_of
 from kubedev.kubelet.topology.hint import TopologyHint
 
-__all__ = ["MAX_EXPLICIT_HINTS", "Cover", "WideHints", "holds", "masks_of_size", "smallest_size"]
+__all__ = ["MAX_EXPLICIT_HINTS", "Cover", "WideHints", "masks_of_size", "satisfies_all", "smallest_size"]
 
 # The number of hints per resource to list explicitly. The rest are only counted.
 MAX_EXPLICIT_HINTS = 64
@@ -46,7 +46,7 @@ class Cover:
         return sum(amount for nodes, amount in self.amounts if nodes & mask)
 
 
-def holds(covers: Sequence[Cover], mask: int) -> bool:
+def satisfies_all(covers: Sequence[Cover], mask: int) -> bool:
     """Return whether a mask satisfies every cover."""
     return all(cover.on(mask) >= cover.need for cover in covers)
 
@@ -78,7 +78,7 @@ class WideHints:
 
     def in_family(self, mask: int) -> bool:
         """Return whether a mask is a non-empty subset of `within` that satisfies all covers."""
-        return bool(mask) and mask & ~self.within == 0 and holds(self.covers, mask)
+        return bool(mask) and mask & ~self.within == 0 and satisfies_all(self.covers, mask)
 
     def prefers(self, mask: int) -> bool:
         """Return whether a mask would be a preferred hint, assuming that it is a hint."""
@@ -93,12 +93,12 @@ class WideHints:
     @property
     def first(self) -> tuple[TopologyHint, ...]:
         """Up to 64 hints, starting with the smallest masks."""
-        return tuple(map(self.hint, _first(self)))
+        return tuple(map(self.hint, _first_masks(self)))
 
     @property
     def smallest(self) -> int:
         """The number of nodes in the smallest hint."""
-        return _first(self)[0].bit_count()
+        return _first_masks(self)[0].bit_count()
 
     @property
     def count(self) -> int | None:
@@ -138,14 +138,14 @@ class WideHints:
 
 
 @lru_cache(maxsize=256)
-def _first(hints: WideHints) -> tuple[int, ...]:
+def _first_masks(hints: WideHints) -> tuple[int, ...]:
     sizes = range(1, len(hints.nodes) + 1)  # the search quickly rules out sizes that are too small
     return tuple(islice((mask for size in sizes for mask in hints.of_size(size)), MAX_EXPLICIT_HINTS))
 
 
 def smallest_size(nodes: Sequence[int], covers: Sequence[Cover]) -> int:
     """Return the smallest number of nodes that satisfies all covers, or the total number if no mask does."""
-    if not holds(covers, mask_of(nodes)):
+    if not satisfies_all(covers, mask_of(nodes)):
         return len(nodes)
     return next(size for size in range(1, len(nodes) + 1) if any(masks_of_size(nodes, covers, size)))
 

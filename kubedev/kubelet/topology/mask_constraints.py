@@ -17,7 +17,7 @@ from operator import or_
 from typing import Protocol, TypeVar
 
 from kubedev.kubelet.topology.bitmask import mask_of, nodes_of
-from kubedev.kubelet.topology.implicit_hints import Cover, WideHints, holds
+from kubedev.kubelet.topology.implicit_hints import Cover, WideHints, satisfies_all
 
 __all__ = ["MAX_BRANCHES", "Conditions", "IsIntersection", "SatisfiesCovers", "SearchTooLongError"]
 
@@ -49,12 +49,12 @@ class Conditions(Protocol[S]):
         """Return the state before any node is dropped, or None if the conditions can never be met."""
         ...
 
-    def without(self, state: S, node: int) -> S | None:
+    def drop_node(self, state: S, node: int) -> S | None:
         """Return the state after dropping one more node, or None if the conditions can no longer be met."""
         ...
 
-    def can_drop(self, state: S, rest: int, count: int) -> bool:
-        """Return whether it might be possible to drop `count` of the undecided nodes, whose mask is `rest`.
+    def can_drop(self, state: S, undecided: int, count: int) -> bool:
+        """Return whether it might be possible to drop `count` of the nodes in the mask `undecided`.
 
         The check is optimistic, so only False is certain.
         """
@@ -83,21 +83,21 @@ class SatisfiesCovers:
 
     def start(self) -> int | None:
         """Start with all nodes."""
-        return self.nodes if holds(self.covers, self.nodes) else None
+        return self.nodes if satisfies_all(self.covers, self.nodes) else None
 
-    def without(self, state: int, node: int) -> int | None:
+    def drop_node(self, state: int, node: int) -> int | None:
         """Drop a node, if the remaining ones still satisfy the covers."""
         kept_nodes = state & ~(1 << node)
-        return kept_nodes if holds(self.covers, kept_nodes) else None
+        return kept_nodes if satisfies_all(self.covers, kept_nodes) else None
 
-    def can_drop(self, state: int, rest: int, count: int) -> bool:
+    def can_drop(self, state: int, undecided: int, count: int) -> bool:
         """Check whether the nodes already chosen, plus the best remaining ones, could satisfy each cover."""
-        taken, keep = state & ~rest, (state & rest).bit_count() - count
+        chosen, to_keep = state & ~undecided, (state & undecided).bit_count() - count
         for cover in self.covers:
-            amount = cover.on(taken)
+            amount = cover.on(chosen)
             if amount < cover.need:
-                gains = sorted((cover.on(1 << node) for node in nodes_of(state & rest)), reverse=True)
-                if amount + sum(gains[:keep]) < cover.need:
+                gains = sorted((cover.on(1 << node) for node in nodes_of(state & undecided)), reverse=True)
+                if amount + sum(gains[:to_keep]) < cover.need:
                     return False
         return True
 
@@ -140,7 +140,7 @@ class IsIntersection:
         """Start with no nodes dropped."""
         return (0,) * len(self.families)
 
-    def without(self, state: DroppedNodes, node: int) -> DroppedNodes | None:
+    def drop_node(self, state: DroppedNodes, node: int) -> DroppedNodes | None:
         """Find a family that can drop the node, reassigning the earlier drops if necessary."""
         return self._drop_greedily(state, node) or self._reassign(nodes_of(union_of(state) | 1 << node))
 
@@ -219,9 +219,9 @@ class IsIntersection:
             for family, family_dropped in zip(self.families, dropped, strict=True)
         )
 
-    def can_drop(self, state: DroppedNodes, rest: int, count: int) -> bool:
+    def can_drop(self, state: DroppedNodes, undecided: int, count: int) -> bool:
         """Return whether enough nodes could be dropped if each family dropped its cheapest nodes independently."""
-        nodes = nodes_of(union_of(state) | rest)
+        nodes = nodes_of(union_of(state) | undecided)
         to_drop = union_of(state).bit_count() + count
         for family in self.families:
             droppable = len(nodes)

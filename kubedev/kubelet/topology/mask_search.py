@@ -56,7 +56,9 @@ class _Search(Generic[S]):
         self.lower_equivalents = self._find_lower_equivalents()
         self.branches = 0
         self.best: tuple[int, int] | None = None  # (total distance, mask)
-        self.cheapest = {node: self._cheapest(node) for node in self.order} if distances else {}
+        self.min_distance_totals = (
+            {node: self._min_distance_totals(node) for node in self.order} if distances else {}
+        )
 
     def run(self) -> SearchResult | None:
         state, proven = self.conditions.start(), True
@@ -75,7 +77,7 @@ class _Search(Generic[S]):
         distance = self.distances[node][other]
         return distance if node == other else distance + self.distances[other][node]
 
-    def _cheapest(self, node: int) -> list[int]:
+    def _min_distance_totals(self, node: int) -> list[int]:
         """Return a list whose entry k is the smallest total distance between this node and any k others."""
         return [0, *accumulate(sorted(self._distance(node, other) for other in self.order if other != node))]
 
@@ -108,12 +110,12 @@ class _Search(Generic[S]):
             )
         )
 
-    def _bound(self, index: int, chosen: int, cost: int, to_keep: int) -> int:
+    def _lower_bound(self, index: int, chosen: int, cost: int, to_keep: int) -> int:
         """Return a lower bound on the total distance of any mask that this branch can lead to."""
-        taken = nodes_of(chosen)
+        chosen_nodes = nodes_of(chosen)
         doubled_costs = sorted(
-            2 * (self._distance(node, node) + sum(self._distance(node, other) for other in taken))
-            + self.cheapest[node][to_keep - 1]
+            2 * (self._distance(node, node) + sum(self._distance(node, other) for other in chosen_nodes))
+            + self.min_distance_totals[node][to_keep - 1]
             for node in self.order[index:]
         )
         return cost + -(-sum(doubled_costs[:to_keep]) // 2)
@@ -133,7 +135,7 @@ class _Search(Generic[S]):
         if self.distances is None:
             if self.best is not None:
                 return
-        elif self.best is not None and self._bound(index, chosen, cost, to_keep) >= self.best[0]:
+        elif self.best is not None and self._lower_bound(index, chosen, cost, to_keep) >= self.best[0]:
             return
         self.branches += 1
         if self.branches > MAX_BRANCHES:
@@ -145,9 +147,9 @@ class _Search(Generic[S]):
         if to_drop and not any(
             chosen >> other & 1 and self.lower_equivalents[other] >> node & 1 for other in self.order[:index]
         ):
-            without = self.conditions.without(state, node)
-            if without is not None:
-                self._walk(index + 1, chosen, cost, without)
+            state_without_node = self.conditions.drop_node(state, node)
+            if state_without_node is not None:
+                self._walk(index + 1, chosen, cost, state_without_node)
         added_cost = 0
         if self.distances is not None:
             added_cost = self._distance(node, node) + sum(
@@ -165,6 +167,6 @@ class _Search(Generic[S]):
                 for other in self.order[:index]
             ):
                 return  # a mask with this lower, interchangeable node would be just as good
-            state = None if state is None else self.conditions.without(state, node)
+            state = None if state is None else self.conditions.drop_node(state, node)
         if state is not None and self.conditions.accepts(chosen):
             self.best = cost, chosen

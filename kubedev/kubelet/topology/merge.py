@@ -30,9 +30,9 @@ from kubedev.kubelet.topology.bitmask import (
     superset_differences,
     superset_sums,
 )
-from kubedev.kubelet.topology.hints import Hints, TopologyHint, hint_count, written_out
+from kubedev.kubelet.topology.hints import Hints, TopologyHint, hint_count, hints_as_tuple
 from kubedev.kubelet.topology.implicit_hints import WideHints
-from kubedev.kubelet.topology.merge_by_search import Resource, WideMerge
+from kubedev.kubelet.topology.merge_by_search import SplitHints, WideMerge
 
 __all__ = [
     "Candidate",
@@ -262,7 +262,7 @@ def merge_by_permutation(
         }
         for is_preferred in (True, False)
     )
-    return _decide(filtered, numa, prefer_closest, preferred, not_preferred)
+    return _choose_best(filtered, numa, prefer_closest, preferred, not_preferred)
 
 
 def merge_at_once(filtered: Sequence[FilteredHints], numa: NUMAInfo, prefer_closest: bool = False) -> Merge:
@@ -277,16 +277,18 @@ def merge_at_once(filtered: Sequence[FilteredHints], numa: NUMAInfo, prefer_clos
     if len(numa.nodes) > MAX_NUMA_NODES:
         return merge_wide(filtered, numa, prefer_closest)
     masks = numbered_masks(numa.nodes)
-    at_least = [1] * len(masks)
+    superset_counts = [1] * len(masks)
     for resource in filtered:
-        mask_counts = Counter(_masks_on(numa.default_affinity_mask, resource))
-        at_least = list(map(mul, at_least, superset_sums([mask_counts.get(mask, 0) for mask in masks])))
-    exactly = dict(zip(masks, superset_differences(at_least), strict=True))
+        mask_counts = Counter(_masks_within(numa.default_affinity_mask, resource))
+        superset_counts = list(
+            map(mul, superset_counts, superset_sums([mask_counts.get(mask, 0) for mask in masks]))
+        )
+    exact_counts = dict(zip(masks, superset_differences(superset_counts), strict=True))
     preferred = _preferred_counts(filtered, numa.default_affinity_mask)
     for mask, times in preferred.items():
-        exactly[mask] -= times
-    not_preferred = {mask: times for mask, times in exactly.items() if times}
-    return _decide(filtered, numa, prefer_closest, preferred, not_preferred)
+        exact_counts[mask] -= times
+    not_preferred = {mask: times for mask, times in exact_counts.items() if times}
+    return _choose_best(filtered, numa, prefer_closest, preferred, not_preferred)
 
 
 def merge_wide(filtered: Sequence[FilteredHints], numa: NUMAInfo, prefer_closest: bool = False) -> Merge:
@@ -295,7 +297,7 @@ def merge_wide(filtered: Sequence[FilteredHints], numa: NUMAInfo, prefer_closest
     Raises SearchTooLongError if the search doesn't find a mask quickly.
     """
     all_nodes, target_size = numa.default_affinity_mask, _target_size(filtered)
-    resources = tuple(Resource.of(resource.hints) for resource in filtered)
+    resources = tuple(SplitHints.of(resource.hints) for resource in filtered)
     wide = WideMerge(resources, all_nodes, numa.distances if prefer_closest else None, target_size)
     fallback = TopologyHint(all_nodes, False)
     merge = Merge(tuple(filtered), numa, prefer_closest, target_size, {}, {}, fallback, searched=True)
@@ -308,7 +310,7 @@ def merge_wide(filtered: Sequence[FilteredHints], numa: NUMAInfo, prefer_closest
     return merge
 
 
-def _masks_on(all_nodes: int, resource: FilteredHints) -> list[int]:
+def _masks_within(all_nodes: int, resource: FilteredHints) -> list[int]:
     """Return the resource's masks, restricted to the NUMA nodes that the machine has."""
     return [
         all_nodes if (mask := hint.numa_node_affinity) is None else mask & all_nodes
@@ -324,11 +326,11 @@ def _preferred_counts(filtered: Sequence[FilteredHints], all_nodes: int) -> Mapp
     preferred_masks = [
         Counter(h.numa_node_affinity for h in resource.hints if h.preferred) for resource in filtered
     ]
-    all_anywhere = prod(resource[None] for resource in preferred_masks)
-    counts = Counter({all_nodes: all_anywhere})
+    maskless_count = prod(resource[None] for resource in preferred_masks)
+    counts = Counter({all_nodes: maskless_count})
     for mask in {mask for resource in preferred_masks for mask in resource if mask is not None}:
         times = prod(resource[mask] + resource[None] for resource in preferred_masks)
-        counts[mask & all_nodes] += times - all_anywhere
+        counts[mask & all_nodes] += times - maskless_count
     return {mask: times for mask, times in counts.items() if times}
 
 
@@ -338,13 +340,17 @@ def _target_size(filtered: Sequence[FilteredHints]) -> int:
     Go: `policy.go: maxOfMinAffinityCounts`.
     """
     sizes = (
-        [h.numa_node_affinity.bit_count() for h in written_out(r.hints) if h.numa_node_affinity is not None]
+        [
+            h.numa_node_affinity.bit_count()
+            for h in hints_as_tuple(r.hints)
+            if h.numa_node_affinity is not None
+        ]
         for r in filtered
     )
     return max((min(resource_sizes) for resource_sizes in sizes if resource_sizes), default=0)
 
 
-def _decide(
+def _choose_best(
     filtered: Sequence[FilteredHints],
     numa: NUMAInfo,
     prefer_closest: bool,

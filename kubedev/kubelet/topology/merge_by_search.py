@@ -20,35 +20,35 @@ from kubedev.kubelet.topology.implicit_hints import WideHints
 from kubedev.kubelet.topology.mask_constraints import IsIntersection, SatisfiesCovers, SearchTooLongError
 from kubedev.kubelet.topology.mask_search import Distances, SearchResult, best_mask
 
-__all__ = ["Resource", "WideMerge"]
+__all__ = ["SplitHints", "WideMerge"]
 
 # The search gives up if the listed hints can be combined in more than this many distinct ways.
-MAX_PICKS = 300_000
+MAX_COMBINATIONS = 300_000
 
 
 @dataclass(frozen=True, slots=True)
-class Resource:
+class SplitHints:
     """One resource's hints, split into the listed ones and the family."""
 
     listed: tuple[TopologyHint, ...]
     family: WideHints | None = None
 
     @classmethod
-    def of(cls, hints: "tuple[TopologyHint, ...] | WideHints") -> "Resource":
+    def of(cls, hints: "tuple[TopologyHint, ...] | WideHints") -> "SplitHints":
         """Split the hints that a provider returned."""
         if isinstance(hints, WideHints):
             return cls(tuple(map(hints.hint, hints.also)), hints)
         return cls(hints)
 
     @property
-    def goes_anywhere(self) -> bool:
+    def accepts_any_node(self) -> bool:
         """Whether the resource has a preferred hint that allows any NUMA node."""
         return TopologyHint(None, True) in self.listed
 
     def prefers(self, mask: int) -> bool:
         """Return whether the mask is a preferred hint. A resource that has no preference accepts every mask."""
         return (
-            self.goes_anywhere
+            self.accepts_any_node
             or TopologyHint(mask, True) in self.listed
             or (self.family is not None and self.family.in_family(mask) and self.family.prefers(mask))
         )
@@ -58,31 +58,31 @@ class Resource:
 class WideMerge:
     """The inputs of a merge.
 
-    `everywhere` is the mask of all nodes. `distances` is None unless the closest nodes are preferred. `aim` is the
-    minimum number of nodes that the most demanding resource needs.
+    `all_nodes` is the mask of all nodes. `distances` is None unless the closest nodes are preferred. `target_size`
+    is the minimum number of nodes that the most demanding resource needs.
     """
 
-    resources: tuple[Resource, ...]
-    everywhere: int
+    resources: tuple[SplitHints, ...]
+    all_nodes: int
     distances: Distances
-    aim: int
+    target_size: int
 
     def preferred(self) -> Iterator[SearchResult]:
         """Yield the candidates for the best preferred result."""
-        if all(resource.goes_anywhere for resource in self.resources):
-            yield SearchResult(self.everywhere)
+        if all(resource.accepts_any_node for resource in self.resources):
+            yield SearchResult(self.all_nodes)
         listed = {h.numa_node_affinity for r in self.resources for h in r.listed if h.preferred} - {None}
         for mask in listed:
             if mask is not None and all(resource.prefers(mask) for resource in self.resources):
-                yield SearchResult(mask & self.everywhere)
-        constrained = [resource for resource in self.resources if not resource.goes_anywhere]
+                yield SearchResult(mask & self.all_nodes)
+        constrained = [resource for resource in self.resources if not resource.accepts_any_node]
         families = [resource.family for resource in constrained if resource.family is not None]
         if families and len(families) == len(constrained):
             yield from self._preferred_by_all(families)
 
     def _preferred_by_all(self, families: Sequence[WideHints]) -> Iterator[SearchResult]:
         """Yield the best mask that every family prefers, because of either its size or its number of sockets."""
-        nodes = self.everywhere
+        nodes = self.all_nodes
         for family in families:
             nodes &= family.within
         covers = tuple(cover for family in families for cover in family.covers)
@@ -97,37 +97,38 @@ class WideMerge:
 
     def not_preferred(self) -> Iterator[SearchResult]:
         """Yield the candidates for the best result when there is no preferred one."""
-        for intersection, families in self._picks():
+        for intersection, families in self._combinations():
             if not families:
                 yield SearchResult(intersection)
                 continue
-            sizes = range(min(self.aim, intersection.bit_count()), intersection.bit_count() + 1)
-            shared = IsIntersection(tuple(family for family in families))
+            sizes = range(min(self.target_size, intersection.bit_count()), intersection.bit_count() + 1)
+            condition = IsIntersection(tuple(family for family in families))
             yield next(
                 found
                 for size in sizes
-                if (found := best_mask(intersection, size, shared, self.distances)) is not None
+                if (found := best_mask(intersection, size, condition, self.distances)) is not None
             )
 
-    def _picks(self) -> set[tuple[int, tuple[WideHints, ...]]]:
+    def _combinations(self) -> set[tuple[int, tuple[WideHints, ...]]]:
         """Combine the resources in every way, picking either one listed hint or the whole family from each.
 
         Each result is the intersection of the picks, paired with the families that were picked.
         """
-        picks: set[tuple[int, tuple[WideHints, ...]]] = {(self.everywhere, ())}
+        combinations: set[tuple[int, tuple[WideHints, ...]]] = {(self.all_nodes, ())}
         for resource in self.resources:
             masks = {h.numa_node_affinity for h in resource.listed}
             extended = {
                 (intersection if mask is None else intersection & mask, families)
-                for intersection, families in picks
+                for intersection, families in combinations
                 for mask in masks
             }
             if resource.family is not None:
                 family = resource.family
                 extended |= {
-                    (intersection & family.within, (*families, family)) for intersection, families in picks
+                    (intersection & family.within, (*families, family))
+                    for intersection, families in combinations
                 }
-            picks = {pick for pick in extended if pick[0]}
-            if len(picks) > MAX_PICKS:
-                raise SearchTooLongError(self.everywhere.bit_count())
-        return picks
+            combinations = {combination for combination in extended if combination[0]}
+            if len(combinations) > MAX_COMBINATIONS:
+                raise SearchTooLongError(self.all_nodes.bit_count())
+        return combinations

@@ -58,18 +58,18 @@ def _boolean(name: str, value: str) -> bool:
 
 
 def _integer(name: str, value: str) -> int:
-    fault = "" if re.fullmatch(r"[+-]?[0-9]+", value) else "invalid syntax"
-    if not fault and not -(2**63) <= int(value) < 2**63:
-        fault = "value out of range"
-    if fault:
+    problem = "" if re.fullmatch(r"[+-]?[0-9]+", value) else "invalid syntax"
+    if not problem and not -(2**63) <= int(value) < 2**63:
+        problem = "value out of range"
+    if problem:
         raise PolicyOptionError(
             f'unable to convert policy option to integer "{name}": '
-            f"strconv.Atoi: parsing {quote(value)}: {fault}"
+            f"strconv.Atoi: parsing {quote(value)}: {problem}"
         )
     return int(value)
 
 
-_TOPOLOGY: Mapping[str, Stage] = {
+_TOPOLOGY_OPTION_STAGES: Mapping[str, Stage] = {
     "prefer-closest-numa-nodes": "stable",
     "max-allowable-numa-nodes": "Beta",
 }
@@ -92,7 +92,7 @@ class TopologyPolicyOptions:
         """Parse the options in alphabetical order. Raises PolicyOptionError for the first invalid one."""
         closest, max_nodes = False, DEFAULT_MAX_ALLOWABLE_NUMA_NODES
         for name, value in sorted(options.items()):
-            _check_available("Topology", _TOPOLOGY, name, gates)
+            _check_available("Topology", _TOPOLOGY_OPTION_STAGES, name, gates)
             if name == "prefer-closest-numa-nodes":
                 closest = _boolean(name, value)
             else:
@@ -129,11 +129,14 @@ class StaticPolicyOptions:
     def parse(cls, options: Mapping[str, str], gates: Gates = _NO_GATES) -> Self:
         """Parse the options in alphabetical order. Raises PolicyOptionError if one is invalid or two conflict."""
         given = {}
-        stages = {**_STATIC, **{name: stage for gate, name, stage in _PROMOTIONS if gates.get(gate)}}
+        stages = {
+            **_STATIC_OPTION_STAGES,
+            **{name: stage for gate, name, stage in _PROMOTIONS if gates.get(gate)},
+        }
         for name, value in sorted(options.items()):
             _check_available("CPU", stages, name, gates)
             given[name] = _boolean(name, value)
-        for one, other in _EXCLUSIVE:
+        for one, other in _CONFLICTING_OPTIONS:
             if given.get(one) and given.get(other):
                 raise PolicyOptionError(
                     f"static policy options {one} and {other} can not be used at the same time"
@@ -141,7 +144,7 @@ class StaticPolicyOptions:
         return cls(**{name.replace("-", "_"): value for name, value in given.items()})
 
 
-_STATIC: Mapping[str, Stage] = {
+_STATIC_OPTION_STAGES: Mapping[str, Stage] = {
     "full-pcpus-only": "Beta",
     "distribute-cpus-across-numa": "Alpha",
     "align-by-socket": "Alpha",
@@ -159,7 +162,7 @@ _PROMOTIONS: tuple[tuple[str, str, Stage], ...] = (
 )
 
 # Pairs of options that can't both be on.
-_EXCLUSIVE = (
+_CONFLICTING_OPTIONS = (
     ("full-pcpus-only", "distribute-cpus-across-cores"),
     ("distribute-cpus-across-numa", "distribute-cpus-across-cores"),
     ("prefer-align-cpus-by-uncorecache", "distribute-cpus-across-cores"),

@@ -43,8 +43,8 @@ __all__ = [
     "AffinityStore",
     "Alignment",
     "Allocated",
+    "HasAffinities",
     "HintProvider",
-    "KeepsAffinities",
     "PolicyDecision",
     "Refusal",
     "TopologyAdmission",
@@ -215,7 +215,9 @@ class Refusal:
 
 
 # Source: `topology_manager.go: TopologyAffinityError`.
-NO_LOCALITY = Refusal("TopologyAffinityError", "Resources cannot be allocated with Topology locality")
+TOPOLOGY_AFFINITY_ERROR = Refusal(
+    "TopologyAffinityError", "Resources cannot be allocated with Topology locality"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -229,7 +231,7 @@ class Allocated:
     refusal: Refusal | None = None
 
 
-class KeepsAffinities(Protocol):
+class HasAffinities(Protocol):
     """A state that contains an AffinityStore."""
 
     def with_affinity(self, pod_uid: str, container: str, hint: TopologyHint) -> Self:
@@ -237,7 +239,7 @@ class KeepsAffinities(Protocol):
         ...
 
 
-S = TypeVar("S", bound=KeepsAffinities)
+S = TypeVar("S", bound=HasAffinities)
 
 
 class HintProvider(Protocol[S]):
@@ -304,13 +306,13 @@ def admit(
         state, alignment = align(manager, state, pod, None, providers)
         alignments = (alignment,)
         if not alignment.decision.admit:
-            return state, TopologyAdmission(NO_LOCALITY, alignments)
+            return state, TopologyAdmission(TOPOLOGY_AFFINITY_ERROR, alignments)
     for container in (*pod.init_containers, *pod.containers):
         if manager.scope == "container":
             state, alignment = align(manager, state, pod, container, providers)
             alignments += (alignment,)
             if not alignment.decision.admit:
-                return state, TopologyAdmission(NO_LOCALITY, alignments, allocations)
+                return state, TopologyAdmission(TOPOLOGY_AFFINITY_ERROR, alignments, allocations)
         affinity = alignments[-1].decision.hint if alignments else ANYWHERE
         if alignments:
             state = state.with_affinity(pod.uid, container.name, affinity)

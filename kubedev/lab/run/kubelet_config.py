@@ -9,7 +9,7 @@ from kubedev.cluster import events as e
 from kubedev.cluster.state import ClusterState
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.config_file import (
-    CONFIGURATION,
+    API_VERSION_AND_KIND,
     KubeletConfiguration,
     kubelet_configuration_reader,
     load_kubelet_configuration,
@@ -50,7 +50,7 @@ def kubelet_readers(machine: KubeletConfig) -> dict[tuple[str, str], Reader]:
 
     `machine` supplies the facts about the hardware, such as its NUMA nodes, which such a document doesn't contain.
     """
-    return {CONFIGURATION: kubelet_configuration_reader(machine)}
+    return {API_VERSION_AND_KIND: kubelet_configuration_reader(machine)}
 
 
 def restart_events(state: ClusterState, config: KubeletConfig) -> list[e.KubeletStopped]:

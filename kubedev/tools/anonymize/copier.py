@@ -1,4 +1,9 @@
-"""Copy the allowed fields of an object, with placeholders for its private strings."""
+"""Copy the allowed fields of an object, and anonymize each one.
+
+The allow-list names a rule for each field. A rule is a function that takes the field's value and returns an
+anonymized copy. The final names can't be chosen until the whole dump has been read, so the copy has a temporary
+placeholder, such as `~17~`, in place of each private string.
+"""
 
 from collections import Counter
 from collections.abc import Callable, Mapping
@@ -16,6 +21,7 @@ __all__ = ["Copier"]
 Copy = Callable[[Any], Any]
 Values = dict[str, Any]
 ACCEPT_NUMBERS = ("amount", "setting")
+"""The string rules whose fields may also hold a number, as in `cpu: 2`."""
 MAPS = {
     "amounts": ("resource", "amount"),
     "attributes": ("attribute", "Attribute"),
@@ -28,7 +34,7 @@ MAPS = {
 
 
 class Cache(dict[Any, Any]):
-    """The results of a rule for strings. A dump repeats most strings, so this saves nearly all the work."""
+    """Applies a string rule and remembers its results. A dump repeats most strings, so this saves most of the work."""
 
     def __init__(self, rule: Callable[[str], str], accepts_numbers: bool) -> None:
         super().__init__({"": "", None: None})
@@ -44,14 +50,14 @@ class Cache(dict[Any, Any]):
 
 
 def copy_number(value: Any) -> Any:
-    """Keep a number or a boolean."""
+    """Return a finite number, a boolean, or None unchanged. Raises WrongValueError for anything else."""
     if value is None or isinstance(value, int) or (isinstance(value, float) and value - value == 0):
         return value
     raise WrongValueError("a number or a boolean")
 
 
 class Copier:
-    """The allow-list, compiled into one function for each type."""
+    """Turns the allow-list into one copying function for each type, and keeps track of unknown fields."""
 
     def __init__(self, names: Names) -> None:
         self.rules = Rules(names)
@@ -73,7 +79,11 @@ class Copier:
         }
 
     def rule(self, name: str) -> Copy:
-        """Return the function that copies a kind, a type or a value."""
+        """Return the function that copies a value according to the rule with this name.
+
+        A capitalized name, such as "PodSpec", is a kind or type in the allow-list. A lowercase name, such as "node",
+        is a method of `Rules`, a key of `MAP_RULES`, or one of the special rules in `__init__`.
+        """
         if name not in self._compiled:
             if name in MAPS:
                 self._compiled[name] = partial(_copy_map, *map(self.rule, MAPS[name]))
@@ -89,6 +99,7 @@ class Copier:
         return self._caches[name]
 
     def _compile(self, name: str) -> None:
+        """Build and register the function that copies one kind or type of the allow-list."""
         kept, dropped = fields_of(TYPES.get(name) or KINDS[name])
         rules: dict[str, Copy] = {}
         known = {*kept, *dropped, *(("apiVersion", "kind", "metadata") if name in KINDS else ())}
@@ -108,7 +119,8 @@ class Copier:
             except WrongValueError as error:
                 error.path.insert(0, field)
                 raise
-            except TypeError:  # a list or an object stands where a string belongs
+            # the cache can't hash a list or a dict, so one was found where a string belongs
+            except TypeError:
                 wrong = WrongValueError("a string")
                 wrong.path.append(field)
                 raise wrong from None
@@ -147,6 +159,7 @@ class Copier:
         return result
 
     def _copy_requirement(self, requirement: Any) -> Any:
+        """Copy an entry of `matchExpressions`. Its values are renamed like those of the label that it tests."""
         result = self.rule("Requirement")(requirement)
         if result and isinstance(result.get("values"), list) and isinstance(requirement.get("key"), str):
             _, values = self._label(requirement["key"])
@@ -164,10 +177,12 @@ class Copier:
 
     def _copy_gates(self, gates: Any) -> Values:
         from kubedev.kubelet.config_file import (
-            GATES,
+            DIRECTLY_READ_GATES,
         )  # the kubelet package is slow to import, and is seldom needed
 
-        return {name: copy_number(value) for name, value in _object(gates).items() if name in GATES}
+        return {
+            name: copy_number(value) for name, value in _object(gates).items() if name in DIRECTLY_READ_GATES
+        }
 
     def _add_message(self, text: str) -> str:
         self._messages[text] = self._names.deferred_placeholder(lambda: "")
@@ -185,7 +200,7 @@ class Copier:
                 names.resolve(placeholder, anonymize_message(text, names.chosen, keys, values))
 
     def replacements(self, *rules: str) -> Mapping[str, str]:
-        """Map each original string to its replacement, for these rules."""
+        """Return the final replacement for each string that these rules have seen."""
         return {old: self._names.fill(new) for rule in rules for old, new in self._cache(rule).items() if old}
 
 

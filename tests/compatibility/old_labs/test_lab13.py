@@ -7,7 +7,7 @@ import pytest
 from kubedev.api.podresources import ListPodResourcesRequest, ListPodResourcesResponse
 from kubedev.compat.old_views.node.cpus import came
 from kubedev.core import device_manager
-from kubedev.kubelet.pod_resources import answer
+from kubedev.kubelet.pod_resources import handle_request
 from kubedev.lab import Machine, cpus, numa
 from tests.compatibility.old_labs.exercises import Notebook, answers, facts
 from tests.support.picture_checks import problems
@@ -152,7 +152,7 @@ def test_cpus_are_enforced_by_cgroups_and_not_by_a_plugin(lab: Notebook) -> None
 def test_pod_resources_reports_exclusive_cpus(lab: Notebook) -> None:
     lab.run("mount-scene")
     (kubelet,) = lab.say("lab.state.kubelets.values()")
-    said = answer(kubelet, ListPodResourcesRequest())[1]
+    said = handle_request(kubelet, ListPodResourcesRequest())[1]
     assert isinstance(said, ListPodResourcesResponse)
     assert {pod.name: pod.containers[0].cpu_ids for pod in said.pod_resources} == {
         "trainer": (1, 5),

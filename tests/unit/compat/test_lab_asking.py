@@ -6,7 +6,7 @@ from kubedev.api.manifests import load
 from kubedev.api.requests import pod_requests
 from kubedev.compat.old_lab.pods import as_in_2021, container, life, manifest, quantities
 from kubedev.compat.old_views.node.limits import limits_picture
-from kubedev.kubelet.cgroups.limit_enforcement import Wants, against_limits
+from kubedev.kubelet.cgroups.limit_enforcement import WorkloadNeeds, simulate_limits
 from kubedev.lab import pods
 from kubedev.views.picture import Band, Line, Picture, Text
 from tests.unit.compat.test_views_decisions import check as check_picture
@@ -30,7 +30,7 @@ def test_the_2021_formula_ignores_a_running_sidecar() -> None:
 def test_cpu_limit_throttles_the_container(limit: str, periods: int) -> None:
     """Four threads have 1,200 ms of work, and get 50, 100 or 400 ms of CPU time in each 100 ms period."""
     for drawn in (30, 16, 1):
-        run = against_limits(Wants(periods=drawn), limit, "none")
+        run = simulate_limits(WorkloadNeeds(periods=drawn), limit, "none")
         assert sum(run.ran) == min(1200, 1200 / periods * drawn)
         assert run.done == periods * 100
         assert run.free == 300
@@ -39,7 +39,7 @@ def test_cpu_limit_throttles_the_container(limit: str, periods: int) -> None:
 
 @pytest.mark.parametrize(("limit", "killed"), [("64Mi", 1), ("256Mi", 4), ("511Mi", 7), ("512Mi", None)])
 def test_memory_limit_kills_the_container(limit: str, killed: int | None) -> None:
-    run = against_limits(Wants(), "none", limit)
+    run = simulate_limits(WorkloadNeeds(), "none", limit)
     assert run.killed == killed
     if killed is not None:
         assert run.memory[killed] > (run.memory_limit or 0) >= run.memory[killed - 1]
@@ -52,7 +52,7 @@ def test_memory_limit_kills_the_container(limit: str, killed: int | None) -> Non
      ("250m", 4800, True), ("0", 300, False)],
 )  # fmt: skip
 def test_caption_gives_the_full_run_time_under_a_cpu_limit(limit: str, done: int, cut: bool) -> None:
-    assert against_limits(Wants(), limit, "none").done == done
+    assert simulate_limits(WorkloadNeeds(), limit, "none").done == done
     picture = pods.draw_limits(limit, "none")
     assert f"the work takes {done} ms" in picture.sentence
     drawn = "Only the first 1600 ms are drawn"
@@ -63,18 +63,23 @@ def test_caption_gives_the_full_run_time_under_a_cpu_limit(limit: str, done: int
 @pytest.mark.parametrize(
     ("wants", "memory_limit", "expected", "cut"),
     [
-        (Wants(peak=4096, periods=16), "2Gi", "wants 2112 MiB, after 3300 ms, the container is killed", True),
-        (Wants(peak=4096, periods=16), "none", "4096 MiB are used at the peak", True),
-        (Wants(peak=512, periods=4), "none", "512 MiB are used at the peak", True),
-        (Wants(peak=512), "256Mi", "wants 320 MiB, after 500 ms, the container is killed", False),
-        (Wants(peak=512), "512Mi", "512 MiB are used at the peak", False),
-        (Wants(peak=512), "0", "512 MiB are used at the peak", False),
+        (
+            WorkloadNeeds(peak=4096, periods=16),
+            "2Gi",
+            "wants 2112 MiB, after 3300 ms, the container is killed",
+            True,
+        ),
+        (WorkloadNeeds(peak=4096, periods=16), "none", "4096 MiB are used at the peak", True),
+        (WorkloadNeeds(peak=512, periods=4), "none", "512 MiB are used at the peak", True),
+        (WorkloadNeeds(peak=512), "256Mi", "wants 320 MiB, after 500 ms, the container is killed", False),
+        (WorkloadNeeds(peak=512), "512Mi", "512 MiB are used at the peak", False),
+        (WorkloadNeeds(peak=512), "0", "512 MiB are used at the peak", False),
     ],
 )
 def test_memory_caption_covers_the_whole_run_even_if_the_drawing_is_cut_off(
-    wants: Wants, memory_limit: str, expected: str, cut: bool
+    wants: WorkloadNeeds, memory_limit: str, expected: str, cut: bool
 ) -> None:
-    run = against_limits(wants, "none", memory_limit)
+    run = simulate_limits(wants, "none", memory_limit)
     assert expected in limits_picture(run).sentence
     assert run.cut is cut
 

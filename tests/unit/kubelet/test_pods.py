@@ -6,7 +6,14 @@ import pytest
 
 from kubedev.api.objects import Container, Pod
 from kubedev.kubelet import events as k
-from kubedev.kubelet.pods import PodRecord, outcome, record_start, recover_record, to_start, to_stop
+from kubedev.kubelet.pods import (
+    PodRecord,
+    containers_to_start,
+    containers_to_stop,
+    pod_outcome,
+    record_start,
+    recover_record,
+)
 from tests.support.node_world import World, container, pod
 
 INIT, SIDE, OTHER = container("init"), container("side", "Always"), container("other", "Always")
@@ -61,14 +68,14 @@ def test_failed_init_container_restarts_unless_the_policy_is_never() -> None:
 
 def test_pod_is_not_finished_while_one_container_still_runs() -> None:
     record = PodRecord(a_pod(MAIN, MORE, policy="Never"), "Starting", running=frozenset({"more"}))
-    assert outcome(replace(record, exits=(("main", 0),))) is None
+    assert pod_outcome(replace(record, exits=(("main", 0),))) is None
 
 
 def test_restarting_container_does_not_fail_the_pod() -> None:
     new = a_pod(MAIN, MORE, policy="OnFailure")
     record = PodRecord(new, "Running", exits=(("main", 1), ("more", 0)), starting=frozenset({"main"}))
-    assert outcome(record) is None
-    assert outcome(replace(record, exits=(("main", 0), ("more", 0)), starting=frozenset())) is not None
+    assert pod_outcome(record) is None
+    assert pod_outcome(replace(record, exits=(("main", 0), ("more", 0)), starting=frozenset())) is not None
 
 
 @pytest.mark.parametrize(
@@ -96,7 +103,7 @@ def test_sidecars_stop_last_in_reverse_order() -> None:
         a_pod(MAIN, init=(SIDE, OTHER)), "Terminating", running=frozenset({"main", "side", "other"})
     )
     order = []
-    while names := to_stop(record):
+    while names := containers_to_stop(record):
         order.append(names)
         record = replace(record, running=record.running - set(names))
     assert order == [("main",), ("other",), ("side",)]
@@ -156,7 +163,7 @@ def test_backoff_message_formats_the_delay_like_go() -> None:
 def test_first_start_does_not_cause_backoff() -> None:
     record = PodRecord(a_pod(MAIN, MORE), "Running")
     assert record_start(record, "main", 0).back_offs == ()
-    assert {c.name for c in to_start(record, 0)} == {"main", "more"}
+    assert {c.name for c in containers_to_start(record, 0)} == {"main", "more"}
 
 
 # Restarts

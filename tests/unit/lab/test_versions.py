@@ -8,7 +8,7 @@ from kubedev import Cluster
 from kubedev.api.podresources import GetPodResourcesRequest, ListPodResourcesRequest
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.config_file import KubeletConfigurationError
-from kubedev.kubelet.pod_resources import answer
+from kubedev.kubelet.pod_resources import handle_request
 from kubedev.wire.rpc.podresources_codec import method_of
 from tests.support.builders import pod_document
 
@@ -253,7 +253,7 @@ def test_pod_resources_lists_only_active_pods(start, version, listed):
     cluster = start(version)
     cluster.apply(pod("web"))
     cluster.apply(pod("rejected", cpus(99), nodeName="gpu-node-1"))
-    _, response = answer(kubelet(cluster), ListPodResourcesRequest())
+    _, response = handle_request(kubelet(cluster), ListPodResourcesRequest())
     assert [one.name for one in response.pod_resources] == listed
 
 
@@ -276,7 +276,7 @@ spec: {devices: {requests: [{name: gpu, exactly: {deviceClassName: any}}]}}
     cluster.apply(pod("trainer", {"claims": [{"name": "gpu"}]}, resourceClaims=claims))
     request = GetPodResourcesRequest("trainer", "default")
     method = method_of(request)
-    response = method.decode_response(method.encode_response(answer(kubelet(cluster), request)[1]))
+    response = method.decode_response(method.encode_response(handle_request(kubelet(cluster), request)[1]))
     (claim,) = response.pod_resources.containers[0].dynamic_resources
     (device,) = claim.claim_resources
     assert (claim.claim_name, device.driver_name, device.device_name) == ("one-gpu", "gpu.example.com", "d0")

@@ -14,11 +14,11 @@ from kubedev.core import device_manager
 from kubedev.kubelet import events as k
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.config_file import (
-    CONFIGURATION,
+    API_VERSION_AND_KIND,
     KubeletConfigurationError,
-    document_of,
     kubelet_configuration_reader,
     load_kubelet_configuration,
+    to_document,
 )
 from kubedev.kubelet.cpu.cpu_state import CPUManagerError
 from kubedev.kubelet.cpu.cpu_topology import CPUTopology
@@ -289,8 +289,8 @@ CONFIGS = [
 
 @pytest.mark.parametrize("config", CONFIGS, ids=["default", "cpus", "memory"])
 def test_configuration_survives_a_round_trip_through_its_document(config: KubeletConfig) -> None:
-    document = document_of(config)
-    assert (document["apiVersion"], document["kind"]) == CONFIGURATION
+    document = to_document(config)
+    assert (document["apiVersion"], document["kind"]) == API_VERSION_AND_KIND
     assert kubelet_configuration_reader()(document).config == config
 
 

@@ -9,7 +9,7 @@ from kubedev.api.quantity import Quantity
 from kubedev.core.device_state import DeviceAllocateInfo, DeviceManagerState, allocated_by
 from kubedev.kubelet.topology.bitmask import nodes_of
 from kubedev.kubelet.topology.device_provider import get_pod_topology_hints, get_topology_hints
-from kubedev.kubelet.topology.hints import Counting, ResourceHints, count_at_once, count_mask_by_mask
+from kubedev.kubelet.topology.hints import CountFunction, ResourceHints, count_at_once, count_mask_by_mask
 
 GPU = "example.com/gpu"
 
@@ -31,7 +31,7 @@ def hints_as_json(answer: ResourceHints) -> list[dict[str, Any]] | None:
     ]
 
 
-def _hints(case: dict[str, Any], count: Counting) -> ResourceHints | None:
+def _hints(case: dict[str, Any], count: CountFunction) -> ResourceHints | None:
     pod, other = _pod(case), Pod("other", uid="other")
     state, active = _state(case, pod), (pod, other)
     if case["scope"] == "pod":

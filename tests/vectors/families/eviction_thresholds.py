@@ -70,7 +70,7 @@ def answer_conditions(case: Answer) -> Answer:
 def answer_sort(case: Answer) -> Answer:
     given = [t.Threshold(signal, origin=i) for i, signal in enumerate(case["signals"])]
     ordered = t.by_eviction_priority(given)
-    found = t.reclaimable(ordered)
+    found = t.first_reclaimable(ordered)
     reclaim = found and {
         "index": found.origin,
         "resource": t.SIGNALS[found.signal].resource,

@@ -58,8 +58,8 @@ def answer(case: dict[str, Any]) -> dict[str, Any]:
         "node_allocatable_absolute": texts(n.node_allocatable_absolute(capacity, config)),
         "internal_absolute": texts(n.node_allocatable_absolute(n.internal_capacity(machine), config)),
         "container_manager_capacity": texts(capacity),
-        "validate_over": list(n.over_reserved(capacity, config)),
-        "validate_error": n.over_reserved_text(capacity, config),
+        "validate_over": list(n.excessive_reservations(capacity, config)),
+        "validate_error": n.over_reservation_error(capacity, config),
         "cgroups": {
             name: config_as_json(limits) for name, limits in n.cgroup_limits(machine, config).items()
         },

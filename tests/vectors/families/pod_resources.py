@@ -21,8 +21,8 @@ from kubedev.kubelet.cpu.cpuset import parse_cpus
 from kubedev.kubelet.kubelet_state import KubeletState
 from kubedev.kubelet.memory.memory_manager import MemoryManagerState
 from kubedev.kubelet.memory.memory_state import Block
-from kubedev.kubelet.pod_resources import answer as answer_agent
 from kubedev.kubelet.pod_resources import get_allocatable_resources
+from kubedev.kubelet.pod_resources import handle_request as answer_agent
 from kubedev.kubelet.pods import PodRecord
 
 

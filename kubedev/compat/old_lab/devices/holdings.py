@@ -15,7 +15,7 @@ from kubedev.cluster.state import ClusterState
 from kubedev.compat.old_lab.check import Checked, Invariant, Row, devices_of, invariant, tried
 from kubedev.core.holdings import condition_of
 from kubedev.kubelet.kubelet_state import KubeletState
-from kubedev.kubelet.pod_resources import answer
+from kubedev.kubelet.pod_resources import handle_request
 from kubedev.lab.needs_grpc import NeedsWireError
 from kubedev.lab.run.branches import Branches
 from kubedev.views.graphs import holdings_graph
@@ -31,7 +31,7 @@ __all__ = ["agent", "check_at_risk", "container_holds", "finds_idle", "hold_toge
 def listed(state: ClusterState) -> Iterator[tuple[str, str, str]]:
     """What the kubelets' PodResources List tells an agent, as (pod, container, device)."""
     for kubelet in state.kubelets.values():
-        said = answer(kubelet, ListPodResourcesRequest())[1]
+        said = handle_request(kubelet, ListPodResourcesRequest())[1]
         assert isinstance(said, ListPodResourcesResponse)
         for pod in said.pod_resources:
             for c in pod.containers:
@@ -58,7 +58,7 @@ def agent(state: ClusterState, directory: str = "") -> str:
 def _asked(kubelet: KubeletState, directory: str) -> list[PodResourcesAnswer]:
     requests = (ListPodResourcesRequest(), AllocatableResourcesRequest())
     if not directory:
-        return [answer(kubelet, request)[1] for request in requests]
+        return [handle_request(kubelet, request)[1] for request in requests]
     if not have_grpc():
         raise NeedsWireError(ui_text("agent.socket"))
     from kubedev.wire.rpc.pod_resources import ask_pod_resources, pod_resources_path  # grpc is waited for
