@@ -47,7 +47,7 @@ with lab.play():
 # Keep hold of the report that a stage sends every two minutes, so that a test can trigger it.
 _KEEP_REPORTS = """const every = window.setInterval;
 window.setInterval = (does, time, ...more) => {
-  if (time === 120_000 && String(does).includes("look")) window.report = does;
+  if (time === 120_000 && String(does).includes("sendHeartbeat")) window.report = does;
   return every(does, time, ...more);
 };"""
 _PLACE = "(root, offset) => { root.style.translate = offset }"

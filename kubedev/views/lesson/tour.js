@@ -1,7 +1,7 @@
-// The body of a tour's click and keydown handler. `this` is the card.
-const modified = event.shiftKey || event.ctrlKey || event.metaKey || event.altKey;
-const byKey = modified ? 0 : { ArrowLeft: -1, ArrowRight: 1 }[event.key];
-const move = event.type === "click" ? Number(event.target.closest("[data-move]")?.dataset.move) : byKey;
+// The body of the click and keydown handler of a tour, which is a series of steps. `this` is the card.
+const hasModifier = event.shiftKey || event.ctrlKey || event.metaKey || event.altKey;
+const keyDirection = hasModifier ? 0 : { ArrowLeft: -1, ArrowRight: 1 }[event.key];
+const move = event.type === "click" ? Number(event.target.closest("[data-move]")?.dataset.move) : keyDirection;
 if (!move) return;
 event.preventDefault();
 event.stopPropagation();

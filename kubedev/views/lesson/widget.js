@@ -1,9 +1,9 @@
 // Shows a card and sends the reader's input to the kernel, one message at a time.
 
-const PATIENCE = 3000; // milliseconds before the card says that it is waiting for the kernel
+const WAITING_NOTE_DELAY_MS = 3000; // after this long, the card says that it is waiting for the kernel
 const FOCUSABLE = "button, select, input, summary, [tabindex]";
 
-/** Turn the clickable shapes of a drawing into buttons. In a still diagram they are just shapes. */
+/** Turn the clickable shapes of a drawing into buttons. Without this widget, they stay plain shapes. */
 function enableShapes(root) {
   for (const shape of root.querySelectorAll("[data-part=drawing] [data-pick]")) {
     shape.setAttribute("tabindex", "0");
@@ -16,7 +16,8 @@ function positions(part) {
   return new Map([...part.querySelectorAll("[data-key]")].map((shape) => [shape.dataset.key, shape.getBBox()]));
 }
 
-function slideFrom(before, part) {
+/** Slide each shape that has a key from its position in `before` to its current one. */
+function animateFrom(before, part) {
   if (matchMedia("(prefers-reduced-motion: reduce)").matches) return;
   for (const shape of part.querySelectorAll("[data-key]")) {
     const from = before.get(shape.dataset.key);
@@ -28,11 +29,11 @@ function slideFrom(before, part) {
 }
 
 /** Replace a part's content, but keep the focus, the open sections, and a slider that is being dragged. */
-function updatePart(part, fresh, moreToCome) {
+function updatePart(part, updated, moreToCome) {
   const slider = part.querySelector("input[type=range]");
   if (slider) {
-    if (!moreToCome) slider.value = fresh.querySelector("input").value;
-    part.querySelector("output").textContent = fresh.querySelector("output").textContent;
+    if (!moreToCome) slider.value = updated.querySelector("input").value;
+    part.querySelector("output").textContent = updated.querySelector("output").textContent;
     return;
   }
   const focused = [...part.querySelectorAll(FOCUSABLE)].indexOf(document.activeElement);
@@ -40,11 +41,11 @@ function updatePart(part, fresh, moreToCome) {
   const before = positions(part);
   // The heading never shrinks, so the controls below it stay under the pointer.
   if (part.dataset.part === "heading") part.style.minHeight = `${part.offsetHeight}px`;
-  part.innerHTML = fresh.innerHTML;
+  part.innerHTML = updated.innerHTML;
   enableShapes(part);
   part.querySelectorAll("details").forEach((details, index) => (details.open = open[index]));
   part.querySelectorAll(FOCUSABLE)[focused]?.focus({ preventScroll: true });
-  slideFrom(before, part);
+  animateFrom(before, part);
 }
 
 function render({ model, el }) {
@@ -58,7 +59,7 @@ function render({ model, el }) {
     clearTimeout(timer);
     if (waiting) waiting.hidden = true;
     if (!queue.length) return;
-    if (waiting) timer = setTimeout(() => (waiting.hidden = false), PATIENCE);
+    if (waiting) timer = setTimeout(() => (waiting.hidden = false), WAITING_NOTE_DELAY_MS);
     model.send(queue[0]);
   }
 
@@ -93,9 +94,9 @@ function render({ model, el }) {
     sendNext();
   });
   model.on("change:html", () => {
-    const fresh = document.createElement("template");
-    fresh.innerHTML = model.get("html");
-    const parts = fresh.content.querySelectorAll("[data-part]");
+    const updated = document.createElement("template");
+    updated.innerHTML = model.get("html");
+    const parts = updated.content.querySelectorAll("[data-part]");
     el.querySelectorAll("[data-part]").forEach((part, index) => updatePart(part, parts[index], queue.length > 1));
   });
   return () => clearTimeout(timer);

@@ -1,34 +1,34 @@
-// Appended to picture.js. The same script serves a widget (anywidget calls `render`) and recorded frames in a page
-// without a kernel.
+// Appended to picture.js. This script has two uses. It renders the LivePicture widget (anywidget calls `render`), and
+// it shows recorded frames in a page without a kernel.
 
 /** Show recorded frames with Back and Next buttons and a slider. */
 export function showFrames(root, { first, steps, words }) {
   const docs = [first];
-  for (const step of steps) docs.push(apply(docs.at(-1), step));
+  for (const step of steps) docs.push(applyPatch(docs.at(-1), step));
   const stage = root.querySelector(".kd-stage");
   const view = new View(stage);
   const bar = element("div", "kd-steps", root);
   const back = element("button", "", bar);
   const slider = element("input", "", bar);
   const forward = element("button", "", bar);
-  const where = element("output", "", bar);
+  const positionText = element("output", "", bar);
   back.textContent = `◀ ${words.back}`;
   forward.textContent = `${words.forward} ▶`;
   Object.assign(slider, { type: "range", min: 0, max: docs.length - 1, value: 0 });
   slider.setAttribute("aria-label", words.history);
-  const go = (to) => {
+  const goTo = (to) => {
     const at = Math.min(Math.max(to, 0), docs.length - 1);
     slider.value = at;
     back.disabled = at === 0;
     forward.disabled = at === docs.length - 1;
-    where.textContent = `${at + 1} / ${docs.length}`;
+    positionText.textContent = `${at + 1} / ${docs.length}`;
     view.show(docs[at], words.table);
   };
-  back.onclick = () => go(Number(slider.value) - 1);
-  forward.onclick = () => go(Number(slider.value) + 1);
-  slider.oninput = () => go(Number(slider.value));
+  back.onclick = () => goTo(Number(slider.value) - 1);
+  forward.onclick = () => goTo(Number(slider.value) + 1);
+  slider.oninput = () => goTo(Number(slider.value));
   bar.hidden = docs.length === 1;
-  go(Number(root.dataset.start));
+  goTo(Number(root.dataset.start));
 }
 
 export default {

@@ -1,28 +1,28 @@
-// Loads a widget's code. page.py prepends NAMES, the list of scripts that this kind of widget needs. All widgets share
+// Loads a widget's code. page.py prepends NAMES, the list of scripts that this type of widget needs. All widgets share
 // one model that holds the scripts and the style sheet, so that a page receives them only once.
 
 const modules = (globalThis.kubedevModules ??= new Map()); // source text -> its module or <style> element
 
-const LOOKED = 60_000; // milliseconds
+const RETRY_TIMEOUT_MS = 60_000;
 
 /**
  * Get the shared model, with retries. A page that connects to a running kernel may not have it yet, and ipywidgets
  * gives up after 2 s.
  */
-async function held(model) {
-  const until = Date.now() + LOOKED;
+async function getSharedModel(model) {
+  const deadline = Date.now() + RETRY_TIMEOUT_MS;
   for (;;) {
     try {
       return await model.widget_manager.get_model(model.get("shared").replace("IPY_MODEL_", ""));
     } catch (error) {
-      if (Date.now() > until) throw error;
+      if (Date.now() > deadline) throw error;
       await new Promise((resolve) => setTimeout(resolve, 200));
     }
   }
 }
 
 async function load(model) {
-  const shared = await held(model);
+  const shared = await getSharedModel(model);
   const texts = shared.get("texts");
   const script = NAMES.map((name) => texts[name]).join("");
   if (!modules.has(texts.style)) {
@@ -39,13 +39,13 @@ async function load(model) {
 }
 
 export default () => {
-  let code, end;
+  let loading, cleanUp;
   return {
     // Return without waiting, because anywidget drops all messages to a widget that isn't ready after 2 s.
-    initialize(about) {
-      code = load(about.model).then((kind) => ((end = kind.initialize?.(about)), kind));
-      return () => code.then(() => end?.());
+    initialize(context) {
+      loading = load(context.model).then((widget) => ((cleanUp = widget.initialize?.(context)), widget));
+      return () => loading.then(() => cleanUp?.());
     },
-    render: async (about) => (await code).render(about),
+    render: async (context) => (await loading).render(context),
   };
 };

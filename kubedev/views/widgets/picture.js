@@ -1,12 +1,12 @@
-// Displays a document (see patches.py) and updates it in place. A mark that keeps its key and changes its position is
-// animated, and a message travels along its arrow. live.js or stage.js is appended to this script.
+// Displays a rendered diagram (a document, see patches.py) and updates it in place. Each of its shapes (marks) has a
+// key. A mark that keeps its key and changes its position is animated. live.js or stage.js is appended to this script.
 
 const SVG = "http://www.w3.org/2000/svg";
-const MOVE = 320; // milliseconds
-const STREAM = 150; // updates that are fewer milliseconds apart than this aren't animated
+const ANIMATION_MS = 320;
+const MIN_ANIMATION_INTERVAL_MS = 150; // updates that come faster than this aren't animated
 
 /** Apply a patch to a document and return the new document. */
-function apply(doc, patch) {
+function applyPatch(doc, patch) {
   if (patch.whole) return patch.whole;
   let marks = doc.marks;
   if (patch.gone) {
@@ -26,24 +26,24 @@ function apply(doc, patch) {
       for (let next = after.get(key); next; next = after.get(next[0])) marks.push(next);
     };
     add("");
-    for (const [key, oldPlace, oldText] of old) {
-      const [place, text] = changed.get(key) ?? [oldPlace];
-      marks.push([key, place, text ?? oldText]);
+    for (const [key, oldPosition, oldSvg] of old) {
+      const [place, text] = changed.get(key) ?? [oldPosition];
+      marks.push([key, place, text ?? oldSvg]);
       add(key);
     }
   }
   const tables = doc.tables.map((table) => [...table]);
-  for (const [index, from, count, come] of patch.rows ?? []) {
-    tables[index][2] = tables[index][2].toSpliced(from, count, ...come);
+  for (const [index, from, count, newRows] of patch.rows ?? []) {
+    tables[index][2] = tables[index][2].toSpliced(from, count, ...newRows);
   }
   return { head: patch.head ?? doc.head, marks, tables };
 }
 
 function element(name, className, parent) {
-  const made = document.createElement(name);
-  if (className) made.className = className;
-  parent?.append(made);
-  return made;
+  const created = document.createElement(name);
+  if (className) created.className = className;
+  parent?.append(created);
+  return created;
 }
 
 /** The DOM elements that display one diagram. */
@@ -65,7 +65,7 @@ class View {
     this.shownAt = -Infinity;
     if (onAction) {
       const act = (event) => {
-        const mark = event.target.closest?.("[data-action]") ?? (event.key ? null : below(event, this.svg));
+        const mark = event.target.closest?.("[data-action]") ?? (event.key ? null : markUnderPointer(event, this.svg));
         if (!mark || (event.key && event.key !== "Enter" && event.key !== " ")) return;
         event.preventDefault();
         onAction(mark.dataset.action, mark.dataset.k);
@@ -77,28 +77,28 @@ class View {
     }
   }
 
-  /** Display a document. `least` is the minimum height to reserve, even for a shorter diagram. */
-  show(doc, tableWord, least = 0) {
+  /** Display a document. `minHeight` is the height to reserve, even for a shorter diagram. */
+  show(doc, tableLabel, minHeight = 0) {
     const [title, sentence, alt, width, height] = doc.head;
     if (this.title.textContent !== title) this.title.textContent = title;
     if (this.sentence.textContent !== sentence) this.sentence.textContent = sentence;
     this.svg.setAttribute("aria-label", alt);
     const edge = 1.5; // padding, so that strokes at the edge aren't clipped
-    this.svg.setAttribute("viewBox", `${-edge} ${-edge} ${width + 2 * edge} ${Math.max(height, least) + 2 * edge}`);
-    if (tableWord) this.summary.textContent = tableWord;
+    this.svg.setAttribute("viewBox", `${-edge} ${-edge} ${width + 2 * edge} ${Math.max(height, minHeight) + 2 * edge}`);
+    if (tableLabel) this.summary.textContent = tableLabel;
     this.showMarks(doc.marks);
     this.showTables(doc.tables);
   }
 
   showMarks(marks) {
     const now = performance.now();
-    const calm = now - this.shownAt > STREAM && !matchMedia("(prefers-reduced-motion: reduce)").matches;
-    const animate = calm && this.drawn.size > 0;
+    const reduceMotion = matchMedia("(prefers-reduced-motion: reduce)").matches;
+    const animate = now - this.shownAt > MIN_ANIMATION_INTERVAL_MS && !reduceMotion && this.drawn.size > 0;
     this.shownAt = now;
-    const fresh = marks.filter(([key, , text]) => this.drawn.get(key)?.text !== text);
-    const workshop = document.createElementNS(SVG, "g");
-    workshop.innerHTML = fresh.map(([, , text]) => text).join("");
-    const nodes = new Map([...workshop.children].map((node, index) => [fresh[index][0], node]));
+    const changedMarks = marks.filter(([key, , text]) => this.drawn.get(key)?.text !== text);
+    const container = document.createElementNS(SVG, "g");
+    container.innerHTML = changedMarks.map(([, , text]) => text).join("");
+    const nodes = new Map([...container.children].map((node, index) => [changedMarks[index][0], node]));
     const focused = document.activeElement?.dataset?.k;
     for (const [key, place, text] of marks) {
       const before = this.drawn.get(key);
@@ -106,11 +106,11 @@ class View {
       if (before && before.node === node && before.place === place) continue;
       if (place) node.setAttribute("transform", `translate(${place})`);
       if (before && before.node !== node) before.node.replaceWith(node);
-      if (this.onAction && node.dataset.action) asButton(node);
-      if (this.onAction && node.dataset.handle) asButton(node);
-      if (this.onAction && node.dataset.control && node !== before?.node) asControl(node, this.onAction);
+      if (this.onAction && node.dataset.action) makeFocusable(node);
+      if (this.onAction && node.dataset.handle) makeFocusable(node);
+      if (this.onAction && node.dataset.control && node !== before?.node) replaceWithHtmlControl(node, this.onAction);
       this.drawn.set(key, { node, place, text });
-      if (animate) move(node, before, place, text);
+      if (animate) animateMark(node, before, place, text);
     }
     const keys = new Set(marks.map(([key]) => key));
     for (const [key, { node }] of this.drawn) {
@@ -162,20 +162,20 @@ class View {
 }
 
 /** Make a clickable mark focusable, and use its tooltip as its accessible name. */
-function asButton(node) {
+function makeFocusable(node) {
   node.setAttribute("tabindex", "0");
   node.setAttribute("role", "button");
   node.setAttribute("aria-label", node.querySelector("title")?.textContent ?? node.dataset.k);
 }
 
 /** Find the clickable mark under the pointer, even if its contents are drawn on top of it. */
-function below({ clientX, clientY }, svg) {
+function markUnderPointer({ clientX, clientY }, svg) {
   const marks = document.elementsFromPoint(clientX, clientY).map((node) => node.closest("[data-action]"));
   return marks.find((mark) => mark && svg.contains(mark));
 }
 
-/** Return a handle's action, with `x` and `y` snapped to the nearest allowed position. */
-function handled({ low, high, step, action }, place) {
+/** Return the action of a handle (a draggable point), with `x` and `y` snapped to the nearest allowed position. */
+function snappedAction({ low, high, step, action }, place) {
   const [x, y] = place.map((v, i) => Math.min(high[i], Math.max(low[i], step[i] * Math.round(v / step[i]))));
   return { ...action, x, y };
 }
@@ -186,23 +186,23 @@ function drag(event, svg, onAction) {
   if (!node) return;
   event.preventDefault();
   node.focus();
-  const spot = JSON.parse(node.dataset.handle);
+  const handle = JSON.parse(node.dataset.handle);
   const key = node.dataset.k;
   const [left, top, scale] = [event.clientX, event.clientY, 1 / svg.getScreenCTM().a];
-  let told = JSON.stringify(handled(spot, spot.at));
-  const tell = ({ clientX, clientY }, more) => {
-    const moved = [(clientX - left) * scale, (clientY - top) * scale].map((v, i) => spot.at[i] + v / spot.unit[i]);
-    const now = JSON.stringify(handled(spot, moved));
-    if (now === told && more.dragging) return;
-    told = now;
-    onAction(JSON.stringify({ ...JSON.parse(now), ...more }), key);
+  let lastSent = JSON.stringify(snappedAction(handle, handle.at));
+  const sendPosition = ({ clientX, clientY }, extraFields) => {
+    const moved = [(clientX - left) * scale, (clientY - top) * scale].map((v, i) => handle.at[i] + v / handle.unit[i]);
+    const now = JSON.stringify(snappedAction(handle, moved));
+    if (now === lastSent && extraFields.dragging) return;
+    lastSent = now;
+    onAction(JSON.stringify({ ...JSON.parse(now), ...extraFields }), key);
   };
-  const move = (at) => tell(at, { dragging: true });
+  const move = (at) => sendPosition(at, { dragging: true });
   svg.setPointerCapture(event.pointerId);
   svg.addEventListener("pointermove", move);
   const end = (at) => {
     svg.removeEventListener("pointermove", move);
-    tell(at, {});
+    sendPosition(at, {});
   };
   svg.addEventListener("lostpointercapture", end, { once: true });
 }
@@ -210,27 +210,28 @@ function drag(event, svg, onAction) {
 /** Move a handle one step with an arrow key. */
 function nudge(event, onAction) {
   const node = event.target.closest?.("[data-handle]");
-  const way = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, 1], ArrowDown: [0, -1] }[event.key];
-  if (!node || !way) return;
+  const direction = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, 1], ArrowDown: [0, -1] }[event.key];
+  if (!node || !direction) return;
   event.preventDefault();
   event.stopPropagation();
-  const spot = JSON.parse(node.dataset.handle);
-  const place = spot.at.map((v, i) => v + way[i] * spot.step[i]);
-  onAction(JSON.stringify(handled(spot, place)), node.dataset.k);
+  const handle = JSON.parse(node.dataset.handle);
+  const place = handle.at.map((v, i) => v + direction[i] * handle.step[i]);
+  onAction(JSON.stringify(snappedAction(handle, place)), node.dataset.k);
 }
 
 /** Replace a drawn control with an HTML element. The typed or selected value is added to its action as `value`. */
-function asControl(node, onAction) {
+function replaceWithHtmlControl(node, onAction) {
   const { kind, width, height, label, action, ...data } = JSON.parse(node.dataset.control);
   const place = document.createElementNS(SVG, "foreignObject");
   place.setAttribute("width", width);
   place.setAttribute("height", height);
   const send = (value) => {
-    const filled = Object.entries(value === undefined ? action : { ...action, value }).map(([name, given]) => [
+    // An argument such as "=control/sample" stands for the current value of the control with that key.
+    const entries = Object.entries(value === undefined ? action : { ...action, value }).map(([name, argument]) => [
       name,
-      String(given).startsWith("=") ? valueOf(node, given.slice(1)) : given,
+      String(argument).startsWith("=") ? controlValue(node, argument.slice(1)) : argument,
     ]);
-    onAction(JSON.stringify(Object.fromEntries(filled)), node.dataset.k);
+    onAction(JSON.stringify(Object.fromEntries(entries)), node.dataset.k);
   };
   const control = element(kind === "button" ? "button" : kind === "choice" ? "select" : "input", `kd-${kind}`, place);
   control.dataset.value = node.dataset.k;
@@ -254,19 +255,20 @@ function asControl(node, onAction) {
     place.setAttribute("width", 130);
     control.onchange = () => send(Number(control.value));
   }
-  const words = kind === "slider" ? [...node.querySelectorAll("text")] : [];
-  node.replaceChildren(...words, place);
+  const sliderLabels = kind === "slider" ? [...node.querySelectorAll("text")] : [];
+  node.replaceChildren(...sliderLabels, place);
 }
 
 /** Return the current value of another control in the same diagram. */
-function valueOf(node, key) {
+function controlValue(node, key) {
   return node.ownerSVGElement?.querySelector(`[data-k="${CSS.escape(key)}"] [data-value]`)?.value ?? "";
 }
 
 const translation = (place) => (place ? `translate(${place.replace(/ |$/g, "px,").slice(0, -1)})` : "none");
 
-function move(node, before, place, text) {
-  const timing = { duration: MOVE, easing: "ease-out" };
+/** Fade in a new or changed mark, or slide it from its previous position. */
+function animateMark(node, before, place, text) {
+  const timing = { duration: ANIMATION_MS, easing: "ease-out" };
   const here = translation(place);
   if (!before && node.dataset.from) {
     const start = { transform: `${translation(node.dataset.from)} scale(.7)`, opacity: 0.2 };

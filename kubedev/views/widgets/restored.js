@@ -1,9 +1,9 @@
-// Works around a race in ipywidgets. When a notebook is reopened, it polls for each output's model every 100 ms for 2
-// s, but doesn't check again after the last sleep. If the models arrive during that sleep, the outputs say "model not
-// found" forever. This script renders those outputs again.
+// Works around a race in ipywidgets. When a notebook is reopened, ipywidgets polls for each output's model every 100 ms
+// for 2 s, but doesn't check again after its last sleep. If the models arrive during that sleep, the outputs say
+// "model not found" forever. This script renders those outputs again.
 
 const WIDGET_VIEW = "application/vnd.jupyter.widget-view+json";
-const AFTER_THE_NAP = 200; // milliseconds
+const WAIT_MS = 200; // longer than ipywidgets' last sleep
 
 const managers = (globalThis.kubedevManagers ??= new WeakSet());
 
@@ -11,11 +11,11 @@ const managers = (globalThis.kubedevManagers ??= new WeakSet());
 export async function showMissed(manager) {
   if (managers.has(manager)) return;
   managers.add(manager);
-  await new Promise((resolve) => setTimeout(resolve, AFTER_THE_NAP));
+  await new Promise((resolve) => setTimeout(resolve, WAIT_MS));
   if (!manager.restoredStatus) return; // ipywidgets will retry by itself
   for (const { outputs } of manager.context?.model?.cells ?? []) {
-    for (let at = 0; at < (outputs?.length ?? 0); at++) {
-      const output = outputs.get(at);
+    for (let index = 0; index < (outputs?.length ?? 0); index++) {
+      const output = outputs.get(index);
       const id = output.data[WIDGET_VIEW]?.model_id;
       if (manager.has_model(id) && !Object.keys((await manager.get_model(id)).views).length) output.setData({});
     }

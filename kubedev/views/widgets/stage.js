@@ -1,19 +1,23 @@
-// Appended to picture.js. The page holds every frame of a run as a patch and steps through them by itself. It tells the
-// kernel which frame is on screen and what the reader does. All views of one model show the same frame.
+// The browser side of the Stage widget (stage.py). It is appended to picture.js. The page holds every frame of a run as
+// a patch and steps through the frames by itself. It tells the kernel which frame is on screen and what the reader
+// does. All views of one widget show the same frame.
+//
+// `whole` is the widget's complete state, and `Stage._full_state` describes its fields. Without a kernel, as in a saved
+// notebook, the run is a recording. You can still step through it, but its controls do nothing.
 
-const PAUSE = 1200; // milliseconds that a frame stays on screen at normal speed
-const PER_CHARACTER = 35; // extra milliseconds for each character of its caption
+const FRAME_MS = 1200; // milliseconds that a frame stays on screen at normal speed
+const MS_PER_CHARACTER = 35; // extra milliseconds for each character of its caption
 const SPEEDS = [0.5, 1, 4];
-const APART = 10; // pixels between two labels on the timeline
-const LOOKED = 120_000; // milliseconds between reports to the kernel that the page is visible
-const KEPT = 480; // up to this height in pixels, all frames are as tall as the tallest, so the controls stay put
-const TELL = 60; // milliseconds between reports to the kernel while the slider is dragged
+const LABEL_GAP = 10; // pixels between two labels on the timeline
+const HEARTBEAT_MS = 120_000; // milliseconds between reports to the kernel that the page is visible
+const MAX_RESERVED_HEIGHT = 480; // pixels; frames are padded to the tallest one, up to this, so the controls stay put
+const REPORT_DELAY_MS = 60; // milliseconds to wait for further moves before telling the kernel the current frame
 
 /** Whether the reader has asked for reduced motion. */
-const calm = () => matchMedia("(prefers-reduced-motion: reduce)").matches;
+const prefersReducedMotion = () => matchMedia("(prefers-reduced-motion: reduce)").matches;
 
 /** Decode a message from the kernel. Long ones are compressed. */
-function unpacked(bytes) {
+function decodeUpdate(bytes) {
   if (typeof bytes === "string") return JSON.parse(bytes);
   const stream = new DecompressionStream("deflate");
   const writer = stream.writable.getWriter();
@@ -25,12 +29,13 @@ function unpacked(bytes) {
 /** The state that all views of one widget share: the frames, the current frame, and whether it is playing. */
 class Run {
   constructor(whole, post, save) {
-    Object.assign(this, { post, save, views: new Set(), seen: new Set(), playing: false, speed: 1, touched: -Infinity });
-    this.take(whole);
+    Object.assign(this, { post, save, views: new Set(), visibleViews: new Set() });
+    Object.assign(this, { playing: false, speed: 1, touchedAt: -Infinity });
+    this.loadState(whole);
     this.recorded = Boolean(whole.saved);
     if (this.recorded) this.at = this.last;
-    this.told = this.at;
-    if (whole.play && this.at < this.last && !calm()) this.play();
+    this.reportedAt = this.at;
+    if (whole.play && this.at < this.last && !prefersReducedMotion()) this.play();
   }
 
   /** Send a message to the kernel. If it has been shut down, the diagram becomes a recording. */
@@ -44,11 +49,11 @@ class Run {
     }
   }
 
-  take(whole) {
+  loadState(whole) {
     this.whole = whole;
     this.number = whole.number;
     this.docs = [whole.first];
-    for (const step of whole.steps) this.docs.push(apply(this.docs.at(-1), step));
+    for (const step of whole.steps) this.docs.push(applyPatch(this.docs.at(-1), step));
     this.at = Math.min(whole.at, this.last);
     this.move ??= whole.move;
   }
@@ -57,15 +62,15 @@ class Run {
     return this.docs.length - 1;
   }
 
-  /** The frame on screen. The last one means the present, even if newer frames are still on their way. */
-  get here() {
+  /** The frame on screen. `end` says that it is our last frame, so the kernel should use its own newest one. */
+  get position() {
     return { at: this.at, end: this.at >= this.last };
   }
 
   /** Apply an update from the kernel, which can remove frames, add frames or change other fields. */
-  change(update) {
+  applyUpdate(update) {
     if (!(update.number > this.number)) return; // already applied, or there is no update yet
-    if (update.whole) this.take(update.whole);
+    if (update.whole) this.loadState(update.whole);
     else if (update.number !== this.number + 1) return this.send({ want: "whole" });
     this.number = update.number;
     const { whole } = this;
@@ -79,25 +84,25 @@ class Run {
       whole.steps.length = Math.max(update.keep - 1, 0);
       if (update.first) this.docs.push((whole.first = update.first));
       for (const step of update.steps) {
-        this.docs.push(apply(this.docs.at(-1), step));
+        this.docs.push(applyPatch(this.docs.at(-1), step));
         whole.steps.push(step);
       }
       whole.ticks.push(...update.ticks);
     }
-    const own = update.move < this.move; // the reader has moved since the kernel sent this
-    if ("at" in update && !own) {
-      this.at = this.told = Math.min(update.at, this.last);
+    const isStale = update.move < this.move; // the reader has moved since the kernel sent this
+    if ("at" in update && !isStale) {
+      this.at = this.reportedAt = Math.min(update.at, this.last);
       this.playing = false;
     } else if ("keep" in update || update.resume) {
-      const cut = this.at > this.last || this.at >= update.keep; // the frame on screen was removed or replaced
-      if ("begin" in update && !own) this.at = update.begin;
+      const frameReplaced = this.at > this.last || this.at >= update.keep; // or removed
+      if ("begin" in update && !isStale) this.at = update.begin;
       this.at = Math.min(this.at, this.last);
-      const follows = wasLast || cut || this.acted || this.playing || update.resume;
-      const scrolledAway = this.wasSeen && !this.seen.size; // when the reader comes back, show the present
-      if (follows && (!whole.play || calm() || scrolledAway)) this.at = this.last;
-      if (follows && this.at < this.last) this.play();
+      const shouldFollow = wasLast || frameReplaced || this.acted || this.playing || update.resume;
+      const scrolledAway = this.wasVisible && !this.visibleViews.size; // when the reader comes back, show the present
+      if (shouldFollow && (!whole.play || prefersReducedMotion() || scrolledAway)) this.at = this.last;
+      if (shouldFollow && this.at < this.last) this.play();
       else if (this.at >= this.last) this.pause(); // there is nothing more to play
-      if (follows) this.told = this.last; // the kernel is at the end of its run
+      if (shouldFollow) this.reportedAt = this.last; // the kernel already assumes that we are at the last frame
       this.acted = false;
     }
     this.show();
@@ -105,35 +110,35 @@ class Run {
 
   show() {
     for (const view of this.views) view.show();
-    clearTimeout(this.saving);
-    this.saving = setTimeout(() => this.save(this.kept()), 700);
+    clearTimeout(this.saveTimer);
+    this.saveTimer = setTimeout(() => this.save(this.savedState()), 700);
   }
 
   /** Go to the frame that the reader chose. */
-  go(at) {
+  goTo(at) {
     this.pause();
     this.set(Math.min(Math.max(at, 0), this.last));
   }
 
   set(at) {
-    const looking = this.told !== this.last || !this.playing;
+    const shouldReport = this.reportedAt !== this.last || !this.playing;
     this.at = at;
-    if (looking) this.tell();
+    if (shouldReport) this.reportPosition();
     this.show();
   }
 
-  tell() {
-    if (this.recorded || this.told === this.at) return;
-    this.told = this.at;
+  reportPosition() {
+    if (this.recorded || this.reportedAt === this.at) return;
+    this.reportedAt = this.at;
     this.move += 1;
-    clearTimeout(this.telling);
-    this.telling = setTimeout(() => this.send({ ...this.here, move: this.move }), TELL);
+    clearTimeout(this.reportTimer);
+    this.reportTimer = setTimeout(() => this.send({ ...this.position, move: this.move }), REPORT_DELAY_MS);
   }
 
   play() {
     if (this.at >= this.last) this.set(Math.min(this.whole.since, this.last - 1) || 0);
     this.playing = true;
-    this.wait();
+    this.scheduleNextFrame();
     this.show();
   }
 
@@ -145,51 +150,51 @@ class Run {
   /** Pause at the reader's request. */
   stop() {
     this.pause();
-    this.tell();
+    this.reportPosition();
     this.show();
   }
 
   /** Show the next frame once there has been time to read this one, but only while the diagram is on screen. */
-  wait() {
+  scheduleNextFrame() {
     clearTimeout(this.timer);
-    if (!this.playing || !this.seen.size) return;
+    if (!this.playing || !this.visibleViews.size) return;
     this.timer = setTimeout(() => {
-      if (!this.playing || !this.seen.size) return;
+      if (!this.playing || !this.visibleViews.size) return;
       if (this.at < this.last) this.set(this.at + 1);
       if (this.at >= this.last) this.playing = false;
       this.show();
-      this.wait();
-    }, (PAUSE + PER_CHARACTER * this.docs[this.at].head[1].length) / this.speed);
+      this.scheduleNextFrame();
+    }, (FRAME_MS + MS_PER_CHARACTER * this.docs[this.at].head[1].length) / this.speed);
   }
 
   act(action, control) {
     if (this.recorded) return;
-    // A click during playback acts on the present. Only a deliberate step back starts a branch.
-    if (this.playing || performance.now() - this.touched < 1000) this.at = this.last;
+    // A click during playback acts on the present. Only a deliberate step back starts a new branch of history.
+    if (this.playing || performance.now() - this.touchedAt < 1000) this.at = this.last;
     this.pause();
-    clearTimeout(this.telling);
+    clearTimeout(this.reportTimer);
     this.move += 1;
-    this.told = this.at;
+    this.reportedAt = this.at;
     this.acted = true;
     this.whole.report = null;
-    this.send({ act: action, ...this.here, control, move: this.move });
+    this.send({ act: action, ...this.position, control, move: this.move });
     this.show();
   }
 
   /** Tell the kernel that the notebook is visible, so that it keeps its clusters running. */
-  look() {
+  sendHeartbeat() {
     const shown = document.visibilityState === "visible" && [...this.views].some(({ root }) => root.offsetParent);
     if (shown && this.whole.acts && !this.recorded) this.send({ look: true });
   }
 
-  /** Return the state that a notebook saves, which has the latest frames that fit and is marked as a recording. */
-  kept() {
+  /** Return the state to save in the notebook, marked as a recording. It has as many recent frames as fit the limit. */
+  savedState() {
     const { whole } = this;
     const sizes = whole.steps.map((step) => JSON.stringify(step).length);
     let from = this.last;
-    let room = whole.limit - JSON.stringify(this.docs[from]).length - 40_000; // leave room for the labels and the code
-    while (from > 0 && room > sizes[from - 1]) room -= sizes[--from];
-    while (from < this.last && JSON.stringify(this.docs[from]).length > room + 20_000) room += sizes[from++];
+    let charsLeft = whole.limit - JSON.stringify(this.docs[from]).length - 40_000; // reserved for labels and code
+    while (from > 0 && charsLeft > sizes[from - 1]) charsLeft -= sizes[--from];
+    while (from < this.last && JSON.stringify(this.docs[from]).length > charsLeft + 20_000) charsLeft += sizes[from++];
     return {
       ...whole,
       first: this.docs[from],
@@ -220,130 +225,133 @@ class StageView {
     root.classList.add("kd", "kubedev", "kd-theatre");
     root.setAttribute("role", "region");
     root.setAttribute("aria-label", words.name);
-    const acts = run.whole.acts && !run.recorded;
+    const isInteractive = run.whole.acts && !run.recorded;
     const act = (text, control) => {
       const action = text.startsWith("{") ? JSON.parse(text) : { do: text };
       const form = run.whole.forms[action.do];
-      if (form) this.ask(form, action, control);
+      if (form) this.toggleForm(form, action, control);
       else run.act(action, control);
     };
     this.scene = element("div", "kd-stage", root);
-    this.picture = new View(this.scene, acts ? act : undefined);
-    this.where = element("span", "kd-where", this.scene);
-    this.makeTransport(words);
+    this.picture = new View(this.scene, isInteractive ? act : undefined);
+    this.positionText = element("span", "kd-where", this.scene);
+    this.makePlaybackControls(words);
     this.form = element("form", "kd-callout kd-form", root);
     this.callout = element("div", "kd-callout", root);
     this.form.hidden = this.callout.hidden = true;
-    this.makeFolds(words);
-    root.addEventListener("keydown", (event) => this.key(event));
+    this.makeSections(words);
+    root.addEventListener("keydown", (event) => this.onKeyDown(event));
     this.picture.scroll.addEventListener("pointerdown", () => {
-      if (run.playing) run.touched = performance.now();
+      if (run.playing) run.touchedAt = performance.now();
       if (run.playing) (run.pause(), run.show());
     });
-    this.watch = new IntersectionObserver((changes) => this.look(changes.at(-1)), { threshold: [0, 0.01] });
-    this.watch.observe(this.picture.svg);
-    this.measure = new ResizeObserver(() => this.resized());
-    this.measure.observe(root);
+    this.visibilityObserver = new IntersectionObserver((changes) => this.onVisibilityChange(changes.at(-1)), {
+      threshold: [0, 0.01],
+    });
+    this.visibilityObserver.observe(this.picture.svg);
+    this.sizeObserver = new ResizeObserver(() => this.onResize());
+    this.sizeObserver.observe(root);
     run.views.add(this);
     this.show();
   }
 
-  makeTransport(words) {
+  makePlaybackControls(words) {
     const { run } = this;
     this.bar = element("div", "kd-transport", this.root);
-    this.back = button(this.bar, words.back, () => run.go(run.at - 1), "kd-nav");
+    this.back = button(this.bar, words.back, () => run.goTo(run.at - 1), "kd-nav");
     const line = element("div", "kd-line", this.bar);
     this.rail = element("div", "kd-rail", line);
     this.slider = element("input", "", line);
     Object.assign(this.slider, { type: "range", min: 0, ariaLabel: words.history });
-    this.slider.oninput = () => run.go(Number(this.slider.value));
-    this.forward = button(this.bar, words.forward, () => run.go(run.at + 1), "kd-nav primary");
+    this.slider.oninput = () => run.goTo(Number(this.slider.value));
+    this.forward = button(this.bar, words.forward, () => run.goTo(run.at + 1), "kd-nav primary");
     this.mode = element("div", "kd-mode", this.bar);
-    this.modeWord = element("b", "", this.mode);
-    this.about = element("span", "kd-about", this.mode);
+    this.modeLabel = element("b", "", this.mode);
+    this.modeDetail = element("span", "kd-about", this.mode);
     this.exits = element("span", "kd-exits", this.mode);
   }
 
   /** The controls under "More options". */
-  makeOptions(folds, words) {
+  makeOptions(sections, words) {
     const { run } = this;
-    this.more = element("details", "kd-more", folds);
+    this.more = element("details", "kd-more", sections);
     element("summary", "", this.more).textContent = words.more;
     const row = element("div", "kd-options", this.more);
-    this.start = button(row, words.start, () => run.go(0));
+    this.start = button(row, words.start, () => run.goTo(0));
     this.toggle = button(row, words.play, () => (run.playing ? run.stop() : run.play()));
-    this.end = button(row, words.end, () => run.go(run.last));
+    this.end = button(row, words.end, () => run.goTo(run.last));
     const speeds = element("div", "kd-speed", row);
     speeds.setAttribute("role", "group");
     speeds.setAttribute("aria-label", words.speed);
     this.speeds = SPEEDS.map((speed) => {
-      const made = button(speeds, speed === 0.5 ? "½×" : `${speed}×`, () => ((run.speed = speed), run.wait(), run.show()));
-      made.ariaLabel = `${words.speed} ${made.textContent}`;
-      return made;
+      const setSpeed = () => ((run.speed = speed), run.scheduleNextFrame(), run.show());
+      const speedButton = button(speeds, speed === 0.5 ? "½×" : `${speed}×`, setSpeed);
+      speedButton.ariaLabel = `${words.speed} ${speedButton.textContent}`;
+      return speedButton;
     });
     const clock = element("span", "kd-clock", row);
-    this.clockWord = element("span", "", clock);
-    this.acts = run.whole.bar.map(([label, action]) => button(clock, label, () => run.act(action, "")));
+    this.clockLabel = element("span", "", clock);
+    this.actionButtons = run.whole.bar.map(([label, action]) => button(clock, label, () => run.act(action, "")));
   }
 
-  makeFolds(words) {
-    const folds = element("div", "kd-folds", this.root);
-    this.makeOptions(folds, words);
+  makeSections(words) {
+    const sections = element("div", "kd-folds", this.root);
+    this.makeOptions(sections, words);
     this.picture.summary.textContent = words.table;
-    folds.append(this.picture.details);
-    this.codeFold = element("details", "", folds);
-    element("summary", "", this.codeFold).textContent = words.code;
-    this.code = element("pre", "", this.codeFold);
+    sections.append(this.picture.details);
+    this.codeSection = element("details", "", sections);
+    element("summary", "", this.codeSection).textContent = words.code;
+    this.code = element("pre", "", this.codeSection);
     if (this.run.whole.graphs && !this.run.recorded) {
-      this.graphFold = element("details", "kd-graph", folds);
-      element("summary", "", this.graphFold).textContent = words.graph;
-      this.graph = new View(element("div", "", this.graphFold));
+      this.graphSection = element("details", "kd-graph", sections);
+      element("summary", "", this.graphSection).textContent = words.graph;
+      this.graph = new View(element("div", "", this.graphSection));
       this.graph.details.remove();
-      this.graphFold.append(this.graph.details);
-      this.graphFold.ontoggle = () => this.askGraph();
+      this.graphSection.append(this.graph.details);
+      this.graphSection.ontoggle = () => this.requestGraph();
     }
-    this.keys = element("span", "kd-keys", folds);
+    this.keys = element("span", "kd-keys", sections);
     this.keys.textContent = words.keys;
   }
 
   /** Ask the kernel for the current frame's graph, if that section is open. */
-  askGraph() {
+  requestGraph() {
     const { run } = this;
-    if (!this.graphFold?.open || run.playing || run.docs[run.at] === this.graphOf) return;
+    if (!this.graphSection?.open || run.playing || run.docs[run.at] === this.graphOf) return;
     this.graphOf = run.docs[run.at];
     run.send({ graph: run.at });
   }
 
-  key(event) {
+  onKeyDown(event) {
     const { run } = this;
     const to = { ArrowLeft: run.at - 1, ArrowRight: run.at + 1, Home: 0, End: run.last }[event.key];
     const typing = event.target.matches("input:not([type=range]), select, textarea");
     if (typing || event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) return;
-    if (to !== undefined && run.last > 0 && !event.target.matches(".kd-slider")) run.go(to);
+    if (to !== undefined && run.last > 0 && !event.target.matches(".kd-slider")) run.goTo(to);
     else if (event.key === " " && event.target === this.root) this.toggle.click();
     else return;
     event.preventDefault();
     event.stopPropagation();
   }
 
-  /** Play while any part of the diagram is on screen, so that the visible part is never stale. */
-  look({ intersectionRatio }) {
+  /** Track whether this view is on screen. Playback runs only while some part of a view is visible. */
+  onVisibilityChange({ intersectionRatio }) {
     const { run } = this;
-    if (intersectionRatio > 0 === run.seen.has(this)) return;
-    if (intersectionRatio > 0) run.seen.add(this);
-    else run.seen.delete(this);
-    run.wasSeen ||= run.seen.size > 0;
-    run.wait();
+    if (intersectionRatio > 0 === run.visibleViews.has(this)) return;
+    if (intersectionRatio > 0) run.visibleViews.add(this);
+    else run.visibleViews.delete(this);
+    run.wasVisible ||= run.visibleViews.size > 0;
+    run.scheduleNextFrame();
     run.show();
   }
 
-  resized() {
+  onResize() {
     const width = this.root.clientWidth;
-    if (width && this.wasHidden) this.labels();
+    if (width && this.wasHidden) this.scheduleTimeline();
     if (width && width !== this.width) {
       this.width = width;
       this.picture.sentence.style.minHeight = "";
-      this.labels();
+      this.scheduleTimeline();
       if (!this.run.recorded) this.run.send({ width });
     }
   }
@@ -353,47 +361,48 @@ class StageView {
     const { whole, at, last } = run;
     const { words } = whole;
     const doc = run.docs[at];
-    const least = Math.min(run.docs.reduce((most, { head }) => Math.max(most, head[4]), 0), KEPT);
-    if (doc !== this.doc || least !== this.least) {
-      Object.assign(this, { doc, least });
-      this.picture.show(doc, "", least);
+    const tallest = run.docs.reduce((height, { head }) => Math.max(height, head[4]), 0);
+    const minHeight = Math.min(tallest, MAX_RESERVED_HEIGHT);
+    if (doc !== this.doc || minHeight !== this.minHeight) {
+      Object.assign(this, { doc, minHeight });
+      this.picture.show(doc, "", minHeight);
       this.picture.svg.style.minWidth = `${0.92 * doc.head[3]}px`;
     }
-    const still = last === 0 && ["plain", "turned"].includes(whole.mode) && !run.recorded;
-    this.bar.hidden = this.keys.hidden = this.more.hidden = still;
-    this.root.tabIndex = still ? -1 : 0;
+    const isSingleFrame = last === 0 && ["plain", "turned"].includes(whole.mode) && !run.recorded;
+    this.bar.hidden = this.keys.hidden = this.more.hidden = isSingleFrame;
+    this.root.tabIndex = isSingleFrame ? -1 : 0;
     this.slider.max = Math.max(last, 1);
     this.slider.value = at;
     this.slider.disabled = last === 0;
-    const where = words.of.replace("{at}", at).replace("{last}", last);
-    this.slider.setAttribute("aria-valuetext", where);
-    this.where.textContent = still ? "" : where;
+    const positionText = words.of.replace("{at}", at).replace("{last}", last);
+    this.slider.setAttribute("aria-valuetext", positionText);
+    this.positionText.textContent = isSingleFrame ? "" : positionText;
     this.enable([this.start, this.back], at > 0);
     this.enable([this.forward, this.end], at < last);
     this.toggle.disabled = last === 0;
     this.toggle.textContent = run.playing ? words.pause : words.play;
     SPEEDS.forEach((speed, index) => this.speeds[index].setAttribute("aria-pressed", speed === run.speed));
     this.rail.style.setProperty("--at", last ? at / last : 0);
-    this.labels();
+    this.scheduleTimeline();
     this.showMode();
     if (this.code.textContent !== whole.code) this.code.textContent = whole.code;
-    this.codeFold.hidden = !whole.code;
-    this.clockWord.textContent = whole.ticks[at]?.[2] ?? "";
-    for (const each of this.acts) each.disabled = run.recorded;
+    this.codeSection.hidden = !whole.code;
+    this.clockLabel.textContent = whole.ticks[at]?.[2] ?? "";
+    for (const control of this.actionButtons) control.disabled = run.recorded;
     this.showReport();
-    this.askGraph();
+    this.requestGraph();
     if (this.graph && run.graph && run.graph !== this.graphShown) this.graph.show((this.graphShown = run.graph), words.table);
   }
 
-  /** A focused button that gets disabled swallows key presses, so the diagram takes the focus first. */
+  /** Enable or disable buttons. A focused, disabled button swallows key presses, so move the focus away first. */
   enable(buttons, enabled) {
-    for (const each of buttons) {
-      if (!enabled && document.activeElement === each) this.root.focus({ preventScroll: true });
-      each.disabled = !enabled;
+    for (const control of buttons) {
+      if (!enabled && document.activeElement === control) this.root.focus({ preventScroll: true });
+      control.disabled = !enabled;
     }
   }
 
-  /** The status line says what the frame on screen represents, and offers the ways to leave that state. */
+  /** Update the status line. It shows the mode, such as live or paused, and buttons that leave that mode. */
   showMode() {
     const { run } = this;
     const { whole, at, last } = run;
@@ -401,14 +410,14 @@ class StageView {
     const plain = ["plain", "turned"].includes(whole.mode) && !run.recorded;
     let kind = whole.mode;
     if (run.recorded) kind = "recording";
-    else if (run.playing) kind = run.seen.size ? "playing" : "waiting";
+    else if (run.playing) kind = run.visibleViews.size ? "playing" : "waiting";
     else if (at < last && !["closed", "paused"].includes(kind)) kind = "looking";
     this.mode.dataset.mode = kind;
     this.mode.hidden = plain && !run.playing && whole.mode === "plain";
-    this.modeWord.textContent = words[plain && !run.playing ? whole.mode : kind];
-    const about = plain ? "" : (words[`${kind}.about`] ?? "").replace("{at}", whole.ghost?.from ?? "");
-    this.about.textContent = kind === "recording" && whole.dropped ? `${about} ${words.dropped}` : about;
-    const exits = run.recorded || (plain && !run.playing) ? [] : this.ways(kind);
+    this.modeLabel.textContent = words[plain && !run.playing ? whole.mode : kind];
+    const detail = plain ? "" : (words[`${kind}.about`] ?? "").replace("{at}", whole.ghost?.from ?? "");
+    this.modeDetail.textContent = kind === "recording" && whole.dropped ? `${detail} ${words.dropped}` : detail;
+    const exits = run.recorded || (plain && !run.playing) ? [] : this.exitActions(kind);
     const labels = exits.map(([label]) => label).join();
     if (labels === this.exitLabels) return;
     this.exitLabels = labels;
@@ -417,11 +426,12 @@ class StageView {
     for (const [label, onclick] of exits) button(this.exits, label, onclick);
   }
 
-  ways(kind) {
+  /** Return the status line's buttons for a mode, as [label, click handler] pairs. */
+  exitActions(kind) {
     const { run } = this;
     const { mode, words } = run.whole;
-    const act = (label, name) => [words[label], () => (run.go(run.last), run.act({ do: name }, ""))];
-    const toEnd = [["live", "memory", "asleep"].includes(mode) ? words["to-live"] : words.end, () => run.go(run.last)];
+    const act = (label, name) => [words[label], () => (run.goTo(run.last), run.act({ do: name }, ""))];
+    const toEnd = [["live", "memory", "asleep"].includes(mode) ? words["to-live"] : words.end, () => run.goTo(run.last)];
     if (kind === "looking") return [toEnd];
     if (["playing", "waiting"].includes(kind)) return [[words.pause, () => run.stop()], toEnd];
     if (["asleep", "paused", "closed"].includes(kind)) return [act("resume", "resume")];
@@ -430,69 +440,69 @@ class StageView {
   }
 
   /** Update the timeline in the next animation frame. */
-  labels() {
-    this.labelling ??= requestAnimationFrame(() => {
-      this.labelling = undefined;
+  scheduleTimeline() {
+    this.timelineRequest ??= requestAnimationFrame(() => {
+      this.timelineRequest = undefined;
       this.wasHidden = !this.root.clientWidth;
       if (this.wasHidden && this.run.views.has(this)) {
         // Observing again reports the size even if the view reappears within this frame, as after a theme change.
-        this.measure.disconnect();
-        this.measure.observe(this.root);
+        this.sizeObserver.disconnect();
+        this.sizeObserver.observe(this.root);
       }
-      this.fit();
-      this.drawLabels();
+      this.keepCaptionHeight();
+      this.drawTimeline();
     });
   }
 
   /** Keep the caption as tall as it has ever been, so that the controls below it stay in place. */
-  fit() {
+  keepCaptionHeight() {
     const { sentence } = this.picture;
     if (this.root.offsetParent) sentence.style.minHeight = getComputedStyle(sentence).height;
   }
 
-  /** Draw dots for messages, wedges for the reader's actions and squares for health, with labels where they fit. */
-  drawLabels() {
+  /** Draw dots for messages, wedges for the reader's actions and squares for health changes. Add labels that fit. */
+  drawTimeline() {
     const { whole, last, at } = this.run;
-    const wide = this.rail.clientWidth;
-    const key = `${whole.ticks.length}/${this.run.number}/${wide}`;
-    if (key !== this.drawnRail) {
-      this.drawnRail = key;
-      const dense = wide / Math.max(last, 1) < 7;
+    const railWidth = this.rail.clientWidth;
+    const key = `${whole.ticks.length}/${this.run.number}/${railWidth}`;
+    if (key !== this.drawnTimelineKey) {
+      this.drawnTimelineKey = key;
+      const dense = railWidth / Math.max(last, 1) < 7;
       const edge = this.rail.getBoundingClientRect().right + 16;
-      let free = -Infinity;
+      let nextFreeX = -Infinity;
       this.rail.replaceChildren(element("i", "done"));
-      const words = [];
+      const labels = [];
       whole.ticks.forEach(([kind, label], index) => {
         if (dense && kind === "message") return;
         const tick = element("i", kind, this.rail);
         tick.style.left = `${100 * (last ? index / last : 0)}%`;
         tick.dataset.at = index;
         if (!label) return;
-        words.push(element("em", "", tick));
-        words.at(-1).textContent = label;
+        labels.push(element("em", "", tick));
+        labels.at(-1).textContent = label;
       });
-      const places = words.map((word) => word.getBoundingClientRect()); // one batch forces only one layout
-      words.forEach((word, index) => {
-        const { left, right } = places[index];
-        const over = Math.max(right - edge, 0);
-        if (over) word.style.transform = `translateX(calc(-50% - ${over}px))`;
-        if (left - over < free) word.remove(); // it would overlap, and the caption says the same
-        else free = right - over + APART;
+      const rects = labels.map((word) => word.getBoundingClientRect()); // one batch forces only one layout
+      labels.forEach((word, index) => {
+        const { left, right } = rects[index];
+        const overflow = Math.max(right - edge, 0);
+        if (overflow) word.style.transform = `translateX(calc(-50% - ${overflow}px))`;
+        if (left - overflow < nextFreeX) word.remove(); // it would overlap, and the caption has the same information
+        else nextFreeX = right - overflow + LABEL_GAP;
       });
     }
     for (const tick of this.rail.querySelectorAll("i[data-at]")) tick.classList.toggle("to-come", tick.dataset.at > at);
   }
 
   /** Open or close the form for an action. What the reader typed stays until another form opens. */
-  ask(form, { do: _, ...about }, control) {
+  toggleForm(form, { do: _, ...args }, control) {
     const { run } = this;
-    const same = this.form.dataset.control === control && this.formAbout === JSON.stringify(about);
+    const same = this.form.dataset.control === control && this.formArguments === JSON.stringify(args);
     const chosen = this.picture.svg.querySelector("[data-k='control/sample'] select")?.value;
     this.form.hidden = same && !this.form.hidden;
     if (same && chosen === this.formSample) return this.reveal(this.form);
     this.form.replaceChildren();
     this.form.dataset.control = control;
-    Object.assign(this, { formAbout: JSON.stringify(about), formSample: chosen });
+    Object.assign(this, { formArguments: JSON.stringify(args), formSample: chosen });
     for (const { name, label, kind, value, options } of form.fields) {
       const line = element("label", kind, this.form);
       element("span", "", line).textContent = label;
@@ -518,8 +528,8 @@ class StageView {
     };
     this.form.onsubmit = (event) => {
       event.preventDefault();
-      const given = [...this.form.querySelectorAll("[name]")].map((f) => [f.name, f.type === "number" ? Number(f.value) : f.value]);
-      run.act({ ...about, ...form.action, ...Object.fromEntries(given) }, control);
+      const values = [...this.form.querySelectorAll("[name]")].map((f) => [f.name, f.type === "number" ? Number(f.value) : f.value]);
+      run.act({ ...args, ...form.action, ...Object.fromEntries(values) }, control);
       this.form.hidden = true;
     };
     this.form.querySelector("input, textarea").focus({ preventScroll: true });
@@ -543,7 +553,7 @@ class StageView {
 
   /** Scroll to a form or a note, but only in the view that the reader is looking at. */
   reveal(box) {
-    if (!box.hidden && this.run.seen.has(this)) box.scrollIntoView({ block: "nearest" });
+    if (!box.hidden && this.run.visibleViews.has(this)) box.scrollIntoView({ block: "nearest" });
   }
 
   /** Show an error or a note below the controls, where it covers nothing. An error reopens the form that caused it. */
@@ -565,11 +575,11 @@ class StageView {
   }
 
   close() {
-    this.watch.disconnect();
-    this.measure.disconnect();
+    this.visibilityObserver.disconnect();
+    this.sizeObserver.disconnect();
     this.run.views.delete(this);
-    this.run.seen.delete(this);
-    this.run.wait();
+    this.run.visibleViews.delete(this);
+    this.run.scheduleNextFrame();
   }
 }
 
@@ -579,18 +589,18 @@ export default {
   /** Create the state that all views share. It lives as long as the widget does. */
   initialize({ model }) {
     const whole = structuredClone(model.get("whole"));
-    const save = (kept) => model.set("whole", kept); // saved with the notebook, but never sent to the kernel
+    const save = (savedState) => model.set("whole", savedState); // saved with the notebook, but never sent to the kernel
     const run = new Run(whole, (content) => model.send(content), save);
     runs.set(whole.id, run);
-    let last = Promise.resolve(); // apply updates in order
-    const hear = () => {
-      const update = unpacked(model.get("update"));
-      last = last.then(async () => run.change(await update));
+    let pending = Promise.resolve(); // apply updates in order
+    const onUpdate = () => {
+      const update = decodeUpdate(model.get("update"));
+      pending = pending.then(async () => run.applyUpdate(await update));
     };
-    model.on("change:update", hear);
-    if (!run.recorded) hear(); // an update may have arrived while this script was loading
-    const look = setInterval(() => run.look(), LOOKED);
-    return () => (clearInterval(look), runs.delete(whole.id));
+    model.on("change:update", onUpdate);
+    if (!run.recorded) onUpdate(); // an update may have arrived while this script was loading
+    const heartbeat = setInterval(() => run.sendHeartbeat(), HEARTBEAT_MS);
+    return () => (clearInterval(heartbeat), runs.delete(whole.id));
   },
 
   render({ model, el }) {
