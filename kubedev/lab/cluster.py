@@ -112,8 +112,8 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         chosen_transport = default_transport if transport == "auto" else transport
         max_nodes = MAX_REAL_NODES if chosen_transport == "grpc" else MAX_NODES
         if not 1 <= count <= max_nodes:
-            hint = ui_text("lab.more-nodes", most=MAX_NODES) if chosen_transport == "grpc" else ""
-            raise ValueError(f"expected 1 to {max_nodes} nodes, got {count}{hint}")
+            key = "lab.node-count.grpc" if chosen_transport == "grpc" else "lab.node-count"
+            raise ValueError(ui_text(key, limit=max_nodes, count=count, memory_limit=MAX_NODES))
 
         configuration = kubelet_config(config, version)
         self._config = configuration.config

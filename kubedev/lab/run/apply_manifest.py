@@ -162,8 +162,7 @@ def _check_namespaces(loaded: Manifests, source: str, store: Store) -> None:
         try:
             check_namespace(getattr(obj, "namespace", "default"), known)
         except NamespaceError as error:
-            message = f'Error from server (NotFound): error when creating "{source}": {error}'
-            raise ManifestError(source, 0, f"{message}{ui_text('apply.namespace')}") from None
+            raise ManifestError(source, 0, ui_text("apply.namespace", source=source, error=error)) from None
         for problem in admin_access_problems(obj, known.get(getattr(obj, "namespace", ""), {})):
             label = f'The {type(obj).__name__} "{obj.name}" is invalid:'
             raise ManifestError(source, 0, f"{label} {problem}. Hint: {problem.advice}")
