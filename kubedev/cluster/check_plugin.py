@@ -12,9 +12,9 @@ from kubedev.core.plugin import Plugin, answer, list_error, make_devices
 from kubedev.core.registration import register
 from kubedev.deviceplugin.checks import DUTIES, Duty, Observations, Verdict, judged, observe
 
-__all__ = ["OPTIONAL", "in_memory_checks", "judge", "observe_plugin"]
+__all__ = ["OPTIONAL_CHECKS", "in_memory_checks", "observe_plugin", "run_in_memory_checks"]
 
-OPTIONAL = ("preferred-answer", "preferred-choice", "pre-start", "cdi-names")
+OPTIONAL_CHECKS = ("preferred-answer", "preferred-choice", "pre-start", "cdi-names")
 """The checks that only apply to a plugin that asks for optional calls or returns CDI devices."""
 
 
@@ -44,11 +44,11 @@ def in_memory_checks() -> tuple[Duty, ...]:
     return tuple(
         verdict.duty
         for verdict in judged(DUTIES, observed)
-        if verdict.outcome == "ok" or verdict.duty.key in (*OPTIONAL, "health")
+        if verdict.outcome == "ok" or verdict.duty.key in (*OPTIONAL_CHECKS, "health")
     )
 
 
-def judge(plugin: Plugin) -> tuple[tuple[Verdict, ...], bool]:
+def run_in_memory_checks(plugin: Plugin) -> tuple[tuple[Verdict, ...], bool]:
     """Run the `in_memory_checks` on a plugin.
 
     Return their results, and whether any call was made to the plugin after it registered and listed its devices.

@@ -48,7 +48,7 @@ class Loop(Generic[T]):
         self._inbox.put(item)
         self._run_if_threadless()
 
-    def turn(self, handle: Callable[[T], None] | None = None) -> None:
+    def run_queued(self, handle: Callable[[T], None] | None = None) -> None:
         """Handle the queued items on the caller's thread. Pass `handle` to replace the usual handler.
 
         This does nothing once the loop's own thread is running.
@@ -84,7 +84,7 @@ class Loop(Generic[T]):
             return  # The outer call, which is running the first loop, will get to this one.
         try:
             while _ready_loops:
-                _ready_loops[0].turn()
+                _ready_loops[0].run_queued()
                 _ready_loops.pop(0)
         except BaseException:
             _ready_loops.clear()

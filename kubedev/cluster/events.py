@@ -26,7 +26,7 @@ __all__ = [
     "ContainerKilled",
     "ContainerPrinted",
     "ContainerStarted",
-    "ControllerWants",
+    "ControllerRequest",
     "DeviceListed",
     "DriverLaunched",
     "Event",
@@ -46,11 +46,11 @@ __all__ = [
     "PluginLaunched",
     "PluginServing",
     "PodCreated",
-    "PodDeletionAsked",
+    "PodDeletionRequested",
     "PodUngated",
     "SchedulerConfigured",
+    "SchedulerRequest",
     "SchedulerTurn",
-    "SchedulerWants",
     "UsageSet",
     "VersionSelected",
     "Watched",
@@ -118,7 +118,7 @@ class PodCreated:
 
 
 @dataclass(frozen=True, slots=True)
-class PodDeletionAsked:
+class PodDeletionRequested:
     """The user deletes a pod. The API server removes it once its containers have exited.
 
     `grace_seconds` overrides the pod's own termination grace period. With 0, the pod is removed immediately without
@@ -374,14 +374,14 @@ class SchedulerTurn:
 
 
 @dataclass(frozen=True, slots=True)
-class SchedulerWants:
+class SchedulerRequest:
     """The scheduler sends a request to the API server, for example to bind a pod or to delete a preemption victim."""
 
     effect: object
 
 
 @dataclass(frozen=True, slots=True)
-class ControllerWants:
+class ControllerRequest:
     """A controller sends a request to the API server."""
 
     controller: str
@@ -395,14 +395,14 @@ Event = (
     | DeviceListed
     | KubeletSilenced
     | PodUngated
-    | ControllerWants
+    | ControllerRequest
     | ObjectApplied
     | ObjectDeleted
     | WorkloadRecorded
     | VersionSelected
     | SchedulerConfigured
     | PodCreated
-    | PodDeletionAsked
+    | PodDeletionRequested
     | PluginLaunched
     | DriverLaunched
     | PluginServing
@@ -422,5 +422,5 @@ Event = (
     | FromKubelet
     | Watched
     | SchedulerTurn
-    | SchedulerWants
+    | SchedulerRequest
 )

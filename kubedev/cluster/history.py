@@ -16,7 +16,7 @@ from kubedev.api.versions import find_version
 from kubedev.cluster.events import Event, OnKubelet
 from kubedev.cluster.serialize import decode, encode
 from kubedev.cluster.state import ClusterState
-from kubedev.cluster.step import STEPS, step
+from kubedev.cluster.step import HANDLERS, step
 from kubedev.console import escape_control_chars
 from kubedev.kubelet.events import ListReceived
 
@@ -208,7 +208,7 @@ def _parse(text: str) -> tuple[dict[str, Any], int]:
 
 def _decode_event(data: Any) -> Event:
     event: Event = decode(data)
-    if type(event) not in STEPS:
+    if type(event) not in HANDLERS:
         raise ValueError(f"found a {type(event).__name__} in place of an event")
     return event
 

@@ -59,7 +59,7 @@ from kubedev.kubelet.topology.topology import (
     align,
 )
 
-__all__ = ["GPU", "POLICIES", "Machine", "full_name", "on", "pod_asking"]
+__all__ = ["GPU", "POLICIES", "Machine", "devices_on", "full_resource_name", "pod_requesting"]
 
 POLICIES = (NONE, BEST_EFFORT, RESTRICTED, SINGLE_NUMA_NODE)
 
@@ -68,20 +68,21 @@ GPU = "example.com/gpu"
 Nodes = int | tuple[int, ...] | None
 
 
-def on(nodes: Nodes, ids: str) -> tuple[Device, ...]:
-    """Create devices on the given NUMA nodes from a string of IDs, as in `on(0, "a0 a1")` or `on((0, 1), "x")`.
+def devices_on(nodes: Nodes, ids: str) -> tuple[Device, ...]:
+    """Create devices on the given NUMA nodes from a string of IDs.
 
-    If `nodes` is None, the devices have no topology information.
+    Examples are `devices_on(0, "a0 a1")` and `devices_on((0, 1), "x")`. If `nodes` is None, the devices have no
+    topology information.
     """
     return tuple(Device(id_, numa_nodes=(nodes,) if isinstance(nodes, int) else nodes) for id_ in ids.split())
 
 
-def full_name(short: str) -> str:
+def full_resource_name(short: str) -> str:
     """Expand a short resource name, such as `gpu` to `example.com/gpu`. `cpu` and `memory` stay as they are."""
     return short if short in (CPU, MEMORY) else f"example.com/{short}"
 
 
-def pod_asking(name: str, *containers: Mapping[str, int]) -> Pod:
+def pod_requesting(name: str, *containers: Mapping[str, int]) -> Pod:
     """Create a pod with one container (c1, c2, ...) for each mapping of short resource names to amounts.
 
     Memory is in GiB. A container that requests CPUs also requests memory, so that the pod is Guaranteed and gets
@@ -93,7 +94,7 @@ def pod_asking(name: str, *containers: Mapping[str, int]) -> Pod:
 
 
 def _container(number: int, requests: Mapping[str, int]) -> Container:
-    amounts = {full_name(short): Quantity.of(count) for short, count in requests.items() if count}
+    amounts = {full_resource_name(short): Quantity.of(count) for short, count in requests.items() if count}
     if CPU in amounts:
         amounts[MEMORY] = Quantity.parse(f"{requests.get(MEMORY, 1)}Gi")
     return Container(f"c{number}", requests=amounts, limits=amounts)
@@ -135,13 +136,13 @@ class Machine:
 
     def listed(self, short: str, devices: Sequence[Device]) -> Self:
         """Return the machine after the plugin for a resource has sent this device list."""
-        name = full_name(short)
+        name = full_resource_name(short)
         state = with_plugin(self.kubelet.devices, name, devices)
         return replace(self, kubelet=replace(self.kubelet, devices=state))
 
     def moved(self, id_: str, nodes: Nodes) -> Self:
         """Return the machine after the plugin has reported a device on different NUMA nodes."""
-        (moved_device,) = on(nodes, id_)
+        (moved_device,) = devices_on(nodes, id_)
         return self._change_device(id_, lambda device: replace(device, numa_nodes=moved_device.numa_nodes))
 
     def unhealthy(self, id_: str) -> Self:
@@ -242,7 +243,7 @@ class Machine:
 
     def hints(self, **asked: int) -> tuple[ResourceHints, ...]:
         """Return each resource's topology hints for one container, as in `machine.hints(gpu=2, cpu=4)`."""
-        pod = pod_asking("new", asked)
+        pod = pod_requesting("new", asked)
         state, all_hints = _with_pod(self.kubelet, pod, "Admitting"), list[ResourceHints]()
         for provider in PROVIDERS:
             state, answer = provider.get_topology_hints(state, pod, pod.containers[0])
@@ -261,7 +262,7 @@ class Machine:
 
     def decide(self, policy: str, **asked: int) -> PolicyDecision:
         """Return a topology policy's decision for one container with these requests."""
-        pod = pod_asking("new", asked)
+        pod = pod_requesting("new", asked)
         state = _with_pod(self.kubelet, pod, "Admitting")
         return align(self.manager(policy), state, pod, pod.containers[0], PROVIDERS)[1].decision
 
@@ -272,7 +273,7 @@ class Machine:
         """
         pod, manager = default_pod(pod), self.manager(policy, scope)
         state = _with_pod(self.kubelet, pod, "Admitting")
-        state, admission = run_to_completion(admit(manager, state, pod, PROVIDERS), _answer)
+        state, admission = run_to_completion(admit(manager, state, pod, PROVIDERS), _accept_allocate)
         return type(self)(_with_pod(state, pod, "Failed" if admission.refusal else "Running")), admission
 
     def refusal(self, pod: Pod) -> str:
@@ -315,7 +316,7 @@ def _with_pod(state: KubeletState, pod: Pod, phase: Phase) -> KubeletState:
     return replace(state, pods={**state.pods, pod.uid: PodRecord(pod, phase)})
 
 
-def _answer(call: Call) -> Answer:
+def _accept_allocate(call: Call) -> Answer:
     """Respond like a plugin that accepts every Allocate call. A Machine makes no other calls to its plugins."""
     assert isinstance(call.request, AllocateRequest)
     return AllocateResponse(tuple(ContainerAllocateResponse() for _ in call.request.container_requests))

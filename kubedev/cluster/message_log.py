@@ -1,7 +1,7 @@
 """Turn events into the messages that `Cluster.messages` lists and the cluster diagram shows.
 
 A message has a sender and a receiver, which the code calls parties. Its text is a key into the message catalog in
-`kubedev/texts`, plus the values to fill in. `state.Message` describes the fields. `STORE` is the API server.
+`kubedev/texts`, plus the values to fill in. `state.Message` describes the fields. `API_SERVER` is the API server.
 """
 
 from collections import Counter
@@ -40,9 +40,9 @@ if TYPE_CHECKING:
 
 __all__ = ["describe", "plugin_party"]
 
-TO_API_SERVER = (k.NodeStatus, k.PodStatus, k.PodTerminated)
+API_SERVER_EFFECTS = (k.NodeStatus, k.PodStatus, k.PodTerminated)
 
-YOU, STORE, SCHEDULER = "you", "store", "scheduler"
+YOU, API_SERVER, SCHEDULER = "you", "store", "scheduler"
 Line = tuple[str, str, str, str, dict[str, Any]]  # kind, source, target, catalog key, values
 
 
@@ -68,34 +68,34 @@ def describe(before: "ClusterState", event: e.Event, after: "ClusterState") -> I
 def _lines(before: "ClusterState", event: e.Event, after: "ClusterState") -> Iterator[Line]:
     match event:
         case e.NodeCreated(node):
-            yield "api", YOU, STORE, "node-created", {"node": node.name}
+            yield "api", YOU, API_SERVER, "node-created", {"node": node.name}
         case e.ObjectApplied(obj):
-            yield "api", YOU, STORE, "object-applied", {"kind": type(obj).__name__, "name": obj.name}
+            yield "api", YOU, API_SERVER, "object-applied", {"kind": type(obj).__name__, "name": obj.name}
         case e.SchedulerConfigured(profiles):
             names = ", ".join(profile.scheduler_name for profile in profiles)
             yield "local", YOU, SCHEDULER, "scheduler-configured", {"profiles": names}
         case e.PodCreated(pod):
-            yield "api", YOU, STORE, "pod-created", {"pod": pod.name, "asks": _format_requests(pod)}
-        case e.PodDeletionAsked(uid, grace):
+            yield "api", YOU, API_SERVER, "pod-created", {"pod": pod.name, "asks": _format_requests(pod)}
+        case e.PodDeletionRequested(uid, grace):
             key = "pod-deleted-at-once" if grace == 0 else "pod-deleted"
-            yield "api", YOU, STORE, key, {"pod": before.store.pods[uid].name}
+            yield "api", YOU, API_SERVER, key, {"pod": before.store.pods[uid].name}
         case e.PodUngated(uid, gate):
-            yield "api", YOU, STORE, "pod-ungated", {"pod": before.store.pods[uid].name, "gate": gate}
+            yield "api", YOU, API_SERVER, "pod-ungated", {"pod": before.store.pods[uid].name, "gate": gate}
         case e.NodePatched(node):
             yield from _describe_patch(event)
         case e.NodeDeleted(node):
-            yield "api", YOU, STORE, "node-deleted", {"node": node}
+            yield "api", YOU, API_SERVER, "node-deleted", {"node": node}
         case e.KubeletSilenced(node, silent):
             key = "kubelet-silent" if silent else "kubelet-heard"
             yield "local", YOU, f"kubelet/{node}", key, {"node": node}
-        case e.ControllerWants(_, effect):
+        case e.ControllerRequest(_, effect):
             yield from _from_controller(before, effect)
         case e.PluginLaunched(node, resource, devices):
             values = {"resource": resource, "count": len(devices)}
             yield "local", YOU, plugin_party(node, resource), "plugin-launched", values
         case e.DriverLaunched(node, resource, devices):
             values = {"driver": driver_name(resource), "count": len(devices), "node": node}
-            yield "api", plugin_party(node, resource), STORE, "driver-launched", values
+            yield "api", plugin_party(node, resource), API_SERVER, "driver-launched", values
         case e.PluginServing(node, resource, socket):
             party = plugin_party(node, resource)
             yield "local", party, party, "plugin-serving", {"socket": socket}
@@ -132,19 +132,19 @@ def _lines(before: "ClusterState", event: e.Event, after: "ClusterState") -> Ite
         case e.OnKubelet(node, kubelet_event):
             yield from _on_kubelet(before, node, kubelet_event)
         case e.FromKubelet(node, effect) if node not in before.silent or not isinstance(
-            effect, TO_API_SERVER
+            effect, API_SERVER_EFFECTS
         ):
             yield from _from_kubelet(before, node, effect)
         case e.Watched("scheduler", change):
             new = change.object
             if isinstance(new, Pod) and change.type == "ADDED" and not new.node_name:
-                yield "api", STORE, SCHEDULER, "pod-pending", {"pod": new.name}
+                yield "api", API_SERVER, SCHEDULER, "pod-pending", {"pod": new.name}
         case e.Watched("volume-controllers", _):
             old = before.store.storage.claims
             for key, claim in after.store.storage.claims.items():
                 if claim.phase == "Bound" and (key not in old or old[key].phase != "Bound"):
                     values = {"claim": claim.name, "volume": claim.volume_name}
-                    yield "local", STORE, STORE, "claim-bound", values
+                    yield "local", API_SERVER, API_SERVER, "claim-bound", values
         case e.Watched("resource-claim-controller", _):
             yield from _claim_changes(before, after)
         case e.Watched(node, change) if node in before.kubelets and node not in before.silent:
@@ -152,10 +152,10 @@ def _lines(before: "ClusterState", event: e.Event, after: "ClusterState") -> Ite
             if isinstance(new, Pod):
                 deleting = new.deletion_timestamp is not None or change.type == "DELETED"
                 key = "pod-to-go" if deleting else "pod-bound-here"
-                yield "api", STORE, f"kubelet/{node}", key, {"pod": new.name}
+                yield "api", API_SERVER, f"kubelet/{node}", key, {"pod": new.name}
         case e.SchedulerTurn():
             yield from _scheduling_result(after)
-        case e.SchedulerWants(effect):
+        case e.SchedulerRequest(effect):
             yield from _from_scheduler(before, effect)
 
 
@@ -167,11 +167,11 @@ def _claim_changes(before: "ClusterState", after: "ClusterState") -> Iterator[Li
         claim = new_claim or old_claim
         assert claim is not None
         if old_claim is None:
-            yield "local", STORE, STORE, "device-claim-made", {"claim": claim.name}
+            yield "local", API_SERVER, API_SERVER, "device-claim-made", {"claim": claim.name}
         elif new_claim is None:
-            yield "local", STORE, STORE, "device-claim-gone", {"claim": claim.name}
+            yield "local", API_SERVER, API_SERVER, "device-claim-gone", {"claim": claim.name}
         elif old_claim.allocation is not None and new_claim.allocation is None:
-            yield "local", STORE, STORE, "device-claim-free", {"claim": claim.name}
+            yield "local", API_SERVER, API_SERVER, "device-claim-free", {"claim": claim.name}
 
 
 def _container_line(uid: str, name: str, key: str, values: dict[str, Any]) -> Iterator[Line]:
@@ -283,23 +283,23 @@ def _from_kubelet(before: "ClusterState", node: str, effect: k.Effect) -> Iterat
                 counts = effect.capacity.get(name), effect.allocatable.get(name)
                 if counts != (old.capacity.get(name), old.allocatable.get(name)):
                     values = {"resource": name, "capacity": counts[0], "allocatable": counts[1]}
-                    yield "api", kubelet, STORE, "node-status", values
+                    yield "api", kubelet, API_SERVER, "node-status", values
         case k.NodeConditions(conditions):
             old_statuses = {old.type: old.status for old in before.store.nodes[node].conditions}
             for new in conditions:
                 if new.status != old_statuses.get(new.type, "False"):
                     condition_values = {"condition": new.type, "status": new.status}
-                    yield "api", kubelet, STORE, "node-condition", condition_values
+                    yield "api", kubelet, API_SERVER, "node-condition", condition_values
         case k.Reclaimed(collectors):
             yield "local", kubelet, kubelet, "reclaimed", {"what": ", ".join(collectors)}
         case k.PodStatus(uid, phase, reason, message):
             pod = before.store.pods.get(uid)
             values = {"pod": pod.name if pod else uid, "phase": phase, "reason": reason, "message": message}
             if pod is None or not _changes_only_conditions(pod, effect):
-                yield "api", kubelet, STORE, "pod-status-why" if reason else "pod-status", values
+                yield "api", kubelet, API_SERVER, "pod-status-why" if reason else "pod-status", values
         case k.PodTerminated(uid):
             pod = before.store.pods.get(uid)
-            yield "api", kubelet, STORE, "pod-gone", {"pod": pod.name if pod else uid}
+            yield "api", kubelet, API_SERVER, "pod-gone", {"pod": pod.name if pod else uid}
         case k.StartContainer(uid, name):
             envs = ", ".join(f"{n}={v}" for n, v in effect.envs)
             yield (
@@ -335,13 +335,19 @@ def _describe_request(call: Call) -> tuple[str, dict[str, Any]]:
 def _describe_patch(event: e.NodePatched) -> Iterator[Line]:
     node = event.node
     if event.unschedulable is not None:
-        yield "api", YOU, STORE, "node-cordoned" if event.unschedulable else "node-uncordoned", {"node": node}
+        yield (
+            "api",
+            YOU,
+            API_SERVER,
+            "node-cordoned" if event.unschedulable else "node-uncordoned",
+            {"node": node},
+        )
     for key, taints in (("node-tainted", event.add), ("node-untainted", event.remove)):
         if taints:
-            yield "api", YOU, STORE, key, {"node": node, "taints": _taints(taints)}
+            yield "api", YOU, API_SERVER, key, {"node": node, "taints": _taints(taints)}
     if event.labels:
         labels = ", ".join(f"{key}={value}" for key, value in event.labels.items())
-        yield "api", YOU, STORE, "node-labelled", {"node": node, "labels": labels}
+        yield "api", YOU, API_SERVER, "node-labelled", {"node": node, "labels": labels}
 
 
 def _taints(taints: Iterable[Taint]) -> str:
@@ -358,16 +364,16 @@ def _from_controller(before: "ClusterState", effect: object) -> Iterator[Line]:
         case c.SwapTaints(node, add, remove):
             for key, taints in (("controller-tainted", add), ("controller-untainted", remove)):
                 if taints:
-                    yield "api", STORE, STORE, key, {"node": node, "taints": _taints(taints)}
+                    yield "api", API_SERVER, API_SERVER, key, {"node": node, "taints": _taints(taints)}
         case c.MarkNode(node):
-            yield "api", STORE, STORE, "node-unknown", {"node": node}
+            yield "api", API_SERVER, API_SERVER, "node-unknown", {"node": node}
         case c.EvictPod(uid, reason, message):
             values = {"pod": name(uid), "reason": reason, "message": message}
-            yield "api", STORE, STORE, "pod-evicted", values
+            yield "api", API_SERVER, API_SERVER, "pod-evicted", values
         case c.CreatePod(pod):
-            yield "api", STORE, STORE, "daemon-pod-created", {"pod": pod.name}
+            yield "api", API_SERVER, API_SERVER, "daemon-pod-created", {"pod": pod.name}
         case c.DeletePod(uid):
-            yield "api", STORE, STORE, "daemon-pod-deleted", {"pod": name(uid)}
+            yield "api", API_SERVER, API_SERVER, "daemon-pod-deleted", {"pod": name(uid)}
 
 
 def _scheduling_result(after: "ClusterState") -> Iterator[Line]:
@@ -386,22 +392,22 @@ def _scheduling_result(after: "ClusterState") -> Iterator[Line]:
 def _from_scheduler(before: "ClusterState", effect: Any) -> Iterator[Line]:
     match effect:
         case s.Bind(pod, node):
-            yield "api", SCHEDULER, STORE, "bind", {"pod": pod.name, "node": node}
+            yield "api", SCHEDULER, API_SERVER, "bind", {"pod": pod.name, "node": node}
         case s.BindVolumes(pod, volumes, claims):
             names = ", ".join([obj.name for obj in volumes] + [obj.name for obj in claims])
-            yield "api", SCHEDULER, STORE, "bind-volumes", {"pod": pod.name, "names": names}
+            yield "api", SCHEDULER, API_SERVER, "bind-volumes", {"pod": pod.name, "names": names}
         case s.BindClaims(pod, reservations):
             values = {"pod": pod.name, "names": ", ".join(obj.claim.name for obj in reservations)}
-            yield "api", SCHEDULER, STORE, "bind-claims", values
+            yield "api", SCHEDULER, API_SERVER, "bind-claims", values
         case s.UnreserveClaims(pod):
-            yield "api", SCHEDULER, STORE, "unreserve-claims", {"pod": pod.name}
+            yield "api", SCHEDULER, API_SERVER, "unreserve-claims", {"pod": pod.name}
         case s.DeallocateClaim(claim):
-            yield "api", SCHEDULER, STORE, "deallocate-claim", {"claim": claim.name}
+            yield "api", SCHEDULER, API_SERVER, "deallocate-claim", {"claim": claim.name}
         case s.PatchPodStatus(pod, "SchedulerError", message):
             text = message.removeprefix(s.BIND_ERROR)
             key = "scheduler-error" if text == message else "bind-failed"
-            yield "api", SCHEDULER, STORE, key, {"pod": pod.name, "message": text}
+            yield "api", SCHEDULER, API_SERVER, key, {"pod": pod.name, "message": text}
         case s.PatchPodStatus(pod, reason):
-            yield "api", SCHEDULER, STORE, "pod-condition", {"pod": pod.name, "reason": reason}
+            yield "api", SCHEDULER, API_SERVER, "pod-condition", {"pod": pod.name, "reason": reason}
         case s.DeleteVictim(pod):
-            yield "api", SCHEDULER, STORE, "victim", {"pod": pod.name}
+            yield "api", SCHEDULER, API_SERVER, "victim", {"pod": pod.name}

@@ -12,7 +12,7 @@ from kubedev.scheduler.queue.queue import SchedulingQueue
 from kubedev.scheduler.queue.queue_transitions import Move, Trigger
 from kubedev.scheduler.queue.queueing_hints import HintResult
 
-__all__ = ["active_steps", "attempt_times", "hint_results", "hint_step"]
+__all__ = ["active_steps", "attempt_times", "find_hint_step", "hint_results"]
 
 
 def active_steps(history: History, since: int) -> Iterator[int]:
@@ -25,7 +25,7 @@ def active_steps(history: History, since: int) -> Iterator[int]:
             yield step
 
 
-def hint_step(history: History, since: int) -> int:
+def find_hint_step(history: History, since: int) -> int:
     """Return the number of the first step after `since` at which a queueing hint requeued a pod.
 
     If no pod was requeued, return the last step at which a hint ran. If no hint ran at all, return `since`.
@@ -36,8 +36,8 @@ def hint_step(history: History, since: int) -> int:
 
 
 def hint_results(history: History, since: int) -> dict[str, HintResult]:
-    """Return the queueing hint result for each waiting pod, by name, at the step that `hint_step` finds."""
-    step = hint_step(history, since)
+    """Return the queueing hint result for each waiting pod, by name, at the step that `find_hint_step` finds."""
+    step = find_hint_step(history, since)
     return {result.pod.partition("/")[2]: result for result in _queue(history, step).asked if step > since}
 
 

@@ -17,7 +17,7 @@ from kubedev.api.types.cluster_objects import Workload
 from kubedev.cluster import events as e
 from kubedev.cluster.controllers import effects as c
 from kubedev.cluster.controllers import tainteviction
-from kubedev.cluster.handlers.apiserver import EVICTION, SCHEDULER
+from kubedev.cluster.handlers.apiserver import SCHEDULER, TAINT_EVICTION_CONTROLLER
 from kubedev.cluster.history import History
 from kubedev.cluster.state import ClusterState
 from kubedev.cluster.store import Object, WatchEvent
@@ -32,7 +32,7 @@ EVENT_TTL = 3600.0
 
 NORMAL, WARNING = "Normal", "Warning"
 KUBELET, NODE_CONTROLLER = "kubelet", "node-controller"
-REJECTED = "Pod was rejected: "
+REJECTION_PREFIX = "Pod was rejected: "
 NODE_CONDITION_REASONS = {
     ("MemoryPressure", "True"): "NodeHasInsufficientMemory",
     ("MemoryPressure", "False"): "NodeHasSufficientMemory",
@@ -60,11 +60,11 @@ class Reference:
 class KubernetesEvent:
     """One Event. When the same Event occurs again, its `count` and `last_time` are updated.
 
-    `about` is the object that the Event refers to, and `field_path` names a container in that object. `number` is
+    `involved_object` is the object that the Event refers to, and `field_path` names a container in that object. `number` is
     unique and grows with each new Event.
     """
 
-    about: Reference
+    involved_object: Reference
     type: str
     reason: str
     message: str
@@ -104,7 +104,7 @@ class Recording:
         created: The creation time of each object.
         runs: The last two runs of each container, by pod UID and container name.
         grace_periods: The grace period that the user chose when deleting a pod, by pod UID.
-        last_heard: For each kubelet that was cut off from the API server, the cluster state at that moment.
+        last_connected_state: For each kubelet that was cut off from the API server, the cluster state at that moment.
     """
 
     step: int
@@ -112,9 +112,9 @@ class Recording:
     created: dict[Reference, float] = field(default_factory=dict)
     runs: dict[tuple[str, str], list[ContainerRun]] = field(default_factory=dict)
     grace_periods: dict[str, int] = field(default_factory=dict)
-    last_heard: dict[str, ClusterState] = field(default_factory=dict)
+    last_connected_state: dict[str, ClusterState] = field(default_factory=dict)
     _events: dict[KubernetesEvent, KubernetesEvent] = field(default_factory=dict)
-    _count: int = 0
+    _last_number: int = 0
 
     @property
     def events(self) -> list[KubernetesEvent]:
@@ -125,38 +125,40 @@ class Recording:
         """Record the next step of the history."""
         self.step, self.now = self.step + 1, after.now
         match event:
-            case e.SchedulerWants(s.Message(kind, reason, text, Pod() as pod)):
+            case e.SchedulerRequest(s.Message(kind, reason, text, Pod() as pod)):
                 self._emit(KubernetesEvent(reference_to(pod), kind, reason, text, pod.scheduler_name))
             case e.Watched(watcher, change) if watcher == SCHEDULER:  # the scheduler sees every change
-                self._object_changed(change)
+                self._record_object_change(change)
             case e.WorkloadRecorded(workload):
                 self.created.setdefault(reference_to(workload), self.now)
             case e.ObjectDeleted(Workload() as workload):
                 self.created.pop(reference_to(workload), None)
-            case e.PodDeletionAsked(uid, int() as seconds):
+            case e.PodDeletionRequested(uid, int() as seconds):
                 self.grace_periods[uid] = min(seconds, self.grace_periods.get(uid, seconds))
             case e.NodeCreated(node):
                 self._emit_for_node(node.name, NORMAL, "Starting", "Starting kubelet.")
             case e.KubeletStopped(node):
                 self._emit_for_node(node, NORMAL, "Starting", "Starting kubelet.")
                 for key in [key for key, container in after.containers.items() if container.node == node]:
-                    self._container_changed(after, key)
+                    self._record_container_change(after, key)
             case e.KubeletSilenced(node, True) if node not in before.silent:
-                self.last_heard[node] = before
+                self.last_connected_state[node] = before
             case e.ContainerStarted(uid, name) | e.ContainerEnded(uid, name) | e.ContainerKilled(uid, name):
-                self._container_changed(after, (uid, name))
+                self._record_container_change(after, (uid, name))
             case e.FromKubelet(node, effect) if node not in after.silent:
-                self._kubelet_acted(before, node, effect)
+                self._record_kubelet_effect(before, node, effect)
             case e.OnKubelet(node, k.StatsCollected()) if node not in after.silent:
-                self._eviction_checked(before, after, node)
-            case e.ControllerWants(controller, request):
-                self._controller_acted(before, after, controller, request)
+                self._record_eviction_check(before, after, node)
+            case e.ControllerRequest(controller, request):
+                self._record_controller_effect(before, after, controller, request)
 
     def _emit(self, event: KubernetesEvent) -> None:
         earlier = self._events.pop(event, None)
         if earlier is None or self.now - earlier.last_time >= EVENT_TTL:
-            self._count += 1
-            self._events[event] = replace(event, first_time=self.now, last_time=self.now, number=self._count)
+            self._last_number += 1
+            self._events[event] = replace(
+                event, first_time=self.now, last_time=self.now, number=self._last_number
+            )
         else:
             self._events[event] = replace(earlier, last_time=self.now, count=earlier.count + 1)
 
@@ -173,15 +175,15 @@ class Recording:
         path = f"spec.{group}{{{container}}}" if container else ""
         self._emit(KubernetesEvent(reference_to(pod), kind, reason, message, KUBELET, pod.node_name, path))
 
-    def _object_changed(self, change: WatchEvent) -> None:
+    def _record_object_change(self, change: WatchEvent) -> None:
         if change.type == "ADDED":
             self.created[reference_to(change.object)] = self.now
         if isinstance(change.object, Node):
-            self._node_changed(
+            self._record_node_change(
                 change.type, change.old if isinstance(change.old, Node) else None, change.object
             )
 
-    def _node_changed(self, change: str, old: Node | None, node: Node) -> None:
+    def _record_node_change(self, change: str, old: Node | None, node: Node) -> None:
         name = node.name
         if change == "DELETED":
             message = f"Node {name} event: Removing Node {name} from Controller"
@@ -200,7 +202,7 @@ class Recording:
             reason = "NodeNotSchedulable" if node.unschedulable else "NodeSchedulable"
             self._emit_for_node(name, NORMAL, reason, f"Node {name} status is now: {reason}")
 
-    def _container_changed(self, state: ClusterState, key: tuple[str, str]) -> None:
+    def _record_container_change(self, state: ClusterState, key: tuple[str, str]) -> None:
         container = state.containers.get(key)
         if container is None or container.phase == "created":
             return
@@ -216,7 +218,7 @@ class Recording:
             code = 128 - code if code < 0 else code  # a runtime reports death by signal N as 128 + N
             runs[-1] = replace(runs[-1], finished=self.now, exit_code=code, output=container.output)
 
-    def _kubelet_acted(self, before: ClusterState, node: str, effect: k.Effect) -> None:
+    def _record_kubelet_effect(self, before: ClusterState, node: str, effect: k.Effect) -> None:
         match effect:
             case k.StartContainer(uid, name) if pod := _find_pod(before, node, uid):
                 self._emit_for_pod(pod, NORMAL, "Created", f"Created container: {name}", name)
@@ -224,11 +226,11 @@ class Recording:
                 self._emit_for_pod(pod, NORMAL, "Killing", f"Stopping container {name}", name)
             case k.PodStatus(uid, _, reason, message) if reason and (pod := before.store.pods.get(uid)):
                 if (pod.reason, pod.message) != (reason, message):
-                    self._pod_failed(pod, reason, message)
+                    self._record_pod_failure(pod, reason, message)
 
-    def _pod_failed(self, pod: Pod, reason: str, message: str) -> None:
-        if message.startswith(REJECTED):
-            self._emit_for_pod(pod, WARNING, reason, message.removeprefix(REJECTED))
+    def _record_pod_failure(self, pod: Pod, reason: str, message: str) -> None:
+        if message.startswith(REJECTION_PREFIX):
+            self._emit_for_pod(pod, WARNING, reason, message.removeprefix(REJECTION_PREFIX))
         elif reason == "CrashLoopBackOff":
             container = message.partition("container=")[2].partition(" ")[0]
             description = f"{container} in pod {pod.name}_{pod.namespace}({pod.uid})"
@@ -240,7 +242,7 @@ class Recording:
         elif reason in (dra.PREPARE_FAILED, "Preempting"):
             self._emit_for_pod(pod, WARNING, reason, message)
 
-    def _eviction_checked(self, before: ClusterState, after: ClusterState, node: str) -> None:
+    def _record_eviction_check(self, before: ClusterState, after: ClusterState, node: str) -> None:
         """Emit the Events of a kubelet's eviction check. The kubelet's `look` holds the result of its latest check."""
         check = after.kubelets[node].look
         if check is None or check is before.kubelets[node].look:
@@ -252,7 +254,7 @@ class Recording:
             elif event.object in pods:
                 self._emit_for_pod(pods[event.object], WARNING, event.reason, event.message)
 
-    def _controller_acted(
+    def _record_controller_effect(
         self, before: ClusterState, after: ClusterState, controller: str, effect: c.Effect
     ) -> None:
         if after.store is before.store:  # the request came too late to change anything
@@ -262,7 +264,9 @@ class Recording:
                 pod = before.store.pods[uid]
                 message = f"Marking for deletion Pod {pod.namespace}/{pod.name}"
                 self._emit(
-                    KubernetesEvent(reference_to(pod), NORMAL, "TaintManagerEviction", message, EVICTION)
+                    KubernetesEvent(
+                        reference_to(pod), NORMAL, "TaintManagerEviction", message, TAINT_EVICTION_CONTROLLER
+                    )
                 )
             case c.CreatePod(pod):
                 self._emit_for_owner(pod, "SuccessfulCreate", f"Created pod: {pod.name}", controller)
@@ -272,8 +276,8 @@ class Recording:
 
     def _emit_for_owner(self, pod: Pod, reason: str, message: str, controller: str) -> None:
         for owner in pod.owner_references:
-            about = Reference(owner.kind, pod.namespace, owner.name)
-            self._emit(KubernetesEvent(about, NORMAL, reason, message, controller))
+            involved_object = Reference(owner.kind, pod.namespace, owner.name)
+            self._emit(KubernetesEvent(involved_object, NORMAL, reason, message, controller))
 
 
 def _find_pod(state: ClusterState, node: str, uid: str) -> Pod | None:

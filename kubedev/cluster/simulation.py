@@ -41,7 +41,7 @@ class World(Protocol):
         From now on, report what they do by calling `post`. Don't report anything that `state` already includes.
         """
 
-    def go_on(self, state: ClusterState, recorded: Sequence[Event] = ()) -> None:
+    def resume_operations(self, state: ClusterState, recorded: Sequence[Event] = ()) -> None:
         """Resume the operations that were in progress when `open` was called, if they still apply to `state`.
 
         The responses to pending calls may be taken from the `recorded` events.
@@ -86,8 +86,10 @@ class Simulation:
         world.open(self.post, self.state)
         for change in changes:
             self.post(change)
-            self._loop.turn(self._apply_first)  # Also applies the events that the World posts in response.
-        world.go_on(self.state, recorded)
+            self._loop.run_queued(
+                self._apply_first
+            )  # Also applies the events that the World posts in response.
+        world.resume_operations(self.state, recorded)
         self._put(None)  # Make the loop apply the pending events.
         self._loop.start()
 
@@ -138,7 +140,7 @@ class Simulation:
                     if self._loop.threaded:
                         self._changed.wait_for(done, timeout)
                     else:
-                        self._loop.turn()
+                        self._loop.run_queued()
             finally:
                 self._custom_waits -= until is not None
         if self._error is not None:
@@ -210,9 +212,9 @@ class Simulation:
     def _apply(self, event: Event) -> None:
         with self._changed:
             self._unfinished_events += 1  # Don't count as idle until the World has also handled the event.
-        complete = self.history.first == 0
+        had_all_steps = self.history.first == 0
         state = self.history.append(event)
-        if complete and self.history.first:
+        if had_all_steps and self.history.first:
             logging.getLogger("kubedev").warning(
                 "This cluster's history is full, so its oldest steps are being dropped. "
                 "You can still step back to history.first and export the steps from there on."

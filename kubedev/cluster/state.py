@@ -27,8 +27,8 @@ __all__ = [
     "Message",
     "PluginState",
     "enqueue",
+    "postpone_scheduling_cycle",
     "process_env",
-    "scheduler_last",
     "with_container",
 ]
 
@@ -252,7 +252,7 @@ def enqueue(state: ClusterState, events: Iterable[Event]) -> ClusterState:
     return replace(state, pending=(*state.pending, *events))
 
 
-def scheduler_last(state: ClusterState) -> ClusterState:
+def postpone_scheduling_cycle(state: ClusterState) -> ClusterState:
     """Move the next scheduling cycle behind all other pending events, so that the scheduler sees their changes."""
     turn = SchedulerTurn()
     if turn not in state.pending or state.pending[-1] == turn:

@@ -30,16 +30,16 @@ from kubedev.cluster.handlers import (
 )
 from kubedev.cluster.handlers.stale_events import is_stale
 from kubedev.cluster.message_log import describe
-from kubedev.cluster.state import ClusterState, scheduler_last
+from kubedev.cluster.state import ClusterState, postpone_scheduling_cycle
 
-__all__ = ["STEPS", "WATCHERS", "step"]
+__all__ = ["HANDLERS", "WATCHERS", "step"]
 
-Step = Callable[[ClusterState, Any], ClusterState]
+Handler = Callable[[ClusterState, Any], ClusterState]
 
-WATCHERS: Mapping[str, Step] = {
+WATCHERS: Mapping[str, Handler] = {
     apiserver.SCHEDULER: scheduler.handle_watch_event,
-    apiserver.VOLUMES: persistent_volumes.handle_watch_event,
-    apiserver.CLAIMS: resource_claims.handle_watch_event,
+    apiserver.VOLUME_CONTROLLERS: persistent_volumes.handle_watch_event,
+    apiserver.RESOURCE_CLAIM_CONTROLLER: resource_claims.handle_watch_event,
     **manager.WATCHERS,
 }
 """The handler for each component that watches the API server. A watcher that isn't listed here is a kubelet."""
@@ -50,7 +50,7 @@ def deliver_watch_event(state: ClusterState, event: e.Watched) -> ClusterState:
     return WATCHERS.get(event.watcher, kubelets.handle_watch_event)(state, event)
 
 
-EXTERNAL_HANDLERS: Mapping[type, Step] = {
+EXTERNAL_HANDLERS: Mapping[type, Handler] = {
     e.NodeCreated: kubelets.handle_node_created,
     e.ObjectApplied: apiserver.handle_object_applied,
     e.ObjectDeleted: apiserver.handle_object_deleted,
@@ -58,7 +58,7 @@ EXTERNAL_HANDLERS: Mapping[type, Step] = {
     e.VersionSelected: scheduler.handle_version_selected,
     e.SchedulerConfigured: scheduler.handle_configured,
     e.PodCreated: apiserver.handle_pod_created,
-    e.PodDeletionAsked: apiserver.handle_pod_deletion,
+    e.PodDeletionRequested: apiserver.handle_pod_deletion,
     e.PodUngated: apiserver.handle_pod_ungated,
     e.NodePatched: nodes.handle_patched,
     e.NodeDeleted: nodes.handle_deleted,
@@ -71,7 +71,7 @@ EXTERNAL_HANDLERS: Mapping[type, Step] = {
     e.HealthSet: plugins.handle_health_set,
     e.DeviceListed: plugins.handle_device_listed,
     e.KubeletStopped: kubelets.handle_restart,
-    e.OnKubelet: kubelets.on_kubelet,
+    e.OnKubelet: kubelets.deliver_to_kubelet,
     e.ContainerStarted: containers.handle_started,
     e.ContainerPrinted: containers.handle_printed,
     e.ContainerEnded: containers.handle_ended,
@@ -83,19 +83,19 @@ EXTERNAL_HANDLERS: Mapping[type, Step] = {
 }
 """The handler for each type of external event."""
 
-INTERNAL_HANDLERS: Mapping[type, Step] = {
-    e.FromKubelet: kubelets.from_kubelet,
+INTERNAL_HANDLERS: Mapping[type, Handler] = {
+    e.FromKubelet: kubelets.apply_kubelet_effect,
     e.Watched: deliver_watch_event,
     e.SchedulerTurn: scheduler.run_cycle,
-    e.SchedulerWants: scheduler.apply_effect,
-    e.ControllerWants: manager.apply_request,
+    e.SchedulerRequest: scheduler.apply_effect,
+    e.ControllerRequest: manager.apply_request,
 }
 """The handler for each type of internal event. Internal events must be applied in the order they were queued."""
 
-STEPS: Mapping[type, Step] = {**EXTERNAL_HANDLERS, **INTERNAL_HANDLERS}
+HANDLERS: Mapping[type, Handler] = {**EXTERNAL_HANDLERS, **INTERNAL_HANDLERS}
 
 
-def _to_scheduler(event: e.Event) -> bool:
+def _is_scheduler_watch_event(event: e.Event) -> bool:
     return isinstance(event, e.Watched) and event.watcher == apiserver.SCHEDULER
 
 
@@ -105,7 +105,7 @@ def step(state: ClusterState, event: e.Event) -> ClusterState:
     Raises ValueError for an internal event that is out of order. An event is ignored if it is stale, which means that
     it refers to something that no longer exists.
     """
-    if type(event) not in STEPS:
+    if type(event) not in HANDLERS:
         raise TypeError(f"expected an event from kubedev.cluster.events, got {event!r}")
     if state.pending and event == state.pending[0]:
         state = replace(state, pending=state.pending[1:])
@@ -114,7 +114,9 @@ def step(state: ClusterState, event: e.Event) -> ClusterState:
         raise ValueError(f"expected {expected}, got {event!r}")
     if is_stale(state, event):
         return state
-    after = STEPS[type(event)](state, event)
-    if type(event) in EXTERNAL_HANDLERS or any(map(_to_scheduler, after.pending[len(state.pending) :])):
-        after = scheduler_last(after)
+    after = HANDLERS[type(event)](state, event)
+    if type(event) in EXTERNAL_HANDLERS or any(
+        map(_is_scheduler_watch_event, after.pending[len(state.pending) :])
+    ):
+        after = postpone_scheduling_cycle(after)
     return replace(after, messages=state.messages.with_more(describe(state, event, after)))

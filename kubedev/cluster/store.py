@@ -25,9 +25,9 @@ __all__ = [
     "Object",
     "Store",
     "WatchEvent",
-    "deleted",
+    "delete",
     "find",
-    "listed",
+    "initial_watch_events",
     "new_uid",
     "put",
 ]
@@ -109,7 +109,7 @@ class Store:
         return tuple(pod for pod in self.pods.values() if pod.node_name == node)
 
 
-def listed(store: Store) -> tuple[WatchEvent, ...]:
+def initial_watch_events(store: Store) -> tuple[WatchEvent, ...]:
     """Return an ADDED event for every object, with the pods last. This is what a new watcher receives first."""
     kinds = sorted(KINDS.values(), key=lambda kind: kind == "pods")
     stored = [obj for kind in STORAGE_KINDS.values() for obj in getattr(store.storage, kind).values()]
@@ -152,7 +152,7 @@ def put(store: Store, obj: Object) -> tuple[Store, WatchEvent]:
         return stored, WatchEvent("MODIFIED" if old else "ADDED", obj, old)
     kind = KINDS[type(obj)]
     objects: Mapping[str, Object] = getattr(store, kind)
-    store = _with(store, kind, with_item(objects, _key(obj), obj))
+    store = _with_objects(store, kind, with_item(objects, _key(obj), obj))
     if isinstance(obj, Pod) and old is None:
         base_uid, _, number = obj.uid.partition("#")
         use_count = int(number) if number.isdecimal() else 1
@@ -161,7 +161,7 @@ def put(store: Store, obj: Object) -> tuple[Store, WatchEvent]:
     return store, WatchEvent("MODIFIED" if old else "ADDED", obj, old)
 
 
-def deleted(store: Store, obj: Object) -> tuple[Store, WatchEvent]:
+def delete(store: Store, obj: Object) -> tuple[Store, WatchEvent]:
     """Remove an object. Raises KeyError if it doesn't exist."""
     if isinstance(obj, StorageObject):
         existing = find(store, obj)
@@ -172,9 +172,9 @@ def deleted(store: Store, obj: Object) -> tuple[Store, WatchEvent]:
     kind = KINDS[type(obj)]
     objects: Mapping[str, Object] = getattr(store, kind)
     old = objects[_key(obj)]
-    return _with(store, kind, without_item(objects, _key(obj))), WatchEvent("DELETED", old, old)
+    return _with_objects(store, kind, without_item(objects, _key(obj))), WatchEvent("DELETED", old, old)
 
 
-def _with(store: Store, kind: str, objects: Mapping[str, Object]) -> Store:
+def _with_objects(store: Store, kind: str, objects: Mapping[str, Object]) -> Store:
     changes: dict[str, Any] = {kind: objects}
     return replace(store, version=store.version + 1, **changes)

@@ -70,7 +70,7 @@ def _outline(event: e.Event) -> Outline:
             return node, type(inner)
         case e.FromKubelet(node, effect):
             return node, type(effect), _decision(event)
-        case e.SchedulerWants() | e.ControllerWants():
+        case e.SchedulerRequest() | e.ControllerRequest():
             return type(event.effect), _decision(event)
     return (type(event),)
 
@@ -78,11 +78,11 @@ def _outline(event: e.Event) -> Outline:
 def _decision(event: e.Event) -> str:
     """Describe the event if it is a decision that every version must agree on; otherwise return an empty string."""
     match event:
-        case e.SchedulerWants(scheduler.Bind(pod, node)):
+        case e.SchedulerRequest(scheduler.Bind(pod, node)):
             return f"pod {pod.uid} is bound to {node}"
-        case e.SchedulerWants(scheduler.DeleteVictim(pod)):
+        case e.SchedulerRequest(scheduler.DeleteVictim(pod)):
             return f"pod {pod.uid} is preempted"
-        case e.SchedulerWants(scheduler.PatchPodStatus(pod, reason)):
+        case e.SchedulerRequest(scheduler.PatchPodStatus(pod, reason)):
             return f"pod {pod.uid} is marked {reason}"
         case e.FromKubelet(node, kubelet.Ask(number, call)):
             return f"call {number} of the kubelet on {node} is {call.method} for {call.resource}"

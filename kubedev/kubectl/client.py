@@ -14,7 +14,7 @@ from kubedev.cluster.events import Event
 from kubedev.cluster.history import History
 from kubedev.cluster.recorder import Recording, record, reference_to
 from kubedev.cluster.state import ClusterState
-from kubedev.cluster.store import Object, listed
+from kubedev.cluster.store import Object, initial_watch_events
 from kubedev.kubectl.errors import KubectlError
 from kubedev.kubectl.objects.convert import event_to_json, to_json
 from kubedev.kubectl.objects.values import Json
@@ -78,7 +78,7 @@ class Client:
         yield from (default_namespace(Namespace(name)) for name in BUILT_IN_NAMESPACES)
         yield from SYSTEM_PRIORITY_CLASSES
         yield from self.state.unwatched_workloads.values()
-        yield from (change.object for change in listed(self.state.store))
+        yield from (change.object for change in initial_watch_events(self.state.store))
 
     def find(self, resource: Resource, namespace: str, name: str) -> Object | None:
         """Return the simulator's object with this name, or None."""

@@ -71,8 +71,9 @@ def load_kubelet_configuration(
     try:
         document = next(iter(documents(text)), None)
         if document is None:
+            version, kind = API_VERSION_AND_KIND
             raise KubeletConfigurationError(
-                f"{source}: the file is empty. Add `apiVersion: {API_VERSION_AND_KIND[0]}` and `kind: {API_VERSION_AND_KIND[1]}`."
+                f"{source}: the file is empty. Add `apiVersion: {version}` and `kind: {kind}`."
             )
         return _read_document(document.value, machine or KubeletConfig())
     except YAMLError as error:

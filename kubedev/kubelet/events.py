@@ -35,8 +35,8 @@ __all__ = [
     "PodBound",
     "PodDeleted",
     "PodRemoved",
-    "PodResourcesAsked",
     "PodResourcesReply",
+    "PodResourcesRequested",
     "PodStatus",
     "PodTerminated",
     "Reclaimed",
@@ -184,7 +184,7 @@ class SourcesReady:
 
 
 @dataclass(frozen=True, slots=True)
-class PodResourcesAsked:
+class PodResourcesRequested:
     """A client called the PodResources API. The response is a `PodResourcesReply` with the same `request_id`."""
 
     request_id: int
@@ -208,7 +208,7 @@ KubeletEvent = (
     | NodeUpdated
     | KubeletRestarted
     | SourcesReady
-    | PodResourcesAsked
+    | PodResourcesRequested
 )
 
 

@@ -98,7 +98,7 @@ def step(state: KubeletState, event: events.KubeletEvent, now: float) -> StepRes
         case events.DriverRegistered(driver):
             drivers = tuple(dict.fromkeys((*state.drivers, driver)))
             return _retry_containers(replace(state, drivers=drivers), now, PREPARE_FAILED)
-        case events.PodResourcesAsked(request_id, request):
+        case events.PodResourcesRequested(request_id, request):
             state, response = pod_resources.handle_request(state, request)
             return state, (events.PodResourcesReply(request_id, response),)
         case events.ContainerExited(uid, container, exit_code):

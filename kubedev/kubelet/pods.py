@@ -170,7 +170,7 @@ def api_phase(record: PodRecord) -> str:
 
 
 def transition(record: PodRecord, trigger: str, reason: str = "", message: str = "") -> PodRecord:
-    """Move a pod to its next phase. Raises KeyError if PHASE_TRANSITIONS doesn't allow this trigger in the current phase."""
+    """Move a pod to its next phase. Raises KeyError if PHASE_TRANSITIONS has no entry for this change."""
     return replace(record, phase=PHASE_TRANSITIONS[record.phase, trigger], reason=reason, message=message)
 
 

@@ -75,7 +75,7 @@ class World:
         """Recreate the plugins, streams and containers that are running in `state`, if the backend can adopt them.
 
         `post` is the function that delivers all later events to the cluster, but this method posts none itself.
-        Operations that were in progress stay on hold until `go_on` is called.
+        Operations that were in progress stay on hold until `resume_operations` is called.
         """
         self._post = post
         self._register_ids = count(1 + max(resume.register_ids(state), default=0))
@@ -96,7 +96,7 @@ class World:
         for container in resume.containers(state)[0]:
             self._resume_container(container, state)
 
-    def go_on(self, state: ClusterState, recorded: Sequence[e.Event] = ()) -> None:
+    def resume_operations(self, state: ClusterState, recorded: Sequence[e.Event] = ()) -> None:
         """Resume the operations that were in progress when `open` was called, if they still apply to `state`.
 
         `recorded` holds the events that came next in the original run, before it was rewound. The in-memory backend

@@ -22,8 +22,8 @@ from kubedev.kubelet.events import (
     ListReceived,
     OpenStream,
     PluginRegistering,
-    PodResourcesAsked,
     PodResourcesReply,
+    PodResourcesRequested,
     StreamDiscarded,
     StreamEnded,
 )
@@ -305,4 +305,4 @@ class KubeletWire:
     ) -> None:
         request_id = next(self._ids)
         self._pod_resources_replies[request_id] = reply
-        self._post(PodResourcesAsked(request_id, request))
+        self._post(PodResourcesRequested(request_id, request))

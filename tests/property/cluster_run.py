@@ -44,7 +44,7 @@ class Run:
             self.post(change)
             while self.inbox:
                 self._apply(self.inbox.popleft())
-        self.world.go_on(self.state, recorded)
+        self.world.resume_operations(self.state, recorded)
 
     @property
     def state(self) -> ClusterState:

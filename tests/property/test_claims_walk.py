@@ -70,7 +70,7 @@ class Walk:
             self.run.post(e.PodCreated(Pod.parse({**pod.manifest, "metadata": {"name": name}})))
         elif action in ("delete", "force") and pods:
             uid = pods[which % len(pods)].uid
-            self.run.post(e.PodDeletionAsked(uid, 0 if action == "force" else None))
+            self.run.post(e.PodDeletionRequested(uid, 0 if action == "force" else None))
         elif action in ("unhealthy", "healthy"):
             health = UNHEALTHY if action == "unhealthy" else HEALTHY
             self.run.post(e.HealthSet(node, RESOURCE, f"d{which % 2}", health))

@@ -197,7 +197,7 @@ class Walk(RuleBasedStateMachine):
     @rule(data=st.data(), grace=st.sampled_from((None, None, 1, 0)), steps=steps)
     def delete(self, data: st.DataObject, grace: int | None, steps: int) -> None:
         if uids := sorted(self.state.store.pods):
-            self.post(e.PodDeletionAsked(data.draw(st.sampled_from(uids)), grace), steps)
+            self.post(e.PodDeletionRequested(data.draw(st.sampled_from(uids)), grace), steps)
 
     @rule(
         node=st.sampled_from(NODES),
@@ -273,7 +273,7 @@ class Walk(RuleBasedStateMachine):
         found: list[e.Event] = [
             *(e.KubeletStopped(node, reboot) for node in NODES for reboot in (False, True)),
             *(e.PluginLaunched(node, GPU, make_devices(3, 2)) for node in NODES),
-            *(e.PodDeletionAsked(uid, grace) for uid in state.store.pods for grace in (None, 0)),
+            *(e.PodDeletionRequested(uid, grace) for uid in state.store.pods for grace in (None, 0)),
             *(e.NodePatched(node, unschedulable) for node in NODES for unschedulable in (True, False)),
             *(e.NodePatched(node, add=(Taint("a", "", "NoExecute"),)) for node in NODES),
             *(e.NodePatched(node, remove=(Taint("a", "", "NoExecute"),)) for node in NODES),

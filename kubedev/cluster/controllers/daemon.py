@@ -63,13 +63,13 @@ def manage(
     workloads: Iterable[Workload],
     nodes: Iterable[Node],
     pods: Collection[Pod],
-    classes: Collection[AdmissionPolicy],
+    policies: Collection[AdmissionPolicy],
     now: float,
     back_offs: BackOffs,
 ) -> tuple[BackOffs, tuple[CreatePod | DeletePod, ...]]:
     """Return the updated backoffs, and the requests to create and delete pods.
 
-    A pod that is terminating isn't replaced until it is gone. `classes` holds the PriorityClasses, RuntimeClasses and
+    A pod that is terminating isn't replaced until it is gone. `policies` holds the PriorityClasses, RuntimeClasses and
     LimitRanges that admission applies to a new pod.
     """
     by_name = {(pod.namespace, pod.name): pod for pod in pods}
@@ -81,7 +81,7 @@ def manage(
             existing = by_name.get((new_pod.namespace, new_pod.name))
             if existing is None and should_run(workload, node):
                 with suppress(AdmissionError):  # the API server rejects the pod, so the node gets none
-                    effects.append(CreatePod(_admitted(new_pod, classes, now)))
+                    effects.append(CreatePod(_admitted(new_pod, policies, now)))
             elif existing is not None and existing.deletion_timestamp is None:
                 key = f"{workload.namespace}/{workload.name}/{node.name}"
                 if not may_stay(workload, node) or existing.phase == "Succeeded":

@@ -1,7 +1,7 @@
 """Connects the controllers to the rest of the cluster: their watch events, timers and API requests.
 
 A controller doesn't change objects itself. It returns effects, which are requests to the API server. Each is queued as
-a `ControllerWants` event, and `apply_request` applies it in a later step.
+a `ControllerRequest` event, and `apply_request` applies it in a later step.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -12,7 +12,14 @@ from kubedev.api.objects import Condition, Node, Pod
 from kubedev.cluster import events as e
 from kubedev.cluster.controllers import daemon, nodelifecycle, podgc, tainteviction
 from kubedev.cluster.controllers import effects as c
-from kubedev.cluster.handlers.apiserver import DAEMON, EVICTION, LIFECYCLE, create_pod, delete_pod, write
+from kubedev.cluster.handlers.apiserver import (
+    DAEMONSET_CONTROLLER,
+    NODE_LIFECYCLE_CONTROLLER,
+    TAINT_EVICTION_CONTROLLER,
+    create_pod,
+    delete_pod,
+    write,
+)
 from kubedev.cluster.handlers.pod_conditions import with_condition
 from kubedev.cluster.state import ClusterState, enqueue
 
@@ -20,7 +27,7 @@ __all__ = ["EFFECTS", "WATCHERS", "apply_request", "next_due", "tick"]
 
 
 def _request(state: ClusterState, controller: str, effects: Iterable[c.Effect]) -> ClusterState:
-    return enqueue(state, (e.ControllerWants(controller, effect) for effect in effects))
+    return enqueue(state, (e.ControllerRequest(controller, effect) for effect in effects))
 
 
 # Watch events
@@ -29,7 +36,7 @@ def _request(state: ClusterState, controller: str, effects: Iterable[c.Effect]) 
 def _sync_node_lifecycle(state: ClusterState, event: e.Watched) -> ClusterState:
     node = state.store.nodes.get(event.event.object.name)
     swap = nodelifecycle.taints_to_swap(node) if node else None
-    return _request(state, LIFECYCLE, [swap]) if swap else state
+    return _request(state, NODE_LIFECYCLE_CONTROLLER, [swap]) if swap else state
 
 
 def _sync_taint_eviction(state: ClusterState, event: e.Watched) -> ClusterState:
@@ -43,7 +50,7 @@ def _sync_taint_eviction(state: ClusterState, event: e.Watched) -> ClusterState:
     live_pods = [pod for pod in pods if pod.deletion_timestamp is None and pod.uid in state.store.pods]
     taints = tainteviction.no_execute_taints(node)
     evictions, effects = tainteviction.plan_evictions(state.evictions, live_pods, taints, state.now)
-    return _request(replace(state, evictions=evictions), EVICTION, effects)
+    return _request(replace(state, evictions=evictions), TAINT_EVICTION_CONTROLLER, effects)
 
 
 def _sync_daemon_sets(state: ClusterState, event: e.Watched) -> ClusterState:
@@ -60,13 +67,13 @@ def _manage_daemons(state: ClusterState) -> ClusterState:
         state.now,
         state.daemon_back_offs,
     )
-    return _request(replace(state, daemon_back_offs=back_offs), DAEMON, effects)
+    return _request(replace(state, daemon_back_offs=back_offs), DAEMONSET_CONTROLLER, effects)
 
 
 WATCHERS: Mapping[str, Callable[[ClusterState, e.Watched], ClusterState]] = {
-    LIFECYCLE: _sync_node_lifecycle,
-    EVICTION: _sync_taint_eviction,
-    DAEMON: _sync_daemon_sets,
+    NODE_LIFECYCLE_CONTROLLER: _sync_node_lifecycle,
+    TAINT_EVICTION_CONTROLLER: _sync_taint_eviction,
+    DAEMONSET_CONTROLLER: _sync_daemon_sets,
 }
 """The handler for each controller's watch events."""
 
@@ -93,15 +100,15 @@ def tick(state: ClusterState, before: float) -> ClusterState:
     """Run the controllers' timers that have expired. `before` is the time before the clock advanced."""
     for name, since in sorted(state.silent.items()):
         node = state.store.nodes.get(name)
-        mark = nodelifecycle.mark_unknown_request(node, state.now) if node else None
-        if mark and state.now > since + nodelifecycle.MONITOR_GRACE_PERIOD:
-            state = _request(state, LIFECYCLE, [mark])
-    scheduled, evicted = tainteviction.due(state.evictions, state.now)
-    state = _request(replace(state, evictions=scheduled), EVICTION, evicted)
+        request = nodelifecycle.mark_unknown_request(node, state.now) if node else None
+        if request and state.now > since + nodelifecycle.MONITOR_GRACE_PERIOD:
+            state = _request(state, NODE_LIFECYCLE_CONTROLLER, [request])
+    scheduled, evicted = tainteviction.pop_due_evictions(state.evictions, state.now)
+    state = _request(replace(state, evictions=scheduled), TAINT_EVICTION_CONTROLLER, evicted)
     if podgc.next_run(before) <= state.now:
         pods, nodes = state.store.pods.values(), state.store.nodes
-        missing, collected = podgc.collect(state.missing, pods, nodes, state.now)
-        state = _request(replace(state, missing=missing), "pod-garbage-collector", collected)
+        missing, deletions = podgc.collect(state.missing, pods, nodes, state.now)
+        state = _request(replace(state, missing=missing), "pod-garbage-collector", deletions)
     retry = daemon.next_retry(state.daemon_back_offs)
     return _manage_daemons(state) if retry is not None and retry <= state.now else state
 
@@ -109,7 +116,7 @@ def tick(state: ClusterState, before: float) -> ClusterState:
 # API requests
 
 
-def apply_request(state: ClusterState, event: e.ControllerWants) -> ClusterState:
+def apply_request(state: ClusterState, event: e.ControllerRequest) -> ClusterState:
     """Apply a controller's API request."""
     return EFFECTS[type(event.effect)](state, event.effect)
 

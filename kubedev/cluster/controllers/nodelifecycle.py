@@ -32,7 +32,7 @@ NODE_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure", "PIDPressure")
 NOT_READY, UNREACHABLE = "node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"
 UNSCHEDULABLE = "node.kubernetes.io/unschedulable"
 
-NO_SCHEDULE: Mapping[tuple[str, str], str] = {
+NO_SCHEDULE_TAINTS: Mapping[tuple[str, str], str] = {
     ("Ready", "False"): NOT_READY,
     ("Ready", "Unknown"): UNREACHABLE,
     ("MemoryPressure", "True"): "node.kubernetes.io/memory-pressure",
@@ -42,7 +42,7 @@ NO_SCHEDULE: Mapping[tuple[str, str], str] = {
 }
 """The NoSchedule taint for each condition type and status. Go: `nodeConditionToTaintKeyStatusMap`."""
 
-NO_EXECUTE: Mapping[str, str] = {"False": NOT_READY, "Unknown": UNREACHABLE}
+NO_EXECUTE_TAINTS: Mapping[str, str] = {"False": NOT_READY, "Unknown": UNREACHABLE}
 """The NoExecute taint for each status of the Ready condition."""
 
 
@@ -50,15 +50,17 @@ def taints_to_swap(node: Node) -> SwapTaints | None:
     """Return the taint changes that bring a node in line with its conditions, or None if none are needed."""
     status = {condition.type: condition.status for condition in node.conditions}
     wanted = [
-        Taint(NO_SCHEDULE[c.type, c.status], "", "NoSchedule") for c in node.conditions if _needs_taint(c)
+        Taint(NO_SCHEDULE_TAINTS[c.type, c.status], "", "NoSchedule")
+        for c in node.conditions
+        if _needs_taint(c)
     ]
     if node.unschedulable:
         wanted.append(Taint(UNSCHEDULABLE, "", "NoSchedule"))
-    managed = {(key, "NoSchedule") for key in (*NO_SCHEDULE.values(), UNSCHEDULABLE)}
+    managed = {(key, "NoSchedule") for key in (*NO_SCHEDULE_TAINTS.values(), UNSCHEDULABLE)}
     if "Ready" in status:
-        managed |= {(key, "NoExecute") for key in NO_EXECUTE.values()}
-        if status["Ready"] in NO_EXECUTE:
-            wanted.append(Taint(NO_EXECUTE[status["Ready"]], "", "NoExecute"))
+        managed |= {(key, "NoExecute") for key in NO_EXECUTE_TAINTS.values()}
+        if status["Ready"] in NO_EXECUTE_TAINTS:
+            wanted.append(Taint(NO_EXECUTE_TAINTS[status["Ready"]], "", "NoExecute"))
     existing = {(taint.key, taint.effect) for taint in node.taints}
     needed = {(taint.key, taint.effect) for taint in wanted}
     add = tuple(taint for taint in wanted if (taint.key, taint.effect) not in existing)
@@ -67,7 +69,7 @@ def taints_to_swap(node: Node) -> SwapTaints | None:
 
 
 def _needs_taint(condition: Condition) -> bool:
-    return (condition.type, condition.status) in NO_SCHEDULE
+    return (condition.type, condition.status) in NO_SCHEDULE_TAINTS
 
 
 def unreachable_at(since: float) -> float:

@@ -25,7 +25,7 @@ from kubedev.api.types.storage import (
     StorageObject,
 )
 from kubedev.cluster import events as e
-from kubedev.cluster.handlers.apiserver import VOLUMES, remove, write
+from kubedev.cluster.handlers.apiserver import VOLUME_CONTROLLERS, remove, write
 from kubedev.cluster.state import ClusterState
 from kubedev.scheduler import events as s
 from kubedev.scheduler.binding.volumes import BOUND_BY_CONTROLLER, bound_to
@@ -37,7 +37,13 @@ from kubedev.scheduler.plugins.volumes.topologies import ZONE
 from kubedev.scheduler.plugins.volumes.volume_binding import SELECTED_NODE
 from kubedev.scheduler.plugins.volumes.volume_matching import AVAILABLE, find_matching_volume, is_bound_to
 
-__all__ = ["PROVISION_SECONDS", "VOLUMES", "bind_volumes", "finish_provisioning", "handle_watch_event"]
+__all__ = [
+    "PROVISION_SECONDS",
+    "VOLUME_CONTROLLERS",
+    "bind_volumes",
+    "finish_provisioning",
+    "handle_watch_event",
+]
 
 PROVISION_SECONDS = 5.0
 """How long it takes to provision a volume."""

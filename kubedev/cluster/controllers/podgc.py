@@ -15,7 +15,7 @@ from typing import TypeAlias
 from kubedev.api.objects import Pod
 from kubedev.cluster.controllers.effects import EvictPod
 
-__all__ = ["PERIOD", "QUARANTINE", "Missing", "collect", "has_work", "next_run"]
+__all__ = ["PERIOD", "QUARANTINE", "MissingSince", "collect", "has_work", "next_run"]
 
 PERIOD = 20.0
 """The seconds between two runs."""
@@ -23,7 +23,7 @@ PERIOD = 20.0
 QUARANTINE = 40.0
 """How long a node has to be missing before its pods are deleted, in seconds."""
 
-Missing: TypeAlias = Mapping[str, float]
+MissingSince: TypeAlias = Mapping[str, float]
 """The time at which each node was first found to be missing."""
 
 REASON, MESSAGE = "DeletionByPodGC", "PodGC: node no longer exists"
@@ -36,14 +36,14 @@ def next_run(now: float) -> float:
 
 def has_work(pods: Iterable[Pod], nodes: Collection[str]) -> bool:
     """Return whether any pod is bound to a node that doesn't exist."""
-    return any(_orphaned(pod, nodes) for pod in pods)
+    return any(_is_orphaned(pod, nodes) for pod in pods)
 
 
 def collect(
-    missing: Missing, pods: Iterable[Pod], nodes: Collection[str], now: float
-) -> tuple[Missing, tuple[EvictPod, ...]]:
+    missing: MissingSince, pods: Iterable[Pod], nodes: Collection[str], now: float
+) -> tuple[MissingSince, tuple[EvictPod, ...]]:
     """Run the garbage collector once. Return the nodes missing for less than QUARANTINE, and the pods to delete."""
-    orphans = [pod for pod in pods if _orphaned(pod, nodes)]
+    orphans = [pod for pod in pods if _is_orphaned(pod, nodes)]
     missing_since = {pod.node_name: missing.get(pod.node_name, now) for pod in orphans}
     expired = {name for name, since in missing_since.items() if now - since >= QUARANTINE}
     effects = tuple(
@@ -52,5 +52,5 @@ def collect(
     return {name: since for name, since in missing_since.items() if name not in expired}, effects
 
 
-def _orphaned(pod: Pod, nodes: Collection[str]) -> bool:
+def _is_orphaned(pod: Pod, nodes: Collection[str]) -> bool:
     return bool(pod.node_name) and pod.node_name not in nodes

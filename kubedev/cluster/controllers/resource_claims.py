@@ -14,26 +14,26 @@ from kubedev.api.immutable import replace
 from kubedev.api.objects import OwnerReference, Pod, PodResourceClaim
 from kubedev.api.types.resource_claims import ConsumerReference, ResourceClaim, ResourceClaimTemplate
 from kubedev.cluster import events as e
-from kubedev.cluster.handlers.apiserver import CLAIMS, remove, write
+from kubedev.cluster.handlers.apiserver import RESOURCE_CLAIM_CONTROLLER, remove, write
 from kubedev.cluster.state import ClusterState
 from kubedev.scheduler import events as s
 from kubedev.scheduler.binding.resource_claims import FINALIZER
 from kubedev.scheduler.dra.tracker import claim_name_of, is_made_for, is_reserved_for
 
 __all__ = [
-    "CLAIMS",
-    "claim_of",
-    "claims_on",
+    "RESOURCE_CLAIM_CONTROLLER",
+    "claims_in_spec",
     "deallocate_claim",
+    "find_claim",
     "handle_watch_event",
     "reserve_claims",
     "unreserve_claims",
 ]
 
-POD_CLAIM = "resource.kubernetes.io/pod-claim-name"
+POD_CLAIM_ANNOTATION = "resource.kubernetes.io/pod-claim-name"
 MAX_NAME_PREFIX = 57
 """The longest prefix of a generated claim name: 63 characters, minus the hyphen and five random letters at the end."""
-FINISHED = ("Succeeded", "Failed")
+FINISHED_PHASES = ("Succeeded", "Failed")
 
 
 def handle_watch_event(state: ClusterState, event: e.Watched) -> ClusterState:
@@ -45,18 +45,20 @@ def handle_watch_event(state: ClusterState, event: e.Watched) -> ClusterState:
     elif isinstance(obj, Pod):
         if obj.uid in state.store.pods:
             state = sync_pod(state, state.store.pods[obj.uid])
-        for claim in list(claims_of(state, obj)):
+        for claim in list(owned_or_reserved_claims(state, obj)):
             state = sync_claim(state, claim)
     elif isinstance(obj, ResourceClaim):
         stored = state.store.resource_claims.get(obj.key)
         state = sync_claim(state, stored) if stored is not None else state
         for pod in list(state.store.pods.values()):
-            if pod.resource_claims and obj.key in (pod_claim.key for _, pod_claim in claims_on(state, pod)):
+            if pod.resource_claims and obj.key in (
+                pod_claim.key for _, pod_claim in claims_in_spec(state, pod)
+            ):
                 state = sync_pod(state, pod)
     return state
 
 
-def claim_of(state: ClusterState, pod: Pod, claim: PodResourceClaim) -> ResourceClaim | None:
+def find_claim(state: ClusterState, pod: Pod, claim: PodResourceClaim) -> ResourceClaim | None:
     """Return the stored claim for an entry of a pod's `resourceClaims`, or None if it doesn't exist yet."""
     try:
         name = claim_name_of(pod, claim)
@@ -65,16 +67,16 @@ def claim_of(state: ClusterState, pod: Pod, claim: PodResourceClaim) -> Resource
     return state.store.resource_claims.get(f"{pod.namespace}/{name}")
 
 
-def claims_of(state: ClusterState, pod: Pod) -> Iterator[ResourceClaim]:
+def owned_or_reserved_claims(state: ClusterState, pod: Pod) -> Iterator[ResourceClaim]:
     """Yield the claims that a pod owns or has reserved."""
     for claim in state.store.resource_claims.values():
         if is_made_for(pod, claim) or is_reserved_for(pod, claim):
             yield claim
 
 
-def claims_on(state: ClusterState, pod: Pod) -> tuple[tuple[str, ResourceClaim], ...]:
+def claims_in_spec(state: ClusterState, pod: Pod) -> tuple[tuple[str, ResourceClaim], ...]:
     """Return the existing ResourceClaims of a pod, each paired with its name in the pod's `resourceClaims`."""
-    pairs = ((entry.name, claim_of(state, pod, entry)) for entry in pod.resource_claims)
+    pairs = ((entry.name, find_claim(state, pod, entry)) for entry in pod.resource_claims)
     return tuple((name, claim) for name, claim in pairs if claim is not None)
 
 
@@ -83,44 +85,46 @@ def claims_on(state: ClusterState, pod: Pod) -> tuple[tuple[str, ResourceClaim],
 
 def sync_pod(state: ClusterState, pod: Pod) -> ClusterState:
     """Create a pod's missing claims. If it bypassed the scheduler, also reserve its allocated claims. Go: `syncPod`."""
-    if pod.deletion_timestamp is not None or pod.phase in FINISHED:
+    if pod.deletion_timestamp is not None or pod.phase in FINISHED_PHASES:
         return state
     statuses = dict(pod.resource_claim_statuses)
     for entry in pod.resource_claims:
         template_name = entry.resource_claim_template_name
         template = state.store.resource_claim_templates.get(f"{pod.namespace}/{template_name}")
-        existing = claim_of(state, pod, entry)
+        existing = find_claim(state, pod, entry)
         if template is None or (existing is not None and is_made_for(pod, existing)):
             continue
-        generated = orphan_of(state, pod, entry) or claim_from_template(state, template, pod, entry)
+        generated = find_unrecorded_claim(state, pod, entry) or claim_from_template(
+            state, template, pod, entry
+        )
         if generated.key not in state.store.resource_claims:
             state = write(state, generated)
         statuses[entry.name] = generated.name
     if statuses != pod.resource_claim_statuses:
         pod = replace(pod, resource_claim_statuses=statuses)
         state = write(state, pod)
-    for _, claim in claims_on(state, pod) if pod.node_name else ():
+    for _, claim in claims_in_spec(state, pod) if pod.node_name else ():
         if claim.allocation is not None and not is_reserved_for(pod, claim):
             state = write(state, with_reservation(claim, pod))
     return state
 
 
-def orphan_of(state: ClusterState, pod: Pod, named: PodResourceClaim) -> ResourceClaim | None:
+def find_unrecorded_claim(state: ClusterState, pod: Pod, entry: PodResourceClaim) -> ResourceClaim | None:
     """Find a claim that was created for a pod but isn't in its status yet. Go: `findPodResourceClaim`."""
     owned = (claim for claim in state.store.resource_claims.values() if is_made_for(pod, claim))
-    return next((claim for claim in owned if claim.annotations.get(POD_CLAIM) == named.name), None)
+    return next((claim for claim in owned if claim.annotations.get(POD_CLAIM_ANNOTATION) == entry.name), None)
 
 
 def claim_from_template(
-    state: ClusterState, template: ResourceClaimTemplate, pod: Pod, named: PodResourceClaim
+    state: ClusterState, template: ResourceClaimTemplate, pod: Pod, entry: PodResourceClaim
 ) -> ResourceClaim:
-    """Create the claim for the entry `named` in a pod's `resourceClaims`.
+    """Create the claim for one entry of a pod's `resourceClaims`.
 
     The claim's name ends in a number, whereas Kubernetes appends random letters.
     """
-    base = f"{pod.name}-{named.name}-"
+    base = f"{pod.name}-{entry.name}-"
     if len(base) > MAX_NAME_PREFIX:
-        parts = (text[: len(text) * MAX_NAME_PREFIX // len(base)] for text in (pod.name, named.name))
+        parts = (text[: len(text) * MAX_NAME_PREFIX // len(base)] for text in (pod.name, entry.name))
         base = "-".join(parts) + "-"
     numbered = (f"{base}{number}" for number in count(1))
     name = next(
@@ -134,7 +138,7 @@ def claim_from_template(
         pod.namespace,
         uid=f"{pod.uid}/{name}",
         labels=template.labels,
-        annotations={**template.annotations, POD_CLAIM: named.name},
+        annotations={**template.annotations, POD_CLAIM_ANNOTATION: entry.name},
         owner_references=(owner,),
         spec=template.spec,
     )
@@ -148,7 +152,7 @@ def sync_claim(state: ClusterState, claim: ResourceClaim) -> ClusterState:
 
     A claim that was created from a template is deleted with its pod. In Kubernetes, the garbage collector does that.
     """
-    reservations = tuple(item for item in claim.reserved_for if is_needed(state, item))
+    reservations = tuple(item for item in claim.reserved_for if is_reservation_needed(state, item))
     if len(reservations) < len(claim.reserved_for):
         claim = replace(claim, reserved_for=reservations)
         if not reservations:
@@ -161,15 +165,15 @@ def sync_claim(state: ClusterState, claim: ResourceClaim) -> ClusterState:
     return remove(state, claim)
 
 
-def is_needed(state: ClusterState, one: ConsumerReference) -> bool:
+def is_reservation_needed(state: ClusterState, consumer: ConsumerReference) -> bool:
     """Return whether a reservation's pod may still use the claim."""
-    return one.resource == "pods" and not is_pod_done(state, one.uid)
+    return consumer.resource == "pods" and not is_pod_done(state, consumer.uid)
 
 
 def is_pod_done(state: ClusterState, uid: str) -> bool:
     """Return whether a pod is deleted or will never run again. Go: `isPodDone`."""
     pod = state.store.pods.get(uid)
-    if pod is None or pod.phase in FINISHED:
+    if pod is None or pod.phase in FINISHED_PHASES:
         return True
     return pod.deletion_timestamp is not None and not pod.node_name
 

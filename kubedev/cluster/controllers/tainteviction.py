@@ -16,7 +16,7 @@ from kubedev.api.selectors import Taint
 from kubedev.cluster.controllers.effects import EvictPod
 from kubedev.scheduler.plugins.taint_toleration import tolerates
 
-__all__ = ["Evictions", "due", "no_execute_taints", "plan_evictions", "seconds_tolerated"]
+__all__ = ["Evictions", "no_execute_taints", "plan_evictions", "pop_due_evictions", "seconds_tolerated"]
 
 Evictions: TypeAlias = Mapping[str, float]
 """The simulated time at which each pod will be evicted, by UID."""
@@ -65,7 +65,7 @@ def plan_evictions(
     return scheduled, tuple(effects)
 
 
-def due(evictions: Evictions, now: float) -> tuple[Evictions, tuple[EvictPod, ...]]:
+def pop_due_evictions(evictions: Evictions, now: float) -> tuple[Evictions, tuple[EvictPod, ...]]:
     """Return the evictions that are still in the future, and the requests for those that are due now."""
     expired = sorted((time, uid) for uid, time in evictions.items() if time <= now)
     future = {uid: time for uid, time in evictions.items() if time > now}

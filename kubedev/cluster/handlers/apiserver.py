@@ -23,12 +23,12 @@ from kubedev.cluster.store import WatchEvent
 from kubedev.kubelet.events import NodeStatusDue, NodeUpdated
 
 __all__ = [
-    "CLAIMS",
-    "DAEMON",
-    "EVICTION",
-    "LIFECYCLE",
+    "DAEMONSET_CONTROLLER",
+    "NODE_LIFECYCLE_CONTROLLER",
+    "RESOURCE_CLAIM_CONTROLLER",
     "SCHEDULER",
-    "VOLUMES",
+    "TAINT_EVICTION_CONTROLLER",
+    "VOLUME_CONTROLLERS",
     "create_pod",
     "delete_pod",
     "grace_period",
@@ -42,11 +42,14 @@ __all__ = [
     "write",
 ]
 
+# The names under which the control plane's components watch the API server. A kubelet uses the name of its node.
 SCHEDULER = "scheduler"
-LIFECYCLE, EVICTION, DAEMON = "node-lifecycle-controller", "taint-eviction-controller", "daemonset-controller"
-VOLUMES = "volume-controllers"
-CLAIMS = "resource-claim-controller"
-"""The names of the control plane's watchers. A kubelet watches under the name of its node."""
+NODE_LIFECYCLE_CONTROLLER = "node-lifecycle-controller"
+TAINT_EVICTION_CONTROLLER = "taint-eviction-controller"
+DAEMONSET_CONTROLLER = "daemonset-controller"
+VOLUME_CONTROLLERS = "volume-controllers"
+RESOURCE_CLAIM_CONTROLLER = "resource-claim-controller"
+
 
 DEFAULT_GRACE_PERIOD = 30  # seconds
 
@@ -59,7 +62,7 @@ def write(state: ClusterState, obj: api.Object) -> ClusterState:
 
 def remove(state: ClusterState, obj: api.Object) -> ClusterState:
     """Remove an object immediately, and notify its watchers."""
-    store, change = api.deleted(state.store, obj)
+    store, change = api.delete(state.store, obj)
     if isinstance(obj, Pod):
         state = without_dead_containers(state, obj)
     return enqueue(replace(state, store=store), watch_events(replace(state, store=store), change))
@@ -77,19 +80,19 @@ def without_dead_containers(state: ClusterState, pod: Pod) -> ClusterState:
 def watch_events(state: ClusterState, change: WatchEvent) -> Iterable[e.Event]:
     """Yield a watch event for the scheduler, which sees every change, and for each affected kubelet or controller."""
     yield e.Watched(SCHEDULER, change)
-    new = change.object
-    if isinstance(new, StorageObject) or (change.type != "MODIFIED" and has_ephemeral_volumes(new)):
-        yield e.Watched(VOLUMES, change)
-    if isinstance(new, ResourceClaim | ResourceClaimTemplate) or _concerns_claims(new, change):
-        yield e.Watched(CLAIMS, change)
-    if isinstance(new, ResourceClaim):
-        yield from _claim_watchers(state, new, change)
-    if isinstance(new, Pod) and new.node_name:
-        yield from _pod_watchers(state, new, change)
-    elif isinstance(new, Node):
-        yield from _node_watchers(new, change)
-    if state.store.workloads and _concerns_daemons(new, change):
-        yield e.Watched(DAEMON, change)
+    obj = change.object
+    if isinstance(obj, StorageObject) or (change.type != "MODIFIED" and has_ephemeral_volumes(obj)):
+        yield e.Watched(VOLUME_CONTROLLERS, change)
+    if isinstance(obj, ResourceClaim | ResourceClaimTemplate) or _concerns_claims(obj, change):
+        yield e.Watched(RESOURCE_CLAIM_CONTROLLER, change)
+    if isinstance(obj, ResourceClaim):
+        yield from _claim_watchers(state, obj, change)
+    if isinstance(obj, Pod) and obj.node_name:
+        yield from _pod_watchers(state, obj, change)
+    elif isinstance(obj, Node):
+        yield from _node_watchers(obj, change)
+    if state.store.workloads and _concerns_daemons(obj, change):
+        yield e.Watched(DAEMONSET_CONTROLLER, change)
 
 
 def _pod_watchers(state: ClusterState, pod: Pod, change: WatchEvent) -> Iterable[e.Event]:
@@ -111,21 +114,21 @@ def _pod_watchers(state: ClusterState, pod: Pod, change: WatchEvent) -> Iterable
         yield e.Watched(pod.node_name, change)
     recheck_taints = bound or (old is not None and old.tolerations != pod.tolerations)
     if recheck_taints and no_execute_taints(state.store.nodes.get(pod.node_name)):
-        yield e.Watched(EVICTION, change)
+        yield e.Watched(TAINT_EVICTION_CONTROLLER, change)
 
 
-def _concerns_claims(new: api.Object, change: WatchEvent) -> bool:
+def _concerns_claims(obj: api.Object, change: WatchEvent) -> bool:
     """Return whether the ResourceClaim controller needs to see a change to a pod.
 
     The controller cares only about pods that have claims. It sees such a pod when it is created, bound, marked for
     deletion or removed, and when its phase changes.
     """
-    if not isinstance(new, Pod) or not new.resource_claims:
+    if not isinstance(obj, Pod) or not obj.resource_claims:
         return False
     old = change.old if isinstance(change.old, Pod) else None
     if change.type != "MODIFIED" or old is None:
         return True
-    before, after = ((pod.node_name, pod.deletion_timestamp, pod.phase) for pod in (old, new))
+    before, after = ((pod.node_name, pod.deletion_timestamp, pod.phase) for pod in (old, obj))
     return before != after
 
 
@@ -143,9 +146,9 @@ def _node_watchers(node: Node, change: WatchEvent) -> Iterable[e.Event]:
     if old is not None and spec_of(old) != spec_of(node):
         yield e.Watched(node.name, change)
     if taints_to_swap(node):
-        yield e.Watched(LIFECYCLE, change)
+        yield e.Watched(NODE_LIFECYCLE_CONTROLLER, change)
     if no_execute_taints(old) != no_execute_taints(node):
-        yield e.Watched(EVICTION, change)
+        yield e.Watched(TAINT_EVICTION_CONTROLLER, change)
 
 
 def spec_of(node: Node) -> tuple[object, ...]:
@@ -153,13 +156,13 @@ def spec_of(node: Node) -> tuple[object, ...]:
     return node.labels, node.annotations, node.taints, node.unschedulable
 
 
-def _concerns_daemons(new: api.Object, change: WatchEvent) -> bool:
-    if isinstance(new, Node):
-        return not isinstance(change.old, Node) or spec_of(change.old) != spec_of(new)
-    if isinstance(new, Pod):
-        finished = change.type == "DELETED" or new.phase in ("Succeeded", "Failed")
-        return finished and any(owner.kind == "DaemonSet" for owner in new.owner_references)
-    return isinstance(new, Workload)
+def _concerns_daemons(obj: api.Object, change: WatchEvent) -> bool:
+    if isinstance(obj, Node):
+        return not isinstance(change.old, Node) or spec_of(change.old) != spec_of(obj)
+    if isinstance(obj, Pod):
+        finished = change.type == "DELETED" or obj.phase in ("Succeeded", "Failed")
+        return finished and any(owner.kind == "DaemonSet" for owner in obj.owner_references)
+    return isinstance(obj, Workload)
 
 
 def has_ephemeral_volumes(obj: api.Object) -> bool:
@@ -216,7 +219,7 @@ def handle_pod_ungated(state: ClusterState, event: e.PodUngated) -> ClusterState
     )
 
 
-def handle_pod_deletion(state: ClusterState, event: e.PodDeletionAsked) -> ClusterState:
+def handle_pod_deletion(state: ClusterState, event: e.PodDeletionRequested) -> ClusterState:
     """Delete a pod at the user's request."""
     return delete_pod(state, event.uid, event.grace_seconds)
 

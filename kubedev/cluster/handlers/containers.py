@@ -4,7 +4,7 @@ from typing import Any
 
 from kubedev.api.immutable import replace
 from kubedev.cluster import events as e
-from kubedev.cluster.handlers.kubelets import on_kubelet
+from kubedev.cluster.handlers.kubelets import deliver_to_kubelet
 from kubedev.cluster.state import ClusterState, with_container
 from kubedev.kubelet.events import ContainerExited
 
@@ -29,7 +29,7 @@ def handle_ended(state: ClusterState, event: e.ContainerEnded) -> ClusterState:
     uid, name, code = event.pod_uid, event.container, event.exit_code
     state = with_container(state, uid, name, phase="ended", exit_code=code)
     node = state.containers[uid, name].node
-    return on_kubelet(state, e.OnKubelet(node, ContainerExited(uid, name, code)))
+    return deliver_to_kubelet(state, e.OnKubelet(node, ContainerExited(uid, name, code)))
 
 
 def handle_killed(state: ClusterState, event: e.ContainerKilled) -> ClusterState:

@@ -11,7 +11,7 @@ from kubedev.api.immutable import replace, with_item
 from kubedev.api.objects import Condition, Node, Pod
 from kubedev.api.types.resource_claims import ResourceClaim
 from kubedev.cluster import events as e
-from kubedev.cluster.controllers.resource_claims import claims_on
+from kubedev.cluster.controllers.resource_claims import claims_in_spec
 from kubedev.cluster.handlers.apiserver import remove, write
 from kubedev.cluster.handlers.plugins import (
     record_list_received,
@@ -20,7 +20,7 @@ from kubedev.cluster.handlers.plugins import (
     with_sockets,
 )
 from kubedev.cluster.handlers.pod_conditions import merge_conditions, with_condition
-from kubedev.cluster.message_log import TO_API_SERVER
+from kubedev.cluster.message_log import API_SERVER_EFFECTS
 from kubedev.cluster.state import KUBELET_SOCKET, ClusterState, ContainerState, enqueue, with_container
 from kubedev.cluster.usage import MachineUsage
 from kubedev.core.checkpoint import checkpoint_text
@@ -34,12 +34,12 @@ from kubedev.kubelet.pressure.messages import TERMINATION_BY_KUBELET
 __all__ = [
     "EFFECTS",
     "SOCKET_DIR",
+    "apply_kubelet_effect",
     "claims_changed_event",
-    "from_kubelet",
+    "deliver_to_kubelet",
     "handle_node_created",
     "handle_restart",
     "handle_watch_event",
-    "on_kubelet",
     "pod_bound_event",
 ]
 
@@ -56,7 +56,7 @@ def handle_node_created(state: ClusterState, event: e.NodeCreated) -> ClusterSta
     return write(with_sockets(state, node.name, add=KUBELET_SOCKET), kubelet_state.node)
 
 
-def on_kubelet(state: ClusterState, event: e.OnKubelet) -> ClusterState:
+def deliver_to_kubelet(state: ClusterState, event: e.OnKubelet) -> ClusterState:
     """Pass an event to a kubelet, and queue the effects that it returns."""
     node = event.node
     if isinstance(event.event, k.PluginRegistering):
@@ -76,45 +76,47 @@ def handle_watch_event(state: ClusterState, event: e.Watched) -> ClusterState:
     if node not in state.kubelets or node in state.silent:
         return state
     if isinstance(obj, Node):
-        return on_kubelet(state, e.OnKubelet(node, k.NodeUpdated(node_as_seen_by_kubelet(state, obj))))
+        return deliver_to_kubelet(
+            state, e.OnKubelet(node, k.NodeUpdated(node_as_seen_by_kubelet(state, obj)))
+        )
     if isinstance(obj, ResourceClaim):
         consumer_uids = {consumer.uid for consumer in obj.reserved_for}
         pods = [pod for pod in state.store.pods_on(node) if pod.uid in consumer_uids]
         return enqueue(state, (e.OnKubelet(node, claims_changed_event(state, pod)) for pod in pods))
     assert isinstance(obj, Pod)
     if event.event.type == "DELETED":
-        return on_kubelet(state, e.OnKubelet(node, k.PodRemoved(obj.uid)))
+        return deliver_to_kubelet(state, e.OnKubelet(node, k.PodRemoved(obj.uid)))
     deleting = obj.deletion_timestamp is not None
-    return on_kubelet(
+    return deliver_to_kubelet(
         state, e.OnKubelet(node, k.PodDeleted(obj.uid) if deleting else pod_bound_event(state, obj))
     )
 
 
 def pod_bound_event(state: ClusterState, pod: Pod) -> k.PodBound:
     """Return the event that gives a kubelet a pod to run, together with the pod's ResourceClaims."""
-    return k.PodBound(pod, claims_on(state, pod))
+    return k.PodBound(pod, claims_in_spec(state, pod))
 
 
 def claims_changed_event(state: ClusterState, pod: Pod) -> k.ClaimsChanged:
     """Return the event that gives a kubelet the current ResourceClaims of one of its pods."""
-    return k.ClaimsChanged(pod.uid, claims_on(state, pod))
+    return k.ClaimsChanged(pod.uid, claims_in_spec(state, pod))
 
 
-def ready_conditions(
-    there: tuple[Condition, ...], own: tuple[Condition, ...], now: float
+def conditions_after_status_update(
+    stored: tuple[Condition, ...], reported: tuple[Condition, ...], now: float
 ) -> tuple[Condition, ...]:
     """Return a node's conditions after its kubelet has posted its status.
 
-    `there` holds the conditions that are stored in the API server, and `own` holds the kubelet's. A stored condition
+    `stored` holds the conditions in the API server, and `reported` holds the kubelet's. A stored condition
     that is missing or Unknown is replaced with the kubelet's.
 
     Go: `pkg/kubelet/nodestatus/setters.go: ReadyCondition, MemoryPressureCondition` and others.
     """
-    conditions = {condition.type: condition for condition in there}
-    own_by_type = {c.type: c for c in own if c.status != "Unknown"}
+    conditions = {condition.type: condition for condition in stored}
+    reported_by_type = {c.type: c for c in reported if c.status != "Unknown"}
     for name, status, reason, message in HEALTHY_CONDITIONS:
         if name not in conditions or conditions[name].status == "Unknown":
-            posted = own_by_type.get(name, Condition(name, status, reason, message))
+            posted = reported_by_type.get(name, Condition(name, status, reason, message))
             conditions[name] = replace(posted, last_transition_time=now)
     return tuple(conditions.values())
 
@@ -158,7 +160,7 @@ def handle_restart(state: ClusterState, event: e.KubeletStopped) -> ClusterState
     ]
     state = reconnect(state, node)
     for kubelet_event in startup_events:
-        state = on_kubelet(state, e.OnKubelet(node, kubelet_event))
+        state = deliver_to_kubelet(state, e.OnKubelet(node, kubelet_event))
     if node in state.store.nodes:
         return state
     fresh_node = replace(state.kubelets[node].node, taints=(), unschedulable=False)
@@ -173,7 +175,9 @@ def reconnect(state: ClusterState, node: str) -> ClusterState:
     stored = state.store.nodes.get(node)
     if stored is None:
         return state
-    conditions = ready_conditions(stored.conditions, state.kubelets[node].node.conditions, state.now)
+    conditions = conditions_after_status_update(
+        stored.conditions, state.kubelets[node].node.conditions, state.now
+    )
     return write(state, replace(stored, conditions=conditions)) if conditions != stored.conditions else state
 
 
@@ -200,18 +204,18 @@ def _canceled_by_restart(event: e.Event, node: str, reboot: bool) -> bool:
 # The kubelet's effects
 
 
-def from_kubelet(state: ClusterState, event: e.FromKubelet) -> ClusterState:
+def apply_kubelet_effect(state: ClusterState, event: e.FromKubelet) -> ClusterState:
     """Apply a kubelet's effect. Effects that are pure I/O, such as Ask and OpenStream, don't change the state."""
     handler, node = EFFECTS.get(type(event.effect)), event.node
     # Save the latest update of each kind until the kubelet reconnects.
-    if node in state.silent and isinstance(event.effect, TO_API_SERVER):
+    if node in state.silent and isinstance(event.effect, API_SERVER_EFFECTS):
         key = type(event.effect).__name__, getattr(event.effect, "uid", "")
         unsent = {**state.unsent.get(node, {}), key: event.effect}
         return replace(state, unsent={**state.unsent, node: unsent})
     return handler(state, node, event.effect) if handler else state
 
 
-def _reply(state: ClusterState, node: str, effect: k.Reply) -> ClusterState:
+def _apply_reply(state: ClusterState, node: str, effect: k.Reply) -> ClusterState:
     plugins = [p for p in state.plugins.values() if (p.node, p.resource) == (node, effect.resource)]
     plugin = next((p for p in plugins if p.register_id == effect.register_id), None)
     if plugin is None or not plugin.alive:
@@ -220,20 +224,20 @@ def _reply(state: ClusterState, node: str, effect: k.Reply) -> ClusterState:
     return with_plugin(state, replace(plugin, phase=phase, error=effect.error or ""))
 
 
-def _node_status(state: ClusterState, node: str, effect: k.NodeStatus) -> ClusterState:
+def _apply_node_status(state: ClusterState, node: str, effect: k.NodeStatus) -> ClusterState:
     old = state.store.nodes.get(node)
     if old is None:
         return state
     return write(state, replace(old, capacity=effect.capacity, allocatable=effect.allocatable))
 
 
-def _node_conditions(state: ClusterState, node: str, effect: k.NodeConditions) -> ClusterState:
+def _apply_node_conditions(state: ClusterState, node: str, effect: k.NodeConditions) -> ClusterState:
     old = state.store.nodes[node]
     conditions = {condition.type: condition for condition in (*old.conditions, *effect.conditions)}
     return write(state, replace(old, conditions=tuple(conditions.values())))
 
 
-def _reclaimed(state: ClusterState, node: str, effect: k.Reclaimed) -> ClusterState:
+def _apply_reclaim(state: ClusterState, node: str, effect: k.Reclaimed) -> ClusterState:
     usage = state.machine_usage.get(node, MachineUsage())
     if "containers" in effect.collectors:
         usage = replace(usage, dead_containers=0)
@@ -242,7 +246,7 @@ def _reclaimed(state: ClusterState, node: str, effect: k.Reclaimed) -> ClusterSt
     return replace(state, machine_usage={**state.machine_usage, node: usage})
 
 
-def _pod_status(state: ClusterState, node: str, effect: k.PodStatus) -> ClusterState:
+def _apply_pod_status(state: ClusterState, node: str, effect: k.PodStatus) -> ClusterState:
     pod = state.store.pods.get(effect.uid)
     if pod is None:
         return state
@@ -255,7 +259,7 @@ def _pod_status(state: ClusterState, node: str, effect: k.PodStatus) -> ClusterS
     return write(state, replace(with_status, conditions=conditions, start_time=start))
 
 
-def _pod_terminated(state: ClusterState, node: str, effect: k.PodTerminated) -> ClusterState:
+def _remove_terminated_pod(state: ClusterState, node: str, effect: k.PodTerminated) -> ClusterState:
     remaining = {key: c for key, c in state.containers.items() if key[0] != effect.uid}
     state = replace(state, containers=remaining)
     return remove(state, state.store.pods[effect.uid]) if effect.uid in state.store.pods else state
@@ -271,12 +275,12 @@ def _start_container(state: ClusterState, node: str, effect: k.StartContainer) -
 
 
 EFFECTS: Mapping[type, Callable[[ClusterState, str, Any], ClusterState]] = {
-    k.Reply: _reply,
-    k.NodeStatus: _node_status,
-    k.NodeConditions: _node_conditions,
-    k.Reclaimed: _reclaimed,
-    k.PodStatus: _pod_status,
-    k.PodTerminated: _pod_terminated,
+    k.Reply: _apply_reply,
+    k.NodeStatus: _apply_node_status,
+    k.NodeConditions: _apply_node_conditions,
+    k.Reclaimed: _apply_reclaim,
+    k.PodStatus: _apply_pod_status,
+    k.PodTerminated: _remove_terminated_pod,
     k.StartContainer: _start_container,
 }
 """The handler for each type of kubelet effect. The other types are handled by `kubedev.wire`."""

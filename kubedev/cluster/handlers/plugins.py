@@ -9,7 +9,7 @@ from kubedev.cluster.handlers.dra_drivers import publish_slices
 from kubedev.cluster.state import ClusterState, PluginState
 
 __all__ = [
-    "events_to_list",
+    "events_to_update_devices",
     "handle_device_listed",
     "handle_exited",
     "handle_health_set",
@@ -99,7 +99,7 @@ def record_list_received(
     return with_plugin(state, replace(plugin, heard=health_by_id(devices) == health_by_id(plugin.devices)))
 
 
-def events_to_list(plugin: PluginState, devices: Iterable[Device]) -> list[e.Event] | None:
+def events_to_update_devices(plugin: PluginState, devices: Iterable[Device]) -> list[e.Event] | None:
     """Return the events that make a running plugin list exactly these devices.
 
     Return None if the plugin has to be restarted instead, because a device is new or is on different NUMA nodes.

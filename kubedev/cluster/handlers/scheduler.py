@@ -1,7 +1,7 @@
 """Connects the scheduler to the rest of the cluster: its watch events, scheduling cycles and API requests.
 
 The scheduler doesn't change objects itself. It returns effects, such as a request to bind a pod. Each is queued as a
-`SchedulerWants` event, and `apply_effect` applies it in a later step.
+`SchedulerRequest` event, and `apply_effect` applies it in a later step.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -15,7 +15,7 @@ from kubedev.cluster.controllers import persistent_volumes, resource_claims
 from kubedev.cluster.handlers.apiserver import delete_pod, write
 from kubedev.cluster.handlers.pod_conditions import with_condition
 from kubedev.cluster.state import ClusterState, enqueue
-from kubedev.cluster.store import listed
+from kubedev.cluster.store import initial_watch_events
 from kubedev.scheduler import events as s
 from kubedev.scheduler import scheduler
 from kubedev.scheduler.plugins.default_plugins import default_framework
@@ -43,7 +43,7 @@ def handle_configured(state: ClusterState, event: e.SchedulerConfigured) -> Clus
     """Restart the scheduler with new profiles, and give it all existing objects, with the pods last."""
     fresh = SchedulerState().with_profiles(*event.profiles, durations=event.durations)
     effects: list[Any] = []
-    for change in listed(state.store):
+    for change in initial_watch_events(state.store):
         fresh, new_effects = scheduler.observe(fresh, change, state.now)
         effects += new_effects
     return _with_scheduler(replace(state, decision=None), fresh, effects)
@@ -56,10 +56,10 @@ def handle_watch_event(state: ClusterState, event: e.Watched) -> ClusterState:
 
 def run_cycle(state: ClusterState, event: e.SchedulerTurn) -> ClusterState:
     """Run a scheduling cycle for the next pod in the queue."""
-    ready = state.scheduler
+    old_scheduler = state.scheduler
     if _skips_backoff(state):
-        ready = replace(ready, queue=ready.queue.skip_backoff(state.now))
-    new_scheduler, decision, effects = scheduler.schedule_next(ready, state.now)
+        old_scheduler = replace(old_scheduler, queue=old_scheduler.queue.skip_backoff(state.now))
+    new_scheduler, decision, effects = scheduler.schedule_next(old_scheduler, state.now)
     return replace(_with_scheduler(state, new_scheduler, effects), decision=decision)
 
 
@@ -80,7 +80,9 @@ def _with_scheduler(
     state: ClusterState, new_scheduler: SchedulerState, effects: Iterable[Any]
 ) -> ClusterState:
     """Store the scheduler's new state and queue its effects. If a pod is ready, also queue a scheduling cycle."""
-    state = enqueue(replace(state, scheduler=new_scheduler), (e.SchedulerWants(effect) for effect in effects))
+    state = enqueue(
+        replace(state, scheduler=new_scheduler), (e.SchedulerRequest(effect) for effect in effects)
+    )
     turn = e.SchedulerTurn()
     has_work = new_scheduler.queue.active or _skips_backoff(state)
     return enqueue(state, [turn]) if has_work and turn not in state.pending else state
@@ -94,7 +96,7 @@ def _skips_backoff(state: ClusterState) -> bool:
 # The scheduler's effects
 
 
-def apply_effect(state: ClusterState, event: e.SchedulerWants) -> ClusterState:
+def apply_effect(state: ClusterState, event: e.SchedulerRequest) -> ClusterState:
     """Apply one of the scheduler's effects. Effects that only log a message don't change the state."""
     handler = EFFECTS.get(type(event.effect))
     return handler(state, event.effect) if handler else state

@@ -9,7 +9,7 @@ __all__ = ["is_stale"]
 def is_stale(state: ClusterState, event: e.Event) -> bool:
     """Return whether an event refers to something that no longer exists or has been replaced."""
     match event:
-        case e.PodDeletionAsked(uid) | e.PodUngated(uid) | e.UsageSet(uid):
+        case e.PodDeletionRequested(uid) | e.PodUngated(uid) | e.UsageSet(uid):
             return uid not in state.store.pods
         case e.NodePatched(node) | e.NodeDeleted(node):
             return node not in state.store.nodes

@@ -28,13 +28,13 @@ from kubedev.kubelet.pressure.stats import (
 )
 
 __all__ = [
+    "build_summary",
     "eviction_checks",
     "handle_machine_usage_set",
     "handle_usage_set",
     "next_due",
     "next_eviction_check",
-    "summary",
-    "watched_nodes",
+    "nodes_to_check",
 ]
 
 MAX_PID = 32768
@@ -53,7 +53,7 @@ def handle_machine_usage_set(state: ClusterState, event: e.MachineUsageSet) -> C
     return replace(state, machine_usage={**state.machine_usage, event.node: event.usage})
 
 
-def watched_nodes(state: ClusterState) -> list[str]:
+def nodes_to_check(state: ClusterState) -> list[str]:
     """Return the sorted names of the nodes that need eviction checks.
 
     A node needs them if usage has been set for it or for one of its pods, or if it has been checked before. The
@@ -74,7 +74,7 @@ def next_eviction_check(now: float) -> float:
 
 def next_due(state: ClusterState) -> float | None:
     """Return the time of the next eviction check, or None if no node needs one."""
-    return next_eviction_check(state.now) if watched_nodes(state) else None
+    return next_eviction_check(state.now) if nodes_to_check(state) else None
 
 
 def eviction_checks(state: ClusterState, before: float) -> Iterator[e.Event]:
@@ -85,12 +85,12 @@ def eviction_checks(state: ClusterState, before: float) -> Iterator[e.Event]:
     """
     if next_eviction_check(before) > state.now:
         return
-    for node in watched_nodes(state):
-        summaries = summary(state, node), summary(state, node, reclaimed=True)
+    for node in nodes_to_check(state):
+        summaries = build_summary(state, node), build_summary(state, node, reclaimed=True)
         yield e.OnKubelet(node, StatsCollected(*summaries))
 
 
-def summary(state: ClusterState, node: str, reclaimed: bool = False) -> Summary:
+def build_summary(state: ClusterState, node: str, reclaimed: bool = False) -> Summary:
     """Return a node's statistics. If `reclaimed` is true, leave out dead containers and unused images."""
     machine = state.machine_usage.get(node, MachineUsage())
     if reclaimed:
@@ -100,13 +100,13 @@ def summary(state: ClusterState, node: str, reclaimed: bool = False) -> Summary:
         if container.node == node and container.phase != "ended":
             running.setdefault(uid, []).append((name, state.usage.get((uid, name), Usage())))
     pods = tuple(_pod_stats(uid, containers) for uid, containers in running.items())
-    obj = state.store.nodes[node]
-    disk, used = _disk(obj, machine, running), sum(pod.memory or 0 for pod in pods)
+    node_object = state.store.nodes[node]
+    disk, used = _disk(node_object, machine, running), sum(pod.memory or 0 for pod in pods)
     processes = machine.processes + sum(pod.process_count or 0 for pod in pods)
     return Summary(
         state.now,
-        _memory(_amount(obj, MEMORY), machine.memory + used),
-        _memory(_memory_of_pods(state, obj), used),
+        _memory(_capacity(node_object, MEMORY), machine.memory + used),
+        _memory(_kubepods_memory_limit(state, node_object), used),
         disk,
         disk,
         disk,
@@ -133,11 +133,11 @@ def _pod_stats(uid: str, containers: list[tuple[str, Usage]]) -> PodStats:
     )
 
 
-def _amount(node: Node, resource: str) -> int | None:
+def _capacity(node: Node, resource: str) -> int | None:
     return node.capacity[resource].value() if resource in node.capacity else None
 
 
-def _memory_of_pods(state: ClusterState, node: Node) -> int | None:
+def _kubepods_memory_limit(state: ClusterState, node: Node) -> int | None:
     """Return the memory limit of the cgroup that contains all pods."""
     if MEMORY not in node.capacity:
         return None
@@ -152,7 +152,7 @@ def _memory(total: int | None, used: int) -> MemoryStats | None:
 
 def _disk(node: Node, machine: MachineUsage, running: dict[str, list[tuple[str, Usage]]]) -> FsStats | None:
     """Return the statistics of the node's only file system."""
-    total = _amount(node, EPHEMERAL_STORAGE)
+    total = _capacity(node, EPHEMERAL_STORAGE)
     if total is None:
         return None
     usages = [usage for containers in running.values() for _, usage in containers]

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from kubedev.cluster.machine import pod_asking
+from kubedev.cluster.machine import pod_requesting
 from kubedev.course.lab05 import questions
 from kubedev.course.lab05.exercises import still_slow, topology_hints_exercise
 from kubedev.course.lab05.machines import build_machine, gpu_names
@@ -43,7 +43,7 @@ def replicas_explorer(pod: str, policy: str) -> Diagram:
     """Admit the notebook's three trainer pods to the machine from the tour, and show where the selected one runs."""
     machine = build_machine()
     for name in REPLICAS:
-        machine, _ = machine.admit(pod_asking(name, {"cpu": 2, "gpu": 1}), policy)
+        machine, _ = machine.admit(pod_requesting(name, {"cpu": 2, "gpu": 1}), policy)
     return draw_placement(read_hardware(machine.kubelet, pod), pod)
 
 
@@ -87,7 +87,7 @@ def large_machine_explorer(
     )
     if view == "hints":
         return draw_hints(read_hardware(machine.kubelet), *machine.hints(gpu=request))
-    after, admission = machine.admit(pod_asking("trainer", {"cpu": 2, "gpu": request}), "best-effort")
+    after, admission = machine.admit(pod_requesting("trainer", {"cpu": 2, "gpu": request}), "best-effort")
     diagram = draw_placement(read_hardware(after.kubelet, "trainer"), "trainer")
     if admission.refusal:
         return replace(diagram, caption="The machine doesn't have that many free GPUs.")

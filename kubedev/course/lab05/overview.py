@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from kubedev.cluster.machine import pod_asking
+from kubedev.cluster.machine import pod_requesting
 from kubedev.course.lab05.machines import build_machine
 from kubedev.lab import Step
 from kubedev.views.diagrams.numa.alignment import PANEL_WIDTH, draw_alignment, draw_panel
@@ -16,7 +16,7 @@ _NOTES_X = WIDTH - PANEL_WIDTH + 24
 
 def _place_trainer(in_use: Iterable[str]) -> Hardware:
     """Admit `trainer` while another pod has the GPUs in `in_use`, and return the resulting hardware layout."""
-    machine, _ = build_machine(in_use=in_use).admit(pod_asking("trainer", {"cpu": 3, "gpu": 1}))
+    machine, _ = build_machine(in_use=in_use).admit(pod_requesting("trainer", {"cpu": 3, "gpu": 1}))
     return read_hardware(machine.kubelet, "trainer")
 
 

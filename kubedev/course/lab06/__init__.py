@@ -1,6 +1,6 @@
 """Lab 06: how the Topology Manager merges hints, and when its policy rejects a pod."""
 
-from kubedev.cluster.machine import POLICIES, Machine, pod_asking
+from kubedev.cluster.machine import POLICIES, Machine, pod_requesting
 from kubedev.course.lab05.machines import build_machine, gpu_names
 from kubedev.course.lab06 import questions
 from kubedev.course.lab06.combinations import TRAINER, busy_machine, combination_steps
@@ -40,7 +40,7 @@ def _draw_admission(
 
     `control` names the explorer's control that changes when the student clicks a GPU.
     """
-    after, admission = machine.admit(pod_asking("trainer", request), policy)
+    after, admission = machine.admit(pod_requesting("trainer", request), policy)
     before, placed = read_hardware(machine.kubelet), read_hardware(after.kubelet, "trainer")
     return draw_merge(before, machine.hints(**request), admission, placed, control=control)
 

@@ -5,7 +5,7 @@ Each step merges one combination, which is one CPU hint paired with one GPU hint
 
 from collections.abc import Sequence
 
-from kubedev.cluster.machine import Machine, pod_asking
+from kubedev.cluster.machine import Machine, pod_requesting
 from kubedev.course.lab05.machines import build_machine
 from kubedev.kubelet.topology.bitmask import nodes_of
 from kubedev.kubelet.topology.hint import TopologyHint
@@ -25,7 +25,7 @@ def busy_machine() -> Machine:
     """Return the notebook's node, where the free CPUs and the free GPUs are on different NUMA nodes."""
     machine = build_machine()
     for name, request in (("inference", {"gpu": 2}), ("preprocess", {"cpu": 8})):
-        machine, _ = machine.admit(pod_asking(name, request), "single-numa-node")
+        machine, _ = machine.admit(pod_requesting(name, request), "single-numa-node")
     return machine
 
 

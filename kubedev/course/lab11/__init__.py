@@ -203,7 +203,7 @@ def wait_for_gpus(gpus: int, interval: int) -> Retries:
             second += 1
             events: list[e.Event] = [e.ClockAdvanced(1)]
             if second % interval == 0 and second // interval <= gpus:
-                events.append(e.PodDeletionAsked(cluster.pod(small_pods.pop().name).uid, None))
+                events.append(e.PodDeletionRequested(cluster.pod(small_pods.pop().name).uid, None))
             # Post the events directly, because Cluster.do would skip to the end of the backoff.
             for event in events:
                 cluster.simulation.post(event)

@@ -193,7 +193,7 @@ def _volume_claim(claim: PersistentVolumeClaim, manifest_spec: Json, state: Clus
 
 def event_to_json(event: KubernetesEvent) -> Json:
     """Return the JSON that the API server would serve for an Event."""
-    subject, first_timestamp = event.about, timestamp(event.first_time)
+    subject, first_timestamp = event.involved_object, timestamp(event.first_time)
     nanoseconds = int(EPOCH + event.first_time) * 10**9 + event.number
     involved = {
         "apiVersion": BY_KIND[subject.kind].api_version,

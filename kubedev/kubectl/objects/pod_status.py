@@ -43,7 +43,7 @@ def pod_status(pod: Pod, state: ClusterState, recording: Recording) -> Json:
         ],
     }
     if pod.node_name in state.silent:  # the kubelet is unreachable, so show its last report
-        state = recording.last_heard.get(pod.node_name, state)
+        state = recording.last_connected_state.get(pod.node_name, state)
     if pod.start_time is not None and pod.node_name in state.kubelets and not (finished and pod.reason):
         for key, containers in (
             ("initContainerStatuses", pod.init_containers),

@@ -91,7 +91,7 @@ def delete_objects(client: Client, objects: Sequence[Object], grace_seconds: int
         for target in to_delete.values()
         if not isinstance(target, Pod | Workload)
     ]
-    for events in (workloads, [e.PodDeletionAsked(uid, grace_seconds) for uid in pods], others):
+    for events in (workloads, [e.PodDeletionRequested(uid, grace_seconds) for uid in pods], others):
         if events:
             client.cluster.do(*events)
     return list(dict.fromkeys(_warnings(Client(client.cluster), list(pods.values()))))

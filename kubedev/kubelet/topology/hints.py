@@ -42,9 +42,10 @@ __all__ = [
     "wide_topology_hints",
 ]
 
-# `NUMANodesByID` maps a device or CPU ID to its NUMA nodes. None means that it reported no topology, and () means that
-# it reported a topology with no nodes.
 T = TypeVar("T", str, int)
+
+# Maps a device or CPU ID to its NUMA nodes. None means that the device reported no topology, and () means that it
+# reported a topology with no nodes.
 NUMANodesByID = Mapping[T, Sequence[int] | None]
 
 

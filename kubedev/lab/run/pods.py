@@ -34,7 +34,7 @@ class PodActions(Branches):
             raise ValueError(f"expected a grace period of 0 seconds or more, got {grace_seconds}")
         grace = 0 if force else grace_seconds if grace_seconds is None else max(grace_seconds, 1)
         uid = find_pod(self.state, pod).uid
-        self.do(e.PodDeletionAsked(uid, grace))
+        self.do(e.PodDeletionRequested(uid, grace))
         while (
             uid in self.state.store.pods and self.state.store.pods[uid].node_name not in self.state.kubelets
         ):

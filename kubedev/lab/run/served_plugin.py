@@ -1,7 +1,7 @@
 """A Python object that a cluster serves as a device plugin."""
 
 from kubedev.cluster import events as e
-from kubedev.cluster.handlers.plugins import events_to_list
+from kubedev.cluster.handlers.plugins import events_to_update_devices
 from kubedev.core.custom_plugin import OwnPlugin
 from kubedev.core.plugin import own_plugin
 from kubedev.lab.run.branches import Branches
@@ -37,7 +37,7 @@ class ServedPlugin:
         devices = self._plugin.devices()
         if self._plugin.unlisted:
             raise ValueError(str(self._plugin.unlisted))
-        events = events_to_list(self._cluster.state.plugins[self.node, self.name], devices)
+        events = events_to_update_devices(self._cluster.state.plugins[self.node, self.name], devices)
         if events is None:
             self.start()
         for event in events or ():

@@ -126,7 +126,7 @@ def test_any_change_at_any_step_settles_and_leaves_the_live_history_intact(lab: 
             | e.PluginKilled
             | e.PluginLaunched
             | e.PodCreated
-            | e.PodDeletionAsked
+            | e.PodDeletionRequested
             | e.ClockAdvanced
             | e.KubeletStopped,
         ), (step, event)

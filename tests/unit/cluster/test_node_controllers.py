@@ -333,7 +333,7 @@ def test_pods_of_a_deleted_node_are_garbage_collected(lab: Lab) -> None:
     assert names(lab) == set()
     assert not lab.state.containers
     wanted = [lab.history[step].event for step in range(len(lab.history))]
-    collected = [event.effect for event in wanted if isinstance(event, e.ControllerWants)]
+    collected = [event.effect for event in wanted if isinstance(event, e.ControllerRequest)]
     assert [getattr(effect, "reason", "") for effect in collected] == ["DeletionByPodGC"]
 
 
@@ -517,11 +517,11 @@ def test_daemon_pods_stay_on_cordoned_and_unreachable_nodes(lab: Lab) -> None:
 
 def test_deleted_daemon_pod_is_recreated_unless_the_node_is_tainted(lab: Lab) -> None:
     lab.apply(DAEMON.replace("SELECTOR", ""))
-    lab.do(e.PodDeletionAsked(lab.pod(f"agent-{N1}").uid))
+    lab.do(e.PodDeletionRequested(lab.pod(f"agent-{N1}").uid))
     assert lab.pod(f"agent-{N1}").phase == "Running"
     lab.taint("a:NoSchedule", N1)
     assert names(lab) == {f"agent-{N1}", f"agent-{N2}"}, "NoSchedule doesn't evict the pod"
-    lab.do(e.PodDeletionAsked(lab.pod(f"agent-{N1}").uid))
+    lab.do(e.PodDeletionRequested(lab.pod(f"agent-{N1}").uid))
     assert names(lab) == {f"agent-{N2}"}
     lab.untaint("a", N1)
     assert names(lab) == {f"agent-{N1}", f"agent-{N2}"}

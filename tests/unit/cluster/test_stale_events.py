@@ -85,7 +85,7 @@ def test_reboot_stops_running_containers() -> None:
 
 def test_fork_finishes_terminating_a_deleted_pod() -> None:
     run = running()
-    run.post(e.PodDeletionAsked(WEB.uid))
+    run.post(e.PodDeletionRequested(WEB.uid))
     for _ in range(3):  # far enough for the kubelet to start stopping the containers
         run.step()
     index = len(run.history) - 1

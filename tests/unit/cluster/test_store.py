@@ -7,7 +7,7 @@ import pytest
 from kubedev.api.types.cluster_objects import PodDisruptionBudget, Service, Workload
 from kubedev.api.types.resource_claims import ResourceClaim
 from kubedev.api.types.storage import CSIStorageCapacity, PersistentVolumeClaim
-from kubedev.cluster.store import Object, Store, deleted, find, listed, put
+from kubedev.cluster.store import Object, Store, delete, find, initial_watch_events, put
 from kubedev.lab.session import Lab
 
 NAMESPACED: dict[str, Callable[[str], Object]] = {
@@ -28,13 +28,13 @@ def test_same_name_in_two_namespaces_is_two_objects(kind: str) -> None:
         store, change = put(store, obj)
         assert (change.type, change.old) == ("ADDED", None)
     assert (find(store, here), find(store, there)) == (here, there)
-    assert [change.object for change in listed(store)] == [here, there]
+    assert [change.object for change in initial_watch_events(store)] == [here, there]
     store, change = put(store, here)
     assert change.type == "MODIFIED"
-    store, change = deleted(store, here)
+    store, change = delete(store, here)
     assert (find(store, here), find(store, there), change.object) == (None, there, here)
     with pytest.raises(KeyError):
-        deleted(store, here)
+        delete(store, here)
 
 
 def test_budgets_and_services_from_two_namespaces_reach_the_scheduler() -> None:

@@ -135,7 +135,7 @@ class SlowToStop(World):
 
 
 def listed(world: World) -> list[str]:
-    (reply,) = world.feed(k.PodResourcesAsked(1, ListPodResourcesRequest()))
+    (reply,) = world.feed(k.PodResourcesRequested(1, ListPodResourcesRequest()))
     assert isinstance(reply, k.PodResourcesReply)
     assert isinstance(reply.answer, ListPodResourcesResponse)
     return [found.name for found in reply.answer.pod_resources]

@@ -172,8 +172,8 @@ def test_stale_and_repeated_events_are_tolerated(lab: Lab) -> None:
         late.apply(GOOD)
         uid = late.pod("good").uid
         for event in (
-            e.PodDeletionAsked(uid),
-            e.PodDeletionAsked(uid),
+            e.PodDeletionRequested(uid),
+            e.PodDeletionRequested(uid),
             e.PluginKilled(node, "nvidia.com/gpu"),
             e.PluginKilled(node, "nvidia.com/gpu"),
             e.HealthSet(node, "nvidia.com/gpu", "d0", "Unhealthy"),

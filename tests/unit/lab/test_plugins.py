@@ -130,7 +130,7 @@ def test_recreated_pods_get_new_uids_without_growing_the_uid_table() -> None:
         run.settle()
         (uid,) = run.state.store.pods
         seen.append(uid)
-        run.post(e.PodDeletionAsked(uid, 0))
+        run.post(e.PodDeletionRequested(uid, 0))
         run.settle()
     assert len(set(seen)) == 5
     assert len(run.state.store.uids) == 1

@@ -215,7 +215,7 @@ def test_step_rejects_an_event_that_is_out_of_order(lab: Lab) -> None:
     states = [lab.history[i] for i in range(len(lab.history))]
     waiting = next(entry.state for entry in states if entry.state.pending)
     with pytest.raises(ValueError, match="expected the pending event"):
-        step(waiting, e.SchedulerWants("something else"))
+        step(waiting, e.SchedulerRequest("something else"))
     with pytest.raises(ValueError, match="expected an external event"):
         step(states[-1].state, e.SchedulerTurn())
 

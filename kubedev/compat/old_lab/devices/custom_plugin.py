@@ -10,7 +10,7 @@ from functools import partial
 from textwrap import indent
 
 from kubedev.cluster.check_plugin import in_memory_checks
-from kubedev.cluster.check_plugin import judge as judge_plugin
+from kubedev.cluster.check_plugin import run_in_memory_checks as judge_plugin
 from kubedev.compat.old_lab.stepper import Turns
 from kubedev.compat.old_views.devices.plugin_checks import Owed, duties_picture, owed
 from kubedev.core.custom_plugin import METHODS, OwnPlugin

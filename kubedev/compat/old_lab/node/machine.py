@@ -3,7 +3,10 @@
 from typing import TYPE_CHECKING, Any, Self
 
 from kubedev.cluster import machine
-from kubedev.cluster.machine import POLICIES, full_name, on, pod_asking
+from kubedev.cluster.machine import POLICIES
+from kubedev.cluster.machine import devices_on as on
+from kubedev.cluster.machine import full_resource_name as full_name
+from kubedev.cluster.machine import pod_requesting as pod_asking
 from kubedev.views.texts import ui_text
 
 if TYPE_CHECKING:

@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from kubedev.cluster.check_plugin import OPTIONAL
+from kubedev.cluster.check_plugin import OPTIONAL_CHECKS
 from kubedev.deviceplugin.checks import Verdict
 from kubedev.deviceplugin.checks.list_and_watch import NO_CHANGE
 from kubedev.views.controls import make_action
@@ -55,7 +55,7 @@ def owed(verdict: Verdict, asked: bool) -> Owed:
     if verdict.seen == NO_CHANGE:  # The released board only checks how the health values are spelled.
         return owed(Verdict(duty, "ok", "no device changed its health"), asked)
     if outcome in ("not applicable", "not tested"):
-        outcome = "not asked" if asked or duty.key in OPTIONAL else "not yet"
+        outcome = "not asked" if asked or duty.key in OPTIONAL_CHECKS else "not yet"
     group = ui_text(f"duties.group.{duty.judge.__module__.rpartition('.')[2]}")
     return Owed(duty.key, group, outcome, duty.asks, verdict.seen, duty.advice, duty.source)
 

@@ -5,8 +5,8 @@ from collections.abc import Mapping, Sequence
 from kubedev.cluster.history import History
 from kubedev.cluster.queue_history import active_steps as changes
 from kubedev.cluster.queue_history import attempt_times as tries
+from kubedev.cluster.queue_history import find_hint_step as asked
 from kubedev.cluster.queue_history import hint_results as answers
-from kubedev.cluster.queue_history import hint_step as asked
 from kubedev.compat.old_views.scheduling.score_explanation import short
 from kubedev.scheduler.queue.cluster_events import NODE_ADD as NODE_ADD
 from kubedev.scheduler.queue.queue_state import QueueState

@@ -50,7 +50,7 @@ def read_retries(history: History, pod: str) -> Retries:
     for step in range(history.first + 1, len(history)):
         state = history[step].state
         queue = state.scheduler.queue
-        if start is not None and isinstance(history[step].event, e.PodDeletionAsked):
+        if start is not None and isinstance(history[step].event, e.PodDeletionRequested):
             deletions.append(state.now - start)
         if queue.moves is history[step - 1].state.scheduler.queue.moves:
             continue

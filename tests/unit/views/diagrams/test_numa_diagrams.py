@@ -7,7 +7,7 @@ import networkx as nx
 import pytest
 
 from kubedev.api.messages import Device
-from kubedev.cluster.machine import POLICIES, pod_asking
+from kubedev.cluster.machine import POLICIES, pod_requesting
 from kubedev.course.lab05.machines import build_machine, gpu_names
 from kubedev.views.diagrams.numa.alignment import draw_placement, is_aligned
 from kubedev.views.diagrams.numa.hints import draw_hints
@@ -17,12 +17,12 @@ from kubedev.views.diagrams.numa.merge import draw_merge, winning_combination
 
 
 def place(machine, policy="none", **request):
-    after, _ = machine.admit(pod_asking("trainer", request), policy)
+    after, _ = machine.admit(pod_requesting("trainer", request), policy)
     return read_hardware(after.kubelet, "trainer")
 
 
 def merge_diagram(machine, policy, **request):
-    after, admission = machine.admit(pod_asking("trainer", request), policy)
+    after, admission = machine.admit(pod_requesting("trainer", request), policy)
     placed = read_hardware(after.kubelet, "trainer")
     return draw_merge(read_hardware(machine.kubelet), machine.hints(**request), admission, placed)
 
