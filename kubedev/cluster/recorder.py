@@ -60,8 +60,8 @@ class Reference:
 class KubernetesEvent:
     """One Event. When the same Event occurs again, its `count` and `last_time` are updated.
 
-    `involved_object` is the object that the Event refers to, and `field_path` names a container in that object. `number` is
-    unique and grows with each new Event.
+    `involved_object` is the object that the Event is about, and `field_path` names a container in that object.
+    `number` is unique and grows with each new Event.
     """
 
     involved_object: Reference
