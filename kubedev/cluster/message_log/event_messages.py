@@ -1,28 +1,13 @@
-"""Turn events into the messages that `Cluster.messages` lists and the cluster diagram shows.
+"""The messages for each type of cluster event. The kubelet's messages are in `kubelet_messages`.
 
-A message has a sender and a receiver, which the code calls parties. Its text is a key into the message catalog in
-`kubedev/texts`, plus the values to fill in. `state.Message` describes the fields. `API_SERVER` is the API server.
+A *party* is the sender or receiver of a message. An *effect* is a request that a component sends. A node in
+`state.silent` has a kubelet that is cut off from the API server.
 """
 
-from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import replace
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from kubedev.api.defaults import default_pod
-from kubedev.api.messages import (
-    HEALTHY,
-    AllocateRequest,
-    AllocateResponse,
-    Answer,
-    Call,
-    Device,
-    DevicePluginOptions,
-    PreferredAllocationRequest,
-    PreferredAllocationResponse,
-    PreStartContainerRequest,
-    RpcError,
-)
 from kubedev.api.names import is_extended_resource_name
 from kubedev.api.objects import Pod
 from kubedev.api.quantity import Format, Quantity
@@ -30,25 +15,19 @@ from kubedev.api.requests import pod_requests
 from kubedev.api.selectors import Taint
 from kubedev.cluster import events as e
 from kubedev.cluster.controllers import effects as c
-from kubedev.core.registration import resource_of
+from kubedev.cluster.message_log.kubelet_messages import (
+    API_SERVER_EFFECTS,
+    describe_kubelet_effect,
+    describe_kubelet_event,
+)
+from kubedev.cluster.message_log.parties import API_SERVER, SCHEDULER, YOU, Line, plugin_party
 from kubedev.deviceplugin.dra_driver import driver_name
-from kubedev.kubelet import events as k
 from kubedev.scheduler import events as s
 
 if TYPE_CHECKING:
-    from kubedev.cluster.state import ClusterState, Message, PluginState
+    from kubedev.cluster.state import ClusterState, Message
 
-__all__ = ["describe", "plugin_party"]
-
-API_SERVER_EFFECTS = (k.NodeStatus, k.PodStatus, k.PodTerminated)
-
-YOU, API_SERVER, SCHEDULER = "you", "store", "scheduler"
-Line = tuple[str, str, str, str, dict[str, Any]]  # kind, source, target, catalog key, values
-
-
-def plugin_party(node: str, resource: str) -> str:
-    """Return the name under which a plugin sends and receives messages."""
-    return f"plugin/{node}/{resource}"
+__all__ = ["describe"]
 
 
 def describe(before: "ClusterState", event: e.Event, after: "ClusterState") -> Iterator["Message"]:
@@ -56,7 +35,7 @@ def describe(before: "ClusterState", event: e.Event, after: "ClusterState") -> I
     from kubedev.cluster.state import Message
 
     number = len(before.messages)
-    for kind, source, target, key, values in _lines(before, event, after):
+    for kind, source, target, key, values in _describe_event(before, event, after):
         number += 1
         pairs = tuple((name, str(value)) for name, value in values.items())
         node = getattr(event, "node", "")
@@ -65,7 +44,7 @@ def describe(before: "ClusterState", event: e.Event, after: "ClusterState") -> I
         )
 
 
-def _lines(before: "ClusterState", event: e.Event, after: "ClusterState") -> Iterator[Line]:
+def _describe_event(before: "ClusterState", event: e.Event, after: "ClusterState") -> Iterator[Line]:
     match event:
         case e.NodeCreated(node):
             yield "api", YOU, API_SERVER, "node-created", {"node": node.name}
@@ -89,7 +68,7 @@ def _lines(before: "ClusterState", event: e.Event, after: "ClusterState") -> Ite
             key = "kubelet-silent" if silent else "kubelet-heard"
             yield "local", YOU, f"kubelet/{node}", key, {"node": node}
         case e.ControllerRequest(_, effect):
-            yield from _from_controller(before, effect)
+            yield from _describe_controller_effect(before, effect)
         case e.PluginLaunched(node, resource, devices):
             values = {"resource": resource, "count": len(devices)}
             yield "local", YOU, plugin_party(node, resource), "plugin-launched", values
@@ -112,9 +91,9 @@ def _lines(before: "ClusterState", event: e.Event, after: "ClusterState") -> Ite
             yield "local", YOU, f"kubelet/{node}", key, {"node": node}
         case e.ContainerStarted(uid, name, pid):
             key = "container-started" if pid else "container-runs"
-            yield from _container_line(uid, name, key, {"pid": pid} if pid else {})
+            yield from _describe_container_event(uid, name, key, {"pid": pid} if pid else {})
         case e.ContainerEnded(uid, name, code):
-            yield from _container_line(uid, name, "container-ended", {"code": code})
+            yield from _describe_container_event(uid, name, "container-ended", {"code": code})
         case e.ContainerKilled(uid, name):
             yield "local", YOU, f"container/{uid}/{name}", "container-killed", {"container": name}
         case e.UsageSet(uid, name, usage):
@@ -130,11 +109,11 @@ def _lines(before: "ClusterState", event: e.Event, after: "ClusterState") -> Ite
         case e.WentLive():
             yield "local", YOU, YOU, "went-live", {}
         case e.OnKubelet(node, kubelet_event):
-            yield from _on_kubelet(before, node, kubelet_event)
+            yield from describe_kubelet_event(before, node, kubelet_event)
         case e.FromKubelet(node, effect) if node not in before.silent or not isinstance(
             effect, API_SERVER_EFFECTS
         ):
-            yield from _from_kubelet(before, node, effect)
+            yield from describe_kubelet_effect(before, node, effect)
         case e.Watched("scheduler", change):
             new = change.object
             if isinstance(new, Pod) and change.type == "ADDED" and not new.node_name:
@@ -146,7 +125,7 @@ def _lines(before: "ClusterState", event: e.Event, after: "ClusterState") -> Ite
                     values = {"claim": claim.name, "volume": claim.volume_name}
                     yield "local", API_SERVER, API_SERVER, "claim-bound", values
         case e.Watched("resource-claim-controller", _):
-            yield from _claim_changes(before, after)
+            yield from _describe_claim_changes(before, after)
         case e.Watched(node, change) if node in before.kubelets and node not in before.silent:
             new = change.object
             if isinstance(new, Pod):
@@ -154,12 +133,12 @@ def _lines(before: "ClusterState", event: e.Event, after: "ClusterState") -> Ite
                 key = "pod-to-go" if deleting else "pod-bound-here"
                 yield "api", API_SERVER, f"kubelet/{node}", key, {"pod": new.name}
         case e.SchedulerTurn():
-            yield from _scheduling_result(after)
+            yield from _describe_scheduling_result(after)
         case e.SchedulerRequest(effect):
-            yield from _from_scheduler(before, effect)
+            yield from _describe_scheduler_effect(before, effect)
 
 
-def _claim_changes(before: "ClusterState", after: "ClusterState") -> Iterator[Line]:
+def _describe_claim_changes(before: "ClusterState", after: "ClusterState") -> Iterator[Line]:
     """Describe the claims that the controller created, deallocated or deleted."""
     old, new = before.store.resource_claims, after.store.resource_claims
     for key in dict.fromkeys((*old, *new)):
@@ -174,7 +153,7 @@ def _claim_changes(before: "ClusterState", after: "ClusterState") -> Iterator[Li
             yield "local", API_SERVER, API_SERVER, "device-claim-free", {"claim": claim.name}
 
 
-def _container_line(uid: str, name: str, key: str, values: dict[str, Any]) -> Iterator[Line]:
+def _describe_container_event(uid: str, name: str, key: str, values: dict[str, Any]) -> Iterator[Line]:
     party = f"container/{uid}/{name}"
     yield "local", party, party, key, {"container": name, **values}
 
@@ -190,148 +169,6 @@ def _format_requests(pod: Pod) -> str:
     return ", ".join(f"{name}: {amounts[name]}" for name in extended)
 
 
-def _plugin_name(state: "ClusterState", node: str, resource: str, socket: str) -> str:
-    """Return the log name of the plugin that serves a resource on a socket."""
-    plugins = [p for p in state.plugins.values() if (p.node, p.resource) == (node, resource) and p.socket]
-    name = next((p.name for p in plugins if f"/{socket}".endswith(f"/{p.socket}")), resource)
-    return plugin_party(node, name)
-
-
-def _plugin_name_of_client(state: "ClusterState", node: str, client: int) -> str:
-    endpoint = state.kubelets[node].devices.connections[client]
-    return _plugin_name(state, node, endpoint.resource, endpoint.socket)
-
-
-def _sent_register(plugin: "PluginState", node: str, register_id: int) -> bool:
-    return (plugin.node, plugin.register_id) == (node, register_id)
-
-
-def _on_kubelet(before: "ClusterState", node: str, event: k.KubeletEvent) -> Iterator[Line]:
-    kubelet_state, kubelet = before.kubelets[node], f"kubelet/{node}"
-    match event:
-        case k.PluginRegistering(_, request):
-            party = _plugin_name(before, node, request.resource_name, request.endpoint)
-            values = {"resource": request.resource_name, "version": request.version}
-            yield "rpc", party, kubelet, "register", values
-        case k.Answered(call_id, answer) if call_id in kubelet_state.talks:
-            call = kubelet_state.talks[call_id].call
-            key, values = _describe_response(call, answer)
-            yield "rpc", _plugin_name(before, node, call.resource, call.socket), kubelet, key, values
-        case k.ListReceived(client, devices):
-            resource = resource_of(kubelet_state.devices, client)
-            if resource:
-                key, values = _describe_list(kubelet_state.devices.all_devices.get(resource, {}), devices)
-                yield "stream", _plugin_name_of_client(before, node, client), kubelet, key, values
-        case k.StreamEnded(client, error):
-            resource = resource_of(kubelet_state.devices, client)
-            if resource:
-                yield (
-                    "stream",
-                    _plugin_name_of_client(before, node, client),
-                    kubelet,
-                    "stream-ended",
-                    {"error": error},
-                )
-
-
-def _describe_response(call: Call, answer: Answer) -> tuple[str, dict[str, Any]]:
-    match answer:
-        case RpcError():
-            return "answer-error", {"method": call.method, "error": str(answer)}
-        case DevicePluginOptions(pre_start, preferred):
-            supported = [w for w, on in (("preferred allocation", preferred), ("pre-start", pre_start)) if on]
-            return "answer-options", {"options": ", ".join(supported) or "none"}
-        case PreferredAllocationResponse(containers):
-            return "answer-preferred", {"devices": ", ".join(",".join(ids) for ids in containers)}
-        case AllocateResponse(containers):
-            envs = [name for c in containers for name, _ in c.envs]
-            counts = [sum(len(c.mounts) for c in containers), sum(len(c.devices) for c in containers)]
-            return "answer-allocate", {"envs": ", ".join(envs), "mounts": counts[0], "nodes": counts[1]}
-    return "answer-ok", {"method": call.method}
-
-
-def _describe_list(previous: Mapping[str, Device], devices: tuple[Device, ...]) -> tuple[str, dict[str, Any]]:
-    duplicates = sorted(id for id, times in Counter(d.id for d in devices).items() if times > 1)
-    if duplicates:
-        return "list-twice", {"count": len(devices), "ids": ", ".join(duplicates)}
-    changed = [d for d in devices if d.id in previous and previous[d.id].health != d.health]
-    if changed and len(previous) == len(devices) and len(changed) <= 3:
-        changes = ", ".join(f"{d.id} {d.health}" for d in changed)
-        unhealthy = sum(d.health != HEALTHY for d in devices)
-        return "list-changed", {"count": len(devices), "unhealthy": unhealthy, "devices": changes}
-    return "list", {"count": len(devices)}
-
-
-def _from_kubelet(before: "ClusterState", node: str, effect: k.Effect) -> Iterator[Line]:
-    kubelet = f"kubelet/{node}"
-    match effect:
-        case k.Ask(_, call):
-            key, values = _describe_request(call)
-            yield "rpc", kubelet, _plugin_name(before, node, call.resource, call.socket), key, values
-        case k.Reply(number, resource, error):
-            name = next(
-                (p.name for p in before.plugins.values() if _sent_register(p, node, number)), resource
-            )
-            key = "registered" if error is None else "refused"
-            outcome = {"resource": resource, "error": error or ""}
-            yield "rpc", kubelet, plugin_party(node, name), key, outcome
-        case k.OpenStream(_, resource, socket):
-            yield "stream", kubelet, _plugin_name(before, node, resource, socket), "list-and-watch", {}
-        case k.NodeStatus() if node in before.store.nodes:
-            old = before.store.nodes[node]
-            for name in sorted({*effect.capacity, *effect.allocatable}):
-                counts = effect.capacity.get(name), effect.allocatable.get(name)
-                if counts != (old.capacity.get(name), old.allocatable.get(name)):
-                    values = {"resource": name, "capacity": counts[0], "allocatable": counts[1]}
-                    yield "api", kubelet, API_SERVER, "node-status", values
-        case k.NodeConditions(conditions):
-            old_statuses = {old.type: old.status for old in before.store.nodes[node].conditions}
-            for new in conditions:
-                if new.status != old_statuses.get(new.type, "False"):
-                    condition_values = {"condition": new.type, "status": new.status}
-                    yield "api", kubelet, API_SERVER, "node-condition", condition_values
-        case k.Reclaimed(collectors):
-            yield "local", kubelet, kubelet, "reclaimed", {"what": ", ".join(collectors)}
-        case k.PodStatus(uid, phase, reason, message):
-            pod = before.store.pods.get(uid)
-            values = {"pod": pod.name if pod else uid, "phase": phase, "reason": reason, "message": message}
-            if pod is None or not _changes_only_conditions(pod, effect):
-                yield "api", kubelet, API_SERVER, "pod-status-why" if reason else "pod-status", values
-        case k.PodTerminated(uid):
-            pod = before.store.pods.get(uid)
-            yield "api", kubelet, API_SERVER, "pod-gone", {"pod": pod.name if pod else uid}
-        case k.StartContainer(uid, name):
-            envs = ", ".join(f"{n}={v}" for n, v in effect.envs)
-            yield (
-                "local",
-                kubelet,
-                f"container/{uid}/{name}",
-                "container-start",
-                {"container": name, "envs": envs},
-            )
-        case k.StopContainer(uid, name):
-            yield "local", kubelet, f"container/{uid}/{name}", "container-stop", {"container": name}
-
-
-def _changes_only_conditions(pod: Pod, status: k.PodStatus) -> bool:
-    """Return whether a status update changes only the pod's conditions."""
-    existing = {c.type: replace(c, last_transition_time=None) for c in pod.conditions}
-    same = (pod.phase or "Pending", pod.reason, pod.message) == (status.phase, status.reason, status.message)
-    return same and any(existing.get(condition.type) != condition for condition in status.conditions)
-
-
-def _describe_request(call: Call) -> tuple[str, dict[str, Any]]:
-    match call.request:
-        case AllocateRequest(containers):
-            return "ask-allocate", {"devices": ", ".join(",".join(ids) for ids in containers)}
-        case PreferredAllocationRequest(containers):
-            first = containers[0]
-            return "ask-preferred", {"size": first.allocation_size, "of": len(first.available_device_ids)}
-        case PreStartContainerRequest(ids):
-            return "ask-pre-start", {"devices": ",".join(ids)}
-    return ("dial", {}) if call.method == "Dial" else ("ask", {"method": call.method})
-
-
 def _describe_patch(event: e.NodePatched) -> Iterator[Line]:
     node = event.node
     if event.unschedulable is not None:
@@ -344,18 +181,18 @@ def _describe_patch(event: e.NodePatched) -> Iterator[Line]:
         )
     for key, taints in (("node-tainted", event.add), ("node-untainted", event.remove)):
         if taints:
-            yield "api", YOU, API_SERVER, key, {"node": node, "taints": _taints(taints)}
+            yield "api", YOU, API_SERVER, key, {"node": node, "taints": _format_taints(taints)}
     if event.labels:
         labels = ", ".join(f"{key}={value}" for key, value in event.labels.items())
         yield "api", YOU, API_SERVER, "node-labelled", {"node": node, "labels": labels}
 
 
-def _taints(taints: Iterable[Taint]) -> str:
+def _format_taints(taints: Iterable[Taint]) -> str:
     """Format taints in kubectl's `key=value:effect` syntax."""
     return ", ".join(f"{t.key}{f'={t.value}' if t.value else ''}:{t.effect}" for t in taints)
 
 
-def _from_controller(before: "ClusterState", effect: object) -> Iterator[Line]:
+def _describe_controller_effect(before: "ClusterState", effect: object) -> Iterator[Line]:
     def name(uid: str) -> str:
         pod = before.store.pods.get(uid)
         return pod.name if pod else uid
@@ -364,7 +201,7 @@ def _from_controller(before: "ClusterState", effect: object) -> Iterator[Line]:
         case c.SwapTaints(node, add, remove):
             for key, taints in (("controller-tainted", add), ("controller-untainted", remove)):
                 if taints:
-                    yield "api", API_SERVER, API_SERVER, key, {"node": node, "taints": _taints(taints)}
+                    yield "api", API_SERVER, API_SERVER, key, {"node": node, "taints": _format_taints(taints)}
         case c.MarkNode(node):
             yield "api", API_SERVER, API_SERVER, "node-unknown", {"node": node}
         case c.EvictPod(uid, reason, message):
@@ -376,7 +213,7 @@ def _from_controller(before: "ClusterState", effect: object) -> Iterator[Line]:
             yield "api", API_SERVER, API_SERVER, "daemon-pod-deleted", {"pod": name(uid)}
 
 
-def _scheduling_result(after: "ClusterState") -> Iterator[Line]:
+def _describe_scheduling_result(after: "ClusterState") -> Iterator[Line]:
     decision = after.decision
     if decision is None:
         return
@@ -389,7 +226,7 @@ def _scheduling_result(after: "ClusterState") -> Iterator[Line]:
         yield "local", SCHEDULER, SCHEDULER, "unschedulable", {"pod": pod, "message": decision.message}
 
 
-def _from_scheduler(before: "ClusterState", effect: Any) -> Iterator[Line]:
+def _describe_scheduler_effect(before: "ClusterState", effect: Any) -> Iterator[Line]:
     match effect:
         case s.Bind(pod, node):
             yield "api", SCHEDULER, API_SERVER, "bind", {"pod": pod.name, "node": node}
