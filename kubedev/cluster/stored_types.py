@@ -262,7 +262,7 @@ STORED_TYPES: dict[str, str] = {
     "NodeTree": "scheduler.cache.node_tree:NodeTree",
     "NodeCheck": "scheduler.cache.snapshot:NodeCheck",
     "Storage": "scheduler.cache.storage:Storage",
-    "OwnPlugin": "scheduler.configuration.custom_plugins:OwnPlugin",
+    "OwnPlugin": "scheduler.configuration.custom_plugins:GuardedPlugin",
     "Silent": "scheduler.configuration.registry:PlaceholderPlugin",
     "Decision": "scheduler.cycle:Decision",
     "Outcome": "scheduler.cycle:Outcome",

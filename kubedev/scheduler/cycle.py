@@ -94,7 +94,7 @@ class Decision:
         return tuple(answers)
 
 
-Choose = Callable[[Sequence[str]], str]
+TieBreaker = Callable[[Sequence[str]], str]
 """A function that breaks a tie between the best nodes, given their sorted names. Kubernetes picks one at random."""
 
 
@@ -104,7 +104,7 @@ def first_by_name(names: Sequence[str]) -> str:
 
 
 def schedule_one(
-    framework: Framework, pod: Pod, snapshot: Snapshot, start: int = 0, choose: Choose = first_by_name
+    framework: Framework, pod: Pod, snapshot: Snapshot, start: int = 0, choose: TieBreaker = first_by_name
 ) -> Decision:
     """Pick a node for a pod. If none fits, explain why and check whether preemption would help.
 

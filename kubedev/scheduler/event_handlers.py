@@ -31,7 +31,7 @@ from kubedev.scheduler.scheduler_state import SchedulerState
 
 __all__ = ["observe"]
 
-Step = tuple[SchedulerState, tuple[Effect, ...]]
+StateAndEffects = tuple[SchedulerState, tuple[Effect, ...]]
 
 LISTER_FIELDS: dict[type, str] = {
     Namespace: "namespaces",
@@ -39,10 +39,10 @@ LISTER_FIELDS: dict[type, str] = {
     Workload: "workloads",
     PodDisruptionBudget: "budgets",
 }
-FINISHED = ("Succeeded", "Failed")
+FINISHED_PHASES = ("Succeeded", "Failed")
 
 
-def observe(state: SchedulerState, change: Change, now: float) -> Step:
+def observe(state: SchedulerState, change: Change, now: float) -> StateAndEffects:
     """Handle a change in the cluster. Objects that don't affect scheduling are ignored."""
     state = replace(state, queue=state.queue.without_moves())
     new = None if change.type == "DELETED" else change.object
@@ -63,7 +63,7 @@ def observe(state: SchedulerState, change: Change, now: float) -> Step:
 
 def unless_finished(pod: Pod | None) -> Pod | None:
     """Return the pod, or None if it has finished. To the scheduler, a finished pod looks like a deleted one."""
-    return None if pod is None or pod.phase in FINISHED else pod
+    return None if pod is None or pod.phase in FINISHED_PHASES else pod
 
 
 def update_listers(state: SchedulerState, old: Any, new: Any) -> SchedulerState:
@@ -110,7 +110,7 @@ def same_object(one: Any, other: Any) -> bool:
 # Nodes
 
 
-def node_changed(state: SchedulerState, old: Node | None, new: Node | None, now: float) -> Step:
+def node_changed(state: SchedulerState, old: Node | None, new: Node | None, now: float) -> StateAndEffects:
     """Handle a change to a node. Go: `addNodeToCache`, `updateNodeInCache`, `deleteNodeFromCache`."""
     if new is None and old is not None:
         return update_cache(
@@ -135,7 +135,7 @@ def notify_queue(
     return replace(state, queue=queue)
 
 
-def update_cache(state: SchedulerState, change: Callable[[Cache], Cache]) -> Step:
+def update_cache(state: SchedulerState, change: Callable[[Cache], Cache]) -> StateAndEffects:
     """Apply a change to the cache. As in Go, a change that conflicts with the cache is logged and skipped."""
     try:
         return replace(state, cache=change(state.cache)), ()
@@ -146,29 +146,30 @@ def update_cache(state: SchedulerState, change: Callable[[Cache], Cache]) -> Ste
 # Pods
 
 
-def pod_changed(state: SchedulerState, old: Pod | None, new: Pod | None, now: float) -> Step:
+def pod_changed(state: SchedulerState, old: Pod | None, new: Pod | None, now: float) -> StateAndEffects:
     """Handle a change to a pod. A pod that becomes bound moves from the queue to the cache.
 
     Go: the two pod handlers in `addAllEventHandlers`, one for bound pods and one for pending pods.
     """
     effects: tuple[Effect, ...] = ()
-    was_bound, is_bound = (pod if pod is not None and pod.node_name else None for pod in (old, new))
-    if was_bound or is_bound:
-        state, effects = bound_pod_changed(state, was_bound, is_bound, now)
-    was_pending, is_pending = (
-        pod if pod is not None and not pod.node_name and is_ours(state, pod) else None for pod in (old, new)
+    old_bound, new_bound = (pod if pod is not None and pod.node_name else None for pod in (old, new))
+    if old_bound or new_bound:
+        state, effects = bound_pod_changed(state, old_bound, new_bound, now)
+    old_pending, new_pending = (
+        pod if pod is not None and not pod.node_name and is_responsible_for(state, pod) else None
+        for pod in (old, new)
     )
-    if was_pending or is_pending:
-        state = pending_pod_changed(state, was_pending, is_pending, now)
+    if old_pending or new_pending:
+        state = pending_pod_changed(state, old_pending, new_pending, now)
     return state, effects
 
 
-def is_ours(state: SchedulerState, pod: Pod) -> bool:
+def is_responsible_for(state: SchedulerState, pod: Pod) -> bool:
     """Return whether the pod's `schedulerName` matches one of our profiles. Go: `responsibleForPod`."""
     return state.queue.handles(pod.scheduler_name)
 
 
-def bound_pod_changed(state: SchedulerState, old: Pod | None, new: Pod | None, now: float) -> Step:
+def bound_pod_changed(state: SchedulerState, old: Pod | None, new: Pod | None, now: float) -> StateAndEffects:
     """Handle a change to a pod that has a node. Go: `addPodToCache`, `updatePodInCache`, `deletePodFromCache`."""
     if old is not None and new is not None:
         state, effects = update_cache(state, lambda cache: cache.update_pod(old, new))
@@ -192,16 +193,18 @@ def pending_pod_changed(
     queue = state.queue
     if old is not None and new is not None:
         unchanged = old.resource_version == new.resource_version if new.resource_version else old == new
-        confirmed_soon = state.cache.is_assumed(new) and queue.find_in_flight(new.uid) is None
-        return state if unchanged or confirmed_soon else replace(state, queue=queue.update(old, new, now))
+        awaits_confirmation = state.cache.is_assumed(new) and queue.find_in_flight(new.uid) is None
+        return (
+            state if unchanged or awaits_confirmation else replace(state, queue=queue.update(old, new, now))
+        )
     if new is not None:
         return replace(state, queue=queue.add(new, now))
     if old is not None:
-        return stop_waiting(replace(state, queue=queue.delete(old)), old, now)
+        return reject_waiting_pod(replace(state, queue=queue.delete(old)), old, now)
     return state
 
 
-def stop_waiting(state: SchedulerState, pod: Pod, now: float) -> SchedulerState:
+def reject_waiting_pod(state: SchedulerState, pod: Pod, now: float) -> SchedulerState:
     """Release the resources of a deleted pod if it was waiting for a Permit plugin. Go: `RejectWaitingPod`."""
     assumed = next((waiting for waiting in state.permit_waiting if waiting.uid == pod.uid), None)
     if assumed is None:

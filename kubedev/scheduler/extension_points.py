@@ -5,7 +5,7 @@ Go source: `pkg/scheduler/framework/interface.go`.
 
 from dataclasses import dataclass
 
-__all__ = ["EXTENSION_POINTS", "PART_OF", "POINT_OF", "ExtensionPoint"]
+__all__ = ["EXTENSION_POINTS", "PARENT_METHODS", "POINT_NAME_BY_METHOD", "ExtensionPoint"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +53,12 @@ EXTENSION_POINTS = (
 """The extension points, in the order in which a pod passes through them."""
 
 
-POINT_OF = {point.method: point.name for point in EXTENSION_POINTS}
+POINT_NAME_BY_METHOD = {point.method: point.name for point in EXTENSION_POINTS}
 """Maps a plugin method to the name of its extension point, such as "pre_bind" to "PreBind"."""
-PART_OF = {"add_pod": "pre_filter", "remove_pod": "pre_filter", "unreserve": "reserve", "normalize": "score"}
+PARENT_METHODS = {
+    "add_pod": "pre_filter",
+    "remove_pod": "pre_filter",
+    "unreserve": "reserve",
+    "normalize": "score",
+}
 """Maps each secondary method to its main one. For example, `unreserve` runs only if `reserve` is enabled."""

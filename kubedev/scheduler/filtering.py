@@ -93,7 +93,7 @@ def find_nodes_that_fit_pod(
         checks[nominated.name] = checker.check(nominated)
         if checks[nominated.name].status.is_success:
             return FilterResult(pre_filtered, filter_names, (nominated,), checks, NodeToStatus(), 1), start
-    nodes, absent = candidates(pre_filtered, snapshot)
+    nodes, absent = nodes_to_check(pre_filtered, snapshot)
     feasible, enough, error = find_nodes_that_pass_filters(framework, checker, nodes, start, checks)
     filtered_out = {name: check.status for name, check in checks.items() if not check.status.is_success}
     statuses = NodeToStatus(filtered_out) if absent is None else NodeToStatus(filtered_out, absent)
@@ -101,7 +101,7 @@ def find_nodes_that_fit_pod(
     return found, (start + len(feasible) + len(filtered_out)) % len(snapshot.node_infos)
 
 
-def candidates(pre_filtered: PreFiltered, snapshot: Snapshot) -> tuple[Sequence[NodeInfo], Status | None]:
+def nodes_to_check(pre_filtered: PreFiltered, snapshot: Snapshot) -> tuple[Sequence[NodeInfo], Status | None]:
     """Return the nodes that PreFilter allows, and the status to give to all other nodes.
 
     If PreFilter allows every node, the status is None. Otherwise, the nodes are sorted by name.

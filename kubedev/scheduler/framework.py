@@ -36,7 +36,7 @@ from kubedev.api.immutable import IdentityKey, replace
 from kubedev.api.objects import Pod
 from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.context import Context
-from kubedev.scheduler.extension_points import EXTENSION_POINTS, PART_OF, POINT_OF
+from kubedev.scheduler.extension_points import EXTENSION_POINTS, PARENT_METHODS, POINT_NAME_BY_METHOD
 from kubedev.scheduler.queue.default_hints import DEFAULT_EVENTS
 from kubedev.scheduler.queue.queueing_hints import EVERY_EVENT, HintMap, RegisteredEvent, hint_map
 from kubedev.scheduler.score_helpers import DEFAULT_WEIGHTS
@@ -310,7 +310,7 @@ class Framework:
             if status.code is Code.WAIT:
                 return replace(status, plugin=plugin.name)
             if not status.is_success and not (method == "bind" and status.is_skip):
-                return label_failure(f"running {POINT_OF[method]} plugin", plugin.name, status)
+                return label_failure(f"running {POINT_NAME_BY_METHOD[method]} plugin", plugin.name, status)
         return SUCCESS
 
 
@@ -322,7 +322,7 @@ def plugins_at(profile: IdentityKey[Framework], method: str) -> tuple[Any, ...]:
     """
     framework = profile.value
     plugins: Iterable[Any] = framework.plugins
-    if (names := framework.order.get(PART_OF.get(method, method))) is not None:
+    if (names := framework.order.get(PARENT_METHODS.get(method, method))) is not None:
         by_name = {plugin.name: plugin for plugin in framework.plugins}
         plugins = [by_name[name] for name in names]
     return tuple(plugin for plugin in plugins if hasattr(plugin, method))

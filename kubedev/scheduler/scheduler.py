@@ -21,11 +21,11 @@ from kubedev.api.immutable import replace
 from kubedev.api.objects import Node, Pod
 from kubedev.api.types.resource_claims import ResourceClaim
 from kubedev.core.node_info import NodeInfo
-from kubedev.scheduler.binding.reservations import find_claim_binding, without_binding, without_claims
-from kubedev.scheduler.binding.resource_claims import claims_of
-from kubedev.scheduler.binding.volumes import check_bindings, volumes_of
+from kubedev.scheduler.binding.reservations import find_claim_binding, release_claims, release_volumes
+from kubedev.scheduler.binding.resource_claims import plan_claim_binding
+from kubedev.scheduler.binding.volumes import check_bindings, plan_volume_binding
 from kubedev.scheduler.cache.cache import CacheError
-from kubedev.scheduler.cycle import Choose, Decision, Outcome, first_by_name, schedule_one
+from kubedev.scheduler.cycle import Decision, Outcome, TieBreaker, first_by_name, schedule_one
 from kubedev.scheduler.diagnosis import NodeToStatus, fit_error
 from kubedev.scheduler.event_handlers import notify_queue, update_cache
 from kubedev.scheduler.event_handlers import observe as apply_change
@@ -42,7 +42,7 @@ from kubedev.scheduler.events import (
     PatchPodStatus,
 )
 from kubedev.scheduler.plugins.dynamic_resources import NAME, Deallocation
-from kubedev.scheduler.plugins.volumes.pod_claims import not_found
+from kubedev.scheduler.plugins.volumes.pod_claims import not_found_message
 from kubedev.scheduler.preemption.preemption import Preemption
 from kubedev.scheduler.queue.cluster_events import ASSIGNED_POD_DELETE
 from kubedev.scheduler.queue.queued_pod import key_of
@@ -61,16 +61,16 @@ __all__ = [
     "tick",
 ]
 
-FLUSH_BACKOFF_EVERY = 1.0
-FLUSH_UNSCHEDULABLE_EVERY = 30.0
+BACKOFF_FLUSH_SECONDS = 1.0
+UNSCHEDULABLE_FLUSH_SECONDS = 30.0
 MESSAGE_LIMIT = 1024
 """The maximum length of a FailedScheduling event's message. Longer messages are truncated."""
 
-Step = tuple[SchedulerState, tuple[Effect, ...]]
+StateAndEffects = tuple[SchedulerState, tuple[Effect, ...]]
 
 
 def schedule_next(
-    state: SchedulerState, now: float, choose: Choose = first_by_name
+    state: SchedulerState, now: float, choose: TieBreaker = first_by_name
 ) -> tuple[SchedulerState, Decision | None, tuple[Effect, ...]]:
     """Pop a pod from the active queue and run a scheduling cycle for it.
 
@@ -85,8 +85,10 @@ def schedule_next(
     pod = queued.pod
     if state.cache.is_assumed(pod) or pod.deletion_timestamp is not None:
         text = f"skip schedule deleting pod: {key_of(pod)}"
-        skipped = () if state.cache.is_assumed(pod) else (Message("Warning", "FailedScheduling", text, pod),)
-        return replace(state, queue=queue.done(pod.uid)), None, skipped
+        skip_effects = (
+            () if state.cache.is_assumed(pod) else (Message("Warning", "FailedScheduling", text, pod),)
+        )
+        return replace(state, queue=queue.done(pod.uid)), None, skip_effects
     start = state.next_start_node_index
     decision = schedule_one(state.profile_of(pod), pod, snapshot_of(state), start, choose)
     state = replace(state, next_start_node_index=decision.next_start)
@@ -101,7 +103,7 @@ def schedule_next(
 # After a successful scheduling cycle
 
 
-def assume(state: SchedulerState, decision: Decision, now: float) -> Step:
+def assume(state: SchedulerState, decision: Decision, now: float) -> StateAndEffects:
     """Add the pod to its node in the cache, run Reserve and Permit, and start binding. Go: `schedulingCycle`."""
     node_name, framework = decision.node_name, state.profile_of(decision.pod)
     assumed = replace(decision.pod, node_name=node_name)
@@ -111,10 +113,10 @@ def assume(state: SchedulerState, decision: Decision, now: float) -> Step:
         return handle_failure(state, replace(decision, outcome=Outcome.ERROR, message=str(error)), now)
     queue = replace(state.queue, nominator=state.queue.nominator.delete(assumed.uid))
     state = replace(state, cache=cache, queue=queue)
-    if binding := volumes_of(framework, decision):
+    if binding := plan_volume_binding(framework, decision):
         listers = replace(state.listers, storage=binding.assumed_in(state.listers.storage))
         state = replace(state, listers=listers, bindings=(*state.bindings, binding))
-    if claim_binding := claims_of(framework, decision):
+    if claim_binding := plan_claim_binding(framework, decision):
         state = state.with_claims(claim_binding.begun_in(state.listers.claims))
         state = replace(state, claim_bindings=(*state.claim_bindings, claim_binding))
     for method in ("reserve", "permit"):
@@ -126,7 +128,7 @@ def assume(state: SchedulerState, decision: Decision, now: float) -> Step:
     return start_binding(state, assumed, now)
 
 
-def permit_finished(state: SchedulerState, uid: str, status: Status, now: float) -> Step:
+def permit_finished(state: SchedulerState, uid: str, status: Status, now: float) -> StateAndEffects:
     """Allow or reject a pod that a Permit plugin has kept waiting. Go: `waitingPod.Allow, Reject`."""
     state = replace(state, queue=state.queue.without_moves())
     assumed = next((pod for pod in state.permit_waiting if pod.uid == uid), None)
@@ -136,7 +138,7 @@ def permit_finished(state: SchedulerState, uid: str, status: Status, now: float)
     return start_binding(state, assumed, now) if status.is_success else unreserve(state, assumed, status, now)
 
 
-def start_binding(state: SchedulerState, assumed: Pod, now: float) -> Step:
+def start_binding(state: SchedulerState, assumed: Pod, now: float) -> StateAndEffects:
     """Run the PreBind plugins, and then start binding the pod's volumes or the pod itself. Go: `bindingCycle`."""
     status = state.profile_of(assumed).first_failure("pre_bind", assumed, assumed.node_name)
     if not status.is_success:
@@ -149,7 +151,7 @@ def start_binding(state: SchedulerState, assumed: Pod, now: float) -> Step:
     return state, (BindVolumes(assumed, binding.volumes, binding.claims),)
 
 
-def bind_pod(state: SchedulerState, assumed: Pod, now: float) -> Step:
+def bind_pod(state: SchedulerState, assumed: Pod, now: float) -> StateAndEffects:
     """Run the Bind plugins and request the binding. If the pod's ResourceClaims aren't reserved, request that first."""
     claim_binding = find_claim_binding(state, assumed.uid)
     if claim_binding is not None and not claim_binding.reserved:
@@ -162,7 +164,7 @@ def bind_pod(state: SchedulerState, assumed: Pod, now: float) -> Step:
 
 def claims_finished(
     state: SchedulerState, pod: Pod, written: tuple[ResourceClaim, ...], error: str, now: float
-) -> Step:
+) -> StateAndEffects:
     """Handle the result of a BindClaims effect.
 
     `written` has the claims as the API server stored them, and `error` is empty if all writes succeeded.
@@ -183,18 +185,18 @@ def claims_finished(
     return bind_pod(state, pod, now)
 
 
-def observe(state: SchedulerState, change: Change, now: float) -> Step:
+def observe(state: SchedulerState, change: Change, now: float) -> StateAndEffects:
     """Handle a change in the cluster, and resume pods whose volumes are now bound. Go: `addAllEventHandlers`."""
     state, effects = apply_change(state, change, now)
     for claim_binding in state.claim_bindings:
         is_deleted = not (claim_binding.reserved or state.cache.is_assumed(claim_binding.pod))
         if is_deleted:  # The pod was deleted while it waited for a Permit plugin.
-            state, _ = without_claims(state, claim_binding.pod.uid)
+            state, _ = release_claims(state, claim_binding.pod.uid)
     state, new_effects = check_volumes(state, now)
     return state, effects + new_effects
 
 
-def check_volumes(state: SchedulerState, now: float) -> Step:
+def check_volumes(state: SchedulerState, now: float) -> StateAndEffects:
     """Bind the pods whose volumes are now bound, and requeue those whose volume binding failed or timed out.
 
     Go polls once a second (`BindPodVolumes`). We check after every change and on every tick instead.
@@ -208,13 +210,13 @@ def check_volumes(state: SchedulerState, now: float) -> Step:
         if binding.deadline is None:
             # The pod was deleted while it waited for a Permit plugin.
             if not state.cache.is_assumed(binding.pod):
-                state = without_binding(state, binding.pod)
+                state = release_volumes(state, binding.pod)
             continue
         error = ""
         try:
             if state.queue.is_gone(binding.pod.uid):
-                error = f"pod does not exist any more: {not_found('pod', binding.pod.name)}"
-            elif check_bindings(binding, state.listers.storage, node_of(state, binding.pod.node_name)):
+                error = f"pod does not exist any more: {not_found_message('pod', binding.pod.name)}"
+            elif check_bindings(binding, state.listers.storage, cached_node(state, binding.pod.node_name)):
                 rest = tuple(other for other in state.bindings if other is not binding)
                 state, new_effects = bind_pod(replace(state, bindings=rest), binding.pod, now)
                 effects += new_effects
@@ -232,15 +234,15 @@ def check_volumes(state: SchedulerState, now: float) -> Step:
     return state, effects
 
 
-def node_of(state: SchedulerState, name: str) -> Node:
+def cached_node(state: SchedulerState, name: str) -> Node:
     """Return a node from the cache. Raises ValueError if the node has been deleted."""
     info: NodeInfo | None = state.cache.nodes.get(name)
     if info is None or not info.name:
-        raise ValueError(f"failed to get node {quote(name)}: {not_found('node', name)}")
+        raise ValueError(f"failed to get node {quote(name)}: {not_found_message('node', name)}")
     return info.node
 
 
-def bind_finished(state: SchedulerState, pod: Pod, node_name: str, error: str, now: float) -> Step:
+def bind_finished(state: SchedulerState, pod: Pod, node_name: str, error: str, now: float) -> StateAndEffects:
     """Handle the result of a Bind effect. `error` is empty if the binding succeeded.
 
     After a success, the pod stays assumed until a watch event shows that it is bound. After an error, the pod's
@@ -263,7 +265,7 @@ def bind_finished(state: SchedulerState, pod: Pod, node_name: str, error: str, n
 
 def unreserve(
     state: SchedulerState, assumed: Pod, status: Status, now: float, send_delete_event: bool = True
-) -> Step:
+) -> StateAndEffects:
     """Undo `assume` by releasing the pod's resources and returning the pod to the queue.
 
     If `send_delete_event` is true, the queue also gets an AssignedPodDelete event, because other pods may fit now.
@@ -273,7 +275,7 @@ def unreserve(
     """
     for plugin in reversed(state.profile_of(assumed).at("unreserve")):
         plugin.unreserve(assumed, assumed.node_name)
-    state, released = without_claims(without_binding(state, assumed), assumed.uid)
+    state, released = release_claims(release_volumes(state, assumed), assumed.uid)
     send_delete_event = send_delete_event and state.cache.is_assumed(assumed)
     state, effects = update_cache(state, lambda cache: cache.forget(assumed))
     pod = replace(assumed, node_name="")
@@ -308,7 +310,7 @@ def decision_after_late_failure(pod: Pod, node_name: str, status: Status) -> Dec
 # After a failed scheduling cycle
 
 
-def handle_failure(state: SchedulerState, decision: Decision, now: float) -> Step:
+def handle_failure(state: SchedulerState, decision: Decision, now: float) -> StateAndEffects:
     """Return a pod to the queue after a failed attempt, and report the failure. Go: `handleSchedulingFailure`."""
     pod, nominated = decision.pod, decision.nominated_node_name
     queued = None if state.queue.is_gone(pod.uid) else state.queue.find_in_flight(pod.uid)
@@ -352,7 +354,7 @@ def post_filter_effects(decision: Decision) -> tuple[Effect, ...]:
 # Time
 
 
-def tick(state: SchedulerState, now: float) -> Step:
+def tick(state: SchedulerState, now: float) -> StateAndEffects:
     """Run the periodic tasks that are due.
 
     Every second, pods whose backoff has expired become active, and expired assumed pods leave the cache. Every 30
@@ -363,10 +365,10 @@ def tick(state: SchedulerState, now: float) -> Step:
     queue = state.queue.without_moves()
     if now >= state.backoff_flush_due:
         queue = queue.flush_backoff(now)
-        state = replace(state, cache=state.cache.cleanup(now), backoff_flush_due=now + FLUSH_BACKOFF_EVERY)
+        state = replace(state, cache=state.cache.cleanup(now), backoff_flush_due=now + BACKOFF_FLUSH_SECONDS)
     if now >= state.unschedulable_flush_due:
         queue = queue.flush_unschedulable(now)
-        state = replace(state, unschedulable_flush_due=now + FLUSH_UNSCHEDULABLE_EVERY)
+        state = replace(state, unschedulable_flush_due=now + UNSCHEDULABLE_FLUSH_SECONDS)
     return check_volumes(replace(state, queue=queue), now)
 
 
@@ -375,12 +377,14 @@ def next_due(state: SchedulerState) -> float | None:
 
     A pod moves when its backoff expires, or when it has been unschedulable for too long.
     """
-    queue, flush = state.queue, state.unschedulable_flush_due
+    queue, next_flush = state.queue, state.unschedulable_flush_due
     times = [max(queue.backoff_until(queued), state.backoff_flush_due) for queued in queue.backoff.values()]
-    waiting = [queued.timestamp for queued in queue.unschedulable.values() if not queued.gated]
-    if waiting:
-        timeout_at = min(waiting) + queue.durations.max_in_unschedulable
+    waiting_since = [queued.timestamp for queued in queue.unschedulable.values() if not queued.gated]
+    if waiting_since:
+        timeout_at = min(waiting_since) + queue.durations.max_in_unschedulable
         times.append(
-            flush + FLUSH_UNSCHEDULABLE_EVERY * max(0, (timeout_at - flush) // FLUSH_UNSCHEDULABLE_EVERY + 1)
+            next_flush
+            + UNSCHEDULABLE_FLUSH_SECONDS
+            * max(0, (timeout_at - next_flush) // UNSCHEDULABLE_FLUSH_SECONDS + 1)
         )
     return min(times, default=None)

@@ -65,8 +65,8 @@ class SchedulerState:
         """Return a copy with new ResourceClaims, DeviceClasses and ResourceSlices in the listers and all profiles."""
         if claims == self.listers.claims:
             return self
-        first, *more = (profile_with_claims(profile, claims) for profile in self.queue.profiles)
-        queue = replace(self.queue, framework=first, more_profiles=tuple(more))
+        first, *others = (profile_with_claims(profile, claims) for profile in self.queue.profiles)
+        queue = replace(self.queue, framework=first, more_profiles=tuple(others))
         return replace(self, queue=queue, listers=replace(self.listers, claims=claims))
 
     @property

@@ -6,7 +6,7 @@ import pytest
 from kubedev.api.requests import Resource, compute_pod_resource_request
 from kubedev.core.fits import fits
 from kubedev.core.node_info import PodInfo
-from kubedev.scheduler.vectorized.filters import free, wanted
+from kubedev.scheduler.vectorized.filters import free_amounts, wanted
 from kubedev.scheduler.vectorized.table import Bools, Table, table_of
 from tests.bench.timing import (
     REFERENCE_LOOP,
@@ -33,9 +33,9 @@ def test_reference_fit_check(benchmark, measure, nodes):
 
 def vectorized_fits(table: Table, request: Resource) -> Bools:
     """Return the nodes on which the request fits, without the scheduler's caching."""
-    fitting: Bools = np.less(table.columns["pods"], table.columns["allowed"])
+    fitting: Bools = np.less(table.columns["pods"], table.columns["max_pods"])
     for name, asked in wanted(request):
-        fitting &= asked <= free(table, name)
+        fitting &= asked <= free_amounts(table, name)
     return fitting
 
 

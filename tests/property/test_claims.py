@@ -77,7 +77,7 @@ class ExhaustiveSearch(Search):
     def allocate_count(self, index: int, needed: int, start: int = 0) -> bool:
         return super().allocate_count(index, needed, 0)
 
-    def are_too_few(self, *of: object) -> bool:
+    def too_few_remain(self, *of: object) -> bool:
         return False
 
 

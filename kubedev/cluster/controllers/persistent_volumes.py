@@ -28,7 +28,7 @@ from kubedev.cluster import events as e
 from kubedev.cluster.handlers.apiserver import VOLUME_CONTROLLERS, remove, write
 from kubedev.cluster.state import ClusterState
 from kubedev.scheduler import events as s
-from kubedev.scheduler.binding.volumes import BOUND_BY_CONTROLLER, bound_to
+from kubedev.scheduler.binding.volumes import BOUND_BY_CONTROLLER, with_claim_ref
 from kubedev.scheduler.cache.storage import Storage
 from kubedev.scheduler.plugins.volumes.claims_by_state import BIND_COMPLETED, is_delayed, is_fully_bound
 from kubedev.scheduler.plugins.volumes.pod_claims import claim_name_of
@@ -169,7 +169,7 @@ def bind(volume: PersistentVolume, claim: PersistentVolumeClaim) -> tuple[Storag
     bound_by = {} if claim.volume_name else {BOUND_BY_CONTROLLER: "yes"}
     annotations = {BIND_COMPLETED: "yes", **bound_by, **claim.annotations}
     return (
-        replace(bound_to(volume, claim), phase=BOUND),
+        replace(with_claim_ref(volume, claim), phase=BOUND),
         replace(claim, volume_name=volume.name, annotations=annotations, phase=BOUND),
     )
 

@@ -7,7 +7,7 @@ from functools import cache
 from kubedev.api.objects import Pod
 from kubedev.core.node_info import NodeInfo
 from kubedev.course.pod_manifest import GPU
-from kubedev.scheduler.configuration.custom_plugins import own_plugins
+from kubedev.scheduler.configuration.custom_plugins import custom_plugin_registry
 from kubedev.scheduler.configuration.loading import load_configuration
 from kubedev.scheduler.framework import Framework
 from kubedev.views.diagrams.scheduling.placement import count_requested_devices
@@ -68,4 +68,4 @@ def load_profile(name: str) -> Framework:
 def profile_with_pack_gpus(weight: int) -> Framework:
     """Return the default scheduler profile, with the PackGPUs score plugin added at this weight."""
     text = _config_with_profile({"plugins": {"score": {"enabled": [{"name": "PackGPUs", "weight": weight}]}}})
-    return load_configuration(text, own_plugins(PackGPUs)).profiles[0]
+    return load_configuration(text, custom_plugin_registry(PackGPUs)).profiles[0]

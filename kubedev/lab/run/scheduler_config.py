@@ -8,7 +8,7 @@ from kubedev.api.objects import Pod
 from kubedev.api.switches import CLAIMS_GATE
 from kubedev.cluster import events as e
 from kubedev.lab.run.apply_manifest import read_text
-from kubedev.scheduler.configuration.custom_plugins import own_plugins
+from kubedev.scheduler.configuration.custom_plugins import custom_plugin_registry
 from kubedev.scheduler.configuration.loading import (
     CONFIGURATION,
     Configuration,
@@ -28,7 +28,7 @@ class SchedulerConfig:
     """
 
     def __init__(self, classes: Sequence[type] = (), gates: Collection[str] = ()) -> None:
-        self._registry = own_plugins(*classes)
+        self._registry = custom_plugin_registry(*classes)
         self._gates = gates
 
     @property

@@ -12,18 +12,18 @@ from kubedev.scheduler.binding.resource_claims import ClaimBinding
 from kubedev.scheduler.events import Effect, UnreserveClaims
 from kubedev.scheduler.scheduler_state import SchedulerState
 
-__all__ = ["find_claim_binding", "without_binding", "without_claims"]
+__all__ = ["find_claim_binding", "release_claims", "release_volumes"]
 
 
-def without_binding(state: SchedulerState, assumed: Pod) -> SchedulerState:
+def release_volumes(state: SchedulerState, assumed: Pod) -> SchedulerState:
     """Revert the assumed changes to the pod's volumes, and stop waiting for those volumes."""
-    own_bindings = [pending for pending in state.bindings if pending.pod.uid == assumed.uid]
-    for binding in own_bindings:
+    pod_bindings = [pending for pending in state.bindings if pending.pod.uid == assumed.uid]
+    for binding in pod_bindings:
         listers = replace(state.listers, storage=binding.restored_in(state.listers.storage))
         state = replace(state, listers=listers)
     return (
-        replace(state, bindings=tuple(other for other in state.bindings if other not in own_bindings))
-        if own_bindings
+        replace(state, bindings=tuple(other for other in state.bindings if other not in pod_bindings))
+        if pod_bindings
         else state
     )
 
@@ -33,7 +33,7 @@ def find_claim_binding(state: SchedulerState, uid: str) -> ClaimBinding | None:
     return next((binding for binding in state.claim_bindings if binding.pod.uid == uid), None)
 
 
-def without_claims(state: SchedulerState, uid: str) -> tuple[SchedulerState, tuple[Effect, ...]]:
+def release_claims(state: SchedulerState, uid: str) -> tuple[SchedulerState, tuple[Effect, ...]]:
     """Drop the pod's in-flight allocations.
 
     If the claims were already reserved for the pod in the API server, also return a request to undo that.

@@ -18,7 +18,7 @@ from kubedev.scheduler.events import Reservation
 from kubedev.scheduler.framework import Framework
 from kubedev.scheduler.plugins.dynamic_resources import NAME, DynamicResources, PodClaims
 
-__all__ = ["FINALIZER", "ClaimBinding", "claims_of", "profile_with_claims"]
+__all__ = ["FINALIZER", "ClaimBinding", "plan_claim_binding", "profile_with_claims"]
 
 FINALIZER = "resource.kubernetes.io/delete-protection"
 
@@ -57,7 +57,7 @@ class ClaimBinding:
         return self.ended_in(claims)
 
 
-def claims_of(framework: Framework, decision: Decision) -> ClaimBinding | None:
+def plan_claim_binding(framework: Framework, decision: Decision) -> ClaimBinding | None:
     """Return the claims to allocate and reserve for a pod on its chosen node, or None if there are none."""
     if decision.found is None or not framework.stands_at(NAME, "reserve"):
         return None

@@ -31,7 +31,7 @@ from kubedev.scheduler.plugins.volumes.volume_binding import (
 )
 from kubedev.scheduler.plugins.volumes.volume_matching import is_bound_to
 
-__all__ = ["BOUND_BY_CONTROLLER", "PodBinding", "bound_to", "check_bindings", "volumes_of"]
+__all__ = ["BOUND_BY_CONTROLLER", "PodBinding", "check_bindings", "plan_volume_binding", "with_claim_ref"]
 
 BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller"
 NOT_FOUND = "object not found"
@@ -79,7 +79,7 @@ class PodBinding:
         return storage
 
 
-def volumes_of(framework: Framework, decision: Decision) -> PodBinding | None:
+def plan_volume_binding(framework: Framework, decision: Decision) -> PodBinding | None:
     """Return the volumes to bind or provision for a pod on its chosen node, or None if there are none."""
     plugin = next(
         (candidate for candidate in framework.plugins if isinstance(candidate, VolumeBinding)), None
@@ -91,29 +91,31 @@ def volumes_of(framework: Framework, decision: Decision) -> PodBinding | None:
     if not isinstance(claims, PodVolumeClaims) or plugin.name in state.skip or not claims.unbound_delayed:
         return None
     node = next(info.node for info in decision.found.feasible if info.name == decision.node_name)
-    return pod_binding(decision.pod, node, find_pod_volumes(claims, node), plugin.bind_timeout_seconds)
+    return build_volume_binding(
+        decision.pod, node, find_pod_volumes(claims, node), plugin.bind_timeout_seconds
+    )
 
 
-def pod_binding(pod: Pod, node: Node, found: PodVolumes, timeout: float) -> PodBinding:
+def build_volume_binding(pod: Pod, node: Node, pod_volumes: PodVolumes, timeout: float) -> PodBinding:
     """Build the updates that bind a pod's claims on a node.
 
     If an existing volume matches a claim, that volume is reserved for the claim. Every other claim is annotated
     with the node's name, so that a volume gets provisioned for it.
     """
-    volumes = tuple(bound_to(match.volume, match.claim) for match in found.static)
+    volumes = tuple(with_claim_ref(match.volume, match.claim) for match in pod_volumes.static)
     claims = tuple(
         replace(claim, annotations={**claim.annotations, SELECTED_NODE: node.name})
-        for claim in found.provision
+        for claim in pod_volumes.provision
     )
     before: dict[str, PersistentVolume | PersistentVolumeClaim] = {
-        **{match.volume.name: match.volume for match in found.static},
-        **{claim.key: claim for claim in found.provision},
+        **{match.volume.name: match.volume for match in pod_volumes.static},
+        **{claim.key: claim for claim in pod_volumes.provision},
     }
-    claim_keys = tuple(match.claim.key for match in found.static)
+    claim_keys = tuple(match.claim.key for match in pod_volumes.static)
     return PodBinding(replace(pod, node_name=node.name), volumes, claims, claim_keys, before, timeout)
 
 
-def bound_to(volume: PersistentVolume, claim: PersistentVolumeClaim) -> PersistentVolume:
+def with_claim_ref(volume: PersistentVolume, claim: PersistentVolumeClaim) -> PersistentVolume:
     """Return the volume with its `claimRef` set to the claim.
 
     A volume that wasn't bound to the claim before also gets the bound-by-controller annotation.

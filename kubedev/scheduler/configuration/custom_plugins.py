@@ -8,7 +8,7 @@
         def score(self, state, pod, node_info):
             return 100 - len(node_info.pods)
 
-    configuration = load_configuration(text, own_plugins(QuietNodes))
+    configuration = load_configuration(text, custom_plugin_registry(QuietNodes))
 
 The class can implement any of the methods in `EXTENSION_POINTS`, with a few shortcuts. Instead of a Status, a
 method can return None for success, or a string that gives the reason for a rejection. A score can be a plain
@@ -29,23 +29,23 @@ from dataclasses import dataclass
 from typing import Any
 
 from kubedev.api.field_errors import describe_exception
-from kubedev.scheduler.configuration.profiles import METHOD_OF
+from kubedev.scheduler.configuration.profiles import METHOD_BY_POINT
 from kubedev.scheduler.configuration.registry import IN_TREE, Entry, Registry
-from kubedev.scheduler.extension_points import PART_OF
+from kubedev.scheduler.extension_points import PARENT_METHODS
 from kubedev.scheduler.framework import Plugin
 from kubedev.scheduler.preemption.post_filter import PostFilterResult
 from kubedev.scheduler.score_helpers import Score
 from kubedev.scheduler.scoring import ScoreError
 from kubedev.scheduler.status import SUCCESS, Code, Status
 
-__all__ = ["OwnPlugin", "own_plugins"]
+__all__ = ["GuardedPlugin", "custom_plugin_registry"]
 
 
-CUSTOM_PLUGIN_POINTS = {point: method for point, method in METHOD_OF.items() if point != "queueSort"}
+CUSTOM_PLUGIN_POINTS = {point: method for point, method in METHOD_BY_POINT.items() if point != "queueSort"}
 """The extension points that a custom plugin can use. The queue's sort order can't be customized."""
 
 
-def own_plugins(*classes: type) -> Registry:
+def custom_plugin_registry(*classes: type) -> Registry:
     """Build a registry of custom plugin classes. Each is registered under its `name` attribute or its class name.
 
     Raises ValueError if a class implements no extension point, or if its name is already taken by a built-in plugin
@@ -81,7 +81,7 @@ def plugin_factory(name: str, cls: type) -> Callable[[Any], Plugin]:
         if args is not None and not isinstance(args, Mapping):
             raise ValueError(f"the args of {name} must be a mapping of names to values, got {args!r}")
         try:
-            return OwnPlugin(name, cls(**(args or {})))
+            return GuardedPlugin(name, cls(**(args or {})))
         except Exception as error:
             raise ValueError(describe_exception(error)) from None
 
@@ -99,7 +99,7 @@ class FailedState:
 
 
 @dataclass(frozen=True, slots=True)
-class OwnPlugin:
+class GuardedPlugin:
     """A wrapper for a user's plugin object, with the same plugin methods as that object.
 
     Each call goes through a *guard*, which is a function that checks the return value and handles exceptions.
@@ -234,7 +234,7 @@ GUARDS: Mapping[str, Guard] = {
     "pre_score": guard_pre_score,
     "score": guard_score,
     "post_filter": guard_post_filter,
-    **dict.fromkeys(PART_OF, guard_state),
+    **dict.fromkeys(PARENT_METHODS, guard_state),
     "normalize": guard_normalize,
     "unreserve": guard_without_result,
     "post_bind": guard_without_result,

@@ -21,7 +21,7 @@ __all__ = ["decode", "decode_document"]
 SCHEME = "k8s.io/kubernetes/pkg/scheduler/apis/config/scheme/scheme.go:29"
 """The name of Go's registry of kinds, which appears in the error message for an unknown kind."""
 INTEGER_LIMITS = {"int32": 2**31, "int64": 2**63}
-STRICT = "strict decoding error: "
+STRICT_ERROR_PREFIX = "strict decoding error: "
 
 Values = dict[str, Any]
 
@@ -36,18 +36,18 @@ def decode_document(document: Any, text: str = "", duplicates: Sequence[str] = (
     """Decode a document that has already been parsed. `text` is its source, which some error messages quote."""
     values = document if isinstance(document, Mapping) else {}
     if document is not None and values is not document:
-        type_message = type_error(document, "struct", "struct", "")
+        type_message = type_error_message(document, "struct", "struct", "")
         raise decode_error(f"couldn't get version/kind; json parse error: {type_message}")
     version, kind = read_version_and_kind(values, "", "", text)
     if version == VERSION and kind in ARGS_KINDS:
         raise decode_error(f"couldn't decode as {KIND}, got {version}, Kind={kind}: ")
     if (version, kind) != (VERSION, KIND):
-        raise decode_error(not_registered(version, kind))
-    unknown: list[str] = list(duplicates)
-    decoded: Values = read_struct(values, KIND, "", unknown)
-    unknown += decode_arguments(decoded)
-    if unknown:
-        raise decode_error(STRICT + ", ".join(unknown))
+        raise decode_error(not_registered_message(version, kind))
+    strict_errors: list[str] = list(duplicates)
+    decoded: Values = read_struct(values, KIND, "", strict_errors)
+    strict_errors += decode_arguments(decoded)
+    if strict_errors:
+        raise decode_error(STRICT_ERROR_PREFIX + ", ".join(strict_errors))
     return decoded
 
 
@@ -71,7 +71,7 @@ def read_version_and_kind(values: Mapping[str, Any], version: str, kind: str, te
     """Return the object's apiVersion and kind. The arguments `version` and `kind` are the defaults."""
     for name in ("apiVersion", "kind"):
         if values.get(name) is not None and not isinstance(values[name], str):
-            type_message = type_error(values[name], "string", "struct", name)
+            type_message = type_error_message(values[name], "string", "struct", name)
             raise decode_error(f"couldn't get version/kind; json parse error: {type_message}")
     version, kind = values.get("apiVersion") or version, values.get("kind") or kind
     if version.count("/") > 1:
@@ -83,7 +83,7 @@ def read_version_and_kind(values: Mapping[str, Any], version: str, kind: str, te
     return version, kind
 
 
-def not_registered(version: str, kind: str) -> str:
+def not_registered_message(version: str, kind: str) -> str:
     """Return the error message for an unknown kind or version. Go: `runtime.NewNotRegisteredErrForKind`."""
     return f"no kind {quote(kind)} is registered for version {quote(version)} in scheme {quote(SCHEME)}"
 
@@ -101,12 +101,14 @@ def decode_arguments(decoded: Values) -> list[str]:
             if f"{name}Args" not in ARGS_KINDS:
                 continue
             try:
-                unknown, config["args"] = decode_plugin_args(name, config.get("args"))
+                plugin_errors, config["args"] = decode_plugin_args(name, config.get("args"))
             except ConfigurationError as error:
                 raise decode_error(prefix + error.texts[0]) from None
-            if unknown:
-                text = ", ".join(unknown)
-                strict_errors.append(f"{prefix}{STRICT}decoding args for plugin {name}: {STRICT}{text}")
+            if plugin_errors:
+                text = ", ".join(plugin_errors)
+                strict_errors.append(
+                    f"{prefix}{STRICT_ERROR_PREFIX}decoding args for plugin {name}: {STRICT_ERROR_PREFIX}{text}"
+                )
     return strict_errors
 
 
@@ -117,29 +119,29 @@ def decode_plugin_args(name: str, args: Any) -> tuple[list[str], Values]:
     """
     expected_kind, prefix = f"{name}Args", f"decoding args for plugin {name}: "
     if args is not None and not isinstance(args, Mapping):
-        type_message = type_error(args, "struct", "struct", "")
+        type_message = type_error_message(args, "struct", "struct", "")
         raise decode_error(f"{prefix}couldn't get version/kind; json parse error: {type_message}")
     values = args or {}
     try:
         version, kind = read_version_and_kind(values, VERSION, expected_kind, "")
         if version != VERSION or kind not in (*ARGS_KINDS, KIND):
-            raise decode_error(not_registered(version, kind))
-        unknown: list[str] = []
-        decoded = read_struct(values, kind, "", unknown)
+            raise decode_error(not_registered_message(version, kind))
+        strict_errors: list[str] = []
+        decoded = read_struct(values, kind, "", strict_errors)
     except ConfigurationError as error:
         raise decode_error(prefix + error.texts[0]) from None
     if kind != expected_kind:
         raise decode_error(
             f"args for plugin {name} were not of type {expected_kind}.{GROUP}, got {kind}.{GROUP}"
         )
-    return unknown, {**decoded, "apiVersion": VERSION, "kind": expected_kind}
+    return strict_errors, {**decoded, "apiVersion": VERSION, "kind": expected_kind}
 
 
 # Decoding values according to their Go types
 
 
-def read_struct(values: Mapping[str, Any], type_name: str, path: str, unknown: list[str]) -> Values:
-    """Decode an object's known fields, and append an error to `unknown` for each other field.
+def read_struct(values: Mapping[str, Any], type_name: str, path: str, strict_errors: list[str]) -> Values:
+    """Decode an object's known fields, and append an error to `strict_errors` for each other field.
 
     A field that is null is treated as missing.
     """
@@ -147,33 +149,33 @@ def read_struct(values: Mapping[str, Any], type_name: str, path: str, unknown: l
     for key in sorted(values, key=str):
         field_path = f"{path}.{key}" if path else str(key)
         if key not in fields:
-            unknown.append(f"unknown field {quote(field_path)}")
+            strict_errors.append(f"unknown field {quote(field_path)}")
         elif values[key] is not None:
-            decoded[key] = read_value(values[key], fields[key].type, (type_name, field_path), unknown)
-    zero_values = {key: zero_of(field.type) for key, field in fields.items() if field.always}
+            decoded[key] = read_value(values[key], fields[key].type, (type_name, field_path), strict_errors)
+    zero_values = {key: zero_of(field.type) for key, field in fields.items() if field.always_written}
     return {**zero_values, **decoded}
 
 
-def read_value(value: Any, type_name: str, where: tuple[str, str], unknown: list[str]) -> Any:
+def read_value(value: Any, type_name: str, where: tuple[str, str], strict_errors: list[str]) -> Any:
     """Decode a value as a Go type, or raise the error that Go would. `where` is the struct name and field path."""
     struct, path = where
     if type_name == "any":
         return value
     if value is None:
-        return read_struct({}, type_name, path, unknown) if type_name in FIELDS else zero_of(type_name)
+        return read_struct({}, type_name, path, strict_errors) if type_name in FIELDS else zero_of(type_name)
     if type_name.startswith("[]"):
         if not isinstance(value, list):
-            raise decode_error(type_error(value, type_name, struct, path))
+            raise decode_error(type_error_message(value, type_name, struct, path))
         items = enumerate(value)
-        return [read_value(item, type_name[2:], (struct, f"{path}[{i}]"), unknown) for i, item in items]
+        return [read_value(item, type_name[2:], (struct, f"{path}[{i}]"), strict_errors) for i, item in items]
     if type_name in FIELDS:
         if not isinstance(value, Mapping):
-            raise decode_error(type_error(value, type_name, struct, path))
-        return read_struct(value, type_name, path, unknown)
+            raise decode_error(type_error_message(value, type_name, struct, path))
+        return read_struct(value, type_name, path, strict_errors)
     if type_name in INTEGER_LIMITS and isinstance(value, float) and value.is_integer() and abs(value) < 1e21:
         value = int(value)  # Go's YAML-to-JSON step writes 2.0 as 2, so it is a valid integer.
     if not is_of_type(value, type_name):
-        raise decode_error(type_error(value, type_name, struct, path))
+        raise decode_error(type_error_message(value, type_name, struct, path))
     if type_name == "Duration":
         try:
             return format_duration(parse_duration(value))
@@ -195,7 +197,7 @@ def is_of_type(value: Any, type_name: str) -> bool:
     return is_number and isinstance(value, int) and -limit <= value < limit
 
 
-def type_error(value: Any, type_name: str, struct: str, path: str) -> str:
+def type_error_message(value: Any, type_name: str, struct: str, path: str) -> str:
     """Return the message that Go's JSON library gives for a value of the wrong type."""
     kinds = {bool: "bool", str: "string", int: "number", float: "number", list: "array"}
     kind = kinds.get(type(value), "object")

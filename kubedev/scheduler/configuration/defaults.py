@@ -13,7 +13,7 @@ from kubedev.api.objects import DEFAULT_SCHEDULER
 from kubedev.api.switches import CLAIMS_GATE
 from kubedev.scheduler.configuration.schema import ARGS_KINDS, FIELDS, VERSION, zero_of
 
-__all__ = ["DEFAULT_MULTI_POINT", "POINTS", "with_defaults"]
+__all__ = ["CONFIGURABLE_POINTS", "DEFAULT_MULTI_POINT", "with_defaults"]
 
 Values = dict[str, Any]
 
@@ -39,7 +39,7 @@ DEFAULT_MULTI_POINT = (
 )
 """The default plugins in order, with their weights. A weight of 0 means unset, which for a score plugin means 1."""
 
-POINTS = tuple(point for point in FIELDS["Plugins"] if point != "multiPoint")
+CONFIGURABLE_POINTS = tuple(point for point in FIELDS["Plugins"] if point != "multiPoint")
 """The extension points that a configuration can name."""
 
 TOP_LEVEL_DEFAULTS = {
@@ -97,7 +97,7 @@ def profile_with_defaults(profile: Values, gates: Collection[str] = ()) -> Value
     Go: `setDefaults_KubeSchedulerProfile`.
     """
     custom = profile.get("plugins", {})
-    plugins = {point: merge_plugin_set([], custom.get(point, {})) for point in POINTS}
+    plugins = {point: merge_plugin_set([], custom.get(point, {})) for point in CONFIGURABLE_POINTS}
     default = [{"name": name, "weight": weight} for name, weight in default_multi_point(gates)]
     plugins["multiPoint"] = merge_plugin_set(default, custom.get("multiPoint", {}))
     configs = [
@@ -128,7 +128,7 @@ def default_multi_point(gates: Collection[str]) -> Iterator[tuple[str, int]]:
 def empty_args(name: str) -> Values:
     """Return the zero-valued arguments for a plugin that has no `pluginConfig` entry."""
     fields = FIELDS[f"{name}Args"].items()
-    empty = {key: zero_of(field.type) for key, field in fields if field.always}
+    empty = {key: zero_of(field.type) for key, field in fields if field.always_written}
     return {**empty, "apiVersion": VERSION, "kind": f"{name}Args"}
 
 

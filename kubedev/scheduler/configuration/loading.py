@@ -15,8 +15,8 @@ from kubedev.scheduler.configuration.decoding import decode, decode_document
 from kubedev.scheduler.configuration.defaults import with_defaults
 from kubedev.scheduler.configuration.errors import ConfigurationError
 from kubedev.scheduler.configuration.profiles import make_profiles
-from kubedev.scheduler.configuration.registry import Registry, in_tree
-from kubedev.scheduler.configuration.schema import KIND, VERSION, written
+from kubedev.scheduler.configuration.registry import Registry, in_tree_registry
+from kubedev.scheduler.configuration.schema import KIND, VERSION, serialize
 from kubedev.scheduler.configuration.validation import validate
 from kubedev.scheduler.framework import Framework
 from kubedev.scheduler.queue.queue_state import Durations
@@ -88,5 +88,7 @@ def _configuration(
     values = with_defaults(decoded, gates)
     if problems := validate(values):
         raise ConfigurationError("validate", problems)
-    profiles = make_profiles(_with_extender_resources(values), {**in_tree(gates), **(out_of_tree or {})})
-    return Configuration(written(values, KIND), profiles)
+    profiles = make_profiles(
+        _with_extender_resources(values), {**in_tree_registry(gates), **(out_of_tree or {})}
+    )
+    return Configuration(serialize(values, KIND), profiles)

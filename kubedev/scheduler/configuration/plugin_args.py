@@ -30,18 +30,18 @@ __all__ = ["validate_args"]
 Values = Mapping[str, Any]
 
 STRATEGIES = ("LeastAllocated", "MostAllocated", "RequestedToCapacityRatio")
-MAX_SCORE = 10
+MAX_SHAPE_SCORE = 10
 
 
 def validate_args(plugin: str, args: Any, path: str) -> list[str]:
     """Return the distinct errors in a plugin's arguments. `path` is the prefix for field paths, and may be empty."""
-    if plugin not in CHECKS:
+    if plugin not in VALIDATORS:
         return []
     prefix = f"{path}." if path else ""
-    return list(dict.fromkeys(str(problem) for problem in CHECKS[plugin](args, prefix)))
+    return list(dict.fromkeys(str(problem) for problem in VALIDATORS[plugin](args, prefix)))
 
 
-def default_preemption(args: Values, prefix: str) -> Iterator[Problem]:
+def validate_default_preemption(args: Values, prefix: str) -> Iterator[Problem]:
     """Validate DefaultPreemption's arguments. Go: `ValidateDefaultPreemptionArgs`."""
     percentage, absolute = args["minCandidateNodesPercentage"], args["minCandidateNodesAbsolute"]
     percentage_path, absolute_path = (
@@ -58,14 +58,14 @@ def default_preemption(args: Values, prefix: str) -> Iterator[Problem]:
         yield invalid(absolute_path, absolute, f"{detail} minCandidateNodesPercentage")
 
 
-def inter_pod_affinity(args: Values, prefix: str) -> Iterator[Problem]:
+def validate_inter_pod_affinity(args: Values, prefix: str) -> Iterator[Problem]:
     """Validate InterPodAffinity's arguments. Go: `ValidateInterPodAffinityArgs`."""
     weight = args["hardPodAffinityWeight"]
     if not 0 <= weight <= 100:
         yield invalid(f"{prefix}hardPodAffinityWeight", weight, "not in valid range [0, 100]")
 
 
-def pod_topology_spread(args: Values, prefix: str) -> Iterator[Problem]:
+def validate_pod_topology_spread(args: Values, prefix: str) -> Iterator[Problem]:
     """Validate PodTopologySpread's arguments. Go: `ValidatePodTopologySpreadArgs`."""
     kind, constraints = args["defaultingType"], args.get("defaultConstraints", ())
     if kind not in ("System", "List"):
@@ -94,7 +94,7 @@ def pod_topology_spread(args: Values, prefix: str) -> Iterator[Problem]:
         pairs.append((key, action))
 
 
-def node_resources_balanced_allocation(args: Values, prefix: str) -> Iterator[Problem]:
+def validate_balanced_allocation(args: Values, prefix: str) -> Iterator[Problem]:
     """Validate NodeResourcesBalancedAllocation's arguments. Go: `ValidateNodeResourcesBalancedAllocationArgs`."""
     seen = set()
     for i, resource in enumerate(args["resources"]):
@@ -105,7 +105,7 @@ def node_resources_balanced_allocation(args: Values, prefix: str) -> Iterator[Pr
             yield invalid(f"{prefix}resources[{i}].weight", resource["weight"], "must be 1")
 
 
-def node_affinity(args: Values, prefix: str) -> Iterator[str]:
+def validate_node_affinity(args: Values, prefix: str) -> Iterator[str]:
     """Validate NodeAffinity's arguments. Go: `ValidateNodeAffinityArgs`."""
     added = args.get("addedAffinity")
     if added is None:
@@ -119,7 +119,7 @@ def node_affinity(args: Values, prefix: str) -> Iterator[str]:
         yield from (f"{prefix}addedAffinity.{PREFERRED}{text}" for text in error.errors)
 
 
-def volume_binding(args: Values, prefix: str) -> Iterator[Problem | str]:
+def validate_volume_binding(args: Values, prefix: str) -> Iterator[Problem | str]:
     """Validate VolumeBinding's arguments. Go: `ValidateVolumeBindingArgs`."""
     seconds = args["bindTimeoutSeconds"]
     if seconds < 0:
@@ -134,7 +134,7 @@ def volume_binding(args: Values, prefix: str) -> Iterator[Problem | str]:
         yield f"{prefix}shape: Invalid value: []config.UtilizationShapePoint{{{points}}}: {detail}"
 
 
-def node_resources_fit(args: Values, prefix: str) -> Iterator[Problem]:
+def validate_node_resources_fit(args: Values, prefix: str) -> Iterator[Problem]:
     """Validate NodeResourcesFit's arguments. Go: `ValidateNodeResourcesFitArgs`."""
     for i, name in enumerate(args.get("ignoredResources", ())):
         yield from invalid_each(f"{prefix}ignoredResources[{i}]", name, qualified_name_problems(name))
@@ -152,10 +152,10 @@ def node_resources_fit(args: Values, prefix: str) -> Iterator[Problem]:
             detail = f"resource weight of {resource['name']} not in valid range (0, 100]"
             yield invalid(f"{path}.resources[{i}].weight", resource["weight"], detail)
     if "requestedToCapacityRatio" in strategy:
-        yield from shape_problems(strategy["requestedToCapacityRatio"].get("shape", ()), f"{path}.shape")
+        yield from validate_shape(strategy["requestedToCapacityRatio"].get("shape", ()), f"{path}.shape")
 
 
-def shape_problems(shape: Sequence[Values], path: str) -> Iterator[Problem]:
+def validate_shape(shape: Sequence[Values], path: str) -> Iterator[Problem]:
     """Validate a RequestedToCapacityRatio shape, which maps utilization to score. Go: `validateFunctionShape`."""
     if not shape:
         yield required(path, "at least one point must be specified")
@@ -166,17 +166,17 @@ def shape_problems(shape: Sequence[Values], path: str) -> Iterator[Problem]:
             yield invalid(f"{path}[{i}].utilization", utilization, detail)
             break
     for i, point in enumerate(shape):
-        for name, maximum in (("utilization", 100), ("score", MAX_SCORE)):
+        for name, maximum in (("utilization", 100), ("score", MAX_SHAPE_SCORE)):
             if not 0 <= point[name] <= maximum:
                 yield invalid(f"{path}[{i}].{name}", point[name], f"not in valid range [0, {maximum}]")
 
 
-CHECKS: Mapping[str, Callable[[Values, str], Iterator[Problem | str]]] = {
-    "DefaultPreemption": default_preemption,
-    "InterPodAffinity": inter_pod_affinity,
-    "NodeAffinity": node_affinity,
-    "NodeResourcesBalancedAllocation": node_resources_balanced_allocation,
-    "NodeResourcesFit": node_resources_fit,
-    "PodTopologySpread": pod_topology_spread,
-    "VolumeBinding": volume_binding,
+VALIDATORS: Mapping[str, Callable[[Values, str], Iterator[Problem | str]]] = {
+    "DefaultPreemption": validate_default_preemption,
+    "InterPodAffinity": validate_inter_pod_affinity,
+    "NodeAffinity": validate_node_affinity,
+    "NodeResourcesBalancedAllocation": validate_balanced_allocation,
+    "NodeResourcesFit": validate_node_resources_fit,
+    "PodTopologySpread": validate_pod_topology_spread,
+    "VolumeBinding": validate_volume_binding,
 }

@@ -17,7 +17,7 @@ from kubedev.scheduler.extension_points import EXTENSION_POINTS
 from kubedev.scheduler.framework import Framework, Plugin
 from kubedev.scheduler.score_helpers import MAX_NODE_SCORE
 
-__all__ = ["BUILD_ORDER", "METHOD_OF", "make_profiles"]
+__all__ = ["BUILD_ORDER", "METHOD_BY_POINT", "make_profiles"]
 
 Values = Mapping[str, Any]
 
@@ -38,7 +38,7 @@ BUILD_ORDER = [
 """The order in which Go builds the extension points. It determines which error is reported first."""
 
 MAX_TOTAL_SCORE = 2**63 - 1
-METHOD_OF: Mapping[str, str] = {
+METHOD_BY_POINT: Mapping[str, str] = {
     **{
         point.name[0].lower() + point.name[1:]: point.method
         for point in EXTENSION_POINTS
@@ -92,7 +92,7 @@ def make_profile(profile: Values, percentage: int, registry: Registry) -> Framew
         score_weights(plugin_sets, registry),
         percentage if profile_percentage is None else profile_percentage,
         profile["schedulerName"],
-        {METHOD_OF[point]: tuple(names[point]) for point in BUILD_ORDER},
+        {METHOD_BY_POINT[point]: tuple(names[point]) for point in BUILD_ORDER},
     )
 
 

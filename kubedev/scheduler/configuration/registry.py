@@ -38,7 +38,7 @@ from kubedev.scheduler.preemption.preemption import DefaultPreemption
 from kubedev.scheduler.queue.queueing_hints import RegisteredEvent
 from kubedev.scheduler.status import Code, Status
 
-__all__ = ["IN_TREE", "Entry", "Registry", "in_tree"]
+__all__ = ["IN_TREE", "Entry", "Registry", "in_tree_registry"]
 
 Args = Mapping[str, Any]
 
@@ -71,7 +71,7 @@ class PlaceholderPlugin:
         return None, Status(Code.SKIP), None
 
 
-def node_resources_fit(args: Args) -> Plugin:
+def make_node_resources_fit(args: Args) -> Plugin:
     """Create NodeResourcesFit.
 
     As in Go, its arguments aren't validated until now, so the field paths in its errors don't start with `profiles`.
@@ -96,14 +96,14 @@ def node_resources_fit(args: Args) -> Plugin:
     )
 
 
-def node_resources_balanced_allocation(args: Args) -> Plugin:
+def make_balanced_allocation(args: Args) -> Plugin:
     """Create NodeResourcesBalancedAllocation. Validation has already checked that every weight is 1."""
     return NodeResourcesBalancedAllocation(
         tuple(ResourceSpec(resource["name"]) for resource in args["resources"])
     )
 
 
-def pod_topology_spread(args: Args) -> Plugin:
+def make_pod_topology_spread(args: Args) -> Plugin:
     """Create PodTopologySpread with either the built-in default constraints or the configured ones."""
     if args["defaultingType"] == "System":
         return PodTopologySpread()
@@ -111,12 +111,12 @@ def pod_topology_spread(args: Args) -> Plugin:
     return PodTopologySpread(tuple(map(TopologySpreadConstraint.read, listed)), system_defaulted=False)
 
 
-def inter_pod_affinity(args: Args) -> Plugin:
+def make_inter_pod_affinity(args: Args) -> Plugin:
     """Create InterPodAffinity with its scoring settings."""
     return InterPodAffinity(args["hardPodAffinityWeight"], args["ignorePreferredTermsOfExistingPods"])
 
 
-def node_affinity(args: Args) -> Plugin:
+def make_node_affinity(args: Args) -> Plugin:
     """Create NodeAffinity with the affinity that the configuration adds to every pod."""
     added = args.get("addedAffinity")
     if added is None:
@@ -124,12 +124,12 @@ def node_affinity(args: Args) -> Plugin:
     return NodeAffinity.with_added_affinity(NodeAffinityRules.read(Fields.of(added)))
 
 
-def default_preemption(args: Args) -> Plugin:
+def make_default_preemption(args: Args) -> Plugin:
     """Create DefaultPreemption with the minimum number of candidates to find."""
     return DefaultPreemption(args["minCandidateNodesPercentage"], args["minCandidateNodesAbsolute"])
 
 
-def volume_binding(args: Args) -> Plugin:
+def make_volume_binding(args: Args) -> Plugin:
     """Create VolumeBinding with its bind timeout."""
     return VolumeBinding(bind_timeout_seconds=args["bindTimeoutSeconds"])
 
@@ -155,17 +155,17 @@ IN_TREE: Registry = {
     "NodeUnschedulable": entry_without_args("filter", NodeUnschedulable()),
     "NodeName": entry_without_args("filter", NodeName()),
     "TaintToleration": entry_without_args(f"filter {SCORE}", TaintToleration()),
-    "NodeAffinity": entry(f"{FILTER} {SCORE}", node_affinity),
+    "NodeAffinity": entry(f"{FILTER} {SCORE}", make_node_affinity),
     "NodePorts": entry_without_args(FILTER, NodePorts()),
-    "NodeResourcesFit": entry(f"{FILTER} {SCORE}", node_resources_fit),
+    "NodeResourcesFit": entry(f"{FILTER} {SCORE}", make_node_resources_fit),
     "VolumeRestrictions": entry_without_args(FILTER, VolumeRestrictions()),
     "NodeVolumeLimits": entry_without_args(FILTER, NodeVolumeLimits()),
-    "VolumeBinding": entry(f"{FILTER} {SCORE} reserve preBind", volume_binding),
+    "VolumeBinding": entry(f"{FILTER} {SCORE} reserve preBind", make_volume_binding),
     "VolumeZone": entry_without_args(FILTER, VolumeZone()),
-    "PodTopologySpread": entry(f"{FILTER} {SCORE}", pod_topology_spread),
-    "InterPodAffinity": entry(f"{FILTER} {SCORE}", inter_pod_affinity),
-    "DefaultPreemption": entry("postFilter preEnqueue", default_preemption),
-    "NodeResourcesBalancedAllocation": entry(SCORE, node_resources_balanced_allocation),
+    "PodTopologySpread": entry(f"{FILTER} {SCORE}", make_pod_topology_spread),
+    "InterPodAffinity": entry(f"{FILTER} {SCORE}", make_inter_pod_affinity),
+    "DefaultPreemption": entry("postFilter preEnqueue", make_default_preemption),
+    "NodeResourcesBalancedAllocation": entry(SCORE, make_balanced_allocation),
     "ImageLocality": entry_without_args("score", ImageLocality()),
     "DefaultBinder": entry_without_args("bind", PlaceholderPlugin("DefaultBinder")),
     "DynamicResources": entry_without_args(DRA_POINTS, PlaceholderPlugin("DynamicResources")),
@@ -177,7 +177,7 @@ kubedev always sorts and binds in the default way. DynamicResources is a placeho
 """
 
 
-def in_tree(gates: Collection[str]) -> Registry:
+def in_tree_registry(gates: Collection[str]) -> Registry:
     """Return the registry of built-in plugins for these feature gates."""
     entries = dict(IN_TREE)
     if CLAIMS_GATE in gates:

@@ -7,7 +7,7 @@ Go source: `k8s.io/kube-scheduler/config/v1/{types,types_pluginargs}.go` and
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-__all__ = ["ARGS_KINDS", "FIELDS", "GROUP", "KIND", "VERSION", "Field", "written", "zero_of"]
+__all__ = ["ARGS_KINDS", "FIELDS", "GROUP", "KIND", "VERSION", "Field", "serialize", "zero_of"]
 
 GROUP = "kubescheduler.config.k8s.io"
 VERSION = f"{GROUP}/v1"
@@ -77,12 +77,13 @@ starts with `*` (a pointer) is written whenever it is set.
 class Field(NamedTuple):
     """A field's Go type, and the rule for serializing an empty value.
 
-    If `always` is true, the field is always written. If `pointer` is true, it is written whenever it is set.
+    Go normally omits an empty field. It keeps the field if `always_written` is true, or if the field is a pointer
+    that has been set.
     """
 
     type: str
-    always: bool
-    pointer: bool
+    always_written: bool
+    is_pointer: bool
 
 
 def _field(text: str) -> Field:
@@ -112,17 +113,19 @@ def zero_of(type_name: str) -> Any:
     return {} if type_name in FIELDS else ZEROS.get(type_name)
 
 
-def written(value: Any, type_name: str) -> Any:
+def serialize(value: Any, type_name: str) -> Any:
     """Return a value as Go would serialize it, leaving out the empty fields that Go omits."""
     if type_name.startswith("[]"):
-        return value if value is None else [written(item, type_name[2:]) for item in value]
+        return value if value is None else [serialize(item, type_name[2:]) for item in value]
     if type_name not in FIELDS:
         return value
     serialized = {}
     for name, field in FIELDS[type_name].items():
         field_value = value.get(name, zero_of(field.type))
-        if field.always or (name in value and (field.pointer or field_value not in ("", 0, False, [], None))):
-            serialized[name] = written(field_value, field.type)
+        if field.always_written or (
+            name in value and (field.is_pointer or field_value not in ("", 0, False, [], None))
+        ):
+            serialized[name] = serialize(field_value, field.type)
         if type_name == "PluginConfig" and name == "args" and f"{value.get('name')}Args" in ARGS_KINDS:
-            serialized[name] = written(field_value, f"{value['name']}Args")
+            serialized[name] = serialize(field_value, f"{value['name']}Args")
     return serialized

@@ -11,16 +11,16 @@ from kubedev.api.field_errors import duplicate, invalid, required
 from kubedev.api.gocompat.numbers import parse_duration
 from kubedev.api.gocompat.text import quote
 from kubedev.api.names import is_extended_resource_name, qualified_name_problems
-from kubedev.scheduler.configuration.defaults import POINTS
+from kubedev.scheduler.configuration.defaults import CONFIGURABLE_POINTS
 from kubedev.scheduler.configuration.plugin_args import validate_args
 from kubedev.scheduler.configuration.schema import VERSION
 
-__all__ = ["ADDRESS", "validate"]
+__all__ = ["ADDRESS_PLACEHOLDER", "validate"]
 
 Values = dict[str, Any]
 
 REMOVED_PLUGINS = ("AzureDiskLimits", "CinderLimits", "EBSLimits", "GCEPDLimits")
-ADDRESS = "0xADDRESS"
+ADDRESS_PLACEHOLDER = "0xADDRESS"
 """A placeholder for the memory addresses that appear in Go's messages."""
 
 QUEUE_SORT_DIFFERS = "queueSort must be the same for all profiles"
@@ -38,7 +38,7 @@ def find_problems(values: Values) -> Iterator[Any]:
     """Yield the errors in the same order as Go. Each one is a Problem or a string."""
     if values["clientConnection"].get("burst", 0) < 0:
         yield invalid("clientConnection.burst", values["clientConnection"]["burst"], "must be non-negative")
-    yield from leader_election(values["leaderElection"])
+    yield from validate_leader_election(values["leaderElection"])
     if values["parallelism"] <= 0:
         yield invalid("parallelism", values["parallelism"], "should be an integer value greater than zero")
     profiles = values["profiles"]
@@ -48,21 +48,23 @@ def find_problems(values: Values) -> Iterator[Any]:
         yield from validate_profile(path, profile)
         if name in index_by_name:
             # Go prints the first profile's field path as a raw struct.
-            where = f'field.Path{{name:"schedulerName", index:"", parent:(*field.Path)({ADDRESS})}}'
+            where = (
+                f'field.Path{{name:"schedulerName", index:"", parent:(*field.Path)({ADDRESS_PLACEHOLDER})}}'
+            )
             yield f"{path}.schedulerName: Duplicate value: {where}"
         index_by_name[name] = i
-    yield from common_queue_sort(profiles)
-    yield from percentage("percentageOfNodesToScore", values["percentageOfNodesToScore"])
+    yield from validate_common_queue_sort(profiles)
+    yield from validate_percentage("percentageOfNodesToScore", values["percentageOfNodesToScore"])
     initial, maximum = values["podInitialBackoffSeconds"], values["podMaxBackoffSeconds"]
     if initial <= 0:
         yield invalid("podInitialBackoffSeconds", initial, "must be greater than 0")
     if maximum < initial:
         detail = "must be greater than or equal to PodInitialBackoffSeconds"
         yield invalid("podMaxBackoffSeconds", maximum, detail)
-    yield from extenders(values.get("extenders", ()))
+    yield from validate_extenders(values.get("extenders", ()))
 
 
-def leader_election(election: Values) -> Iterator[Any]:
+def validate_leader_election(election: Values) -> Iterator[Any]:
     """Validate the leader election settings. Go: `ValidateLeaderElectionConfiguration`."""
     if not election["leaderElect"]:
         return
@@ -78,7 +80,7 @@ def leader_election(election: Values) -> Iterator[Any]:
         )
 
 
-def percentage(path: str, value: int | None) -> Iterator[Any]:
+def validate_percentage(path: str, value: int | None) -> Iterator[Any]:
     """Validate a `percentageOfNodesToScore` field. Go: `validatePercentageOfNodesToScore`."""
     if value is not None and not 0 <= value <= 100:
         yield invalid(path, value, "not in valid range [0-100]")
@@ -91,8 +93,10 @@ def validate_profile(path: str, profile: Values) -> Iterator[Any]:
     """
     if not profile.get("schedulerName"):
         yield required(f"{path}.schedulerName")
-    yield from percentage(f"{path}.percentageOfNodesToScore", profile.get("percentageOfNodesToScore"))
-    for point in POINTS:
+    yield from validate_percentage(
+        f"{path}.percentageOfNodesToScore", profile.get("percentageOfNodesToScore")
+    )
+    for point in CONFIGURABLE_POINTS:
         for i, plugin in enumerate(profile["plugins"][point].get("enabled", ())):
             if plugin["name"] in REMOVED_PLUGINS:
                 yield removed_plugin_error(f"{path}.plugins.{point}.enabled[{i}]", plugin["name"])
@@ -117,7 +121,7 @@ def removed_plugin_error(path: str, name: str) -> Any:
     )
 
 
-def common_queue_sort(profiles: Sequence[Values]) -> Iterator[Any]:
+def validate_common_queue_sort(profiles: Sequence[Values]) -> Iterator[Any]:
     """Check that all profiles sort the queue the same way, because they share it. Go: `validateCommonQueueSort`."""
     first_queue_sort = profiles[0]["plugins"]["queueSort"]
     enabled = first_queue_sort.get("enabled", [])
@@ -129,11 +133,11 @@ def common_queue_sort(profiles: Sequence[Values]) -> Iterator[Any]:
     for i, profile in enumerate(profiles[1:], 1):
         current = profile["plugins"]["queueSort"]
         if current != first_queue_sort:
-            detail = f"Invalid value: {go_plugin_set(current)}: {QUEUE_SORT_DIFFERS}"
+            detail = f"Invalid value: {format_plugin_set(current)}: {QUEUE_SORT_DIFFERS}"
             yield f"profiles[{i}].plugins.queueSort: {detail}"
         for config in profile.get("pluginConfig", ()):
             if config["name"] == name and config["args"] != args:
-                detail = f"Invalid value: {go_unknown(config['args'])}: {QUEUE_SORT_DIFFERS}"
+                detail = f"Invalid value: {format_unknown_args(config['args'])}: {QUEUE_SORT_DIFFERS}"
                 yield f"profiles[{i}].pluginConfig.args: {detail}"
 
 
@@ -143,7 +147,7 @@ def args_of(profile: Values, name: str) -> Any:
     return found[-1] if found else None
 
 
-def go_plugin_set(plugins: Values) -> str:
+def format_plugin_set(plugins: Values) -> str:
     """Format a PluginSet as Go's `%#v` does."""
 
     def format_list(key: str) -> str:
@@ -158,7 +162,7 @@ def go_plugin_set(plugins: Values) -> str:
     return f"config.PluginSet{{Enabled:{format_list('enabled')}, Disabled:{format_list('disabled')}}}"
 
 
-def go_unknown(args: Any) -> str:
+def format_unknown_args(args: Any) -> str:
     """Format an unknown plugin's arguments as Go's `%#v` does, which shows their raw JSON bytes."""
     if args is None:
         return "null"
@@ -170,7 +174,7 @@ def go_unknown(args: Any) -> str:
     )
 
 
-def extenders(configs: Sequence[Values]) -> Iterator[Any]:
+def validate_extenders(configs: Sequence[Values]) -> Iterator[Any]:
     """Validate the extenders (scheduling webhooks), even though kubedev never calls them. Go: `validateExtenders`."""
     binders, managed = 0, set()
     for i, extender in enumerate(configs):

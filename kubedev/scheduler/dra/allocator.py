@@ -33,7 +33,7 @@ from kubedev.api.versions import (
 )
 from kubedev.scheduler.dra.constraints import MatchAttribute, lookup_attribute
 from kubedev.scheduler.dra.pools import Pool, PoolDevice, gather_pools
-from kubedev.scheduler.dra.results import result_of
+from kubedev.scheduler.dra.results import build_allocation_result
 from kubedev.scheduler.dra.selection import RequestData, find_selector_mismatch, new_request_data
 from kubedev.scheduler.dra.steps import (
     Allocation,
@@ -78,7 +78,7 @@ class Allocator:
         search = Search.for_node(self, node)
         solved = search.run()
         results = tuple(search.results()) if solved else None
-        return Allocation(node.name, results, tuple(search.steps), search.left_out)
+        return Allocation(node.name, results, tuple(search.steps), search.num_unrecorded_steps)
 
 
 class StopSearchError(Exception):
@@ -94,7 +94,7 @@ class Search:
     - `requests` has the requests of all claims, each as a claim index and a list of alternatives.
     - `chosen` has the alternative that is being tried for each request.
     - `constraints` and `taken` have one entry for each claim. `taken` has the devices that the claim holds so far.
-    - `left_out` counts the steps that weren't recorded because `steps` was full.
+    - `num_unrecorded_steps` counts the steps that weren't recorded because `steps` was full.
     """
 
     def __init__(self, allocator: Allocator, pools: Sequence[Pool]) -> None:
@@ -107,7 +107,7 @@ class Search:
         self.constraints: list[list[MatchAttribute]] = []
         self.taken: list[dict[DeviceID, tuple[DeviceResult, ResourceSlice]]] = []  # for each claim
         self.steps: list[Step] = []
-        self.left_out = self.attempts = 0
+        self.num_unrecorded_steps = self.attempts = 0
 
     @classmethod
     def for_node(cls, allocator: Allocator, node: Node) -> Self:
@@ -156,10 +156,12 @@ class Search:
         if request.allocation_mode == EXACT_COUNT:
             request_data.count = request.count
         elif request.allocation_mode == ALL:
-            request_data.all = tuple(self.all_devices(request_data))
-            request_data.count = len(request_data.all)
+            request_data.all_matches = tuple(self.all_devices(request_data))
+            request_data.count = len(request_data.all_matches)
         else:
-            raise AllocationError(f"{request_data.where}: unsupported count mode {request.allocation_mode}")
+            raise AllocationError(
+                f"{request_data.error_prefix}: unsupported count mode {request.allocation_mode}"
+            )
         return request_data
 
     def all_devices(self, request_data: RequestData) -> list[PoolDevice]:
@@ -169,7 +171,8 @@ class Search:
             if pool.is_incomplete or pool.invalid_reason:
                 problem = "being updated" if pool.is_incomplete else "invalid"
                 raise AllocationError(
-                    f"{request_data.where}: asks for all devices, but resource pool {pool} is currently {problem}"
+                    f"{request_data.error_prefix}: asks for all devices, "
+                    f"but resource pool {pool} is currently {problem}"
                 )
             matching += [device for device in pool.devices if self.is_selected(request_data, device)]
         return matching
@@ -209,12 +212,12 @@ class Search:
         claim_index, alternatives = self.requests[index]
         for request_data in alternatives:
             self.chosen[index] = request_data
-            finds_nothing = request_data.all == () and DRA_ALL_NEEDS_A_DEVICE in self.gates
+            finds_nothing = request_data.all_matches == () and DRA_ALL_NEEDS_A_DEVICE in self.gates
             if finds_nothing or len(self.taken[claim_index]) + request_data.count > MAX_DEVICES:
-                self.dead_end(index)
+                self.on_dead_end(index)
             elif (
                 self.allocate_count(index, request_data.count)
-                if request_data.all is None
+                if request_data.all_matches is None
                 else self.allocate_all(index)
             ):
                 return True
@@ -228,15 +231,15 @@ class Search:
         (claim_index, alternatives), request_data = self.requests[index], self.chosen[index]
         is_first = request_data is alternatives[0]
         taken_here = []
-        for candidate in (request_data.all or ())[start : None if is_first else 1]:
-            if not self.take(claim_index, request_data, candidate, must=True):
-                self.dead_end(index)
+        for candidate in (request_data.all_matches or ())[start : None if is_first else 1]:
+            if not self.take(claim_index, request_data, candidate, required=True):
+                self.on_dead_end(index)
                 break
             taken_here.append(candidate)
         else:
             if self.allocate_request(index + 1) if is_first else self.continue_as_first(index):
                 return True
-        if request_data.all and DRA_ALL_BACKTRACKS not in self.gates:
+        if request_data.all_matches and DRA_ALL_BACKTRACKS not in self.gates:
             raise StopSearchError
         for candidate in reversed(taken_here):
             self.give_back(claim_index, request_data, candidate)
@@ -249,10 +252,12 @@ class Search:
         therefore chosen as if they were for the first subrequest.
         """
         (claim_index, (first, *_)), actual = self.requests[index], self.chosen[index]
-        if first.all == () or len(self.taken[claim_index]) + first.count - 1 > MAX_DEVICES:
+        if first.all_matches == () or len(self.taken[claim_index]) + first.count - 1 > MAX_DEVICES:
             return False
         self.chosen[index] = first
-        done = self.allocate_all(index, 1) if first.all else self.allocate_count(index, first.count - 1)
+        done = (
+            self.allocate_all(index, 1) if first.all_matches else self.allocate_count(index, first.count - 1)
+        )
         self.chosen[index] = actual
         return done
 
@@ -277,17 +282,17 @@ class Search:
             if not self.is_selected(request_data, candidate):
                 continue
             check_pool(pool)
-            if self.are_too_few(claim_index, request_data, position, needed):
+            if self.too_few_remain(claim_index, request_data, position, needed):
                 break
             if not self.take(claim_index, request_data, candidate):
                 continue
             if self.allocate_count(index, needed - 1, position + 1):
                 return True
             self.give_back(claim_index, request_data, candidate)
-        self.dead_end(index)
+        self.on_dead_end(index)
         return False
 
-    def dead_end(self, index: int) -> None:
+    def on_dead_end(self, index: int) -> None:
         """Called when a request can't be satisfied. Subclasses can override this to record why."""
 
     def is_in_use(self, claim_index: int, request_data: RequestData, id: DeviceID) -> bool:
@@ -306,7 +311,7 @@ class Search:
             return id not in self.taken[claim_index]
         return id not in self.in_use and not any(id in taken for taken in self.taken)
 
-    def are_too_few(self, claim_index: int, request_data: RequestData, start: int, needed: int) -> bool:
+    def too_few_remain(self, claim_index: int, request_data: RequestData, start: int, needed: int) -> bool:
         """Return whether the devices from index `start` on certainly include fewer than `needed` suitable ones.
 
         A device that violates a constraint now isn't suitable, because taking more devices can't fix the violation.
@@ -338,24 +343,24 @@ class Search:
         for i, constraint in enumerate(self.constraints[claim_index]):
             if not constraint.allows(request_data.name, basic, candidate.id):
                 value = lookup_attribute(basic, candidate.id, constraint.name)
-                shared_value = constraint.value if constraint.devices else None
+                shared_value = constraint.value if constraint.num_devices else None
                 return ConstraintMismatch(i, constraint.name, shared_value, value)
         return None
 
     def take(
-        self, claim_index: int, request_data: RequestData, candidate: PoolDevice, must: bool = False
+        self, claim_index: int, request_data: RequestData, candidate: PoolDevice, required: bool = False
     ) -> bool:
         """Take a device if it is free and violates no constraint, and return whether it was taken.
 
-        If `must` is true, a violated constraint raises AllocationError. Go: `allocateDevice`.
+        If `required` is true, a violated constraint raises AllocationError. Go: `allocateDevice`.
         """
         if self.is_in_use(claim_index, request_data, candidate.id):
             self.record_step(request_data, candidate.id, StepOutcome.IN_USE)
             return False
         if mismatch := self.find_constraint_mismatch(claim_index, request_data, candidate):
-            if must:
+            if required:
                 raise AllocationError(
-                    f"{request_data.where}: cannot add device {candidate.id} "
+                    f"{request_data.error_prefix}: cannot add device {candidate.id} "
                     "because a claim constraint would not be satisfied"
                 )
             self.record_step(request_data, candidate.id, StepOutcome.CONSTRAINED, mismatch)
@@ -388,7 +393,7 @@ class Search:
         if len(self.steps) < MAX_STEPS:
             self.steps.append(Step(request_data.claim.key, request_data.name, id, outcome, why))
         else:
-            self.left_out += 1
+            self.num_unrecorded_steps += 1
 
     def results(self) -> Iterator[AllocationResult]:
         """Yield the allocation result of each claim."""
@@ -397,7 +402,7 @@ class Search:
                 self.chosen[i] for i, (owner, _) in enumerate(self.requests) if owner == claim_index
             )
             classes = [(chosen.name, chosen.device_class) for chosen in chosen_requests]
-            yield result_of(claim, classes, list(self.taken[claim_index].values()))
+            yield build_allocation_result(claim, classes, list(self.taken[claim_index].values()))
 
 
 def check_pool(pool: Pool) -> None:

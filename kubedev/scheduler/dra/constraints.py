@@ -19,29 +19,29 @@ class MatchAttribute:
         self.requests = frozenset(constraint.requests)
         self.name = constraint.match_attribute or ""
         self.value: DeviceAttribute | None = None
-        self.devices = 0
+        self.num_devices = 0
 
     def allows(self, request: str, device: BasicDevice, id: DeviceID) -> bool:
         """Return whether a device has the same attribute value as the devices added so far. Go: `add`."""
-        if not self.concerns(request):
+        if not self.applies_to(request):
             return True
         attribute = lookup_attribute(device, id, self.name)
-        if attribute is None or self.devices == 0:
+        if attribute is None or self.num_devices == 0:
             return attribute is not None
         return bool(attribute.kind) and attribute == self.value
 
     def add(self, request: str, device: BasicDevice, id: DeviceID) -> None:
         """Add a device that `allows` has accepted."""
-        if self.concerns(request):
-            if self.devices == 0:
+        if self.applies_to(request):
+            if self.num_devices == 0:
                 self.value = lookup_attribute(device, id, self.name)
-            self.devices += 1
+            self.num_devices += 1
 
     def remove(self, request: str) -> None:
         """Undo `add`."""
-        self.devices -= self.concerns(request)
+        self.num_devices -= self.applies_to(request)
 
-    def concerns(self, request: str) -> bool:
+    def applies_to(self, request: str) -> bool:
         """Return whether the constraint applies to a request, or to a subrequest such as `gpu/large`."""
         if not self.name:  # a kind of constraint that kubedev doesn't model
             return False

@@ -17,10 +17,10 @@ from kubedev.api.types.resource_claims import (
 from kubedev.api.types.resource_slices import ResourceSlice
 from kubedev.scheduler.dra.steps import AllocationError
 
-__all__ = ["result_of"]
+__all__ = ["build_allocation_result"]
 
 
-def result_of(
+def build_allocation_result(
     claim: ResourceClaim,
     classes: Iterable[tuple[str, DeviceClass]],
     taken: Sequence[tuple[DeviceResult, ResourceSlice]],

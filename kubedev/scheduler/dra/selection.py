@@ -29,18 +29,19 @@ class RequestData:
     """A request or subrequest, with what the allocator has worked out about it. Go: `requestData`.
 
     - `name` is its full name, such as `gpu/large`.
-    - `where` is the prefix for its error messages.
+    - `error_prefix` names the claim and the request in error messages.
     - `count` is the number of devices that it needs.
-    - `all` lists the matching devices if the request asks for all of them (`All` mode). Otherwise, it is None.
+    - `all_matches` lists the matching devices if the request asks for all of them (`All` mode).
+      Otherwise, it is None.
     - `selected` and `mismatches` cache the results of the selectors.
     """
 
     claim: ResourceClaim
     request: DeviceRequest
     device_class: DeviceClass
-    where: str
+    error_prefix: str
     count: int = 0
-    all: tuple[PoolDevice, ...] | None = None
+    all_matches: tuple[PoolDevice, ...] | None = None
     selected: dict[DeviceID, bool] = field(default_factory=dict)
     name: str = ""
     mismatches: dict[DeviceID, SelectorMismatch] = field(default_factory=dict)

@@ -65,7 +65,7 @@ def find_shortfalls(allocator: Allocator, node: Node) -> tuple[Shortfall, ...]:
     The result is empty if the claims fit. Raises AllocationError like `Allocator.allocate`.
     """
     search = _TracedSearch.for_node(allocator, node)
-    return () if search.run() else tuple(search.best.values())
+    return () if search.run() else tuple(search.shortfalls.values())
 
 
 class _TracedSearch(Search):
@@ -73,20 +73,20 @@ class _TracedSearch(Search):
 
     def __init__(self, allocator: Allocator, pools: Sequence[Pool]) -> None:
         super().__init__(allocator, pools)
-        self.furthest = -1
-        self.best: dict[str, Shortfall] = {}
+        self.furthest_request = -1
+        self.shortfalls: dict[str, Shortfall] = {}
 
-    def dead_end(self, index: int) -> None:
-        if index < self.furthest:
+    def on_dead_end(self, index: int) -> None:
+        if index < self.furthest_request:
             return
-        if index > self.furthest:
-            self.furthest, self.best = index, {}
+        if index > self.furthest_request:
+            self.furthest_request, self.shortfalls = index, {}
         shortfall = self._count(self.requests[index][0], self.chosen[index])
-        previous = self.best.get(shortfall.request)
+        previous = self.shortfalls.get(shortfall.request)
         # Ignore counts that reach the needed number. They occur during backtracking, when a constraint has
         # forgotten its attribute value and so no longer rules out any device.
         if previous is None or previous.usable < shortfall.usable < shortfall.needed:
-            self.best[shortfall.request] = shortfall
+            self.shortfalls[shortfall.request] = shortfall
 
     def _count(self, claim_index: int, request_data: RequestData) -> Shortfall:
         obstacles = [
@@ -98,7 +98,7 @@ class _TracedSearch(Search):
             request_data.claim.key,
             request_data.name,
             request_data.device_class.name,
-            request_data.all is not None,
+            request_data.all_matches is not None,
             max(request_data.count, 1),
             len(obstacles) - counts.total(),
             tuple(sorted(counts.items(), key=lambda item: (_ORDER.index(item[0].kind), item[0].number))),

@@ -7,7 +7,7 @@ from kubedev.api.types.resource_claims import AllocationResult
 from kubedev.api.types.resource_slices import DeviceAttribute, DeviceID
 
 __all__ = [
-    "GAVE_UP",
+    "SEARCH_LIMIT_PREFIX",
     "Allocation",
     "AllocationError",
     "ConstraintMismatch",
@@ -18,7 +18,7 @@ __all__ = [
 ]
 
 
-GAVE_UP = "kubedev gave up allocating devices because"
+SEARCH_LIMIT_PREFIX = "kubedev gave up allocating devices because"
 """How the message of a SearchLimitError starts."""
 
 
@@ -111,4 +111,4 @@ class SearchLimitError(AllocationError):
     """The search reached one of kubedev's limits, so we don't know what Kubernetes would decide."""
 
     def __init__(self, reason: str) -> None:
-        super().__init__(f"{GAVE_UP} {reason}")
+        super().__init__(f"{SEARCH_LIMIT_PREFIX} {reason}")

@@ -65,17 +65,17 @@ class Claims:
         """
         obj = new or old
         if isinstance(obj, ResourceClaim):
-            updated = replace(self, claims=changed(self.claims, obj.key, new))
+            updated = replace(self, claims=set_or_remove(self.claims, obj.key, new))
             is_older_version = new is not None and self.assumed.get(obj.key) not in (old, new)
             return (
                 updated
                 if is_older_version
-                else replace(updated, assumed=changed(self.assumed, obj.key, None))
+                else replace(updated, assumed=set_or_remove(self.assumed, obj.key, None))
             )
         if isinstance(obj, DeviceClass):
-            return replace(self, classes=changed(self.classes, obj.name, new))
+            return replace(self, classes=set_or_remove(self.classes, obj.name, new))
         if isinstance(obj, ResourceSlice):
-            return replace(self, slices=changed(self.slices, obj.name, new))
+            return replace(self, slices=set_or_remove(self.slices, obj.name, new))
         return self
 
     def assume(self, claim: ResourceClaim) -> "Claims":
@@ -88,10 +88,14 @@ class Claims:
 
     def without_in_flight(self, uid: str) -> "Claims":
         """Forget a pending allocation. Go: `RemoveClaimPendingAllocation`."""
-        return replace(self, in_flight=changed(self.in_flight, uid, None)) if uid in self.in_flight else self
+        return (
+            replace(self, in_flight=set_or_remove(self.in_flight, uid, None))
+            if uid in self.in_flight
+            else self
+        )
 
 
-def changed(objects: Mapping[str, Any], key: str, value: Any) -> dict[str, Any]:
+def set_or_remove(objects: Mapping[str, Any], key: str, value: Any) -> dict[str, Any]:
     """Return a copy with the key set, or removed if the value is None."""
     if value is not None:
         return {**objects, key: value}

@@ -16,8 +16,8 @@ from kubedev.scheduler.plugins.resource_scores import (
     CPU_AND_MEMORY,
     ResourceSpec,
     check_resources,
+    requested_and_allocatable,
     requests_of,
-    usage,
 )
 from kubedev.scheduler.score_helpers import MAX_NODE_SCORE, Score
 from kubedev.scheduler.status import SUCCESS, Code, Status
@@ -63,7 +63,7 @@ class NodeResourcesBalancedAllocation:
         """
         why = []
         for (name, _), request in zip(self.resources, state, strict=True):
-            requested, allocatable = usage(node_info, name, request, node_info.requested)
+            requested, allocatable = requested_and_allocatable(node_info, name, request, node_info.requested)
             if allocatable != 0:
                 fraction = float(requested) / float(allocatable)
                 why.append(Fraction(name, requested, allocatable, min(fraction, 1.0)))

@@ -23,8 +23,8 @@ from kubedev.scheduler.plugins.resource_scores import (
     broken_linear,
     check_resources,
     check_shape,
+    requested_and_allocatable,
     requests_of,
-    usage,
 )
 from kubedev.scheduler.score_helpers import MAX_NODE_SCORE, Score, quotient, round_half_away
 from kubedev.scheduler.status import SUCCESS, Code, Status
@@ -89,7 +89,9 @@ class NodeResourcesFit:
         total = weights = 0
         uses_shape = self.strategy is Strategy.REQUESTED_TO_CAPACITY_RATIO
         for (name, weight), request in zip(self.resources, state, strict=True):
-            requested, allocatable = usage(node_info, name, request, node_info.non_zero_requested)
+            requested, allocatable = requested_and_allocatable(
+                node_info, name, request, node_info.non_zero_requested
+            )
             if allocatable == 0:
                 continue
             score = self._score(requested, allocatable)

@@ -27,8 +27,8 @@ __all__ = [
     "broken_linear",
     "check_resources",
     "check_shape",
+    "requested_and_allocatable",
     "requests_of",
-    "usage",
 ]
 
 
@@ -89,7 +89,9 @@ def requests_of(
     )
 
 
-def usage(node_info: NodeInfo, name: str, request: int, cpu_and_memory: Resource) -> tuple[int, int]:
+def requested_and_allocatable(
+    node_info: NodeInfo, name: str, request: int, cpu_and_memory: Resource
+) -> tuple[int, int]:
     """Return two amounts of a resource: the node's total requests including the new `request`, and its allocatable.
 
     The result is (0, 0) for a scalar resource, such as a GPU, that the pod doesn't request or the node doesn't have.

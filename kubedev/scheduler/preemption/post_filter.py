@@ -59,18 +59,20 @@ def run_post_filters(cycle: FailedCycle) -> PostFilterResult | None:
     If they all return Unschedulable, the result has all of their reasons, and the last `nominated_node_name` that isn't
     None. If the profile has no PostFilter plugins, return None.
     """
-    last: PostFilterResult | None = None
-    before: tuple[object, ...] = ()
+    combined: PostFilterResult | None = None
+    earlier_details: tuple[object, ...] = ()
     for plugin in cycle.framework.at("post_filter"):
-        result: PostFilterResult = replace(plugin.post_filter(cycle), before=before)
+        result: PostFilterResult = replace(plugin.post_filter(cycle), before=earlier_details)
         if result.status.code is not Code.UNSCHEDULABLE:
             return result
-        before = (*before, result.why) if result.why is not None else before
-        if last is None:
-            last = result
+        earlier_details = (*earlier_details, result.why) if result.why is not None else earlier_details
+        if combined is None:
+            combined = result
             continue
-        nominating = last if result.nominated_node_name is None else result
-        reasons = last.status.reasons + result.status.reasons
-        status = Status(Code.UNSCHEDULABLE, reasons, last.status.plugin)
-        last = PostFilterResult(status, nominating.nominated_node_name, result.why or last.why, before)
-    return last
+        nominating = combined if result.nominated_node_name is None else result
+        reasons = combined.status.reasons + result.status.reasons
+        status = Status(Code.UNSCHEDULABLE, reasons, combined.status.plugin)
+        combined = PostFilterResult(
+            status, nominating.nominated_node_name, result.why or combined.why, earlier_details
+        )
+    return combined

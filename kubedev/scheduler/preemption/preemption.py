@@ -25,8 +25,8 @@ __all__ = [
     "DefaultPreemption",
     "Preemption",
     "Round",
-    "eligible",
     "select_candidate",
+    "why_not_eligible",
 ]
 
 NOT_HELPFUL = Status(Code.UNSCHEDULABLE_AND_UNRESOLVABLE, ("Preemption is not helpful for scheduling",))
@@ -112,7 +112,7 @@ class DefaultPreemption:
     def post_filter(self, cycle: FailedCycle) -> PostFilterResult:
         """Choose a node and victims for a pod that doesn't fit on any node. Go: `Evaluator.Preempt`."""
         pod, snapshot = cycle.pod, cycle.snapshot
-        reason = eligible(cycle)
+        reason = why_not_eligible(cycle)
         if reason:
             status = Status(Code.UNSCHEDULABLE, (f"preemption: {reason}",), self.name)
             return PostFilterResult(status, None, Preemption(not_eligible=reason))
@@ -141,14 +141,14 @@ class DefaultPreemption:
         start = self.offset % len(potential_nodes)
         checker = NodeChecker.of(cycle.framework, cycle.pod, cycle.snapshot.nominator, cycle.state)
         trials: list[NodeTrial] = []
-        num_found = without_violations = 0
+        num_found = num_without_violations = 0
         for node_info in (*potential_nodes[start:], *potential_nodes[:start]):
             trial = try_node(checker, node_info, cycle.snapshot.budgets)
             trials.append(trial)
             if trial.status.is_success:
                 num_found += 1
-                without_violations += trial.num_pdb_violations == 0
-                if without_violations and num_found >= enough:
+                num_without_violations += trial.num_pdb_violations == 0
+                if num_without_violations and num_found >= enough:
                     break
         return tuple(trials)
 
@@ -173,7 +173,7 @@ class DefaultPreemption:
         return PostFilterResult(status, "", Preemption(trials=trials))
 
 
-def eligible(cycle: FailedCycle) -> str:
+def why_not_eligible(cycle: FailedCycle) -> str:
     """Return the reason why the pod can't preempt others right now, or "" if it can.
 
     A pod has to wait while an earlier victim is still terminating on its nominated node, unless preemption can

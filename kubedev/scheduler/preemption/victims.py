@@ -23,8 +23,8 @@ __all__ = [
     "NO_VICTIMS",
     "NodeTrial",
     "Reprieve",
-    "importance",
-    "no_victim",
+    "importance_key",
+    "no_victim_error",
     "pods_with_budget_violation",
     "select_victims_on_node",
     "start_time_of",
@@ -78,7 +78,7 @@ def start_time_of(pod: Pod) -> float:
     return math.inf if pod.start_time is None else pod.start_time
 
 
-def importance(pod: Pod) -> tuple[int, float]:
+def importance_key(pod: Pod) -> tuple[int, float]:
     """Return a sort key that puts higher priority first, and then earlier start time. Go: `MoreImportantPod`."""
     return -priority_of(pod), start_time_of(pod)
 
@@ -94,34 +94,34 @@ def select_victims_on_node(
     lower_priority = [info for info in node_info.pods if priority_of(info.pod) < preemptor_priority]
     if not lower_priority:
         return NodeTrial(name, NO_VICTIMS)
-    trial = Trial(checker, node_info)
+    simulated = SimulatedNode(checker, node_info)
     for info in lower_priority:
-        trial.remove(info)
-    lower_priority.sort(key=lambda info: importance(info.pod))
+        simulated.remove(info)
+    lower_priority.sort(key=lambda info: importance_key(info.pod))
     potential = tuple(info.pod for info in lower_priority)
-    status = trial.status()
+    status = simulated.status()
     if not status.is_success:
         return NodeTrial(name, status, potential)
     violating = pods_with_budget_violation(potential, budgets)
     reprieves = []
     for info in sorted(lower_priority, key=lambda info: info.pod.uid not in violating):
-        trial.add(info)
-        reprieves.append(Reprieve(info.pod, info.pod.uid in violating, trial.status()))
+        simulated.add(info)
+        reprieves.append(Reprieve(info.pod, info.pod.uid in violating, simulated.status()))
         if not reprieves[-1].spared:
-            trial.remove(info)
-    victims = sorted((reprieve.pod for reprieve in reprieves if not reprieve.spared), key=importance)
+            simulated.remove(info)
+    victims = sorted((reprieve.pod for reprieve in reprieves if not reprieve.spared), key=importance_key)
     num_violations = sum(1 for reprieve in reprieves if reprieve.violates_budget and not reprieve.spared)
     if not victims:
-        status = no_victim(name)
+        status = no_victim_error(name)
     return NodeTrial(name, status, potential, tuple(reprieves), tuple(victims), num_violations)
 
 
-def no_victim(node_name: str) -> Status:
+def no_victim_error(node_name: str) -> Status:
     """Return the error for a trial in which the pod fits even after every removed pod was added back."""
     return Status(Code.ERROR, (f'expected at least one victim pod on node "{node_name}"',))
 
 
-class Trial:
+class SimulatedNode:
     """A scratch copy of a node and the filter plugins' state, for simulating the removal of pods."""
 
     def __init__(self, checker: NodeChecker, node_info: NodeInfo) -> None:

@@ -29,8 +29,8 @@ from kubedev.scheduler.preemption.victims import (
     NO_VICTIMS,
     NodeTrial,
     Reprieve,
-    importance,
-    no_victim,
+    importance_key,
+    no_victim_error,
     pods_with_budget_violation,
     select_victims_on_node,
 )
@@ -89,7 +89,7 @@ def select_victims_by_totals(
         return NodeTrial(name, NO_VICTIMS)
     allocatable, num_pods = node_info.allocatable, len(node_info.pods) - len(lower_priority)
     requested = node_info.requested.plus(summed([info.resource for info in lower_priority]), sign=-1)
-    lower_priority.sort(key=lambda info: importance(info.pod))
+    lower_priority.sort(key=lambda info: importance_key(info.pod))
     potential = tuple([info.pod for info in lower_priority])
     totals: Any = NodeTotals(node_info.node, allocatable, requested, range(num_pods))
     status = run_filters(checker.calls, checker.pod, totals)
@@ -104,9 +104,9 @@ def select_victims_by_totals(
     free = [allocatable.get(resource) - requested.get(resource) for resource, _ in requests]
     victims = find_victims(order, requests, free, allocatable.allowed_pod_number - num_pods)
     if violating:
-        victims.sort(key=importance)
+        victims.sort(key=importance_key)
     if not victims:
-        status = no_victim(name)
+        status = no_victim_error(name)
     reprieves: Sequence[Reprieve] = LazySequence(
         lambda: tuple(select_victims_on_node(checker, node_info, budgets).reprieves), len(lower_priority)
     )

@@ -105,7 +105,7 @@ def pod_scheduling_properties_change(new: Pod, old: Pod | None) -> tuple[Cluster
     if old is not None:
         if new.labels != old.labels:
             actions.append(ActionType.UPDATE_POD_LABEL)
-        if scaled_down(new, old):
+        if is_scaled_down(new, old):
             actions.append(ActionType.UPDATE_POD_SCALE_DOWN)
         if old.scheduling_gates and not new.scheduling_gates:
             actions.append(ActionType.UPDATE_POD_SCHEDULING_GATES_ELIMINATED)
@@ -117,7 +117,7 @@ def pod_scheduling_properties_change(new: Pod, old: Pod | None) -> tuple[Cluster
     return tuple(ClusterEvent(resource, action) for action in actions)
 
 
-def scaled_down(new: Pod, old: Pod) -> bool:
+def is_scaled_down(new: Pod, old: Pod) -> bool:
     """Return whether the pod requests less of any resource than before."""
     new_requests = pod_requests(new)
     return any(

@@ -21,13 +21,13 @@ from kubedev.scheduler.queue.cluster_events import (
 )
 from kubedev.scheduler.queue.queue_operation import QueueOperation
 from kubedev.scheduler.queue.queue_state import QueueState
-from kubedev.scheduler.queue.queue_transitions import WAITING, Place, Trigger
+from kubedev.scheduler.queue.queue_transitions import WAITING_PLACES, Place, Trigger
 from kubedev.scheduler.queue.queued_pod import (
     InFlight,
     QueuedPod,
-    is_pod,
+    is_entry_for_pod,
     key_of,
-    without,
+    remove_in_flight,
 )
 from kubedev.scheduler.queue.queueing_hints import is_of_interest
 
@@ -54,7 +54,7 @@ class SchedulingQueue(QueueState):
     def add(self, pod: Pod, now: float) -> "SchedulingQueue":
         """Add a new pod to the active queue, unless a scheduling gate blocks it. Go: `PriorityQueue.Add`."""
         operation = QueueOperation(self, now)
-        operation.enter(QueuedPod(pod, now), Place.OUTSIDE, Trigger.POD_ADDED)
+        operation.move_to_active(QueuedPod(pod, now), Place.OUTSIDE, Trigger.POD_ADDED)
         return operation.result()
 
     def update(self, old: Pod, new: Pod, now: float) -> "SchedulingQueue":
@@ -73,11 +73,11 @@ class SchedulingQueue(QueueState):
         operation = QueueOperation(self, 0)
         operation.nominator = operation.nominator.delete(pod.uid)
         place = self.place_of(key_of(pod))
-        if place in WAITING:
+        if place in WAITING_PLACES:
             operation.move(QueuedPod(pod, 0), place, Trigger.POD_DELETED, Place.OUTSIDE)
         elif self.find_in_flight(pod.uid):
             operation.in_flight = [
-                replace(e, gone=True) if is_pod(e, pod.uid) else e for e in operation.in_flight
+                replace(e, gone=True) if is_entry_for_pod(e, pod.uid) else e for e in operation.in_flight
             ]
         return operation.result()
 
@@ -86,7 +86,7 @@ class SchedulingQueue(QueueState):
         operation = QueueOperation(self, 0)
         while (queued := operation.active.first()) is not None:
             operation.move(queued, Place.ACTIVE, Trigger.POPPED, Place.IN_FLIGHT)
-            if not any(is_pod(entry, queued.pod.uid) for entry in operation.in_flight):
+            if not any(is_entry_for_pod(entry, queued.pod.uid) for entry in operation.in_flight):
                 no_plugins: frozenset[str] = frozenset()
                 popped = replace(
                     queued,
@@ -103,7 +103,7 @@ class SchedulingQueue(QueueState):
         operation = QueueOperation(self, 0)
         if queued := self.find_in_flight(uid):
             operation.move(queued, Place.IN_FLIGHT, Trigger.DONE, Place.OUTSIDE)
-            operation.in_flight = list(without(operation.in_flight, uid))
+            operation.in_flight = list(remove_in_flight(operation.in_flight, uid))
         return operation.result()
 
     def add_unschedulable(
@@ -128,8 +128,10 @@ class SchedulingQueue(QueueState):
                 unschedulable_plugins=frozenset(unschedulable),
                 pending_plugins=frozenset(pending),
             )
-            operation.requeue(returned, Place.IN_FLIGHT, Trigger.ATTEMPT_FAILED, operation.replay(returned))
-        operation.in_flight = list(without(operation.in_flight, uid))
+            operation.requeue(
+                returned, Place.IN_FLIGHT, Trigger.ATTEMPT_FAILED, operation.replay_events(returned)
+            )
+        operation.in_flight = list(remove_in_flight(operation.in_flight, uid))
         return operation.result()
 
     # Cluster events and timers
@@ -153,7 +155,7 @@ class SchedulingQueue(QueueState):
             return self
         operation = QueueOperation(self, now)
         waiting = [queued for queued in self.unschedulable.values() if pre_check(queued.pod)]
-        operation.retry(waiting, event, old, new, Trigger.CLUSTER_EVENT)
+        operation.requeue_for_event(waiting, event, old, new, Trigger.CLUSTER_EVENT)
         return operation.result()
 
     def activate(self, pods: Iterable[Pod], now: float) -> "SchedulingQueue":
@@ -165,7 +167,7 @@ class SchedulingQueue(QueueState):
             if queued is None:
                 operation.record_if_in_flight((FORCE_ACTIVATE,), None, pod)
             else:
-                operation.enter(queued, place, Trigger.ACTIVATED)
+                operation.move_to_active(queued, place, Trigger.ACTIVATED)
         return operation.result()
 
     def flush_backoff(self, now: float) -> "SchedulingQueue":
@@ -176,7 +178,7 @@ class SchedulingQueue(QueueState):
         operation = QueueOperation(self, now)
         expired = [queued for queued in self.backoff.values() if self.backoff_until(queued) <= now]
         for queued in sorted(expired, key=lambda waiting: (self.backoff_until(waiting), waiting.key)):
-            operation.enter(queued, Place.BACKOFF, Trigger.BACKOFF_COMPLETE)
+            operation.move_to_active(queued, Place.BACKOFF, Trigger.BACKOFF_COMPLETE)
         return operation.result()
 
     def can_skip_backoff(self) -> bool:
@@ -203,7 +205,7 @@ class SchedulingQueue(QueueState):
             ),
         )
         operation = QueueOperation(self, now)
-        operation.enter(first, Place.BACKOFF, Trigger.BACKOFF_COMPLETE, "the active queue is empty")
+        operation.move_to_active(first, Place.BACKOFF, Trigger.BACKOFF_COMPLETE, "the active queue is empty")
         return operation.result()
 
     def flush_unschedulable(self, now: float) -> "SchedulingQueue":
@@ -212,10 +214,10 @@ class SchedulingQueue(QueueState):
         The real scheduler does this every 30 seconds. Go: `PriorityQueue.flushUnschedulablePodsLeftover`.
         """
         operation = QueueOperation(self, now)
-        longest = self.durations.max_in_unschedulable
-        left_over = [queued for queued in self.unschedulable.values() if now - queued.timestamp > longest]
-        if left_over:
-            operation.retry(left_over, UNSCHEDULABLE_TIMEOUT, None, None, Trigger.TIMEOUT)
+        timeout = self.durations.max_in_unschedulable
+        timed_out = [queued for queued in self.unschedulable.values() if now - queued.timestamp > timeout]
+        if timed_out:
+            operation.requeue_for_event(timed_out, UNSCHEDULABLE_TIMEOUT, None, None, Trigger.TIMEOUT)
         return operation.result()
 
     def nominate(self, pod: Pod, node_name: str | None) -> "SchedulingQueue":

@@ -15,7 +15,7 @@ from kubedev.api.objects import Node, Pod
 from kubedev.scheduler.queue.cluster_events import ClusterEvent
 from kubedev.scheduler.queue.queue_state import QueueState
 from kubedev.scheduler.queue.queue_transitions import TRANSITIONS, Move, Place, Trigger
-from kubedev.scheduler.queue.queued_pod import InFlight, QueuedPod, is_pod, key_of
+from kubedev.scheduler.queue.queued_pod import InFlight, QueuedPod, is_entry_for_pod, key_of
 from kubedev.scheduler.queue.queueing_hints import HintResult, RequeueDecision, Strategy, is_worth_requeuing
 
 __all__ = ["QueueOperation"]
@@ -68,7 +68,7 @@ class QueueOperation(Generic[Q]):
         elif target in (Place.UNSCHEDULABLE, Place.GATED):
             self.unschedulable = self.unschedulable.with_item(key, queued)
 
-    def enter(self, queued: QueuedPod, source: Place, trigger: Trigger, why: str = "") -> None:
+    def move_to_active(self, queued: QueuedPod, source: Place, trigger: Trigger, why: str = "") -> None:
         """Move the pod to the active queue, unless a PreEnqueue plugin gates it. Go: `PriorityQueue.moveToActiveQ`."""
         status = self.before.profile_of(queued.pod).pre_enqueue(queued.pod)
         if not status.is_success:
@@ -85,17 +85,17 @@ class QueueOperation(Generic[Q]):
         if source is Place.OUTSIDE:
             self.nominator = self.nominator.add(queued.pod)
 
-    def requeue(self, queued: QueuedPod, source: Place, trigger: Trigger, worth: RequeueDecision) -> None:
+    def requeue(self, queued: QueuedPod, source: Place, trigger: Trigger, decision: RequeueDecision) -> None:
         """Move the pod as its queueing hints have decided. Go: `PriorityQueue.requeuePodViaQueueingHint`."""
-        if worth.strategy is Strategy.SKIP:
+        if decision.strategy is Strategy.SKIP:
             target = Place.GATED if queued.gated else Place.UNSCHEDULABLE
-            self.move(queued, source, trigger, target, worth.why)
-        elif worth.strategy is Strategy.AFTER_BACKOFF and self.before.backoff_until(queued) > self.now:
-            self.move(queued, source, trigger, Place.BACKOFF, worth.why)
+            self.move(queued, source, trigger, target, decision.why)
+        elif decision.strategy is Strategy.AFTER_BACKOFF and self.before.backoff_until(queued) > self.now:
+            self.move(queued, source, trigger, Place.BACKOFF, decision.why)
         else:
-            self.enter(queued, source, trigger, worth.why)
+            self.move_to_active(queued, source, trigger, decision.why)
 
-    def retry(
+    def requeue_for_event(
         self,
         waiting: Iterable[QueuedPod],
         event: ClusterEvent,
@@ -131,7 +131,7 @@ class QueueOperation(Generic[Q]):
         if old is not None:
             current = replace(queued, pod=new)
             self.in_flight = [
-                replace(entry, queued=current) if is_pod(entry, new.uid) else entry
+                replace(entry, queued=current) if is_entry_for_pod(entry, new.uid) else entry
                 for entry in self.in_flight
             ]
         self.in_flight += [InFlight(event=event, old=old, new=new) for event in events]
@@ -141,7 +141,7 @@ class QueueOperation(Generic[Q]):
         """Update a waiting pod, and requeue it if the change might help. If the pod isn't in the queue, add it."""
         place = self.before.place_of(key_of(new))
         if place is Place.OUTSIDE:
-            self.enter(QueuedPod(new, self.now), place, Trigger.POD_UPDATED)
+            self.move_to_active(QueuedPod(new, self.now), place, Trigger.POD_UPDATED)
             return
         waiting: dict[Place, Mapping[str, QueuedPod]]
         waiting = {Place.ACTIVE: self.active, Place.BACKOFF: self.backoff}
@@ -159,7 +159,7 @@ class QueueOperation(Generic[Q]):
             queued, place, Trigger.POD_UPDATED, max(decisions, key=lambda decision: decision.strategy)
         )
 
-    def replay(self, queued: QueuedPod) -> RequeueDecision:
+    def replay_events(self, queued: QueuedPod) -> RequeueDecision:
         """Decide how to requeue a pod after a failed attempt, based on the events that happened during that attempt.
 
         The event that requeues the pod soonest wins. Go: `PriorityQueue.determineSchedulingHintForInFlightPod`.
@@ -168,7 +168,7 @@ class QueueOperation(Generic[Q]):
             return RequeueDecision(
                 Strategy.AFTER_BACKOFF, "the attempt ended with an error, which may be temporary"
             )
-        start = next(i for i, entry in enumerate(self.in_flight) if is_pod(entry, queued.pod.uid))
+        start = next(i for i, entry in enumerate(self.in_flight) if is_entry_for_pod(entry, queued.pod.uid))
         best = RequeueDecision(Strategy.SKIP, "no helpful event happened during the attempt")
         hints = self.before.profile_of(queued.pod).hints()
         for entry in self.in_flight[start + 1 :]:

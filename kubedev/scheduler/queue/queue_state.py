@@ -18,7 +18,7 @@ from kubedev.scheduler.queue.queued_pod import (
     InFlight,
     QueuedPod,
     backoff_duration,
-    is_pod,
+    is_entry_for_pod,
     sort_key,
 )
 from kubedev.scheduler.queue.queueing_hints import HintResult
@@ -89,7 +89,7 @@ class QueueState:
 
     def is_gone(self, uid: str) -> bool:
         """Return whether an in-flight pod has been deleted or bound, in which case it must not be requeued."""
-        return any(is_pod(entry, uid) and entry.gone for entry in self.in_flight)
+        return any(is_entry_for_pod(entry, uid) and entry.gone for entry in self.in_flight)
 
     def place_of(self, key: str) -> Place:
         """Return where a pod is in the queue, given its `namespace/name`."""

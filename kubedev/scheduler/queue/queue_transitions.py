@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum
 
-__all__ = ["TRANSITIONS", "WAITING", "Move", "Place", "Trigger"]
+__all__ = ["TRANSITIONS", "WAITING_PLACES", "Move", "Place", "Trigger"]
 
 
 class Place(Enum):
@@ -53,29 +53,29 @@ class Move:
     why: str = ""
 
 
-WAITING = (Place.ACTIVE, Place.BACKOFF, Place.UNSCHEDULABLE, Place.GATED)
+WAITING_PLACES = (Place.ACTIVE, Place.BACKOFF, Place.UNSCHEDULABLE, Place.GATED)
 """The places that hold a pod between scheduling attempts."""
-ENTERING = frozenset({Place.ACTIVE, Place.GATED})
+ACTIVATION_TARGETS = frozenset({Place.ACTIVE, Place.GATED})
 """Where a pod can end up when it is sent to the active queue, since a PreEnqueue plugin may block it."""
-RETRIED = frozenset({Place.ACTIVE, Place.BACKOFF, Place.GATED})
+REQUEUE_TARGETS = frozenset({Place.ACTIVE, Place.BACKOFF, Place.GATED})
 """Where a pod can end up when it is requeued."""
 
 TRANSITIONS: Mapping[tuple[Place, Trigger], frozenset[Place]] = {
-    (Place.OUTSIDE, Trigger.POD_ADDED): ENTERING,
-    (Place.OUTSIDE, Trigger.POD_UPDATED): ENTERING,
+    (Place.OUTSIDE, Trigger.POD_ADDED): ACTIVATION_TARGETS,
+    (Place.OUTSIDE, Trigger.POD_UPDATED): ACTIVATION_TARGETS,
     (Place.ACTIVE, Trigger.POPPED): frozenset({Place.IN_FLIGHT}),
     (Place.IN_FLIGHT, Trigger.DONE): frozenset({Place.OUTSIDE}),
-    (Place.IN_FLIGHT, Trigger.ATTEMPT_FAILED): RETRIED | {Place.UNSCHEDULABLE},
-    (Place.BACKOFF, Trigger.BACKOFF_COMPLETE): ENTERING,
-    (Place.BACKOFF, Trigger.ACTIVATED): ENTERING,
-    (Place.UNSCHEDULABLE, Trigger.CLUSTER_EVENT): RETRIED,
-    (Place.UNSCHEDULABLE, Trigger.POD_UPDATED): RETRIED,
-    (Place.UNSCHEDULABLE, Trigger.TIMEOUT): RETRIED,
-    (Place.UNSCHEDULABLE, Trigger.ACTIVATED): ENTERING,
-    (Place.GATED, Trigger.CLUSTER_EVENT): RETRIED,
-    (Place.GATED, Trigger.POD_UPDATED): RETRIED,
-    (Place.GATED, Trigger.TIMEOUT): RETRIED,
-    (Place.GATED, Trigger.ACTIVATED): ENTERING,
-    **{(place, Trigger.POD_DELETED): frozenset({Place.OUTSIDE}) for place in WAITING},
+    (Place.IN_FLIGHT, Trigger.ATTEMPT_FAILED): REQUEUE_TARGETS | {Place.UNSCHEDULABLE},
+    (Place.BACKOFF, Trigger.BACKOFF_COMPLETE): ACTIVATION_TARGETS,
+    (Place.BACKOFF, Trigger.ACTIVATED): ACTIVATION_TARGETS,
+    (Place.UNSCHEDULABLE, Trigger.CLUSTER_EVENT): REQUEUE_TARGETS,
+    (Place.UNSCHEDULABLE, Trigger.POD_UPDATED): REQUEUE_TARGETS,
+    (Place.UNSCHEDULABLE, Trigger.TIMEOUT): REQUEUE_TARGETS,
+    (Place.UNSCHEDULABLE, Trigger.ACTIVATED): ACTIVATION_TARGETS,
+    (Place.GATED, Trigger.CLUSTER_EVENT): REQUEUE_TARGETS,
+    (Place.GATED, Trigger.POD_UPDATED): REQUEUE_TARGETS,
+    (Place.GATED, Trigger.TIMEOUT): REQUEUE_TARGETS,
+    (Place.GATED, Trigger.ACTIVATED): ACTIVATION_TARGETS,
+    **{(place, Trigger.POD_DELETED): frozenset({Place.OUTSIDE}) for place in WAITING_PLACES},
 }
 """The allowed targets for each source and trigger. Staying in the same place doesn't count as a move."""

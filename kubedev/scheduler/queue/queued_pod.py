@@ -6,7 +6,16 @@ from dataclasses import dataclass
 from kubedev.api.objects import Node, Pod
 from kubedev.scheduler.queue.cluster_events import ClusterEvent
 
-__all__ = ["InFlight", "QueuedPod", "backoff_duration", "is_pod", "key_of", "less", "sort_key", "without"]
+__all__ = [
+    "InFlight",
+    "QueuedPod",
+    "backoff_duration",
+    "is_entry_for_pod",
+    "key_of",
+    "less",
+    "remove_in_flight",
+    "sort_key",
+]
 
 
 def key_of(pod: Pod) -> str:
@@ -57,17 +66,17 @@ class InFlight:
     new: Pod | Node | None = None
 
 
-def is_pod(entry: InFlight, uid: str) -> bool:
+def is_entry_for_pod(entry: InFlight, uid: str) -> bool:
     """Return whether an in-flight entry is the pod with this UID."""
     return entry.queued is not None and entry.queued.pod.uid == uid
 
 
-def without(line: Sequence[InFlight], uid: str) -> tuple[InFlight, ...]:
+def remove_in_flight(entries: Sequence[InFlight], uid: str) -> tuple[InFlight, ...]:
     """Remove a pod from the in-flight list. Also drop the events that came before the first remaining pod.
 
     Go: `pkg/scheduler/backend/queue/active_queue.go: done`.
     """
-    rest = [entry for entry in line if not is_pod(entry, uid)]
+    rest = [entry for entry in entries if not is_entry_for_pod(entry, uid)]
     first = next((i for i, entry in enumerate(rest) if entry.queued is not None), len(rest))
     return tuple(rest[first:])
 

@@ -28,10 +28,10 @@ __all__ = [
     "RegisteredEvent",
     "RequeueDecision",
     "Strategy",
+    "always_requeue",
     "hint_map",
     "is_of_interest",
     "is_worth_requeuing",
-    "queue",
 ]
 
 
@@ -46,7 +46,7 @@ HintFunction = Callable[[Pod, Any, Any], Hint]
 """A hint's arguments are the rejected pod and the changed object's old and new versions, which may be None."""
 
 
-def queue(pod: Pod, old: Any, new: Any) -> Hint:
+def always_requeue(pod: Pod, old: Any, new: Any) -> Hint:
     """Always requeue the pod. This is the default hint."""
     return Hint(True, "any event of this type might help")
 
@@ -56,7 +56,7 @@ class RegisteredEvent:
     """An event that a plugin registers for, with its hint function. Go: `ClusterEventWithHint`."""
 
     event: ClusterEvent
-    hint: HintFunction = queue
+    hint: HintFunction = always_requeue
 
 
 EVERY_EVENT = tuple(
@@ -105,7 +105,9 @@ def hint_map(registered: Iterable[tuple[str, Iterable[RegisteredEvent]]]) -> Hin
         if any(ActionType.ADD in action for action in node_actions) and not any(
             ActionType.UPDATE_NODE_TAINT in action for action in node_actions
         ):
-            hints.append(PluginHint(plugin, ClusterEvent("Node", ActionType.UPDATE_NODE_TAINT), queue))
+            hints.append(
+                PluginHint(plugin, ClusterEvent("Node", ActionType.UPDATE_NODE_TAINT), always_requeue)
+            )
     return tuple(hints)
 
 
@@ -157,9 +159,11 @@ class HintResult:
     why: str
 
     @classmethod
-    def of(cls, queued: QueuedPod, event: ClusterEvent, worth: RequeueDecision) -> "HintResult":
+    def of(cls, queued: QueuedPod, event: ClusterEvent, decision: RequeueDecision) -> "HintResult":
         """Build the record from a result of `is_worth_requeuing`."""
-        return cls(queued.key, event.label, worth.strategy, worth.plugin, worth.answer or worth.why)
+        return cls(
+            queued.key, event.label, decision.strategy, decision.plugin, decision.answer or decision.why
+        )
 
 
 def is_worth_requeuing(

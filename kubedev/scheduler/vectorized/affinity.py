@@ -73,15 +73,15 @@ class ExistingPodPoints:
     Each row's contribution is also stored separately, so that it can be replaced when the row changes.
     """
 
-    def __init__(self, table: Table, of_row: Callable[[NodeInfo], Iterable[tuple[Domain, int]]]) -> None:
-        self.table, self.of_row = table, of_row
+    def __init__(self, table: Table, compute_row: Callable[[NodeInfo], Iterable[tuple[Domain, int]]]) -> None:
+        self.table, self.compute_row = table, compute_row
         self.by_row: dict[int, Sequence[tuple[Domain, int]]] = {}
-        self.sums: dict[str, Sums] = {}
+        self.sums: dict[str, DomainTotals] = {}
 
     def update_rows(self, rows: Iterable[int]) -> "ExistingPodPoints":
         """Recompute the contributions of these rows in place, and return self."""
         for row in rows:
-            before, after = self.by_row.pop(row, ()), tuple(self.of_row(self.table.infos[row]))
+            before, after = self.by_row.pop(row, ()), tuple(self.compute_row(self.table.infos[row]))
             if after:
                 self.by_row[row] = after
             for contributions, sign in ((before, -1), (after, 1)):
@@ -93,7 +93,7 @@ class ExistingPodPoints:
         domains = self.table.domains(key)
         sums = self.sums.get(key)
         if sums is None:
-            sums = self.sums[key] = Sums(domains)
+            sums = self.sums[key] = DomainTotals(domains)
         if sums.domains is domains:  # Otherwise, the nodes have changed, and `points` rebuilds the sums.
             number = domains.numbers[value]
             sums.term_counts[number] += term_count
@@ -109,7 +109,7 @@ class ExistingPodPoints:
         return {key: sums.points for key, sums in self.sums.items() if sums.term_counts.any()}
 
 
-class Sums:
+class DomainTotals:
     """The total points and the number of matching terms (`term_counts`) for each domain of one topology key."""
 
     def __init__(self, domains: Domains) -> None:
@@ -119,11 +119,14 @@ class Sums:
 
 
 def existing_pod_points(
-    table: Table, key: Hashable, rows: set[int], of_row: Callable[[NodeInfo], Iterable[tuple[Domain, int]]]
+    table: Table,
+    key: Hashable,
+    rows: set[int],
+    compute_row: Callable[[NodeInfo], Iterable[tuple[Domain, int]]],
 ) -> Points:
     """Return the points per domain that the pods on these rows contribute. The result is cached under `key`."""
     contributions: ExistingPodPoints = table.cached(
-        key, lambda: ExistingPodPoints(table, of_row).update_rows(rows), ExistingPodPoints.update_rows
+        key, lambda: ExistingPodPoints(table, compute_row).update_rows(rows), ExistingPodPoints.update_rows
     )
     return contributions.points()
 
@@ -157,7 +160,9 @@ def pre_filter(
         _, status, _ = plugin.pre_filter(pod, context.node_infos, context)
         return None, status, None
     terms = terms.with_namespaces(context.namespace_labels)
-    existing = count_existing_anti_affinity(table, pod, context) if table.with_required_anti_affinity else {}
+    existing = (
+        count_existing_anti_affinity(table, pod, context) if table.rows_with_required_anti_affinity else {}
+    )
     state = FilterState(lambda: plugin.pre_filter(pod, context.node_infos, context)[0], terms, existing)
     no_terms_apply = not (existing or terms.required_affinity or terms.required_anti_affinity)
     return state, Status(Code.SKIP) if no_terms_apply else SUCCESS, None
@@ -167,20 +172,22 @@ def count_existing_anti_affinity(table: Table, pod: Pod, context: Context) -> Po
     """Count the existing pods' anti-affinity terms that match this pod, per domain."""
     key, labels = pod_cache_key(pod, context)
 
-    def of_row(info: NodeInfo) -> Iterable[tuple[Domain, int]]:
+    def compute_row(info: NodeInfo) -> Iterable[tuple[Domain, int]]:
         for other in info.pods_with_required_anti_affinity:
             yield from domains_of(
                 info, ((term, 1) for term in matching_anti_affinity_terms(other.terms, pod, labels))
             )
 
-    return existing_pod_points(table, ("repelling", key), table.with_required_anti_affinity, of_row)
+    return existing_pod_points(
+        table, ("anti-affinity", key), table.rows_with_required_anti_affinity, compute_row
+    )
 
 
 def filter_nodes(table: Table, plugin: InterPodAffinity, state: FilterState, pod: Pod) -> Verdict:
     """Filter all nodes by the pod's affinity, then its anti-affinity, and then existing pods' anti-affinity."""
     rejections: list[tuple[Bools, Status]] = []
     if affinity_terms := state.terms.required_affinity:
-        mask = unsatisfied(table, affinity_terms, pod)
+        mask = nodes_failing_affinity(table, affinity_terms, pod)
         rejections.append(
             (mask, Status(Code.UNSCHEDULABLE_AND_UNRESOLVABLE, (AFFINITY_REASON,), plugin.name))
         )
@@ -192,11 +199,11 @@ def filter_nodes(table: Table, plugin: InterPodAffinity, state: FilterState, pod
     for key, sums in anti_affinity_counts.items():
         domains = table.domains(key)
         status = Status(Code.UNSCHEDULABLE, (ANTI_AFFINITY_REASON,), plugin.name)
-        rejections.append((domains.has & (sums > 0)[domains.ids], status))
+        rejections.append((domains.has_label & (sums > 0)[domains.ids], status))
     for key, sums in state.existing.items():
         domains = table.domains(key)
         status = Status(Code.UNSCHEDULABLE, (EXISTING_ANTI_AFFINITY_REASON,), plugin.name)
-        rejections.append((domains.has & (sums > 0)[domains.ids], status))
+        rejections.append((domains.has_label & (sums > 0)[domains.ids], status))
     return Verdict.of(merge_masks(rejections))
 
 
@@ -211,7 +218,7 @@ def merge_masks(rejections: Sequence[tuple[Bools, Status]]) -> list[tuple[Bools,
     return merged
 
 
-def unsatisfied(table: Table, affinity_terms: Sequence[AffinityTerm], pod: Pod) -> Bools:
+def nodes_failing_affinity(table: Table, affinity_terms: Sequence[AffinityTerm], pod: Pod) -> Bools:
     """Return a mask of the nodes that fail one of the pod's affinity terms.
 
     If no existing pod matches the terms but the pod itself does, a node only needs to have the topology labels.
@@ -227,7 +234,7 @@ def unsatisfied(table: Table, affinity_terms: Sequence[AffinityTerm], pod: Pod) 
     empty = np.zeros(table.size, dtype=np.bool_)
     for term in affinity_terms:
         domains = table.domains(term.topology_key)
-        missing |= ~domains.has
+        missing |= ~domains.has_label
         empty |= (sums[term.topology_key] <= 0)[domains.ids]
     no_matches = all(int(counts.sum()) == 0 for counts in sums.values())
     return missing if no_matches and matches_all(affinity_terms, pod) else missing | empty
@@ -235,14 +242,14 @@ def unsatisfied(table: Table, affinity_terms: Sequence[AffinityTerm], pod: Pod) 
 
 def count_by_domain(table: Table, term: AffinityTerm, all_terms: tuple[AffinityTerm, ...]) -> Ints:
     """Count the pods that match all terms in `all_terms`, for each domain of `term`'s topology key."""
-    key, domains = ("meant", all_terms), table.domains(term.topology_key)
+    key, domains = ("matching pods", all_terms), table.domains(term.topology_key)
 
-    def of_row(info: NodeInfo) -> int:
+    def compute_row(info: NodeInfo) -> int:
         return sum([1 for existing in info.pods if matches_all(all_terms, existing.pod)])
 
-    if domains.all_have:
-        return table.summed(key, of_row, term.topology_key)
-    return domains.sums(table.column(key, of_row), domains.has)
+    if domains.all_have_label:
+        return table.domain_sums(key, compute_row, term.topology_key)
+    return domains.sums(table.column(key, compute_row), domains.has_label)
 
 
 # Scoring
@@ -263,7 +270,7 @@ def pre_score(
     if terms.errors:
         return None
     terms = terms.with_namespaces(context.namespace_labels)
-    points = points_from_existing_pods(table, plugin, pod, context) if table.with_affinity else {}
+    points = points_from_existing_pods(table, plugin, pod, context) if table.rows_with_affinity else {}
     incoming_terms = [(term, term.weight) for term in terms.preferred_affinity]
     incoming_terms += [(term, -term.weight) for term in terms.preferred_anti_affinity]
     for term, weight in incoming_terms:
@@ -280,7 +287,7 @@ def points_from_existing_pods(
     """Return the points per domain that existing pods' terms give to this pod."""
     key, labels = pod_cache_key(pod, context)
 
-    def of_row(info: NodeInfo) -> Iterable[tuple[Domain, int]]:
+    def compute_row(info: NodeInfo) -> Iterable[tuple[Domain, int]]:
         for other in info.pods_with_affinity:
             contributions = weighted_terms(other.terms, plugin.hard_pod_affinity_weight)
             yield from domains_of(
@@ -288,7 +295,7 @@ def points_from_existing_pods(
             )
 
     weight_key = "points", key, plugin.hard_pod_affinity_weight
-    return dict(existing_pod_points(table, weight_key, table.with_affinity, of_row))
+    return dict(existing_pod_points(table, weight_key, table.rows_with_affinity, compute_row))
 
 
 def score_nodes(
@@ -299,7 +306,7 @@ def score_nodes(
     for key, points in state.points.items():
         domains = table.domains(key)
         ids = domains.ids[rows]
-        raw += points[ids] if domains.all_have else np.where(domains.has[rows], points[ids], 0)
+        raw += points[ids] if domains.all_have_label else np.where(domains.has_label[rows], points[ids], 0)
     lowest = int(raw.min())
     span = int(raw.max()) - lowest
     if span == 0:

@@ -11,16 +11,16 @@ def quotients(dividends: Ints, divisors: Ints | int) -> Ints:
     """Divide integers and round toward zero. The divisors must not be 0."""
     whole: Ints = np.floor_divide(dividends, divisors)
     if dividends.size and (dividends.min() < 0 or np.min(divisors) < 0):
-        uneven = np.not_equal(whole * divisors, dividends)
-        below = uneven & np.not_equal(np.less(dividends, 0), np.less(divisors, 0))
-        whole = np.where(below, whole + 1, whole)
+        has_remainder = np.not_equal(whole * divisors, dividends)
+        was_rounded_down = has_remainder & np.not_equal(np.less(dividends, 0), np.less(divisors, 0))
+        whole = np.where(was_rounded_down, whole + 1, whole)
     return whole
 
 
 def rounded(numbers: Floats) -> Ints:
     """Round to integers, with halves going away from zero."""
-    sizes = np.abs(numbers)
-    whole = np.floor(sizes)
-    away = whole + (sizes - whole >= 0.5)
+    magnitudes = np.abs(numbers)
+    whole = np.floor(magnitudes)
+    away = whole + (magnitudes - whole >= 0.5)
     whole_numbers: Ints = np.copysign(away, numbers).astype(np.int64)
     return whole_numbers

@@ -145,9 +145,13 @@ class VectorizedEvaluator:
             progress.record(row, checker.resolve().check(self.table.infos[row]).status)
         rows = self.table.rows_from(start)
         enough = enough_nodes(framework, self.table.size)
-        sequential = [filter_index for filter_index, verdict in enumerate(verdicts) if verdict is None]
-        if sequential:
-            calls = [(filter_index, checker.resolve().calls[filter_index]) for filter_index in sequential]
+        sequential_indexes = [
+            filter_index for filter_index, verdict in enumerate(verdicts) if verdict is None
+        ]
+        if sequential_indexes:
+            calls = [
+                (filter_index, checker.resolve().calls[filter_index]) for filter_index in sequential_indexes
+            ]
             feasible, checked = self._run_sequential_filters(progress, rows, enough, calls)
         else:
             feasible, checked = rows[:enough], rows[:enough]
@@ -155,18 +159,18 @@ class VectorizedEvaluator:
                 passing = np.flatnonzero(progress.rejected[rows] == 0)
                 checked = rows if len(passing) < enough else rows[: passing[enough - 1] + 1]
                 feasible = rows[passing[:enough]]
-        visited = len(checked)
+        num_checked = len(checked)
         if progress.statuses:
             was_checked = np.zeros(self.table.size, dtype=np.bool_)
             was_checked[checked] = True
             if nominated is not None and not was_checked[nominated[0]]:
                 progress.record(*nominated)
                 was_checked[nominated[0]] = True
-                visited += 1
+                num_checked += 1
             progress.rejected[~was_checked] = 0
         self.filtered = FilteredRows(feasible, progress.rejected, tuple(progress.statuses))
-        result = self._build_result(pre_filtered, filter_names, enough, visited, start)
-        return result, (start + visited) % self.table.size
+        result = self._build_result(pre_filtered, filter_names, enough, num_checked, start)
+        return result, (start + num_checked) % self.table.size
 
     def _run_pre_filter(self, plugin: Any, pod: Pod, context: Context) -> Any:
         if type(plugin) is PodTopologySpread:
@@ -221,7 +225,12 @@ class VectorizedEvaluator:
         return np.array(feasible, dtype=np.int64), rows
 
     def _build_result(
-        self, pre_filtered: PreFiltered, filter_names: tuple[str, ...], enough: int, visited: int, start: int
+        self,
+        pre_filtered: PreFiltered,
+        filter_names: tuple[str, ...],
+        enough: int,
+        num_checked: int,
+        start: int,
     ) -> FilterResult:
         assert self.filtered is not None
         framework, pod, snapshot = self.framework, self.pod, self.snapshot
@@ -230,7 +239,7 @@ class VectorizedEvaluator:
         feasible: Sequence[NodeInfo] = LazySequence(lambda: tuple(reference.resolve().feasible), len(rows))
         if len(rows) <= MAX_EAGER_NODES:
             feasible = tuple(self.table.infos[row] for row in rows.tolist())
-        checks = LazyMapping(lambda: reference.resolve().checks, visited)
+        checks = LazyMapping(lambda: reference.resolve().checks, num_checked)
         statuses = NodeToStatus()
         if self.filtered.rejected.any():
             statuses = lazy_statuses(reference, self.filtered, snapshot)
@@ -289,9 +298,9 @@ class BestNames(LazySequence[str]):
     """The sorted names of the best-scoring rows. Reading only the first name doesn't sort the rest."""
 
     def __init__(self, table: Table, rows: Ints) -> None:
-        names, by_name = table.names, table.by_name[rows]
-        self.first = names[int(rows[by_name.argmin()])]
-        super().__init__(lambda: tuple([names[row] for row in rows[np.argsort(by_name)].tolist()]), len(rows))
+        names, ranks = table.names, table.name_rank[rows]
+        self.first = names[int(rows[ranks.argmin()])]
+        super().__init__(lambda: tuple([names[row] for row in rows[np.argsort(ranks)].tolist()]), len(rows))
 
     def __getitem__(self, index: Any) -> Any:
         return self.first if index == 0 else super().__getitem__(index)

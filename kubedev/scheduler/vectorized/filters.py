@@ -55,7 +55,7 @@ class NodeResults:
         self.table, self.check, self.node_key = table, check, node_key
         self.numbers: dict[tuple[Code, tuple[str, ...]], int] = {}
         self.statuses: dict[int, Status] = {}
-        self.known: dict[Hashable, int] = {}
+        self.code_by_node_key: dict[Hashable, int] = {}
         self.codes: Ints = np.fromiter(map(self._code, range(table.size)), dtype=np.int64, count=table.size)
         self.all_pass = not self.codes.any()
 
@@ -64,9 +64,9 @@ class NodeResults:
         if self.node_key is None:
             return self._number(self.check(info))
         key = self.node_key(info.node)
-        if key not in self.known:
-            self.known[key] = self._number(self.check(info))
-        return self.known[key]
+        if key not in self.code_by_node_key:
+            self.code_by_node_key[key] = self._number(self.check(info))
+        return self.code_by_node_key[key]
 
     def _number(self, status: Status) -> int:
         if status.is_success:
@@ -94,10 +94,10 @@ def node_only_filter(
 
     def verdict(table: Table, plugin: Any, state: Any, pod: Pod) -> Verdict:
         results: NodeResults = table.cached(
-            ("answers", plugin, pod_key(state, pod)),
+            ("filter results", plugin, pod_key(state, pod)),
             lambda: NodeResults(table, lambda info: plugin.filter(state, pod, info), node_key),
             NodeResults.update_rows,
-            of_node=True,
+            node_only=True,
         )
         return PASSED if results.all_pass else Verdict(results.codes, results.statuses)
 
@@ -107,7 +107,7 @@ def node_only_filter(
 # Filters that depend on the node's pods
 
 
-def fit(table: Table, plugin: NodeResourcesFit, state: Resource, pod: Pod) -> Verdict | None:
+def filter_resources_fit(table: Table, plugin: NodeResourcesFit, state: Resource, pod: Pod) -> Verdict | None:
     """Run NodeResourcesFit on all nodes. The result is cached for pods with the same requests.
 
     Each node's code is a bit mask. Bit 0 means too many pods, and the next bits mark the insufficient resources.
@@ -120,20 +120,20 @@ def fit(table: Table, plugin: NodeResourcesFit, state: Resource, pod: Pod) -> Ve
     checks_size = OVERSIZED_IS_UNRESOLVABLE in plugin.gates
 
     def make() -> Ints:
-        codes: Ints = np.greater_equal(table.columns["pods"], table.columns["allowed"]).astype(np.int64)
+        codes: Ints = np.greater_equal(table.columns["pods"], table.columns["max_pods"]).astype(np.int64)
         for bit, (name, amount) in enumerate(requests, 1):
-            insufficient = amount > free(table, name)
+            insufficient = amount > free_amounts(table, name)
             codes |= insufficient.astype(np.int64) << bit
             if checks_size:
-                codes[insufficient & (amount > allocatable(table, name))] |= UNRESOLVABLE
+                codes[insufficient & (amount > allocatable_amounts(table, name))] |= UNRESOLVABLE
         return codes
 
-    def of_row(info: NodeInfo) -> int:
+    def compute_row(info: NodeInfo) -> int:
         status = plugin.filter(state, pod, info)
         code = sum(1 << bit for bit, reason in enumerate(reasons) if reason in status.reasons)
         return code | UNRESOLVABLE if status.code is Code.UNSCHEDULABLE_AND_UNRESOLVABLE else code
 
-    codes = table.computed_column(("fit", requests, checks_size), make, of_row)
+    codes = table.computed_column(("fit", requests, checks_size), make, compute_row)
     if not codes.any():
         return PASSED
     statuses = {}
@@ -145,14 +145,14 @@ def fit(table: Table, plugin: NodeResourcesFit, state: Resource, pod: Pod) -> Ve
     return Verdict(codes, statuses)
 
 
-def allocatable(table: Table, name: str) -> Ints:
+def allocatable_amounts(table: Table, name: str) -> Ints:
     """Return each node's allocatable amount of a resource."""
     if name in (CPU, MEMORY, EPHEMERAL_STORAGE):
         return table.columns[f"allocatable/{name}"]
     return table.scalar(name)[1]
 
 
-def free(table: Table, name: str) -> Ints:
+def free_amounts(table: Table, name: str) -> Ints:
     """Return each node's free amount of a resource."""
     if name in (CPU, MEMORY, EPHEMERAL_STORAGE):
         remaining: Ints = table.columns[f"allocatable/{name}"] - table.columns[f"requested/{name}"]
@@ -161,7 +161,7 @@ def free(table: Table, name: str) -> Ints:
     return available - used
 
 
-def ports(table: Table, plugin: NodePorts, state: tuple[HostPort, ...], pod: Pod) -> Verdict:
+def filter_ports(table: Table, plugin: NodePorts, state: tuple[HostPort, ...], pod: Pod) -> Verdict:
     """Run NodePorts on all nodes."""
     taken = table.column(
         ("ports", state), lambda info: int(conflicting_port(info.used_ports, state) is not None)
@@ -175,8 +175,8 @@ FILTERS: Mapping[type, Filter] = {
     NodeName: node_only_filter(lambda state, pod: pod.node_name),
     TaintToleration: node_only_filter(lambda state, pod: pod.tolerations, lambda node: node.taints),
     NodeAffinity: node_only_filter(lambda state, pod: state),
-    NodePorts: ports,
-    NodeResourcesFit: fit,
+    NodePorts: filter_ports,
+    NodeResourcesFit: filter_resources_fit,
     PodTopologySpread: spread.filter_nodes,
     InterPodAffinity: affinity.filter_nodes,
 }

@@ -97,10 +97,12 @@ class LazyScores(LazyValue, Scores):
         return Scores(self.totals, self.plugins, self.skipped)
 
 
-def lazy_scores(reference: Lazy[Scores], nodes: int, plugins: int, skipped: tuple[str, ...]) -> LazyScores:
+def lazy_scores(
+    reference: Lazy[Scores], num_nodes: int, num_plugins: int, skipped: tuple[str, ...]
+) -> LazyScores:
     """Wrap the reference implementation's lazy scores. The two counts let `len` work without computing them."""
     return LazyScores(
-        LazyMapping(lambda: reference.resolve().totals, nodes),
-        LazySequence(lambda: tuple(reference.resolve().plugins), plugins),
+        LazyMapping(lambda: reference.resolve().totals, num_nodes),
+        LazySequence(lambda: tuple(reference.resolve().plugins), num_plugins),
         skipped,
     )

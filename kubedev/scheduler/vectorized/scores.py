@@ -161,7 +161,7 @@ def score_resource(plugin: NodeResourcesFit, requested: Ints, allocatable: Ints)
 def score_taints(table: Table, plugin: TaintToleration, state: Any, pod: Pod, rows: Ints) -> Scored:
     """Run the TaintToleration scorer, which prefers the nodes with the fewest untolerated taints."""
     raw = table.column(
-        ("intolerable", plugin, state), lambda info: plugin.score(state, pod, info).value, of_node=True
+        ("intolerable", plugin, state), lambda info: plugin.score(state, pod, info).value, node_only=True
     )[rows]
     highest = int(raw.max())
     if highest == 0:
@@ -171,16 +171,16 @@ def score_taints(table: Table, plugin: TaintToleration, state: Any, pod: Pod, ro
 
 def score_node_affinity(table: Table, plugin: NodeAffinity, state: Any, pod: Pod, rows: Ints) -> Scored:
     """Run the NodeAffinity scorer, which prefers the nodes with the highest sum of matching weights."""
-    raw = table.column(("preferred", state), lambda info: plugin.score(state, pod, info).value, of_node=True)[
-        rows
-    ]
+    raw = table.column(
+        ("preferred", state), lambda info: plugin.score(state, pod, info).value, node_only=True
+    )[rows]
     highest = int(raw.max())
     return raw, raw if highest <= 0 else quotients(MAX_NODE_SCORE * raw, highest)
 
 
 def score_images(table: Table, plugin: ImageLocality, state: Context, pod: Pod, rows: Ints) -> Scored:
     """Run ImageLocality, with a shortcut for clusters in which no node reports any images."""
-    if not table.with_images:
+    if not table.rows_with_images:
         raw = np.full(len(rows), NO_SCORE.value, dtype=np.int64)
         return raw, raw
     image_names = tuple(normalized_image_name(c.image) for c in (*pod.init_containers, *pod.containers))
@@ -189,7 +189,7 @@ def score_images(table: Table, plugin: ImageLocality, state: Context, pod: Pod, 
         shares, _ = plugin.pre_score(pod, table.infos, state)
         return np.array([plugin.score(shares, pod, info).value for info in table.infos], dtype=np.int64)
 
-    scores: Ints = table.cached(("images", image_names), make, lambda _, changed: make(), of_node=True)
+    scores: Ints = table.cached(("images", image_names), make, lambda _, changed: make(), node_only=True)
     return scores[rows], scores[rows]
 
 

@@ -72,7 +72,7 @@ def pre_score(plugin: PodTopologySpread, pod: Pod, context: Context) -> tuple[So
 def filter_nodes(table: Table, plugin: PodTopologySpread, state: HardState, pod: Pod) -> Verdict:
     """Filter out the nodes that lack a topology label, or where the skew would be too large."""
     constraints = state.constraints
-    has_all_labels = intersect(has_all(table, constraints), np.ones(table.size, dtype=np.bool_))
+    has_all_labels = intersect(nodes_with_all_labels(table, constraints), np.ones(table.size, dtype=np.bool_))
     # As in the plugin itself, if two constraints share a topology key, the later one's count wins.
     counted: dict[str, tuple[Ints, Bools]] = {}
     for constraint in constraints:
@@ -95,14 +95,14 @@ def filter_nodes(table: Table, plugin: PodTopologySpread, state: HardState, pod:
         present = np.zeros(len(domains), dtype=np.bool_)
         present[domains.ids[included]] = True
         num_domains = int(present.sum())
-        if not domains.all_have:
-            rejections.append((~domains.has, missing))
+        if not domains.all_have_label:
+            rejections.append((~domains.has_label, missing))
         if num_domains == 0:
             continue
         lowest = int(sums[present].min()) if num_domains >= constraint.min_domains else 0
         self_match = 1 if constraint.selector.matches(pod.labels) else 0
         too_many = sums + (self_match - lowest) > constraint.max_skew
-        rejections.append((domains.has & too_many[domains.ids], uneven))
+        rejections.append((domains.has_label & too_many[domains.ids], uneven))
     return Verdict.of(rejections)
 
 
@@ -111,21 +111,21 @@ def intersect(first: Bools | None, second: Bools | None) -> Bools | None:
     return first if second is None else second if first is None else first & second
 
 
-def has_all(table: Table, constraints: Sequence[Constraint]) -> Bools | None:
+def nodes_with_all_labels(table: Table, constraints: Sequence[Constraint]) -> Bools | None:
     """Return a mask of the nodes that have every constraint's topology label, or None if all nodes do."""
     present: Bools | None = None
     for constraint in constraints:
         domains = table.domains(constraint.topology_key)
-        present = intersect(present, None if domains.all_have else domains.has)
+        present = intersect(present, None if domains.all_have_label else domains.has_label)
     return present
 
 
 def count_matching(table: Table, constraint: Constraint, pod: Pod) -> Ints:
     """Count each node's pods that match the constraint."""
-    return table.column(*_matching(constraint, pod))
+    return table.column(*_matching_pods_column(constraint, pod))
 
 
-def _matching(constraint: Constraint, pod: Pod) -> tuple[Hashable, Callable[[NodeInfo], int]]:
+def _matching_pods_column(constraint: Constraint, pod: Pod) -> tuple[Hashable, Callable[[NodeInfo], int]]:
     selector, namespace = constraint.selector, pod.namespace
     key = "matching", selector, namespace
     return key, lambda info: count_matching_pods(info, selector, namespace)
@@ -142,9 +142,9 @@ def eligible_nodes(table: Table, constraint: Constraint, pod: Pod) -> Bools | No
         return None
     policies = constraint.node_affinity_policy, constraint.node_taints_policy
     column = table.column(
-        ("counting", policies, required, pod.tolerations),
+        ("eligible nodes", policies, required, pod.tolerations),
         lambda info: int(constraint.counts_node(pod, info.node, required)),
-        of_node=True,
+        node_only=True,
     )
     return np.equal(column, 1)
 
@@ -154,9 +154,11 @@ def score_nodes(
 ) -> tuple[Ints, Ints]:
     """Return the raw and normalized scores for these rows."""
     constraints = state.constraints
-    present = has_all(table, constraints)
-    counted = present[rows] if state.require_all and present is not None else None
-    weights, sums = by_domain(table, state, pod, rows if counted is None else rows[counted], present)
+    has_all_labels = nodes_with_all_labels(table, constraints)
+    is_scored = has_all_labels[rows] if state.require_all and has_all_labels is not None else None
+    weights, sums = weights_and_domain_counts(
+        table, state, pod, rows if is_scored is None else rows[is_scored], has_all_labels
+    )
     total: Floats = np.zeros(len(rows), dtype=np.float64)
     for constraint, weight in zip(constraints, weights, strict=True):
         domains = table.domains(constraint.topology_key)
@@ -164,9 +166,9 @@ def score_nodes(
             points = count_matching(table, constraint, pod)[rows] * weight + (constraint.max_skew - 1)
         else:
             points = (sums[constraint.topology_key] * weight + (constraint.max_skew - 1))[domains.ids[rows]]
-        total = total + (points if domains.all_have else np.where(domains.has[rows], points, 0.0))
+        total = total + (points if domains.all_have_label else np.where(domains.has_label[rows], points, 0.0))
     raw = rounded(total) if constraints else np.zeros(len(rows), dtype=np.int64)
-    scored = raw if counted is None else raw[counted]
+    scored = raw if is_scored is None else raw[is_scored]
     highest, lowest = (int(scored.max()), int(scored.min())) if len(scored) and constraints else (0, 0)
     if highest == 0:
         normalized = np.full(len(rows), MAX_NODE_SCORE, dtype=np.int64)
@@ -174,13 +176,13 @@ def score_nodes(
         normalized = quotients(MAX_NODE_SCORE * (highest + lowest - raw), highest)
     return (
         (raw, normalized)
-        if counted is None
-        else (np.where(counted, raw, 0), np.where(counted, normalized, 0))
+        if is_scored is None
+        else (np.where(is_scored, raw, 0), np.where(is_scored, normalized, 0))
     )
 
 
-def by_domain(
-    table: Table, state: SoftState, pod: Pod, scored_rows: Ints, present: Bools | None
+def weights_and_domain_counts(
+    table: Table, state: SoftState, pod: Pod, scored_rows: Ints, has_all_labels: Bools | None
 ) -> tuple[list[float], dict[str, Ints]]:
     """Return each constraint's weight, and the pod counts for the domains of the scored nodes.
 
@@ -208,9 +210,9 @@ def by_domain(
         included = intersect(
             eligible_nodes(table, constraint, pod), None if in_use.all() else in_use[domains.ids]
         )
-        included = intersect(included, present if state.require_all else None)
+        included = intersect(included, has_all_labels if state.require_all else None)
         if included is None:
-            sums[key] += table.summed(*_matching(constraint, pod), key)
+            sums[key] += table.domain_sums(*_matching_pods_column(constraint, pod), key)
         else:
             sums[key] += domains.sums(count_matching(table, constraint, pod), included)
     return weights, sums

@@ -33,11 +33,11 @@ MAX_TABLES = 3
 MAX_LOG_LENGTH = 100_000
 """The length at which a table discards its change logs and its derived columns."""
 
-BASE_COLUMNS = ("pods", "allowed", *(f"{kind}/{name}" for name in (CPU, MEMORY, EPHEMERAL_STORAGE) for kind in
+BASE_COLUMNS = ("pods", "max_pods", *(f"{kind}/{name}" for name in (CPU, MEMORY, EPHEMERAL_STORAGE) for kind in
            ("requested", "allocatable")), f"non-zero/{CPU}", f"non-zero/{MEMORY}")  # fmt: skip
 """The columns that every table has, in the order in which `Table._write` fills them.
 
-`pods` is the number of pods, and `allowed` is their limit. The `non-zero` columns are like the `requested` ones, but
+`pods` is the number of pods, and `max_pods` is their limit. The `non-zero` columns are like the `requested` ones, but
 include a default amount for each container that sets no request.
 """
 
@@ -50,7 +50,7 @@ class Table:
     - `pods_log` lists the rows that have changed in any way, and `node_log` those whose Node object has changed.
       Cached columns use these logs to update only the affected rows.
     - `rows` has all row numbers.
-    - `by_name` has each row's position in the alphabetical order of the node names.
+    - `name_rank` has each row's position in the alphabetical order of the node names.
     """
 
     def __init__(self, names: tuple[str, ...], infos: Sequence[NodeInfo]) -> None:
@@ -62,15 +62,15 @@ class Table:
         self.node_log: list[int] = []
         self._numbers: Ints = np.zeros((len(BASE_COLUMNS), self.size), dtype=np.int64)
         self._cache: OrderedDict[Hashable, tuple[Any, int]] = OrderedDict()
-        self.with_affinity: set[int] = set()
-        self.with_required_anti_affinity: set[int] = set()
-        self.with_images: set[int] = set()
+        self.rows_with_affinity: set[int] = set()
+        self.rows_with_required_anti_affinity: set[int] = set()
+        self.rows_with_images: set[int] = set()
         for row, info in enumerate(infos):
             self._write(row, info)
         self.columns = dict(zip(BASE_COLUMNS, self._numbers, strict=True))
         self.rows = np.arange(self.size)
-        self.by_name = np.empty(self.size, dtype=np.int64)
-        self.by_name[sorted(range(self.size), key=names.__getitem__)] = np.arange(self.size)
+        self.name_rank = np.empty(self.size, dtype=np.int64)
+        self.name_rank[sorted(range(self.size), key=names.__getitem__)] = np.arange(self.size)
 
     def _write(self, row: int, info: NodeInfo) -> None:
         requested, allocatable, non_zero = info.requested, info.allocatable, info.non_zero_requested
@@ -87,9 +87,9 @@ class Table:
             non_zero.memory,
         )
         for rows, present in (
-            (self.with_affinity, info.pods_with_affinity),
-            (self.with_required_anti_affinity, info.pods_with_required_anti_affinity),
-            (self.with_images, info.node.images),
+            (self.rows_with_affinity, info.pods_with_affinity),
+            (self.rows_with_required_anti_affinity, info.pods_with_required_anti_affinity),
+            (self.rows_with_images, info.node.images),
         ):
             if present:
                 rows.add(row)
@@ -138,14 +138,14 @@ class Table:
         key: Hashable,
         make: Callable[[], Any],
         update: Callable[[Any, set[int]], Any],
-        of_node: bool = False,
+        node_only: bool = False,
     ) -> Any:
         """Return the value that is cached under `key`, calling `make` if there is none.
 
         If rows have changed since the last call, `update` gets the old value and those rows, and returns the new value.
-        Set `of_node` if the value depends only on the Node objects, and not on their pods.
+        Set `node_only` if the value depends only on the Node objects, and not on their pods.
         """
-        log = self.node_log if of_node else self.pods_log
+        log = self.node_log if node_only else self.pods_log
         entry = self._cache.get(key)
         if entry is None:
             value = make()
@@ -160,34 +160,34 @@ class Table:
         self._cache[key] = value, len(log)
         return value
 
-    def column(self, key: Hashable, of_row: Callable[[NodeInfo], int], of_node: bool = False) -> Ints:
-        """Return a cached column that holds the result of `of_row` for each node."""
+    def column(self, key: Hashable, compute_row: Callable[[NodeInfo], int], node_only: bool = False) -> Ints:
+        """Return a cached column that holds the result of `compute_row` for each node."""
 
         def make() -> Ints:
-            return np.fromiter(map(of_row, self.infos), dtype=np.int64, count=self.size)
+            return np.fromiter(map(compute_row, self.infos), dtype=np.int64, count=self.size)
 
-        return self.computed_column(key, make, of_row, of_node)
+        return self.computed_column(key, make, compute_row, node_only)
 
     def computed_column(
         self,
         key: Hashable,
         make: Callable[[], Ints],
-        of_row: Callable[[NodeInfo], int],
-        of_node: bool = False,
+        compute_row: Callable[[NodeInfo], int],
+        node_only: bool = False,
     ) -> Ints:
-        """Return a cached column. `make` computes the whole column, and `of_row` recomputes one row that changed."""
+        """Return a cached column. `make` computes all of it, and `compute_row` recomputes a row that changed."""
 
         def update(numbers: Ints, rows: set[int]) -> Ints:
             for row in rows:
-                numbers[row] = of_row(self.infos[row])
+                numbers[row] = compute_row(self.infos[row])
             return numbers
 
-        column: Ints = self.cached(key, make, update, of_node)
+        column: Ints = self.cached(key, make, update, node_only)
         return column
 
-    def summed(self, key: Hashable, of_row: Callable[[NodeInfo], int], label: str) -> Ints:
+    def domain_sums(self, key: Hashable, compute_row: Callable[[NodeInfo], int], label: str) -> Ints:
         """Return a cached column, summed over each topology domain of a label. Don't modify the result."""
-        column, domains = self.column(key, of_row), self.domains(label)
+        column, domains = self.column(key, compute_row), self.domains(label)
 
         def make() -> DomainSums:
             return DomainSums(domains, column)
@@ -227,8 +227,8 @@ class Table:
 class Domains:
     """The nodes' topology domains for one label key. A domain is the set of nodes that have the same value.
 
-    `numbers` gives each distinct value a number, and `ids` has that number for each node. `has` marks the nodes
-    that have the label.
+    `numbers` gives each distinct value a number, and `ids` has that number for each node. `has_label` marks the
+    nodes that have the label.
 
     A node without the label gets the same number as a node whose value is empty.
     """
@@ -237,11 +237,11 @@ class Domains:
         self.numbers: dict[str, int] = {}
         numbers = self.numbers
         values = [info.node.labels.get(key) for info in infos]
-        self.has: Bools = np.array([value is not None for value in values], dtype=np.bool_)
+        self.has_label: Bools = np.array([value is not None for value in values], dtype=np.bool_)
         self.ids: Ints = np.array(
             [numbers.setdefault(value or "", len(numbers)) for value in values], dtype=np.int64
         )
-        self.all_have = bool(self.has.all())
+        self.all_have_label = bool(self.has_label.all())
 
     def __len__(self) -> int:
         return len(self.numbers)

@@ -26,12 +26,12 @@ class Verdict:
     statuses: Mapping[int, Status] = field(default_factory=dict)
 
     @classmethod
-    def of(cls, refusals: Sequence[tuple[Bools, Status]]) -> "Verdict":
+    def of(cls, rejections: Sequence[tuple[Bools, Status]]) -> "Verdict":
         """Build a verdict from (mask, status) pairs, where a mask has one boolean per node.
 
         Each node gets the status of the first mask that includes it.
         """
-        nonempty = [(mask, status) for mask, status in refusals if mask.any()]
+        nonempty = [(mask, status) for mask, status in rejections if mask.any()]
         if not nonempty:
             return PASSED
         codes = np.zeros(len(nonempty[0][0]), dtype=np.int64)

@@ -1,7 +1,7 @@
-"""Find the kinds of objects that a verdict needs but the dump lacks.
+"""Find the kinds of objects that are needed to schedule a pod but that aren't in the dump.
 
-A file doesn't show whether a kind was left out or just has no objects. To avoid false alarms, a kind is reported only
-if one of its objects could change the result for this pod.
+If a file has no objects of some kind, we can't tell whether the user left the kind out or the cluster has none. To
+avoid false alarms, a kind is reported only if one of its objects could change the result for this pod.
 """
 
 from collections import Counter
@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from kubedev.api.objects import Pod
 from kubedev.api.types.storage import PersistentVolumeClaim
-from kubedev.scheduler.event_handlers import FINISHED
+from kubedev.scheduler.event_handlers import FINISHED_PHASES
 from kubedev.scheduler.plugins.volumes.pod_claims import pod_claims
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.kinds import KINDS, Listing
@@ -20,26 +20,35 @@ __all__ = ["Gap", "Inventory", "missing_kinds"]
 
 
 class Gap(NamedTuple):
-    """A sentence about missing kinds. It is `decisive` if they could change whether the pod is scheduled."""
+    """A sentence that tells the user what is missing from the dump.
+
+    `can_change_verdict` is true if the missing objects could change whether the pod fits, and not just the details.
+    """
 
     sentence: str
     decisive: bool
 
 
 class Inventory:
-    """Knows which kinds a dump has. `listings` come from `--live`, where an empty list is known to be complete."""
+    """Knows which kinds a dump has, and describes the missing ones that matter for a pod.
+
+    With --live, `kubectl_results` says exactly which lists are incomplete, so an empty list doesn't count as missing.
+    """
 
     def __init__(self, dump: Dump, listings: Mapping[str, Listing] | None = None) -> None:
         self._dump, self._listings = dump, listings or {}
 
     def lacks(self, kind: str, namespace: str | None = None) -> bool:
-        """Return whether objects of a kind may be missing, from one namespace or from the whole cluster."""
+        """Return whether objects of a kind may be missing. Pass a `namespace` if only that namespace matters."""
         if (listing := self._listings.get(kind)) is not None:
             return bool(listing.problem) and listing.namespace != namespace
         return not self._dump.objects.get(kind)
 
     def gaps(self, kinds: str, task: str, namespace: str | None = None, decisive: bool = True) -> list[Gap]:
-        """Describe those of the space-separated kinds that are missing. `task` completes "kubedev can't ..."."""
+        """Return one `Gap` that names the missing kinds among `kinds`, or an empty list if none is missing.
+
+        `kinds` is separated by spaces. `task` completes the sentence "kubedev can't ...", as in "check the pod's volumes".
+        """
         missing = [kind for kind in kinds.split() if self.lacks(kind, namespace)]
         if not missing:
             return []
@@ -53,7 +62,10 @@ class Inventory:
         return [Gap(f"The dump has no {names} objects, so kubedev can't {task}. {advice}", decisive)]
 
     def for_pod(self, pod: Pod, fits: bool, is_new: bool = False) -> Iterator[Gap]:
-        """Yield what is missing for the verdict on a pod without a node. `is_new` means it comes from a manifest."""
+        """Yield the gaps that matter for a pod that has no node.
+
+        `fits` is kubedev's result for the pod. `is_new` means that the pod comes from a manifest, not from the dump.
+        """
         if self._listings:
             yield from self.gaps("Pod", "count what the other pods use")
             if is_new:
@@ -85,7 +97,7 @@ class Inventory:
             yield from self.gaps("Service ReplicaSet", task, pod.namespace, decisive=False)
 
     def for_preemption(self) -> list[Gap]:
-        """Return what is missing to predict the victims of a preemption."""
+        """Return the gaps that matter for predicting which pods a preemption evicts."""
         return self.gaps("PodDisruptionBudget", "check PodDisruptionBudgets", decisive=False)
 
     def _for_volume(self, claim: PersistentVolumeClaim, fits: bool) -> Iterator[Gap]:
@@ -102,7 +114,7 @@ class Inventory:
                 yield from self.gaps("StorageClass", "tell when the pod's volumes are bound")
             return
         if storage_class.volume_binding_mode != "WaitForFirstConsumer":
-            return  # the pod waits for the claim to be bound, whatever else exists
+            return  # the pod has to wait until the claim is bound, so no other kind matters
         driver = storage_class.provisioner
         if not fits and driver == "kubernetes.io/no-provisioner":
             yield from self.gaps("PersistentVolume", "look for a volume that the pod could use")
@@ -122,7 +134,7 @@ class Inventory:
         limit = self._attach_limits.get(driver)
         if limit is None:
             return
-        # A limit can't be reached if the driver has fewer volumes than that in the whole cluster.
+        # The limit can only be exceeded if the driver has more volumes than that in the whole cluster.
         if self._volume_counts.get(driver, 0) + new_volumes > limit:
             yield from self.gaps("VolumeAttachment PersistentVolumeClaim", task)
         elif self._listings:
@@ -150,7 +162,7 @@ class Inventory:
 
     @cached_property
     def _running(self) -> list[Pod]:
-        return [pod for pod in self._dump.pods.values() if pod.node_name and pod.phase not in FINISHED]
+        return [pod for pod in self._dump.pods.values() if pod.node_name and pod.phase not in FINISHED_PHASES]
 
     @cached_property
     def _omits_system_pods(self) -> bool:
@@ -166,10 +178,12 @@ class Inventory:
 
     @cached_property
     def _others_select_namespaces(self) -> bool:
+        """Whether the required anti-affinity of a running pod depends on the labels of namespaces."""
         return any(selects_namespaces(pod, only_anti=True) for pod in self._running if pod.affinity)
 
     @cached_property
     def _allocations_are_missing(self) -> bool:
+        """Whether running pods use ResourceClaims although the dump has no allocated claim."""
         allocated = any(claim.allocation is not None for claim in self._dump.of("ResourceClaim"))
         return not allocated and any(pod.resource_claims for pod in self._running)
 
@@ -187,7 +201,7 @@ class Inventory:
 
 
 def selects_namespaces(pod: Pod, only_anti: bool = False) -> bool:
-    """Return whether a required pod affinity term depends on the labels of namespaces."""
+    """Return whether a required pod affinity or anti-affinity term depends on the labels of namespaces."""
     if pod.affinity is None:
         return False
     parts = (pod.affinity.pod_anti_affinity, None if only_anti else pod.affinity.pod_affinity)
@@ -196,7 +210,7 @@ def selects_namespaces(pod: Pod, only_anti: bool = False) -> bool:
 
 
 def missing_kinds(dump: Dump, pods: Sequence[Pod], answers: Sequence[dict[str, Any]]) -> Iterator[str]:
-    """Yield a sentence for each kind that matters for these pods, given their entries in a report."""
+    """Yield a sentence for each gap that matters for these pods. `answers` has each pod's entry in the report."""
     inventory = Inventory(dump)
     pending = [pair for pair in zip(pods, answers, strict=True) if pair[1]["state"] in ("pending", "gated")]
     gaps = (gap for pod, answer in pending for gap in inventory.for_pod(pod, answer["scheduled"]))

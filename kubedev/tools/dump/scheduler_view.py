@@ -1,4 +1,4 @@
-"""Build the scheduler's view of a dump, and ask it what it would decide."""
+"""Build a scheduler whose cache holds the objects of a dump, so that we can ask where it would put a pod."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
@@ -13,7 +13,7 @@ from kubedev.scheduler.cache.snapshot import Snapshot
 from kubedev.scheduler.cache.storage import STORAGE_KINDS, Storage, key_of
 from kubedev.scheduler.cycle import Decision, schedule_one
 from kubedev.scheduler.dra.tracker import Claims
-from kubedev.scheduler.event_handlers import FINISHED
+from kubedev.scheduler.event_handlers import FINISHED_PHASES
 from kubedev.scheduler.framework import Framework
 from kubedev.scheduler.plugins.default_plugins import default_framework
 from kubedev.scheduler.preemption.nominator import Nominator
@@ -28,18 +28,23 @@ from kubedev.tools.dump.sources import DumpError
 __all__ = ["LoadedCluster", "SchedulerView", "build_view"]
 
 OWNERS = ("ReplicationController", "ReplicaSet", "StatefulSet")
+"""The workload kinds whose selectors the scheduler uses for default topology spreading."""
 
 
 @dataclass(frozen=True)
 class SchedulerView:
-    """The scheduler at the moment of the dump. `listings` say what `--live` could and couldn't read."""
+    """The cluster as the scheduler saw it when the dump was taken. It is immutable.
+
+    `rules` says which Kubernetes version to simulate. With --live, `kubectl_results` says which kinds kubectl could
+    and couldn't list.
+    """
 
     state: SchedulerState
     rules: Rules = field(default_factory=Rules)
     listings: Mapping[str, Listing] = field(default_factory=dict, repr=False)
 
     def adapt(self, pod: Pod) -> Pod:
-        """Return the pod with only those features turned on that this Kubernetes version has."""
+        """Return the pod as this Kubernetes version sees it, ignoring the fields whose feature gates are off."""
         return apply_gates(pod, self.rules.gates)
 
     def framework(self, pod: Pod) -> Framework:
@@ -62,7 +67,10 @@ class SchedulerView:
         return info if info is not None and info.name else None
 
     def decide(self, pod: Pod, preempting: bool = True, start: int = 0) -> Decision:
-        """Return the decision if this pod were scheduled next. `start` is the index of the first node to check."""
+        """Return the scheduler's decision if this pod were next in the queue.
+
+        Pass `preempting=False` to skip preemption. `start` is the index of the first node to check.
+        """
         framework = self.framework(pod)
         if not preempting:
             for plugin in framework.plugins:
@@ -75,13 +83,13 @@ class SchedulerView:
         return SchedulerView(replace(self.state, cache=cache), self.rules, self.listings)
 
     def with_pod(self, pod: Pod) -> "SchedulerView":
-        """Return a copy of this view with one more pod on its node."""
+        """Return a copy of this view in which the pod runs on the node that `pod.node_name` names."""
         return self.with_cache(self.state.cache.add_pod(pod))
 
 
 @dataclass(frozen=True)
 class LoadedCluster:
-    """A dump with the rules that apply to it, and the namespace that the user selected, if any."""
+    """A dump, the Kubernetes version to simulate for it, and the namespace that the user selected, if any."""
 
     dump: Dump
     rules: Rules
@@ -89,16 +97,20 @@ class LoadedCluster:
     listings: Mapping[str, Listing] = field(default_factory=dict, repr=False)
 
     def __post_init__(self) -> None:
-        self.dump.gates = self.rules.gates  # for the admission of manifests
+        self.dump.gates = self.rules.gates  # manifests that are loaded later need the gates
 
     def scheduler_view(self, pods: Iterable[Pod] = ()) -> SchedulerView:
-        """Build the scheduler that decides on these pods."""
+        """Build the scheduler's view. `pods` are the pods that will be scheduled, as in `build_view`."""
         view = build_view(self.dump, pods, self.rules)
         return SchedulerView(view.state, view.rules, self.listings)
 
 
 def build_view(dump: Dump, pods: Iterable[Pod] = (), rules: Rules | None = None) -> SchedulerView:
-    """Build the scheduler that decides on these pods. By default, the version is detected from the dump."""
+    """Build the scheduler's view of a dump. By default, the Kubernetes version is detected from the dump.
+
+    `pods` are the pods that will be scheduled. They aren't added to the view, but they determine which node images
+    are loaded and whether Dynamic Resource Allocation must be on.
+    """
     pods = tuple(pods)
     rules = rules or choose_rules(dump)
     if any(pod.resource_claims for pod in pods):
@@ -106,11 +118,13 @@ def build_view(dump: Dump, pods: Iterable[Pod] = (), rules: Rules | None = None)
     gates = rules.gates
     with_images(dump, pods)
     bound = [
-        apply_gates(pod, gates) for pod in dump.pods.values() if pod.node_name and pod.phase not in FINISHED
+        apply_gates(pod, gates)
+        for pod in dump.pods.values()
+        if pod.node_name and pod.phase not in FINISHED_PHASES
     ]
     nominator = Nominator()
     for pod in dump.pods.values():
-        if not pod.node_name and pod.nominated_node_name and pod.phase not in FINISHED:
+        if not pod.node_name and pod.nominated_node_name and pod.phase not in FINISHED_PHASES:
             nominator = nominator.add(apply_gates(pod, gates))
     profiles = profiles_for(dump, gates)
     queue = SchedulingQueue(profiles[0], nominator=nominator, more_profiles=profiles[1:])
@@ -147,7 +161,7 @@ def profiles_for(dump: Dump, gates: frozenset[str]) -> tuple[Framework, ...]:
 
 
 def with_images(dump: Dump, pods: Iterable[Pod]) -> None:
-    """Parse the nodes' images that one of the pods uses, because they affect the ImageLocality score."""
+    """Load the image lists of the nodes that have one of these pods' images, for the ImageLocality score."""
     if dump.object_builder is None:
         return
     images = {one.image.partition("@")[0] for pod in pods for one in (*pod.init_containers, *pod.containers)}

@@ -1,4 +1,7 @@
-"""Find the unmodeled DRA features that can affect a pod's verdict."""
+"""Find the Dynamic Resource Allocation (DRA) features that can affect a pod but that kubedev doesn't model.
+
+If a pod depends on such a feature, kubedev's verdict on whether the pod fits might be wrong.
+"""
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
@@ -14,7 +17,7 @@ from kubedev.api.validators.resource_features import (
 )
 from kubedev.scheduler.dra.pools import PoolDevice
 from kubedev.scheduler.dra.selection import RequestData, find_selector_mismatch
-from kubedev.scheduler.dra.steps import GAVE_UP, AllocationError
+from kubedev.scheduler.dra.steps import SEARCH_LIMIT_PREFIX, AllocationError
 from kubedev.scheduler.dra.tracker import Claims, pod_resource_claims
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.scheduler_view import SchedulerView
@@ -31,17 +34,18 @@ EXTENDED_RESOURCES = Feature("extended resources backed by DRA", "extendedResour
 def claim_doubts(
     view: SchedulerView, verdicts: Sequence[tuple[Pod, str]], unread_kinds: Collection[str] = ()
 ) -> Iterator[str]:
-    """Yield a sentence for each unmodeled feature that can change one of these verdicts.
+    """Yield a sentence for each DRA feature or limit that could make one of these verdicts wrong.
 
-    A verdict is a pod and the scheduler's message. `unread_kinds` are the kinds in the input that kubedev skipped.
+    Each verdict is a pod and the scheduler's message for it. `unread_kinds` are the kinds in the input that kubedev
+    skipped.
     """
     if not verdicts:
         return
     finder = _FeatureFinder(claims_in_view(view, verdicts[0][0]), "DeviceTaintRule" in unread_kinds)
     objects_by_feature: dict[Feature, dict[str, None]] = {}
     for pod, message in verdicts:
-        if GAVE_UP in message:
-            yield f"For {key_of(pod)}, {message[message.index(GAVE_UP) :]}."
+        if SEARCH_LIMIT_PREFIX in message:
+            yield f"For {key_of(pod)}, {message[message.index(SEARCH_LIMIT_PREFIX) :]}."
         if "CEL compile error" in message and finder.has_stored_invalid_selector(pod):
             yield (
                 f"kubedev can't compile a selector for {key_of(pod)}, although the cluster accepted it. "
@@ -55,14 +59,17 @@ def claim_doubts(
 
 
 class _FeatureFinder:
-    """Looks up features for many pods. It examines the slices once, and only once for requests that are alike."""
+    """Finds the unmodeled features that a pod depends on.
+
+    To stay fast with many pods, it scans the ResourceSlices only once, and caches the devices that match each request.
+    """
 
     def __init__(self, claims: Claims, has_taint_rules: bool) -> None:
         self.claims, self.has_taint_rules = claims, has_taint_rules
         self.unmodeled_devices: dict[DeviceID, tuple[PoolDevice, tuple[Feature, ...]]] = {}
         self.candidates_by_request: dict[tuple[str, tuple[str | None, ...]], list[DeviceID]] = {}
         for one in claims.slices.values():
-            # Shared counters only affect the devices that consume them, and those devices say so themselves.
+            # Shared counters only affect the devices that consume them, and `device_features` reports those.
             shared = [feature for feature in slice_features(one) if feature.field != "sharedCounters"]
             for device in one.devices:
                 if features := (*shared, *device_features(device)):
@@ -70,7 +77,7 @@ class _FeatureFinder:
                     self.unmodeled_devices[id] = PoolDevice(id, device, one), features
 
     def features_for(self, pod: Pod) -> Iterator[tuple[str, Feature]]:
-        """Yield each feature that can affect a pod, with the object that uses it."""
+        """Yield each unmodeled feature that can affect the pod, as (the object that uses it, the feature)."""
         yield from self._of_extended_resources(pod)
         for claim in self._claims_of(pod):
             if self.has_taint_rules:
@@ -85,7 +92,7 @@ class _FeatureFinder:
                 yield from self._of_devices(self._candidates(claim, request, device_class))
 
     def has_stored_invalid_selector(self, pod: Pod) -> bool:
-        """Return whether a selector that we can't compile comes from an object that an API server stored."""
+        """Return whether one of the pod's selectors was accepted by a real API server, but kubedev can't compile it."""
         for claim in self._claims_of(pod):
             for request, device_class in self._requests_of(claim):
                 for owner, selectors in ((claim, request.selectors), (device_class, device_class.selectors)):
@@ -99,7 +106,7 @@ class _FeatureFinder:
         try:
             return tuple(pod_resource_claims(pod, self.claims))
         except ValueError:
-            return ()  # the pod waits for a claim, whatever the other claims ask for
+            return ()  # a claim is missing, so the pod has to wait no matter what its other claims request
 
     def _requests_of(self, claim: ResourceClaim) -> Iterator[tuple[DeviceRequest, DeviceClass]]:
         for _, request in (pair for one in claim.spec.requests for pair in one.alternatives):
@@ -109,6 +116,7 @@ class _FeatureFinder:
     def _candidates(
         self, claim: ResourceClaim, request: DeviceRequest, device_class: DeviceClass
     ) -> list[DeviceID]:
+        """Return the devices that use an unmodeled feature and might match the request."""
         key = device_class.name, request.selectors
         if key not in self.candidates_by_request:
             wanted = RequestData(claim, request, device_class, "")
@@ -135,7 +143,7 @@ def _may_match(wanted: RequestData, found: PoolDevice) -> bool:
     try:
         return found.device.basic is None or find_selector_mismatch(wanted, found) is None
     except AllocationError:
-        return True  # the unmodeled field may be what the selector is missing
+        return True  # the selector may have failed because it reads an unmodeled field
 
 
 def _compiles(expression: str | None) -> bool:

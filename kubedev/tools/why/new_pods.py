@@ -1,10 +1,14 @@
-"""Doubts that apply only to pods from `-f`, which don't exist yet."""
+"""Checks for pods that haven't been scheduled yet, especially those from a manifest that was passed with `-f`.
+
+`why` checks each pod on its own against the cluster in the dump. These functions find the cases in which that gives
+a misleading result.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 
 from kubedev.api.matching.label_selector import from_label_selector
 from kubedev.api.objects import Pod
-from kubedev.scheduler.event_handlers import FINISHED
+from kubedev.scheduler.event_handlers import FINISHED_PHASES
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.scheduler_view import SchedulerView
@@ -14,11 +18,17 @@ __all__ = ["bypasses_scheduler", "counted_twice", "send_to_kubelets", "waiting_f
 
 
 def counted_twice(dump: Dump, unschedulable: Iterable[Pod]) -> Iterator[str]:
-    """Report the workloads that already run, because applying them would reuse or replace their pods."""
+    """Yield a warning for each unschedulable workload from `-f` that is already running in the cluster.
+
+    kubedev adds the manifest's pods on top of the running ones. A real `kubectl apply` would keep or replace the
+    running pods, so it may need less room.
+    """
     new = [pod for pod in unschedulable if _is_new(dump, pod)]
     if not new:
         return
-    existing = {_workload(pod) for pod in dump.pods.values() if pod.node_name and pod.phase not in FINISHED}
+    existing = {
+        _workload(pod) for pod in dump.pods.values() if pod.node_name and pod.phase not in FINISHED_PHASES
+    }
     for namespace, kind, name in dict.fromkeys(map(_workload, new)):
         if (namespace, kind, name) in existing:
             yield (
@@ -28,6 +38,7 @@ def counted_twice(dump: Dump, unschedulable: Iterable[Pod]) -> Iterator[str]:
 
 
 def _is_new(dump: Dump, pod: Pod) -> bool:
+    """Return whether the pod comes from a manifest rather than from the dump."""
     existing = dump.pods.get(key_of(pod))
     return existing is None or (existing.node_name, existing.uid) != (pod.node_name, pod.uid)
 
@@ -44,16 +55,16 @@ def _workload(pod: Pod) -> tuple[str, str, str]:
 
 
 def bypasses_scheduler(dump: Dump, pod: Pod) -> bool:
-    """Return whether a pod sets `nodeName` but isn't on that node yet."""
+    """Return whether a pod sets `nodeName`, but the dump doesn't show it on that node yet."""
     existing = dump.pods.get(key_of(pod))
     return bool(pod.node_name) and (existing is None or existing.node_name != pod.node_name)
 
 
 def send_to_kubelets(view: SchedulerView, pods: Iterable[Pod]) -> tuple[SchedulerView, list[str]]:
-    """Put pods that bypass the scheduler on their nodes, one after another.
+    """Simulate kubelet admission for pods that set `nodeName`, one after another.
 
-    Return the cluster with the pods that were admitted, and a sentence about each pod that wasn't. Replicas that
-    fail for the same reason share one sentence.
+    Return the scheduler's view with the admitted pods added, and a sentence about each rejected pod. Pods that are
+    rejected for the same reason share one sentence.
     """
     failures: dict[str, list[str]] = {}
     for pod in map(view.adapt, pods):
@@ -75,7 +86,11 @@ def send_to_kubelets(view: SchedulerView, pods: Iterable[Pod]) -> tuple[Schedule
 
 
 def waiting_for_each_other(unschedulable: Iterable[Pod], fitting: Sequence[Pod]) -> Iterator[str]:
-    """Report the pods with an affinity for a pod that has no node yet. `why` checks each pod on its own."""
+    """Yield a warning for each unschedulable pod whose pod affinity matches one of the `fitting` pods.
+
+    Those pods have no node yet either. `why` checks each pod on its own, so it can't see that scheduling one of them
+    first might help.
+    """
     for pod in unschedulable:
         terms = pod.affinity.pod_affinity.required if pod.affinity and pod.affinity.pod_affinity else ()
         selectors = [from_label_selector(term.label_selector) for term in terms]

@@ -8,8 +8,8 @@ from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
 from kubedev.api.requests import compute_pod_resource_request
 from kubedev.core.node_info import NodeInfo
-from kubedev.scheduler.binding.resource_claims import claims_of
-from kubedev.scheduler.binding.volumes import volumes_of
+from kubedev.scheduler.binding.resource_claims import plan_claim_binding
+from kubedev.scheduler.binding.volumes import plan_volume_binding
 from kubedev.scheduler.cache.snapshot import priority_of
 from kubedev.scheduler.cycle import Decision, Outcome
 from kubedev.scheduler.preemption.preemption import Preemption
@@ -30,14 +30,20 @@ MAX_ROWS = 40
 
 @dataclass(frozen=True)
 class Placement:
-    """The result of scheduling a batch of pods. Each mapping is keyed by the pod's `namespace/name`.
-
-    `placed` has the node of each scheduled pod, and `left` has the scheduler's message for each of the others.
-    `evictions` has the preemption that would help an unscheduled pod, along with that pod's priority. `twins` has the
-    nodes of running pods that share a name with a pod in the batch.
+    """The result of scheduling a batch of pods.
 
     Preemption is only reported, never carried out. When nodes tie for the best score, kubedev picks the first by name,
-    whereas Kubernetes picks one at random.
+    whereas Kubernetes picks one at random. Each mapping is keyed by the pod's `namespace/name`.
+
+    Attributes:
+        before: The scheduler's view of the cluster without the new pods.
+        after: The same view, with the pods that were scheduled.
+        placed: The node of each pod that was scheduled.
+        left: The scheduler's message for each pod that was left without a node.
+        resources: The names of the resources that the pods request.
+        evictions: For each unscheduled pod that preemption would help, the preemption and the pod's priority.
+        twins: For each new pod that has the same name as a running pod, the node of the running pod.
+        caveats: The reasons why the result might be wrong, and other notes.
     """
 
     before: SchedulerView = field(repr=False)
@@ -56,7 +62,7 @@ class Placement:
 
     @property
     def nodes(self) -> tuple[tuple[NodeInfo, NodeInfo, int], ...]:
-        """Each node that received pods, as (before, after, number of pods), with the most pods first."""
+        """Each node that received pods, as (before, after, number of new pods). The node with the most comes first."""
         counts = Counter(self.placed.values())
         found = []
         for name, count in sorted(counts.items(), key=lambda one: (-one[1], one[0])):
@@ -68,7 +74,7 @@ class Placement:
 
     @property
     def others(self) -> tuple[NodeInfo, ...]:
-        """The nodes that received no pods, starting with those that have the most of the requested resources free."""
+        """The nodes that received no pods, sorted by how much of the requested resources they have free, most first."""
 
         def free(info: NodeInfo) -> tuple[object, ...]:
             names = sorted(self.resources, key=lambda name: "/" not in name)  # devices first
@@ -94,7 +100,7 @@ class Placement:
 
 
 def place_with_caveats(dump: Dump, view: SchedulerView, pods: Sequence[Pod]) -> Placement:
-    """Place the pods, and note what the result depends on."""
+    """Schedule the pods as `place` does, and add the reasons why the result might be wrong."""
     placement = place(view, pods)
     verdicts = [
         Verdict(pod, placement.placed.get(key, ""), placement.left.get(key, ""), key in placement.evictions)
@@ -109,11 +115,11 @@ def place_with_caveats(dump: Dump, view: SchedulerView, pods: Sequence[Pod]) -> 
 def _reserve(view: SchedulerView, decision: Decision) -> SchedulerView:
     """Give a scheduled pod its devices and volumes, so that the next pod can't have them. Go: `Reserve`."""
     state, framework = view.state, view.framework(decision.pod)
-    if binding := volumes_of(framework, decision):
+    if binding := plan_volume_binding(framework, decision):
         state = replace(
             state, listers=replace(state.listers, storage=binding.assumed_in(state.listers.storage))
         )
-    if chosen := claims_of(framework, decision):
+    if chosen := plan_claim_binding(framework, decision):
         allocated = (
             replace(one.claim, allocation=one.allocation) for one in chosen.reservations if one.allocation
         )
@@ -122,9 +128,10 @@ def _reserve(view: SchedulerView, decision: Decision) -> SchedulerView:
 
 
 def _attempts(pods: Iterable[Pod], placed: Mapping[str, str]) -> Iterator[Pod]:
-    """Yield the pods in the order of their scheduling attempts, while the caller fills in `placed`.
+    """Yield the pods in the order in which the scheduler tries them. The caller updates `placed` after each one.
 
-    A new pod can satisfy another pod's affinity or spread constraint, so the scheduler requeues those pods.
+    Scheduling one pod can satisfy another pod's affinity or spread constraint. So unscheduled pods that have such
+    rules are yielded again, until a whole round places no pod.
     """
     queue = sorted(pods, key=lambda pod: -priority_of(pod))
     while queue:

@@ -1,4 +1,7 @@
-"""Find the fields, labels and annotations that could change a verdict, but that kubedev doesn't model."""
+"""Find the fields, labels, and annotations that kubedev doesn't model and that could change whether a pod fits.
+
+Each `_check` function yields pairs of an object's name and a clause that describes the problem.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -6,7 +9,7 @@ from kubedev.api.field_reader import Fields
 from kubedev.api.objects import Pod
 from kubedev.api.unmodeled import UnmodeledField, unmodeled_fields
 from kubedev.api.versions import IN_PLACE_RESIZE, POD_LEVEL_RESOURCES
-from kubedev.scheduler.event_handlers import FINISHED
+from kubedev.scheduler.event_handlers import FINISHED_PHASES
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.scheduler_view import SchedulerView
@@ -22,16 +25,16 @@ NAMESPACE_ANNOTATIONS = (
     "scheduler.alpha.kubernetes.io/tolerationsWhitelist",
     "openshift.io/node-selector",
 )
-"""Annotations with which optional admission plugins change or reject a namespace's new pods."""
+"""Namespace annotations that tell optional admission plugins to change or reject new pods."""
 MAX_NODES = 100
-"""How many nodes are checked for a pod that fits nowhere, unless the cluster is newer than kubedev."""
+"""How many nodes to check when a pod fits nowhere. If the cluster is newer than kubedev's rules, all are checked."""
 
 Prediction = tuple[Pod, str]
 """A pod, and the node that it would get. The node is empty if the pod doesn't fit."""
 
 
 def unmodeled_input(dump: Dump, view: SchedulerView, predictions: Sequence[Prediction]) -> Iterator[str]:
-    """Yield a sentence for each unmodeled setting of these pods, of their nodes, and of the pods already there."""
+    """Yield a sentence for each unmodeled setting in these pods, in their nodes, or in the running pods."""
     if not predictions:
         return
     objects_by_problem: dict[str, list[str]] = {}
@@ -64,7 +67,7 @@ def _of_pods(dump: Dump, view: SchedulerView, predictions: Sequence[Prediction])
 
 
 def _of_storage_drivers(dump: Dump, node: str) -> Iterator[tuple[str, str]]:
-    """Report the CSI drivers that keep their pods off this node, because they aren't installed on it."""
+    """Check for CSI drivers that aren't installed on this node and that keep pods off nodes without the driver."""
     csi_node = dump.objects.get("CSINode", {}).get(f"/{node}")
     installed = {name for name, _ in csi_node.drivers} if csi_node else set()
     for driver in dump.of("CSIDriver"):
@@ -77,6 +80,7 @@ def _of_storage_drivers(dump: Dump, node: str) -> Iterator[tuple[str, str]]:
 
 
 def _of_admission(dump: Dump, pod: Pod) -> Iterator[tuple[str, str]]:
+    """Check for labels and annotations that could make admission change, delay, or reject a new pod."""
     if KUEUE_LABEL in pod.labels:
         yield key_of(pod), f"the label {KUEUE_LABEL} names a Kueue queue, which kubedev doesn't model"
     if namespace := dump.objects.get("Namespace", {}).get(f"/{pod.namespace}"):
@@ -87,20 +91,24 @@ def _of_admission(dump: Dump, pod: Pod) -> Iterator[tuple[str, str]]:
 
 
 def _neighbors(dump: Dump, view: SchedulerView, chosen: set[str]) -> Iterator[Pod]:
-    """Yield the running pods that might take up more room than kubedev counts. Decoding all of them would be slow."""
+    """Yield the running pods that might take up more room than kubedev counts.
+
+    `chosen_nodes` are the nodes that the new pods would get. This function is selective because fully decoding every
+    running pod would be slow.
+    """
     gates, is_newer = view.rules.gates, view.rules.is_newer
     if not is_newer and {POD_LEVEL_RESOURCES, IN_PLACE_RESIZE} <= gates:
         return
     templates: set[tuple[int, int]] = set()
     for key, pod in dump.pods.items():
-        if not pod.node_name or pod.phase in FINISHED:
+        if not pod.node_name or pod.phase in FINISHED_PHASES:
             continue
         if (pod.resources is not None and POD_LEVEL_RESOURCES not in gates) or (
             pod.resize is not None and IN_PLACE_RESIZE not in gates
         ):
             yield dump.pod(key)
         elif is_newer and pod.node_name in chosen:
-            template = id(pod.containers), id(pod.affinity)  # shared by pods whose specs agree
+            template = id(pod.containers), id(pod.affinity)  # pods with equal specs share these objects
             if template not in templates or pod.resources is not None or pod.resource_claims:
                 templates.add(template)
                 yield dump.pod(key)
@@ -109,7 +117,7 @@ def _neighbors(dump: Dump, view: SchedulerView, chosen: set[str]) -> Iterator[Po
 def _of_nodes(
     dump: Dump, view: SchedulerView, predictions: Sequence[Prediction]
 ) -> Iterator[tuple[str, str]]:
-    """Check the nodes that pods would get. If a pod fits nowhere, any node might have taken it."""
+    """Check the nodes that the pods would get. If a pod fits nowhere, check the others too, since any might take it."""
     names = [node for _, node in predictions]
     if "" in names:
         names += list(dump.node_documents)[: None if view.rules.is_newer else MAX_NODES]

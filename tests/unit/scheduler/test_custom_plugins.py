@@ -7,7 +7,7 @@ import pytest
 from kubedev.api.objects import Pod
 from kubedev.api.requests import compute_pod_resource_request
 from kubedev.core.node_info import NodeInfo
-from kubedev.scheduler.configuration.custom_plugins import own_plugins
+from kubedev.scheduler.configuration.custom_plugins import custom_plugin_registry
 from kubedev.scheduler.configuration.errors import ConfigurationError
 from kubedev.scheduler.configuration.loading import load_configuration
 from kubedev.scheduler.cycle import Decision, Outcome
@@ -48,7 +48,7 @@ profiles:
 
 
 def make_world(text: str, *classes: type) -> World:
-    configuration = load_configuration(HEADER + text, own_plugins(*classes))
+    configuration = load_configuration(HEADER + text, custom_plugin_registry(*classes))
     return World(SchedulerState().with_profiles(*configuration.profiles))
 
 
@@ -187,13 +187,13 @@ def test_unknown_plugin_argument_is_a_configuration_error() -> None:
 
 def test_class_without_extension_points_or_with_a_duplicate_name_is_rejected() -> None:
     with pytest.raises(ValueError, match=r"Misspelt .*pre_enqueue, .*filter"):
-        own_plugins(type("Misspelt", (), {"fliter": raise_lookup_error}))
+        custom_plugin_registry(type("Misspelt", (), {"fliter": raise_lookup_error}))
     with pytest.raises(ValueError, match=r"Sorts .*pre_enqueue"):
-        own_plugins(type("Sorts", (), {"queue_sort": raise_lookup_error}))
+        custom_plugin_registry(type("Sorts", (), {"queue_sort": raise_lookup_error}))
     with pytest.raises(ValueError, match=r"NodeName .*registered"):
-        own_plugins(type("NodeName", (), {"filter": raise_lookup_error}))
+        custom_plugin_registry(type("NodeName", (), {"filter": raise_lookup_error}))
     with pytest.raises(ValueError, match=r"GPUPacking .*registered"):
-        own_plugins(GPUPacking, GPUPacking)
+        custom_plugin_registry(GPUPacking, GPUPacking)
 
 
 def test_scheduler_name_selects_the_profile() -> None:

@@ -10,7 +10,7 @@ from kubedev.api.types.resource_claims import DeviceClass, ResourceClaim
 from kubedev.api.types.resource_slices import ResourceSlice
 from kubedev.cluster.history import History
 from kubedev.lab.session import Lab
-from kubedev.scheduler.configuration.custom_plugins import own_plugins
+from kubedev.scheduler.configuration.custom_plugins import custom_plugin_registry
 from kubedev.scheduler.configuration.loading import load_configuration
 from kubedev.scheduler.cycle import Decision, Outcome
 from kubedev.scheduler.events import Bind, BindClaims, Effect, UnreserveClaims, WatchEvent
@@ -291,7 +291,7 @@ class Later:
 
 def test_deleting_a_pod_that_waits_at_permit_frees_its_devices() -> None:
     enabled = "profiles:\n- plugins: {permit: {enabled: [{name: Later}]}}\n"
-    profile = load_configuration(HEADER + enabled, own_plugins(Later), [CLAIMS_GATE]).profiles[0]
+    profile = load_configuration(HEADER + enabled, custom_plugin_registry(Later), [CLAIMS_GATE]).profiles[0]
     state = a_scheduler(pod("p", "c")).with_profiles(profile)
     state, _, effects = run_cycle(state)
     assert effects == ()

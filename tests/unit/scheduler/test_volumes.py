@@ -20,7 +20,7 @@ from kubedev.scheduler.plugins.volumes import queueing_hints
 from kubedev.scheduler.plugins.volumes.csi_translation import (
     IN_TREE_PLUGINS,
     TranslationError,
-    is_counted,
+    counts_against_limit,
     is_migrated,
     translate_volume,
 )
@@ -125,13 +125,13 @@ def test_volume_limits_count_in_tree_volumes_without_an_annotation_except_portwo
         CSINode("n", {"storage.alpha.kubernetes.io/migrated-plugins": "kubernetes.io/portworx-volume"}),
     )
     ebs, portworx = IN_TREE_PLUGINS["awsElasticBlockStore"], IN_TREE_PLUGINS["portworxVolume"]
-    assert is_counted(ebs, bare)
-    assert not is_counted(ebs, None)
+    assert counts_against_limit(ebs, bare)
+    assert not counts_against_limit(ebs, None)
     assert not is_migrated(ebs, bare)
-    assert not is_counted(portworx, bare)
-    assert is_counted(portworx, annotated)
+    assert not counts_against_limit(portworx, bare)
+    assert counts_against_limit(portworx, annotated)
     assert is_migrated(portworx, annotated)
-    assert not is_counted(IN_TREE_PLUGINS["azureFile"], annotated)
+    assert not counts_against_limit(IN_TREE_PLUGINS["azureFile"], annotated)
 
 
 def test_delayed_binding_without_a_node_matches_only_a_prebound_volume() -> None:

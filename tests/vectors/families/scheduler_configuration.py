@@ -3,11 +3,11 @@
 from typing import Any
 
 from kubedev.scheduler.configuration.decoding import decode
-from kubedev.scheduler.configuration.defaults import POINTS, with_defaults
+from kubedev.scheduler.configuration.defaults import CONFIGURABLE_POINTS, with_defaults
 from kubedev.scheduler.configuration.errors import ConfigurationError
-from kubedev.scheduler.configuration.profiles import METHOD_OF, make_profiles
+from kubedev.scheduler.configuration.profiles import METHOD_BY_POINT, make_profiles
 from kubedev.scheduler.configuration.registry import IN_TREE
-from kubedev.scheduler.configuration.schema import KIND, written
+from kubedev.scheduler.configuration.schema import KIND, serialize
 from kubedev.scheduler.configuration.validation import validate
 from kubedev.scheduler.framework import Framework
 from tests.vectors.runner import unequal
@@ -22,7 +22,7 @@ def answer(case_in: dict[str, Any]) -> dict[str, Any]:
     except ConfigurationError as error:
         return {"stage": "decode", "error": str(error)}
     values = with_defaults(decoded)
-    shown = written(values, KIND)
+    shown = serialize(values, KIND)
     out: dict[str, Any] = {"config": {k: v for k, v in shown.items() if k not in NOT_COMPARED}}
     if problems := validate(values):
         return out | {"stage": "validate", "errors": list(problems)}
@@ -38,7 +38,9 @@ def answer(case_in: dict[str, Any]) -> dict[str, Any]:
 
 
 def profile_as_json(profile: Framework, percentage: int | None) -> dict[str, Any]:
-    plugins: dict[str, Any] = {point: list(profile.order[METHOD_OF[point]]) for point in POINTS}
+    plugins: dict[str, Any] = {
+        point: list(profile.order[METHOD_BY_POINT[point]]) for point in CONFIGURABLE_POINTS
+    }
     plugins["score"] = [[name, profile.weights[name]] for name in plugins["score"]]
     return {
         "scheduler_name": profile.scheduler_name,

@@ -11,7 +11,7 @@ from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.cache.snapshot import priority_of
 from kubedev.scheduler.cycle import Decision
 from kubedev.scheduler.preemption.preemption import CRITERIA, Preemption
-from kubedev.scheduler.preemption.victims import NodeTrial, importance
+from kubedev.scheduler.preemption.victims import NodeTrial, importance_key
 from kubedev.views.layout import Card, Column, HiddenTable, Label, Part, Row, Space, build_picture
 from kubedev.views.picture import Look, Picture, make_table
 from kubedev.views.style import WIDTH
@@ -102,7 +102,7 @@ class Search:
         return Card(ui_text("victims.waits"), shown, Space(1)) if wide else Column(shown, Space(1))
 
     def _stack(self, info: NodeInfo, trial: NodeTrial | None, wide: bool) -> Iterator[Part]:
-        for pod in sorted((each.pod for each in info.pods), key=importance):
+        for pod in sorted((each.pod for each in info.pods), key=importance_key):
             verdict = self._verdict(pod, trial)
             look, tone = _LOOKS[verdict]
             corner = [Label(str(priority_of(pod)), "muted", mono=True)]
@@ -189,7 +189,7 @@ class Search:
 
     def _facts(self, tried: dict[str, NodeTrial]) -> Iterator[tuple[str, ...]]:
         for info in self.nodes:
-            for pod in sorted((each.pod for each in info.pods), key=importance):
+            for pod in sorted((each.pod for each in info.pods), key=importance_key):
                 trial = tried.get(info.name)
                 yield info.name, pod.name, str(priority_of(pod)), self._told(pod, trial)
 

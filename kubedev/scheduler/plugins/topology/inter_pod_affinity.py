@@ -19,7 +19,7 @@ from kubedev.scheduler.plugins.topology.pod_affinity_counts import (
     Points,
     count_for_filter,
     count_points,
-    with_pod,
+    update_with_pod,
 )
 from kubedev.scheduler.score_helpers import MAX_NODE_SCORE, Score
 from kubedev.scheduler.status import SUCCESS, Code, Status
@@ -69,11 +69,11 @@ class InterPodAffinity:
 
     def add_pod(self, state: FilterState, pod_to_add: Pod, node_info: NodeInfo) -> FilterState:
         """Return the state as if a pod were added to the node."""
-        return with_pod(state, pod_to_add, node_info.node, 1)
+        return update_with_pod(state, pod_to_add, node_info.node, 1)
 
     def remove_pod(self, state: FilterState, pod_to_remove: Pod, node_info: NodeInfo) -> FilterState:
         """Return the state as if a pod were removed from the node."""
-        return with_pod(state, pod_to_remove, node_info.node, -1)
+        return update_with_pod(state, pod_to_remove, node_info.node, -1)
 
     def filter(self, state: FilterState, pod: Pod, node_info: NodeInfo) -> Status:
         """Check the pod's affinity, then its anti-affinity, and then the anti-affinity of existing pods.

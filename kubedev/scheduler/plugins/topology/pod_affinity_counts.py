@@ -28,8 +28,8 @@ __all__ = [
     "count_for_filter",
     "count_points",
     "matching_anti_affinity_terms",
+    "update_with_pod",
     "weighted_terms",
-    "with_pod",
 ]
 
 Points = Mapping[str, Mapping[str, int]]
@@ -72,7 +72,7 @@ def count_for_filter(pod: Pod, terms: AffinityTerms, context: Context) -> Filter
     return FilterState(pod, namespace_labels, terms, *counts)
 
 
-def with_pod(state: FilterState, other: Pod, node: Node, amount: int) -> FilterState:
+def update_with_pod(state: FilterState, other: Pod, node: Node, amount: int) -> FilterState:
     """Return the state with a pod added to a node (`amount` is 1) or removed from it (`amount` is -1)."""
     affinity_terms = state.terms.required_affinity
     anti_affinity_terms = [term for term in state.terms.required_anti_affinity if term.matches(other)]
@@ -92,10 +92,10 @@ def with_pod(state: FilterState, other: Pod, node: Node, amount: int) -> FilterS
 
 
 def matching_anti_affinity_terms(
-    theirs: AffinityTerms, pod: Pod, namespace_labels: Mapping[str, str]
+    existing_terms: AffinityTerms, pod: Pod, namespace_labels: Mapping[str, str]
 ) -> list[AffinityTerm]:
     """Return another pod's required anti-affinity terms that match `pod`."""
-    return [term for term in theirs.required_anti_affinity if term.matches(pod, namespace_labels)]
+    return [term for term in existing_terms.required_anti_affinity if term.matches(pod, namespace_labels)]
 
 
 def count_points(pod: Pod, terms: AffinityTerms, context: Context, hard_weight: int) -> Points:
@@ -119,12 +119,12 @@ def count_points(pod: Pod, terms: AffinityTerms, context: Context, hard_weight: 
     return points
 
 
-def weighted_terms(theirs: AffinityTerms, hard_weight: int) -> Iterator[tuple[AffinityTerm, int]]:
+def weighted_terms(existing_terms: AffinityTerms, hard_weight: int) -> Iterator[tuple[AffinityTerm, int]]:
     """Yield an existing pod's terms that affect scoring, with their weights. Anti-affinity weights are negative."""
     if hard_weight > 0:
-        yield from ((term, hard_weight) for term in theirs.required_affinity)
-    yield from ((term, term.weight) for term in theirs.preferred_affinity)
-    yield from ((term, -term.weight) for term in theirs.preferred_anti_affinity)
+        yield from ((term, hard_weight) for term in existing_terms.required_affinity)
+    yield from ((term, term.weight) for term in existing_terms.preferred_affinity)
+    yield from ((term, -term.weight) for term in existing_terms.preferred_anti_affinity)
 
 
 def _new_counts() -> Counts:

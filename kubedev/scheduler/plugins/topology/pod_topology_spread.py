@@ -30,7 +30,7 @@ from kubedev.scheduler.plugins.topology.spread_counts import (
     count_for_filter,
     count_for_score,
     skew_in,
-    with_pod,
+    update_with_pod,
 )
 from kubedev.scheduler.score_helpers import MAX_NODE_SCORE, Score, quotient, round_half_away
 from kubedev.scheduler.status import SUCCESS, Code, Status
@@ -81,11 +81,11 @@ class PodTopologySpread:
 
     def add_pod(self, state: FilterState, pod_to_add: Pod, node_info: NodeInfo) -> FilterState:
         """Return the state as if a pod were added to the node."""
-        return with_pod(state, pod_to_add, node_info.node, 1)
+        return update_with_pod(state, pod_to_add, node_info.node, 1)
 
     def remove_pod(self, state: FilterState, pod_to_remove: Pod, node_info: NodeInfo) -> FilterState:
         """Return the state as if a pod were removed from the node."""
-        return with_pod(state, pod_to_remove, node_info.node, -1)
+        return update_with_pod(state, pod_to_remove, node_info.node, -1)
 
     def filter(self, state: FilterState, pod: Pod, node_info: NodeInfo) -> Status:
         """Filter out the node if it lacks a constraint's topology label, or if the skew would exceed `max_skew`.

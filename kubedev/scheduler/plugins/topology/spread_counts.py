@@ -30,7 +30,7 @@ __all__ = [
     "count_for_filter",
     "count_for_score",
     "skew_in",
-    "with_pod",
+    "update_with_pod",
 ]
 
 TwoSmallest = tuple[tuple[str, int], tuple[str, int]]
@@ -175,7 +175,7 @@ def _domains(
     return counts, tuple(weights)
 
 
-def with_pod(state: FilterState, other: Pod, node: Node, amount: int) -> FilterState:
+def update_with_pod(state: FilterState, other: Pod, node: Node, amount: int) -> FilterState:
     """Return the state with a pod added to a node (`amount` is 1) or removed (-1). Go: `updateWithPod`."""
     if other.namespace != state.pod.namespace or not has_all_keys(node.labels, state.constraints):
         return state
@@ -184,7 +184,7 @@ def with_pod(state: FilterState, other: Pod, node: Node, amount: int) -> FilterS
         if c.selector.matches(other.labels) and c.counts_node(state.pod, node, state.required):
             key, value = c.topology_key, node.labels[c.topology_key]
             counts = counts.plus(key, value, amount)
-            smallest[key] = _update(smallest.get(key, NO_DOMAIN), value, counts.get(key, value))
+            smallest[key] = _update_two_smallest(smallest.get(key, NO_DOMAIN), value, counts.get(key, value))
     return replace(state, counts=counts, smallest=smallest)
 
 
@@ -193,7 +193,7 @@ def _two_smallest(values: Mapping[str, int]) -> TwoSmallest:
     return smallest[0], smallest[1] if len(smallest) > 1 else NO_DOMAIN[1]
 
 
-def _update(smallest: TwoSmallest, value: str, count: int) -> TwoSmallest:
+def _update_two_smallest(smallest: TwoSmallest, value: str, count: int) -> TwoSmallest:
     """Update the two smallest domains after one domain's count changed. As in Go, no third domain is tracked."""
     others = [domain for domain in smallest if domain[0] != value]
     first, second, *_ = sorted([*others, (value, count), NO_DOMAIN[1]], key=lambda domain: domain[1])

@@ -11,7 +11,12 @@ from kubedev.api.gocompat.text import quote
 from kubedev.api.objects import Pod
 from kubedev.api.types.storage import WAIT_FOR_FIRST_CONSUMER, PersistentVolume, PersistentVolumeClaim
 from kubedev.scheduler.cache.storage import Storage
-from kubedev.scheduler.plugins.volumes.pod_claims import is_controlled_by, not_found, not_owner, pod_claims
+from kubedev.scheduler.plugins.volumes.pod_claims import (
+    is_controlled_by,
+    not_found_message,
+    not_owner_message,
+    pod_claims,
+)
 
 __all__ = [
     "BIND_COMPLETED",
@@ -56,14 +61,14 @@ def why_claims_are_unusable(storage: Storage, pod: Pod) -> str:
             if pod_claim.is_ephemeral:
                 message = "waiting for ephemeral volume controller to create the persistentvolumeclaim"
                 return f"{message} {quote(pod_claim.name)}"
-            return not_found("persistentvolumeclaim", pod_claim.name)
+            return not_found_message("persistentvolumeclaim", pod_claim.name)
         name = f"persistentvolumeclaim {quote(claim.name)}"
         if claim.phase == "Lost":
             return f"{name} bound to non-existent persistentvolume {quote(claim.volume_name)}"
         if claim.deletion_timestamp is not None:
             return f"{name} is being deleted"
         if pod_claim.is_ephemeral and not is_controlled_by(claim, pod):
-            return not_owner(pod, claim)
+            return not_owner_message(pod, claim)
     return ""
 
 

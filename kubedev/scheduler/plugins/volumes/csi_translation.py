@@ -16,18 +16,18 @@ from kubedev.api.selectors import NodeSelectorRequirement, NodeSelectorTerm
 from kubedev.api.types.pod_volumes import Source
 from kubedev.api.types.storage import CSINode, PersistentVolume
 from kubedev.scheduler.plugins.volumes.topologies import (
-    DELIMITER,
     REGION,
     REGION_BETA,
     ZONE,
     ZONE_BETA,
+    ZONE_DELIMITER,
 )
 
 __all__ = [
     "CSIVolume",
     "TranslationError",
+    "counts_against_limit",
     "in_tree_plugin",
-    "is_counted",
     "is_migrated",
     "plugin_named",
     "translate_inline",
@@ -74,7 +74,7 @@ IN_TREE_PLUGINS: Mapping[str, InTreePlugin] = {
 }
 """The plugins, keyed by their field name in a volume's spec. The scheduler doesn't translate the last two."""
 
-TRANSLATED = frozenset(
+TRANSLATED_PLUGINS = frozenset(
     IN_TREE_PLUGINS[kind].name
     for kind in ("awsElasticBlockStore", "gcePersistentDisk", "azureDisk", "cinder", "portworxVolume")
 )
@@ -95,19 +95,19 @@ def is_migrated(plugin: InTreePlugin, csi_node: CSINode | None) -> bool:
 
     Go: `pkg/scheduler/framework/plugins/volumebinding/binder.go: isPluginMigratedToCSIOnNode`.
     """
-    if csi_node is None or plugin.name not in TRANSLATED:
+    if csi_node is None or plugin.name not in TRANSLATED_PLUGINS:
         return False
     return plugin.name in csi_node.annotations.get(MIGRATED_PLUGINS, "").split(",")
 
 
-def is_counted(plugin: InTreePlugin, csi_node: CSINode | None) -> bool:
+def counts_against_limit(plugin: InTreePlugin, csi_node: CSINode | None) -> bool:
     """Return whether the plugin's volumes count against the CSI driver's limit.
 
     Portworx volumes count only if the CSINode's annotation lists their plugin as migrated.
 
     Go: `pkg/scheduler/framework/plugins/nodevolumelimits/utils.go: isCSIMigrationOn`.
     """
-    if csi_node is None or plugin.name not in TRANSLATED:
+    if csi_node is None or plugin.name not in TRANSLATED_PLUGINS:
         return False
     return plugin is not IN_TREE_PLUGINS["portworxVolume"] or is_migrated(plugin, csi_node)
 
@@ -163,7 +163,7 @@ def _ebs_volume_id(text: str) -> str:
 
 def _gce_location(zones: str) -> str:
     """Return the location part of a GCE disk's handle. It is a region if the disk spans several zones."""
-    names = zones.split(DELIMITER)
+    names = zones.split(ZONE_DELIMITER)
     if len(names) == 1:
         return f"zones/{names[0] or UNSPECIFIED}"
     regions = set()
@@ -195,18 +195,18 @@ def _translate_topology(volume: PersistentVolume, zone_key: str) -> Terms | None
     """
     terms = volume.node_affinity
     zone = _zone_label(volume)
-    if _values(terms, zone):
-        terms = _renamed(terms, zone, zone_key)
+    if _requirement_values(terms, zone):
+        terms = _with_key_renamed(terms, zone, zone_key)
     elif zone in volume.labels:
-        zones = sorted({name.strip() for name in volume.labels[zone].split(DELIMITER)} - {""})
+        zones = sorted({name.strip() for name in volume.labels[zone].split(ZONE_DELIMITER)} - {""})
         if zones:
             in_zones = NodeSelectorRequirement(zone_key, "In", tuple(zones))
             terms = tuple(
                 replace(term, match_expressions=(*term.match_expressions, in_zones))
                 for term in (terms or (NodeSelectorTerm(),))
             )
-    if zone == ZONE_BETA and _values(terms, REGION_BETA):
-        terms = _renamed(terms, REGION_BETA, REGION)
+    if zone == ZONE_BETA and _requirement_values(terms, REGION_BETA):
+        terms = _with_key_renamed(terms, REGION_BETA, REGION)
     return terms
 
 
@@ -222,7 +222,7 @@ def _zone_label(volume: PersistentVolume) -> str:
     return ZONE
 
 
-def _values(terms: Terms | None, key: str) -> list[str]:
+def _requirement_values(terms: Terms | None, key: str) -> list[str]:
     return [
         value
         for term in terms or ()
@@ -232,7 +232,7 @@ def _values(terms: Terms | None, key: str) -> list[str]:
     ]
 
 
-def _renamed(terms: Terms | None, old: str, new: str) -> Terms:
+def _with_key_renamed(terms: Terms | None, old: str, new: str) -> Terms:
     return tuple(
         replace(
             term,

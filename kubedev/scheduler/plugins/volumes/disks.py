@@ -15,12 +15,12 @@ def is_disk(volume: Volume) -> bool:
     return any(kind in volume.sources for kind in DISKS)
 
 
-def disks_conflict(mine: Volume, theirs: Volume) -> bool:
+def disks_conflict(volume: Volume, other: Volume) -> bool:
     """Return whether two pods' volumes refer to the same disk and can't share it. Go: `isVolumeConflict`."""
     return any(
-        kind in mine.sources
-        and kind in theirs.sources
-        and sources_conflict(kind, mine.sources[kind], theirs.sources[kind])
+        kind in volume.sources
+        and kind in other.sources
+        and sources_conflict(kind, volume.sources[kind], other.sources[kind])
         for kind in DISKS
     )
 

@@ -21,8 +21,8 @@ from kubedev.scheduler.context import Context
 from kubedev.scheduler.plugins.volumes.csi_translation import (
     CSIVolume,
     TranslationError,
+    counts_against_limit,
     in_tree_plugin,
-    is_counted,
     plugin_named,
     translate_inline,
     translate_volume,
@@ -31,8 +31,8 @@ from kubedev.scheduler.plugins.volumes.pod_claims import (
     PodClaim,
     claim_name_of,
     is_controlled_by,
-    not_found,
-    not_owner,
+    not_found_message,
+    not_owner_message,
 )
 from kubedev.scheduler.plugins.volumes.queueing_hints import LIMITS_EVENTS
 from kubedev.scheduler.queue.queueing_hints import RegisteredEvent
@@ -91,7 +91,9 @@ class NodeVolumeLimits:
             return Status(Code.UNSCHEDULABLE_AND_UNRESOLVABLE, (str(error),), self.name)
         except ValueError as error:
             return Status(Code.ERROR, (str(error),), self.name)
-        attached_counts = Counter(volume.driver for volume in attached | attachments(state, node_info.name))
+        attached_counts = Counter(
+            volume.driver for volume in attached | attached_volumes(state, node_info.name)
+        )
         for driver, count in sorted(Counter(volume.driver for volume in new - attached).items()):
             limit = limits.get(driver)
             if limit is not None and attached_counts[driver] + count > limit:
@@ -100,7 +102,7 @@ class NodeVolumeLimits:
         return SUCCESS
 
 
-def attachable_volumes(state: Storage, pod: Pod, csi_node: CSINode | None, is_new: bool) -> set[CSIVolume]:
+def attachable_volumes(storage: Storage, pod: Pod, csi_node: CSINode | None, is_new: bool) -> set[CSIVolume]:
     """Return the pod's volumes that count against a driver's limit.
 
     `is_new` is true for the pod being scheduled, and false for a pod that is already on the node. A missing claim
@@ -115,29 +117,29 @@ def attachable_volumes(state: Storage, pod: Pod, csi_node: CSINode | None, is_ne
         if pod_claim is None:
             csi_volume = inline_volume(volume, csi_node)
         else:
-            claim = look_up_claim(state, pod, pod_claim, is_new)
-            csi_volume = claimed_volume(state, claim, csi_node) if claim else None
+            claim = look_up_claim(storage, pod, pod_claim, is_new)
+            csi_volume = claimed_volume(storage, claim, csi_node) if claim else None
         if csi_volume is not None and csi_volume.driver and csi_volume.handle:
             volumes.add(csi_volume)
     return volumes
 
 
 def look_up_claim(
-    state: Storage, pod: Pod, pod_claim: PodClaim, is_new: bool
+    storage: Storage, pod: Pod, pod_claim: PodClaim, is_new: bool
 ) -> PersistentVolumeClaim | None:
     """Look up and validate one of the pod's claims. Return None if an existing pod's claim is missing."""
     if not pod_claim.name:
         raise ValueError("PersistentVolumeClaim had no name")
     key = f"{pod.namespace}/{pod_claim.name}"
-    claim = state.claims.get(key)
+    claim = storage.claims.get(key)
     if claim is None:
         if is_new:
             raise MissingClaimError(
-                f"looking up PVC {key}: {not_found('persistentvolumeclaim', pod_claim.name)}"
+                f"looking up PVC {key}: {not_found_message('persistentvolumeclaim', pod_claim.name)}"
             )
         return None
     if pod_claim.is_ephemeral and not is_controlled_by(claim, pod):
-        raise ValueError(not_owner(pod, claim))
+        raise ValueError(not_owner_message(pod, claim))
     return claim
 
 
@@ -147,7 +149,7 @@ def inline_volume(volume: Volume, csi_node: CSINode | None) -> CSIVolume | None:
     Go: `checkAttachableInlineVolume`.
     """
     plugin = in_tree_plugin(volume.sources)
-    if plugin is None or not is_counted(plugin, csi_node):
+    if plugin is None or not counts_against_limit(plugin, csi_node):
         return None
     try:
         return translate_inline(volume.sources)
@@ -156,15 +158,15 @@ def inline_volume(volume: Volume, csi_node: CSINode | None) -> CSIVolume | None:
 
 
 def claimed_volume(
-    state: Storage, claim: PersistentVolumeClaim, csi_node: CSINode | None
+    storage: Storage, claim: PersistentVolumeClaim, csi_node: CSINode | None
 ) -> CSIVolume | None:
     """Return a claim's CSI volume, or a placeholder if it has no volume yet. Go: `getCSIDriverInfo`."""
-    volume = state.volumes.get(claim.volume_name)
+    volume = storage.volumes.get(claim.volume_name)
     if volume is None:
-        return provisioned_volume(state, claim, csi_node)
+        return placeholder_volume(storage, claim, csi_node)
     if "csi" not in volume.sources:
         plugin = in_tree_plugin(volume.sources)
-        if plugin is None or not is_counted(plugin, csi_node):
+        if plugin is None or not counts_against_limit(plugin, csi_node):
             return None
         try:
             volume = translate_volume(volume)
@@ -174,25 +176,25 @@ def claimed_volume(
     return CSIVolume(source["driver"], source["volumeHandle"])
 
 
-def provisioned_volume(
-    state: Storage, claim: PersistentVolumeClaim, csi_node: CSINode | None
+def placeholder_volume(
+    storage: Storage, claim: PersistentVolumeClaim, csi_node: CSINode | None
 ) -> CSIVolume | None:
     """Return a uniquely named placeholder for a claim's future volume. Go: `getCSIDriverInfoFromSC`."""
-    storage_class = state.classes.get(claim.storage_class)
+    storage_class = storage.classes.get(claim.storage_class)
     if storage_class is None:
         return None
     driver, handle = storage_class.provisioner, PLACEHOLDER_PREFIX + claim.key
     plugin = plugin_named(driver)
     if plugin is None:
         return CSIVolume(driver, handle)
-    return CSIVolume(plugin.driver, handle) if is_counted(plugin, csi_node) else None
+    return CSIVolume(plugin.driver, handle) if counts_against_limit(plugin, csi_node) else None
 
 
-def attachments(state: Storage, node_name: str) -> set[CSIVolume]:
+def attached_volumes(storage: Storage, node_name: str) -> set[CSIVolume]:
     """Return the volumes that have a VolumeAttachment for the node. Go: `getNodeVolumeAttachmentInfo`."""
     volumes = set()
-    for attachment in state.attachments.values():
-        volume = state.volumes.get(attachment.persistent_volume_name or "")
+    for attachment in storage.attachments.values():
+        volume = storage.volumes.get(attachment.persistent_volume_name or "")
         if attachment.node_name == node_name and attachment.attacher and volume and "csi" in volume.sources:
             volumes.add(CSIVolume(attachment.attacher, volume.sources["csi"]["volumeHandle"]))
     return volumes

@@ -11,7 +11,14 @@ from kubedev.api.objects import Pod
 from kubedev.api.types.pod_volumes import Volume
 from kubedev.api.types.storage import PersistentVolumeClaim
 
-__all__ = ["PodClaim", "claim_name_of", "is_controlled_by", "not_found", "not_owner", "pod_claims"]
+__all__ = [
+    "PodClaim",
+    "claim_name_of",
+    "is_controlled_by",
+    "not_found_message",
+    "not_owner_message",
+    "pod_claims",
+]
 
 
 class PodClaim(NamedTuple):
@@ -39,11 +46,11 @@ def is_controlled_by(claim: PersistentVolumeClaim, pod: Pod) -> bool:
     return claim.namespace == pod.namespace and owner is not None and owner.uid == pod.uid
 
 
-def not_owner(pod: Pod, claim: PersistentVolumeClaim) -> str:
+def not_owner_message(pod: Pod, claim: PersistentVolumeClaim) -> str:
     """Return the error message for an ephemeral claim that the pod doesn't own. Go: `VolumeIsForPod`."""
     return f"PVC {claim.key} was not created for pod {pod.namespace}/{pod.name} (pod is not owner)"
 
 
-def not_found(resource: str, name: str) -> str:
+def not_found_message(resource: str, name: str) -> str:
     """Return the error message for an object that doesn't exist. Go: `errors.NewNotFound`."""
     return f"{resource} {quote(name)} not found"

@@ -11,7 +11,7 @@ from kubedev.api.matching.label_selector import SelectorError, from_label_select
 from kubedev.api.objects import Node
 from kubedev.api.types.storage import CSIStorageCapacity, PersistentVolumeClaim, StorageClass
 from kubedev.scheduler.cache.storage import Storage
-from kubedev.scheduler.plugins.volumes.topologies import allows
+from kubedev.scheduler.plugins.volumes.topologies import matches_allowed_topologies
 
 __all__ = ["NO_PROVISIONER", "Provisions", "check_volume_provisions"]
 
@@ -47,7 +47,7 @@ def check_volume_provisions(
             raise ValueError(f"failed to find storage class {quote(claim.storage_class)}")
         if storage_class.provisioner in ("", NO_PROVISIONER):
             return Provisions(possible=False)
-        if not allows(storage_class.allowed_topologies, node.labels):
+        if not matches_allowed_topologies(storage_class.allowed_topologies, node.labels):
             return Provisions(possible=False)
         if not has_enough_capacity(storage, claim, storage_class, node):
             return Provisions(sufficient=False)

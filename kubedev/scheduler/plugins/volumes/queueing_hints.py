@@ -20,34 +20,36 @@ from kubedev.api.types.storage import (
 from kubedev.scheduler.plugins.volumes.csi_translation import MIGRATED_PLUGINS, in_tree_plugin
 from kubedev.scheduler.plugins.volumes.disks import disks_conflict
 from kubedev.scheduler.plugins.volumes.pod_claims import claim_name_of, pod_claims
-from kubedev.scheduler.plugins.volumes.topologies import topologies
+from kubedev.scheduler.plugins.volumes.topologies import volume_topologies
 from kubedev.scheduler.queue.cluster_events import ActionType, ClusterEvent
 from kubedev.scheduler.queue.queueing_hints import Hint, RegisteredEvent
 
 __all__ = ["BINDING_EVENTS", "LIMITS_EVENTS", "RESTRICTIONS_EVENTS", "ZONE_EVENTS"]
 
 
-def is_claimed(pod: Pod, claim: PersistentVolumeClaim, ephemeral: bool) -> bool:
-    """Return whether the pod uses the claim. Ephemeral volumes count only if `ephemeral` is true."""
-    names = [pod_claim.name for pod_claim in pod_claims(pod) if ephemeral or not pod_claim.is_ephemeral]
+def uses_claim(pod: Pod, claim: PersistentVolumeClaim, include_ephemeral: bool) -> bool:
+    """Return whether the pod uses the claim. Ephemeral volumes count only if `include_ephemeral` is true."""
+    names = [
+        pod_claim.name for pod_claim in pod_claims(pod) if include_ephemeral or not pod_claim.is_ephemeral
+    ]
     return claim.namespace == pod.namespace and claim.name in names
 
 
-def after_own_claim(pod: Pod, old: object, new: PersistentVolumeClaim) -> Hint:
+def after_named_claim_change(pod: Pod, old: object, new: PersistentVolumeClaim) -> Hint:
     """Requeue the pod if it refers to the added or updated claim by name (VolumeRestrictions, VolumeZone)."""
-    if is_claimed(pod, new, ephemeral=False):
+    if uses_claim(pod, new, include_ephemeral=False):
         return Hint(True, f"the pod refers to the claim {new.name}")
     return Hint(False, f"the pod doesn't refer to the claim {new.name}")
 
 
-def after_any_own_claim(pod: Pod, old: object, new: PersistentVolumeClaim) -> Hint:
+def after_used_claim_change(pod: Pod, old: object, new: PersistentVolumeClaim) -> Hint:
     """Requeue the pod if it uses the claim, even for an ephemeral volume (NodeVolumeLimits, VolumeBinding)."""
-    if is_claimed(pod, new, ephemeral=True):
+    if uses_claim(pod, new, include_ephemeral=True):
         return Hint(True, f"the pod uses the claim {new.name}")
     return Hint(False, f"the pod doesn't use the claim {new.name}")
 
 
-def after_user_deleted(pod: Pod, old: Pod, new: None) -> Hint:
+def after_conflicting_pod_deleted(pod: Pod, old: Pod, new: None) -> Hint:
     """Requeue the pod if a deleted pod in its namespace used one of its disks or claims (VolumeRestrictions)."""
     claims = {volume.claim_name for volume in pod.volumes} - {None}
     helps = old.namespace == pod.namespace and any(
@@ -59,7 +61,7 @@ def after_user_deleted(pod: Pod, old: Pod, new: None) -> Hint:
     return Hint(False, f"{old.name} used none of the pod's volumes")
 
 
-def after_volume_user_deleted(pod: Pod, old: Pod, new: None) -> Hint:
+def after_pod_with_volumes_deleted(pod: Pod, old: Pod, new: None) -> Hint:
     """Requeue the pod if deleting a bound pod may have freed a volume attachment on its node (NodeVolumeLimits)."""
     had_attachable = any(
         claim_name_of(old, volume) or in_tree_plugin(volume.sources) for volume in old.volumes
@@ -78,7 +80,7 @@ def after_class_added(pod: Pod, old: object, new: StorageClass) -> Hint:
 
 def after_volume_topology(pod: Pod, old: PersistentVolume | None, new: PersistentVolume) -> Hint:
     """Requeue the pod if the volume is new, or if its zone or region labels changed (VolumeZone)."""
-    if old is None or topologies(old) != topologies(new):
+    if old is None or volume_topologies(old) != volume_topologies(new):
         return Hint(True, f"{new.name} is new, or its zones changed")
     return Hint(False, f"the zones of {new.name} didn't change")
 
@@ -122,25 +124,25 @@ def on(resource: str, action: ActionType) -> ClusterEvent:
 A = ActionType
 CLAIM, VOLUME, CLASS = "PersistentVolumeClaim", "PersistentVolume", "StorageClass"
 RESTRICTIONS_EVENTS = (
-    RegisteredEvent(on("Pod", A.DELETE), after_user_deleted),
+    RegisteredEvent(on("Pod", A.DELETE), after_conflicting_pod_deleted),
     RegisteredEvent(on("Node", A.ADD)),
-    RegisteredEvent(on(CLAIM, A.ADD), after_own_claim),
+    RegisteredEvent(on(CLAIM, A.ADD), after_named_claim_change),
 )
 LIMITS_EVENTS = (
     RegisteredEvent(on("CSINode", A.ADD)),
-    RegisteredEvent(on("Pod", A.DELETE), after_volume_user_deleted),
-    RegisteredEvent(on(CLAIM, A.ADD), after_any_own_claim),
+    RegisteredEvent(on("Pod", A.DELETE), after_pod_with_volumes_deleted),
+    RegisteredEvent(on(CLAIM, A.ADD), after_used_claim_change),
     RegisteredEvent(on("VolumeAttachment", A.DELETE)),
 )
 ZONE_EVENTS = (
     RegisteredEvent(on(CLASS, A.ADD), after_class_added),
     RegisteredEvent(on("Node", A.ADD | A.UPDATE_NODE_LABEL)),
-    RegisteredEvent(on(CLAIM, A.ADD | A.UPDATE), after_own_claim),
+    RegisteredEvent(on(CLAIM, A.ADD | A.UPDATE), after_named_claim_change),
     RegisteredEvent(on(VOLUME, A.ADD | A.UPDATE), after_volume_topology),
 )
 BINDING_EVENTS = (
     RegisteredEvent(on(CLASS, A.ADD | A.UPDATE), after_class_change),
-    RegisteredEvent(on(CLAIM, A.ADD | A.UPDATE), after_any_own_claim),
+    RegisteredEvent(on(CLAIM, A.ADD | A.UPDATE), after_used_claim_change),
     RegisteredEvent(on(VOLUME, A.ADD | A.UPDATE)),
     RegisteredEvent(on("Node", A.ADD | A.UPDATE_NODE_LABEL)),
     RegisteredEvent(on("CSINode", A.ADD | A.UPDATE), after_csi_node_change),

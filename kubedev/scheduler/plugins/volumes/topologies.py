@@ -18,9 +18,9 @@ __all__ = [
     "ZONE",
     "ZONE_BETA",
     "VolumeTopology",
-    "allows",
+    "matches_allowed_topologies",
     "matches_node_affinity",
-    "topologies",
+    "volume_topologies",
 ]
 
 ZONE = "topology.kubernetes.io/zone"
@@ -29,7 +29,7 @@ ZONE_BETA = "failure-domain.beta.kubernetes.io/zone"
 REGION_BETA = "failure-domain.beta.kubernetes.io/region"
 TOPOLOGY_LABELS = (ZONE_BETA, REGION_BETA, ZONE, REGION)
 BETA_TO_GA = {ZONE_BETA: ZONE, REGION_BETA: REGION}
-DELIMITER = "__"
+ZONE_DELIMITER = "__"
 """Separates the zones in the label of a volume that spans several, as in `us-east1-a__us-east1-b`."""
 
 
@@ -41,7 +41,7 @@ class VolumeTopology(NamedTuple):
     values: frozenset[str]
 
 
-def topologies(volume: PersistentVolume) -> tuple[VolumeTopology, ...]:
+def volume_topologies(volume: PersistentVolume) -> tuple[VolumeTopology, ...]:
     """Parse a volume's zone and region labels. A label is ignored if its list of values has an empty item.
 
     Go: `getPVTopologies`.
@@ -49,7 +49,7 @@ def topologies(volume: PersistentVolume) -> tuple[VolumeTopology, ...]:
     found = []
     for key in TOPOLOGY_LABELS:
         if key in volume.labels:
-            values = [value.strip() for value in volume.labels[key].split(DELIMITER)]
+            values = [value.strip() for value in volume.labels[key].split(ZONE_DELIMITER)]
             if all(values):
                 found.append(VolumeTopology(volume.name, key, frozenset(values)))
     return tuple(found)
@@ -63,7 +63,7 @@ def matches_node_affinity(volume: PersistentVolume, labels: Labels) -> bool:
     return any(term.matches(node) for term in parse_required_terms(volume.node_affinity))
 
 
-def allows(terms: Sequence[Sequence[TopologyRequirement]], labels: Labels) -> bool:
+def matches_allowed_topologies(terms: Sequence[Sequence[TopologyRequirement]], labels: Labels) -> bool:
     """Return whether a node's labels match a StorageClass's allowed topologies.
 
     If there are no terms, every node matches. Otherwise, at least one term must match. An empty term never matches.

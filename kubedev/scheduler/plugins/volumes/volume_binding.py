@@ -30,7 +30,7 @@ from kubedev.scheduler.plugins.volumes.pod_claims import pod_claims
 from kubedev.scheduler.plugins.volumes.provisioning import Provisions, check_volume_provisions
 from kubedev.scheduler.plugins.volumes.queueing_hints import BINDING_EVENTS
 from kubedev.scheduler.plugins.volumes.topologies import matches_node_affinity
-from kubedev.scheduler.plugins.volumes.volume_matching import NOTHING, find_matching_volume
+from kubedev.scheduler.plugins.volumes.volume_matching import ZERO_BYTES, find_matching_volume
 from kubedev.scheduler.queue.queueing_hints import RegisteredEvent
 from kubedev.scheduler.status import SUCCESS, Code, Status
 
@@ -166,7 +166,7 @@ def find_matching_volumes(
     """
     bindings: list[Binding] = []
     unmatched: list[PersistentVolumeClaim] = []
-    for claim in sorted(to_match, key=lambda claim: claim.storage or NOTHING):
+    for claim in sorted(to_match, key=lambda claim: claim.storage or ZERO_BYTES):
         taken = {binding.volume.name for binding in bindings}
         volume = find_matching_volume(claim, claims.volumes.get(claim.storage_class, ()), node, taken)
         if volume is None:

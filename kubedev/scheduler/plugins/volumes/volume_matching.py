@@ -15,10 +15,10 @@ from kubedev.api.quantity import Quantity
 from kubedev.api.types.storage import PersistentVolume, PersistentVolumeClaim
 from kubedev.scheduler.plugins.volumes.topologies import matches_node_affinity
 
-__all__ = ["AVAILABLE", "NOTHING", "find_matching_volume", "is_bound_to"]
+__all__ = ["AVAILABLE", "ZERO_BYTES", "find_matching_volume", "is_bound_to"]
 
 AVAILABLE = "Available"
-NOTHING = Quantity.of(0)
+ZERO_BYTES = Quantity.of(0)
 
 
 def is_bound_to(volume: PersistentVolume, claim: PersistentVolumeClaim) -> bool:
@@ -75,7 +75,7 @@ def find_matching_volume(
             continue
         if node is not None and not set(claim.access_modes) <= set(volume.access_modes):
             continue
-        if smallest is None or (smallest.storage or NOTHING) > (volume.storage or NOTHING):
+        if smallest is None or (smallest.storage or ZERO_BYTES) > (volume.storage or ZERO_BYTES):
             smallest = volume
     return smallest
 
@@ -83,7 +83,7 @@ def find_matching_volume(
 def is_suitable(volume: PersistentVolume, claim: PersistentVolumeClaim) -> bool:
     """Check the conditions that apply even to a pre-bound volume, such as its size and volume mode."""
     return (
-        (volume.storage or NOTHING) >= (claim.storage or NOTHING)
+        (volume.storage or ZERO_BYTES) >= (claim.storage or ZERO_BYTES)
         and volume.volume_mode == claim.volume_mode
         and not volume.volume_attributes_class_name
         and volume.deletion_timestamp is None

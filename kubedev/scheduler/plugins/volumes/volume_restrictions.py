@@ -14,7 +14,7 @@ from kubedev.api.versions import READ_WRITE_ONCE_POD_CONFLICT, message
 from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.context import Context
 from kubedev.scheduler.plugins.volumes.disks import disks_conflict, is_disk
-from kubedev.scheduler.plugins.volumes.pod_claims import not_found
+from kubedev.scheduler.plugins.volumes.pod_claims import not_found_message
 from kubedev.scheduler.plugins.volumes.queueing_hints import RESTRICTIONS_EVENTS
 from kubedev.scheduler.queue.queueing_hints import RegisteredEvent
 from kubedev.scheduler.status import SUCCESS, Code, Status
@@ -60,7 +60,7 @@ class VolumeRestrictions:
                 continue
             claim = context.storage.claims.get(f"{pod.namespace}/{volume.claim_name}")
             if claim is None:
-                reason = not_found("persistentvolumeclaim", volume.claim_name)
+                reason = not_found_message("persistentvolumeclaim", volume.claim_name)
                 return None, Status(Code.UNSCHEDULABLE_AND_UNRESOLVABLE, (reason,), self.name), None
             if READ_WRITE_ONCE_POD in claim.access_modes:
                 exclusive_claims.add(claim.name)

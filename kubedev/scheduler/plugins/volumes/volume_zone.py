@@ -12,13 +12,13 @@ from kubedev.api.types.storage import WAIT_FOR_FIRST_CONSUMER, PersistentVolume
 from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.cache.storage import Storage
 from kubedev.scheduler.context import Context
-from kubedev.scheduler.plugins.volumes.pod_claims import not_found
+from kubedev.scheduler.plugins.volumes.pod_claims import not_found_message
 from kubedev.scheduler.plugins.volumes.queueing_hints import ZONE_EVENTS
 from kubedev.scheduler.plugins.volumes.topologies import (
     BETA_TO_GA,
     TOPOLOGY_LABELS,
     VolumeTopology,
-    topologies,
+    volume_topologies,
 )
 from kubedev.scheduler.queue.queueing_hints import RegisteredEvent
 from kubedev.scheduler.status import SUCCESS, Code, Status
@@ -48,7 +48,7 @@ class VolumeZone:
             if isinstance(bound, str):
                 return (), Status(Code.UNSCHEDULABLE_AND_UNRESOLVABLE, (bound,), self.name), None
             if bound is not None:
-                found += topologies(bound)
+                found += volume_topologies(bound)
         return tuple(found), SUCCESS if found else Status(Code.SKIP), None
 
     def filter(self, state: tuple[VolumeTopology, ...], pod: Pod, node_info: NodeInfo) -> Status:
@@ -76,14 +76,16 @@ def bound_volume(storage: Storage, namespace: str, claim_name: str) -> Persisten
         return "PersistentVolumeClaim had no name"
     claim = storage.claims.get(f"{namespace}/{claim_name}")
     if claim is None:
-        return not_found("persistentvolumeclaim", claim_name)
+        return not_found_message("persistentvolumeclaim", claim_name)
     if claim.volume_name:
-        return storage.volumes.get(claim.volume_name) or not_found("persistentvolume", claim.volume_name)
+        return storage.volumes.get(claim.volume_name) or not_found_message(
+            "persistentvolume", claim.volume_name
+        )
     if not claim.storage_class:
         return "PersistentVolumeClaim had no pv name and storageClass name"
     storage_class = storage.classes.get(claim.storage_class)
     if storage_class is None:
-        return not_found("storageclass.storage.k8s.io", claim.storage_class)
+        return not_found_message("storageclass.storage.k8s.io", claim.storage_class)
     if storage_class.volume_binding_mode is None:
         return f"VolumeBindingMode not set for StorageClass {quote(claim.storage_class)}"
     if storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER:
