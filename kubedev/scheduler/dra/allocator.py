@@ -203,7 +203,7 @@ class Search:
         except StopSearchError:
             return False
         except RecursionError:
-            raise SearchLimitError("the pod asks for too many of them") from None
+            raise SearchLimitError("the pod asks for too many devices") from None
 
     def allocate_request(self, index: int) -> bool:
         """Allocate request number `index` and all later ones, trying its alternatives in order. Go: `allocateOne`."""

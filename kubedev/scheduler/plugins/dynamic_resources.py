@@ -207,10 +207,9 @@ class DynamicResources:
             return Hint(False, f"{new.key} isn't one of the pod's claims")
         if old is None:
             return Hint(True, f"the pod's claim {new.key} was created")
-        unchanged = (old.allocation, old.reserved_for) == (new.allocation, new.reserved_for)
-        return Hint(
-            not unchanged, f"the status of its claim {new.key} {'did not change' if unchanged else 'changed'}"
-        )
+        if (old.allocation, old.reserved_for) == (new.allocation, new.reserved_for):
+            return Hint(False, f"the status of the pod's claim {new.key} didn't change")
+        return Hint(True, f"the status of the pod's claim {new.key} changed")
 
     def after_pod_change(self, pod: Pod, old: Pod | None, new: Pod) -> Hint:
         """Requeue the pod once all claims have been created from its templates. Go: `isSchedulableAfterPodChange`."""

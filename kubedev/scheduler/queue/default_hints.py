@@ -59,8 +59,8 @@ def after_taint_change(pod: Pod, old: Node | None, new: Node) -> Hint:
     if has_untolerated_taint(pod, new):
         return Hint(False, f"{new.name} has a taint that the pod doesn't tolerate")
     if old is None or has_untolerated_taint(pod, old):
-        return Hint(True, f"no taint keeps the pod off {new.name} now")
-    return Hint(False, f"no taint kept the pod off {new.name} before")
+        return Hint(True, f"{new.name} now has no taints that block the pod")
+    return Hint(False, f"the taints of {new.name} didn't block the pod before this change")
 
 
 def has_untolerated_taint(pod: Pod, node: Node) -> bool:
@@ -95,7 +95,7 @@ def after_port_freed(pod: Pod, old: Pod, new: None) -> Hint:
 def after_pod_deleted(pod: Pod, old: Pod, new: Pod | None) -> Hint:
     """Requeue the pod whenever a bound pod is deleted, because that frees resources (NodeResourcesFit)."""
     if new is not None:
-        return Hint(False, "a smaller request frees nothing without in-place resize")
+        return Hint(False, "without in-place resize, lowering a request doesn't free any resources")
     if old.node_name:
         return Hint(True, f"{old.name} freed its resources")
     return Hint(False, f"{old.name} wasn't bound to a node")
@@ -112,7 +112,7 @@ def after_node_capacity_change(pod: Pod, old: Node | None, new: Node) -> Hint:
         return Hint(True, f"{new.name} is new and large enough")
     if has_more_of_requested_resources(pod, old, new):
         return Hint(True, f"{new.name} has more of a resource that the pod needs")
-    return Hint(False, f"{new.name} gained nothing that the pod needs")
+    return Hint(False, f"{new.name} didn't gain any resource that the pod needs")
 
 
 def has_more_of_requested_resources(pod: Pod, old: Node, new: Node) -> bool:

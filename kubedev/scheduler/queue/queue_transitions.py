@@ -34,10 +34,10 @@ class Trigger(Enum):
     POD_UPDATED = "pod updated"
     POD_DELETED = "pod deleted"
     POPPED = "popped"
-    DONE = "bound or given up"
+    DONE = "bound or deleted"
     ATTEMPT_FAILED = "attempt failed"
     CLUSTER_EVENT = "cluster event"
-    BACKOFF_COMPLETE = "back-off over"
+    BACKOFF_COMPLETE = "backoff expired"
     TIMEOUT = "5 minutes passed"
     ACTIVATED = "activated by a plugin"
 
