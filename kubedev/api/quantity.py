@@ -258,7 +258,7 @@ class Quantity:
         return f"{text}{DECIMAL_NAMES.get(exponent, '')}"  # Go drops exponents larger than E
 
     def _is_binary(self) -> bool:
-        """Return whether a binary suffix can be used, which requires a whole number with a magnitude of 1024 or more."""
+        """Return whether a binary suffix can be used. That takes a whole number whose magnitude is at least 1024."""
         small = Quantity(-1024) < self < Quantity(1024)
         whole = self.exponent >= 0 or self.mantissa % power_of_ten(-self.exponent) == 0
         return whole and not small

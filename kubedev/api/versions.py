@@ -202,6 +202,6 @@ def message(name: str, gates: Collection[str] = (), **values: str) -> str:
 
 
 def resource_api_versions(gates: Collection[str]) -> tuple[str, ...]:
-    """Return the API versions of resource.k8s.io (Dynamic Resource Allocation) that can be served, the preferred one first."""
+    """Return the versions of the resource.k8s.io API that a cluster can serve, the preferred one first."""
     newer = (("v1", DRA_V1), ("v1beta2", DRA_V1BETA2))
     return (*(name for name, gate in newer if gate in gates), "v1beta1")

@@ -33,9 +33,10 @@ JOBSET, LWS, KUBEFLOW = "jobset.sigs.k8s.io", "leaderworkerset.sigs.k8s.io", "tr
 class PodGroup:
     """Pods that share a template.
 
-    `indexes` maps a label key to a range of numbers, such as the replica indexes. There is one pod for each combination
-    of those numbers, and its name is the group's name followed by the numbers. The pod also gets each number as a
-    label, unless the key has no slash.
+    `indexes` maps each key to a range of numbers, such as the replica indexes. There is one pod for each
+    combination of those numbers. For example, a group `train` with two ranges of length 2 has the pods `train-0-0`,
+    `train-0-1`, `train-1-0` and `train-1-1`. If a key contains a slash, the pod also gets it as a label, with the
+    number as its value.
     """
 
     name: str
@@ -49,7 +50,7 @@ class PodGroup:
         return prod(map(len, self.indexes.values()))
 
     def first_pod(self, owner: Fields) -> Pod:
-        """Return the template as a pod named after the group. Raises FieldError."""
+        """Return the template as a pod named after the group. `owner` is the custom resource. Raises FieldError."""
         metadata = owner.child("metadata")
         template_metadata = self.template.child("metadata")
         pod_metadata = {
@@ -111,6 +112,8 @@ def _leader_worker_set(name: str, spec: Fields) -> Iterator[PodGroup]:
 
 
 def _kubeflow_job(key: str) -> Callable[[str, Fields], Iterator[PodGroup]]:
+    """Return the function that lists a Kubeflow job's pod groups. `key` is the spec's field that holds the roles."""
+
     def groups(name: str, spec: Fields) -> Iterator[PodGroup]:
         roles = spec.child(key)
         for role in roles.values:
@@ -118,7 +121,7 @@ def _kubeflow_job(key: str) -> Callable[[str, Fields], Iterator[PodGroup]]:
             labels = {f"{KUBEFLOW}/job-name": name, f"{KUBEFLOW}/replica-type": role.lower()}
             if key == "mpiReplicaSpecs":
                 labels[f"{KUBEFLOW}/job-role"] = role.lower()
-            # The MPI operator is the only one that starts no workers unless it's given a number.
+            # `replicas` defaults to 1 everywhere, except for the MPI operator's workers.
             default = 0 if (key, role) == ("mpiReplicaSpecs", "Worker") else 1
             indexes = {f"{KUBEFLOW}/replica-index": range(_count(replica, "replicas", default))}
             yield PodGroup(f"{name}-{role.lower()}", replica.child("template"), labels, indexes)
@@ -174,7 +177,7 @@ def is_suspended(values: Mapping[str, Any]) -> bool:
 
 
 def unmodeled_placement(values: Mapping[str, Any]) -> Iterator[str]:
-    """Describe each setting of a workload that kubedev ignores, but that may affect how many pods run or where."""
+    """Describe each setting that kubedev ignores, but that may change how many pods a workload runs, or where."""
     fields = Fields.of(values)
     metadata, spec = fields.child("metadata"), fields.child("spec")
     jobs = (job.child("template").child("metadata") for job in spec.children("replicatedJobs"))

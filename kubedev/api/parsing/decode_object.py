@@ -30,7 +30,10 @@ NAME_REQUIRED = Problem("metadata.name", "Required value: name or generateName i
 
 
 class RefusedError(ValueError):
-    """An object that the API server would reject, with a problem for each invalid field."""
+    """Raised for an object that the API server would reject.
+
+    `label` is the first line of the message, such as `The Pod "web" is invalid:`. `problems` lists the invalid fields.
+    """
 
     def __init__(self, label: str, problems: tuple[Problem, ...]) -> None:
         super().__init__(label)
@@ -45,9 +48,10 @@ def read(
     gates: Collection[str] = (),
     resume: bool = False,
 ) -> list[Object]:
-    """Return an object with its defaults, followed by the claims and pods that it creates. Raises RefusedError.
+    """Parse an object, fill in its defaults, and validate it. Raises RefusedError if it is invalid.
 
-    `dra_enabled` says whether Dynamic Resource Allocation is on. If `resume` is true, a suspended Job gets its pods.
+    The result is the object, followed by the PersistentVolumeClaims and pods that it creates. `dra_enabled` says
+    whether Dynamic Resource Allocation is on. If `resume` is true, even a suspended Job gets its pods.
     """
     with _rejecting(values):
         obj = object_type.parse(values)

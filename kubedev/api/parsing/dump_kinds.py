@@ -57,7 +57,8 @@ KINDS: Mapping[str, Kind] = {
     "ResourceClaimTemplate": Kind("resourceclaimtemplates", DRA_GROUP, namespaced=True),
 }
 
-# kubectl prints nothing if the server lacks one of the kinds, so the optional DRA kinds are listed separately.
+# kubectl prints nothing if the server lacks one of the kinds. Dynamic Resource Allocation (DRA) is optional, so its
+# kinds are listed separately.
 DRA_RESOURCES = ",".join(kind.short for kind in KINDS.values() if kind.group == DRA_GROUP)
 _RESOURCES = ",".join(kind.short for kind in KINDS.values() if kind.group != DRA_GROUP)
 DUMP_COMMAND = f"kubectl get {_RESOURCES} -A -o json > dump.json"

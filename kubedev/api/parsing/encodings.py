@@ -11,7 +11,7 @@ __all__ = ["decode_text", "to_utf8"]
 
 GZIP = b"\x1f\x8b"
 ARCHIVES = {b"PK\x03\x04": "zip", b"\xfd7zXZ": "xz", b"BZh9": "bzip2", b"\x28\xb5\x2f\xfd": "zstd"}
-BYTE_ORDER_MARKS = (  # UTF-32 comes first, because its mark starts like that of UTF-16
+BYTE_ORDER_MARKS = (  # UTF-32 comes first, because its little-endian mark starts with UTF-16's
     (codecs.BOM_UTF32_LE, "utf-32"),
     (codecs.BOM_UTF32_BE, "utf-32"),
     (codecs.BOM_UTF16_LE, "utf-16"),
@@ -42,7 +42,7 @@ def to_utf8(data: bytes, limit: int) -> bytes:
 
 
 def decode_text(data: bytes) -> str:
-    """Decode UTF-8, or raise InputError with the line that is in another encoding."""
+    """Decode UTF-8. If the bytes aren't valid, raise an InputError that gives the line number."""
     try:
         return data.decode()
     except UnicodeDecodeError as error:
@@ -51,6 +51,7 @@ def decode_text(data: bytes) -> str:
 
 
 def _wide_encoding(data: bytes) -> str:
+    """Return the encoding's name if the data is UTF-16 or UTF-32, or "" otherwise."""
     for mark, encoding in BYTE_ORDER_MARKS:
         if data.startswith(mark):
             return encoding

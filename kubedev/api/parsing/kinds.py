@@ -85,7 +85,7 @@ OWN_GROUPS = {version.rpartition("/")[0] for version in VERSIONS.values()} | {"e
 
 
 def flatten(document: Any, path: str = "") -> Iterator[tuple[str, Values]]:
-    """Yield the document itself, or the items of a list, each with its path."""
+    """Yield (path, object) for each object in a document. A list, such as a PodList, yields its items."""
     if not isinstance(document, Mapping):
         raise ValueError(expected("an object with apiVersion, kind and metadata", document))
     kind = document.get("kind") or ""
@@ -109,7 +109,7 @@ def is_of_devices(version: str) -> bool:
 
 
 def served_version(kind: str, gates: Collection[str] = ()) -> str:
-    """Return the apiVersion that the Kubernetes version with these gates prefers for a kind."""
+    """Return the preferred apiVersion for a kind. `gates` selects the Kubernetes version (see `api.versions`)."""
     version = VERSIONS.get(kind, "v1")
     return f"resource.k8s.io/{resource_api_versions(gates)[0]}" if is_of_devices(version) else version
 
@@ -129,7 +129,11 @@ def version_hint(version: str, kind: str, gates: Collection[str]) -> str:
 def known_type(
     values: Values, dra_enabled: bool, gates: Collection[str] | None = None
 ) -> type[Object] | None:
-    """Return an object's type, or None if kubedev doesn't model it. Raises ValueError if kubectl would reject it."""
+    """Return an object's class, or None if kubedev doesn't model its kind.
+
+    Raises ValueError if kubectl would reject the apiVersion or kind. If `gates` is None, every version of
+    resource.k8s.io that kubedev can read is accepted.
+    """
     fields = Fields.of(values)
     unset = [f"{name} not set" for name in ("apiVersion", "kind") if not fields.text(name)]
     if unset:

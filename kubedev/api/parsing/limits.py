@@ -21,16 +21,16 @@ __all__ = [
 ]
 
 MAX_DUMP_BYTES = 4 << 30
-"""The size of one dump, before and after decompression."""
+"""The maximum size of one dump, before and after decompression."""
 
 MAX_YAML_BYTES = 128 << 20
-"""The size of a dump in YAML, which is far slower to parse than JSON."""
+"""The maximum size of a dump in YAML, which is far slower to parse than JSON."""
 
 MAX_MANIFEST_BYTES = 64 << 20
-"""The size of one manifest, before and after decompression."""
+"""The maximum size of one manifest, before and after decompression."""
 
 MAX_GZIP_RATIO = 300
-"""The highest compression ratio for gzipped input. It applies only to output larger than `MAX_MANIFEST_BYTES`."""
+"""The maximum compression ratio of gzipped input. It applies only if the result exceeds `MAX_MANIFEST_BYTES`."""
 
 MAX_DEPTH = 500
 """How deeply lists and objects may be nested."""
@@ -39,13 +39,16 @@ MAX_ALIAS_RATIO, MIN_ALIAS_RATIO = 0.99, 0.10
 """The share of a small and of a very large YAML document that may come from aliases. kubectl has the same limits."""
 
 MAX_PODS = 10_000
-"""The number of pods that the manifests of one command may create together."""
+"""The maximum total number of pods that the manifests of one command can create."""
 
 MAX_OBJECTS = 5_000
-"""The number of objects that one manifest may create in a simulated cluster."""
+"""The maximum number of objects that one manifest can create in a simulated cluster."""
 
 MAX_CONTAINERS = 100
-"""The number of containers in a simulated pod. Kubernetes has no such limit, but here each can be a process."""
+"""The maximum number of containers in a simulated pod.
+
+Kubernetes has no such limit. kubedev needs one because it may start a real process for each container.
+"""
 
 
 class InputError(ValueError):

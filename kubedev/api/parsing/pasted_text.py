@@ -1,6 +1,7 @@
-"""Find the YAML and JSON in text that was copied from a terminal or a web page, or appended to with `>>`.
+"""Find the YAML and JSON in text that was copied from a terminal or a web page, or built up with the shell's `>>`.
 
-The text is cut into segments that `yaml_reader` can parse. Everything that is left out is reported in `Remarks`.
+Such text can also contain shell prompts, warnings, logs and Markdown. This module cuts it into segments that
+`yaml_reader` can parse, and records a message for the user in `Remarks` about what it skipped.
 """
 
 import json
@@ -122,9 +123,10 @@ def split_segments(text: str, source: str, remarks: Remarks) -> list[Segment]:
 
 
 def _normalize(text: str) -> str:
-    """Remove color codes, Windows line endings, non-breaking indents, and common indentation.
+    """Clean up pasted text without changing its line numbers.
 
-    Line numbers stay the same.
+    This removes color codes and any indentation that all lines share. It also replaces Windows line endings, and
+    non-breaking spaces that are used as indentation.
     """
     if "\r" in text:
         text = re.sub(r"\r\r\n|\r\n?", "\n", text)
@@ -154,7 +156,7 @@ def _without_logs(text: str, source: str, remarks: Remarks) -> str:
 
 
 def _code_blocks(segment: Segment, source: str, remarks: Remarks) -> list[Segment]:
-    """Return the code blocks of Markdown, plus any text between them that looks like an object."""
+    """If the text is Markdown, return its code blocks and any other parts that look like Kubernetes objects."""
     parts = segment.split(FENCE)
     if len(parts) == 1:
         return parts
@@ -188,7 +190,8 @@ def _split_appended_yaml(segment: Segment, source: str, remarks: Remarks) -> Ite
             keys = {}
             continue
         if key in keys and keys.keys() >= {"apiVersion", "kind"} and key in _first_keys(keys):
-            # kubectl sorts keys, so a StorageClass has a few before apiVersion that belong to the new object.
+            # kubectl sorts keys, so some come before apiVersion, such as a StorageClass's allowVolumeExpansion. Those
+            # belong to the new object.
             leading_keys = {
                 name: offset for name, offset in keys.items() if name < "apiVersion" and offset > keys["kind"]
             }
@@ -201,12 +204,12 @@ def _split_appended_yaml(segment: Segment, source: str, remarks: Remarks) -> Ite
 
 
 def _first_keys(keys: dict[str, int]) -> set[str]:
-    """Return the keys that can start another object. Any other key that repeats is a mistake."""
+    """Return the keys that start a new object when they repeat. Any other repeated key is a mistake in the YAML."""
     return {"apiVersion", "kind", next(iter(keys))}
 
 
 def _identify_kubectl_output(text: str) -> str:
-    """If the text is human-readable kubectl output, such as a table, say which kind."""
+    """Describe the text if it is human-readable kubectl output, such as a table. Otherwise, return ""."""
     if DESCRIBE.match(text) or (DESCRIBE_PART.search(text) and "apiVersion" not in text):
         kind = " node" if "\nAllocatable:" in text else " pod" if "\nContainers:" in text else ""
         return f"the output of `kubectl describe{kind}`"

@@ -1,8 +1,10 @@
 """Find unknown fields, so that a typo such as `limit:` isn't taken to mean "no limits".
 
-kubectl rejects them too, with its default of `--validate=strict`. Only the types that affect devices and scheduling
-are checked. Nothing is checked inside a field that has no type here, such as `status` or `volumes`. Go:
-`k8s.io/api/core/v1/types.go`.
+kubectl rejects unknown fields too, because its default is `--validate=strict`. Only the types that affect devices
+and scheduling are checked. The contents of other fields, such as a pod's `status` or `volumes`, are accepted as
+they are.
+
+Go source: `k8s.io/api/core/v1/types.go`.
 """
 
 from collections.abc import Iterator, Mapping
@@ -19,8 +21,8 @@ DEVICE = (
     "attributes capacity consumesCounters nodeName nodeSelector allNodes taints bindsToNode bindingConditions "
     "bindingFailureConditions allowMultipleAllocations"
 )
-# The fields of each type. For a field written as `name:Type`, the fields of its value are checked too.
-# In resource.k8s.io/v1 and v1beta2, a type such as DeviceV1 is used instead of Device.
+# The fields of each type, separated by spaces. For a field written as `name:Type`, the fields of its value are checked
+# too. Types that end in V1, such as DeviceV1, give the layout in resource.k8s.io/v1 and v1beta2.
 TYPES = {
     "Pod": "apiVersion kind metadata spec:PodSpec status",
     "PodTemplate": "metadata spec:PodSpec",
@@ -130,7 +132,10 @@ FIELDS = {name: dict(field.partition(":")[::2] for field in fields.split()) for 
 
 
 def unknown_fields(value: Any, type_name: str, path: str = "", suffix: str = "") -> Iterator[Problem]:
-    """Yield a problem for each field that a type doesn't have, with the field that may have been meant."""
+    """Yield a problem for each field of `value` that its type doesn't have, with a suggestion for what was meant.
+
+    `suffix` is only for recursive calls. It is "V1" inside an object that has the layout of resource.k8s.io/v1.
+    """
     if isinstance(value, list):
         for i, item in enumerate(value):
             yield from unknown_fields(item, type_name, f"{path}[{i}]", suffix)

@@ -1,6 +1,7 @@
-"""Find unknown fields around a workload's pod template, so that a typo such as `replica:` isn't silently ignored.
+"""Find unknown fields in a workload's spec, so that a typo such as `replica:` isn't silently ignored.
 
-Operators add fields often, so for custom resources only the parts that hold a replica count are checked.
+The pod template itself is checked by `unknown_fields`. Operators often add new fields, so in a custom resource,
+only the parts that hold a replica count are checked.
 """
 
 from collections.abc import Iterator
@@ -43,6 +44,7 @@ def unknown_workload_fields(kind: str, spec: Fields) -> Iterator[str]:
 
 
 def _parts(kind: str, spec: Fields) -> Iterator[tuple[Fields, str]]:
+    """Yield each part of the spec to check, with the names of its known fields separated by spaces."""
     if kind in SPECS:
         yield spec, SPECS[kind]
     yield spec.child("jobTemplate").child("spec"), JOB

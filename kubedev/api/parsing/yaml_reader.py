@@ -1,10 +1,10 @@
 """Parse YAML and JSON as kubectl does, into strings, numbers, booleans, None, lists, and dicts.
 
 A file is split at lines that start with `---`. A file that starts with `{` is tried as JSON first, and then as
-flow-style YAML. Keys are always strings, and may not repeat. Merge keys apply in the order in which they appear, and
-custom tags are ignored.
+flow-style YAML. Keys are always strings, and must be unique. Merge keys (`<<`) apply in the order in which they
+appear, and custom tags are ignored.
 
-Go: `sigs.k8s.io/yaml/goyaml.v2/decode.go`, `k8s.io/apimachinery/pkg/util/yaml/decoder.go`.
+Go source: `sigs.k8s.io/yaml/goyaml.v2/decode.go`, `k8s.io/apimachinery/pkg/util/yaml/decoder.go`.
 """
 
 import json
@@ -24,7 +24,8 @@ __all__ = ["Document", "YAMLError", "documents", "line_of", "read"]
 Parser: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 """The YAML parser, which is libyaml if that is installed.
 
-libyaml is twenty times faster than the Python parser. Its errors also match kubectl's, whose parser is a port of it.
+libyaml is twenty times faster than the Python parser. Its errors also match kubectl's, because kubectl's parser is
+a port of libyaml.
 """
 
 SEPARATOR = re.compile(r"^---(.*)$", re.MULTILINE)
@@ -39,7 +40,10 @@ UNFINISHED = object()
 
 
 class YAMLError(ValueError):
-    """Invalid YAML (if `syntax` is true), or YAML that has no JSON equivalent. `line` is 0 if it's unknown."""
+    """Raised for invalid YAML, and for valid YAML that has no JSON equivalent.
+
+    `syntax` is true for a syntax error. `line` is 0 if the line is unknown.
+    """
 
     def __init__(self, line: int, problem: str, syntax: bool = False) -> None:
         super().__init__(f"line {line}: {problem}" if line else problem)
@@ -162,7 +166,11 @@ class Frame:
 
 
 class Reader:
-    """Builds a document's value from the parser's events."""
+    """Builds a document's value from the YAML parser's events.
+
+    To catch documents that expand enormously, it counts all nodes and, separately, those that come from aliases.
+    `anchors` holds each anchor's value and its size in nodes.
+    """
 
     def __init__(self, lines_before: int, duplicate_keys: list[YAMLError] | None) -> None:
         self.lines_before = lines_before
@@ -230,7 +238,10 @@ class Reader:
         self.put(event, value, "alias")
 
     def put(self, event: Any, value: Any, kind: str) -> None:
-        """Add a finished value to the list or object that contains it."""
+        """Add a finished value to the list or object that contains it.
+
+        `kind` says how the value was written: as a "scalar", an "alias", or a "node" (a list or object).
+        """
         if not self.stack:
             self.root = value
             return
@@ -316,7 +327,10 @@ def line_of_error(error: Any) -> int:
 
 
 def line_of(document: Document, path: str) -> int:
-    """Return the line of a field, or of the closest object around it. Return 0 if it's unknown."""
+    """Return the line number of the field at `path`, or 0 if it can't be determined.
+
+    If the field is missing, return the line of the closest enclosing object.
+    """
     try:
         node = yaml.compose(document.text, Parser)
     except (yaml.YAMLError, RecursionError):
@@ -332,7 +346,11 @@ def line_of(document: Document, path: str) -> int:
 
 
 def step_into(node: Any, path: str) -> tuple[Any, str, int] | None:
-    """Follow one step of a path such as `spec.containers[0]`. Return the node, the rest of the path, and the line."""
+    """Follow the first step of a path such as `spec.containers[0]`.
+
+    Return the child node, the rest of the path, and the child's line (counted from 0), or None if there is no such
+    child.
+    """
     if isinstance(node, yaml.SequenceNode):
         match = re.match(r"\[(\d+)\]\.?", path)
         if match and int(match[1]) < len(node.value):

@@ -1,9 +1,9 @@
 """Decide, as kubectl does, whether a YAML scalar is a string, a number, a boolean, or null.
 
-kubectl reads YAML 1.1, except for base-60 numbers, and converts it to JSON. So a date is a string, and infinite
-numbers are errors.
+kubectl reads YAML 1.1 (without its base-60 numbers) and converts the result to JSON. JSON has no dates or
+infinities, so a date becomes a string and an infinite number is an error.
 
-Go: `sigs.k8s.io/yaml/goyaml.v2/resolve.go: resolve`, `sigs.k8s.io/yaml/yaml.go: convertToJSONableObject`.
+Go source: `sigs.k8s.io/yaml/goyaml.v2/resolve.go: resolve`, `sigs.k8s.io/yaml/yaml.go: convertToJSONableObject`.
 """
 
 import base64
@@ -64,7 +64,7 @@ def tagged_scalar(tag: str, text: str) -> Scalar:
 
 
 def key_text(value: Scalar) -> str:
-    """Convert a key to a string, because JSON has no other keys."""
+    """Convert a key to a string, because JSON keys must be strings."""
     if isinstance(value, str):
         return value
     if isinstance(value, bool):
@@ -125,7 +125,10 @@ def json_value(value: Scalar) -> Scalar:
 
 
 def float_text(value: float) -> str:
-    """Format a float key with the fewest digits that identify it in 32 bits. Go: `FormatFloat(value, 'g', -1, 32)`."""
+    """Format a float that is used as a key, with the fewest digits that preserve its value as a float32.
+
+    Go: `FormatFloat(value, 'g', -1, 32)`.
+    """
     if not math.isfinite(value):
         return ".nan" if math.isnan(value) else ".inf" if value > 0 else "-.inf"
     try:

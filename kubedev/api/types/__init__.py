@@ -1,1 +1,1 @@
-"""Kubernetes types other than Pod and Node: workloads, storage and DRA objects."""
+"""Kubernetes types other than Pod and Node: workloads, storage, and Dynamic Resource Allocation (DRA) objects."""

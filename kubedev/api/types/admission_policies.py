@@ -1,4 +1,4 @@
-"""RuntimeClass and LimitRange, the two kinds besides PriorityClass that change a pod when it is created."""
+"""RuntimeClass and LimitRange. Like PriorityClass, these are policies that can change a pod when it is created."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -82,7 +82,10 @@ AdmissionPolicy = PriorityClass | RuntimeClass | LimitRange
 
 
 def merge_policies(*groups: Iterable[object]) -> tuple[AdmissionPolicy, ...]:
-    """Pick the admission policies out of some objects. A later one replaces an earlier one with the same name."""
+    """Return the admission policies among these objects.
+
+    If two have the same kind, namespace and name, the later wins.
+    """
     policies = (obj for group in groups for obj in group if isinstance(obj, AdmissionPolicy))
     return tuple(
         {

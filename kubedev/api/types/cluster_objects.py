@@ -29,7 +29,7 @@ class Namespace:
 
 @dataclass(frozen=True, slots=True)
 class Service:
-    """A Service. The default topology spread constraints count the pods that it selects."""
+    """A Service. It matters to the scheduler, which by default spreads out the pods that a Service selects."""
 
     name: str
     namespace: str = DEFAULT_NAMESPACE

@@ -36,10 +36,10 @@ class PodLevelResources:
 
 @dataclass(frozen=True, slots=True)
 class Resize:
-    """A resize that hasn't finished.
+    """An in-place change to a pod's requests that hasn't finished yet.
 
-    `held` maps the name of each container that is being resized to its current requests, as the kubelet reports them.
-    `infeasible` means that the kubelet will never grant the new requests in the pod's spec.
+    `held` maps the name of each container that is being resized to the requests that it has now, according to the
+    kubelet. `infeasible` means that the kubelet will never grant the new requests in the pod's spec.
     """
 
     held: Mapping[str, Quantities]
@@ -47,7 +47,10 @@ class Resize:
 
     @classmethod
     def read(cls, status: Fields, requested: Mapping[str, Quantities]) -> Self | None:
-        """Read a pod's status. Return None if every container holds exactly what it requests."""
+        """Read the resize from a pod's status, or return None if every container already has what it requests.
+
+        `requested` maps each container's name to the requests in its spec.
+        """
         held = {}
         for container in (*status.children("containerStatuses"), *status.children("initContainerStatuses")):
             name = container.text("name")

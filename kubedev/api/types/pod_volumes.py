@@ -1,4 +1,4 @@
-"""The parts of a pod's volumes that affect scheduling: claims, and disks that limit where they can be attached.
+"""The parts of a pod's volumes that affect scheduling: claims, and disks that can't be attached to just any node.
 
 Go source: `k8s.io/api/core/v1/types.go: Volume, VolumeSource`.
 """
@@ -26,7 +26,10 @@ SETTINGS = {
     "azureFile": "",
     "vsphereVolume": "",
 }
-"""The volume sources that affect scheduling. In `name:method`, `method` is the `Fields` method that reads it."""
+"""The volume sources that affect scheduling, and their settings.
+
+Each setting is written as `name:method`, where `method` is the `Fields` method that reads it.
+"""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,7 +1,9 @@
-"""DeviceClasses, ResourceClaims with their allocations, and ResourceClaimTemplates.
+"""The Dynamic Resource Allocation types that request devices: DeviceClass, ResourceClaim and ResourceClaimTemplate.
 
-The same types represent every API version. A field called `unmodeled` holds the fields of the manifest that kubedev
-doesn't simulate, as they were written. Go: `k8s.io/api/resource/v1/types.go`.
+The same classes represent every API version. Each `unmodeled` attribute holds the manifest's fields that kubedev
+doesn't simulate, exactly as they were written.
+
+Go source: `k8s.io/api/resource/v1/types.go`.
 """
 
 from collections.abc import Mapping
@@ -55,9 +57,10 @@ class DeviceConfiguration:
 
 @dataclass(frozen=True, slots=True)
 class DeviceClass:
-    """A class of devices. A device belongs to it if the device matches all of the CEL expressions in `selectors`.
+    """A class of devices. A device belongs to the class if it matches all of the `selectors`.
 
-    An entry of `selectors` is None if the manifest has a selector that isn't CEL.
+    Each selector is an expression in CEL (Common Expression Language), or None if the manifest has another kind of
+    selector.
     """
 
     name: str
@@ -126,7 +129,10 @@ class DeviceRequest:
 
 @dataclass(frozen=True, slots=True)
 class DeviceConstraint:
-    """A rule that the devices of some requests have the same value of an attribute. Empty `requests` means all."""
+    """A rule that the devices allocated for `requests` must all have the same value for `match_attribute`.
+
+    If `requests` is empty, the rule applies to all of the claim's requests.
+    """
 
     requests: tuple[str, ...] = ()
     match_attribute: str | None = None
@@ -185,7 +191,10 @@ class DeviceResult:
 
 @dataclass(frozen=True, slots=True)
 class AllocationResult:
-    """A claim's devices. `node_selector` matches the nodes that can use them, and None means all nodes."""
+    """The devices allocated to a claim.
+
+    `node_selector` matches the nodes that can use the devices. If it is None, all nodes can.
+    """
 
     devices: tuple[DeviceResult, ...] = ()
     config: tuple[DeviceConfiguration, ...] = ()
@@ -260,7 +269,7 @@ class ResourceClaim:
 
 @dataclass(frozen=True, slots=True)
 class ResourceClaimTemplate:
-    """A template from which each pod that names it gets its own claim."""
+    """A template for claims. Each pod that refers to it gets its own ResourceClaim."""
 
     name: str
     namespace: str = DEFAULT_NAMESPACE

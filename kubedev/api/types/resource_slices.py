@@ -1,6 +1,8 @@
-"""ResourceSlices, in which DRA drivers publish their devices with attributes and capacities.
+"""ResourceSlices, which Dynamic Resource Allocation drivers use to publish their devices.
 
-The same types represent every API version. Go: `k8s.io/api/resource/v1/types.go`.
+The same classes represent every API version.
+
+Go source: `k8s.io/api/resource/v1/types.go`.
 """
 
 from collections.abc import Mapping
@@ -57,7 +59,7 @@ class DeviceAttribute:
 
     @classmethod
     def read(cls, fields: Fields) -> Self:
-        """Read the first kind of value that is set, or raise FieldError."""
+        """Read an attribute, or raise FieldError. If several types of value are set, the first one wins."""
         if fields.has("int"):
             return cls("int", fields.integer("int", bits=64))
         if fields.has("bool"):
@@ -85,9 +87,9 @@ class BasicDevice:
 
 @dataclass(frozen=True, slots=True)
 class Device:
-    """One device of a slice. `basic` is None only for a v1beta1 device that has no such field.
+    """One device of a slice. `basic` holds its attributes and capacities, and is None if a v1beta1 device omits it.
 
-    `unmodeled` holds the fields that kubedev doesn't simulate, such as `taints`, as they were written.
+    `unmodeled` holds the fields that kubedev doesn't simulate, such as `taints`, exactly as they were written.
     """
 
     name: str
@@ -113,7 +115,11 @@ class Device:
 
 @dataclass(frozen=True, slots=True)
 class ResourcePool:
-    """The pool that a slice belongs to. A generation is complete when it has `resource_slice_count` slices."""
+    """The pool of devices that a slice belongs to.
+
+    A driver increases `generation` when it changes the pool. The pool is complete once `resource_slice_count`
+    slices of that generation exist.
+    """
 
     name: str
     generation: int = 0
@@ -161,7 +167,10 @@ class ResourceSlice:
 
 
 def is_v1beta1(manifest: Manifest) -> bool:
-    """Return whether a manifest uses the layout of v1beta1, which has `basic` but no `exactly`."""
+    """Return whether a manifest uses the v1beta1 layout.
+
+    In that layout, a device's properties are under `basic`, and a request's fields aren't under `exactly`.
+    """
     return manifest.get("apiVersion") not in (V1BETA2, V1)
 
 

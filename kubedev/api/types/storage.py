@@ -1,5 +1,7 @@
 """Storage objects: PersistentVolumeClaims, PersistentVolumes, StorageClasses, and the CSI objects.
 
+CSI is the Container Storage Interface, which storage drivers implement.
+
 Parsing fills in only the namespace, UID, and volume mode. See `validators.storage` for the other defaults.
 
 Go source: `k8s.io/api/core/v1/types.go`, `k8s.io/api/storage/v1/types.go`.
@@ -106,7 +108,7 @@ class ClaimReference:
 
 @dataclass(frozen=True, slots=True)
 class PersistentVolume:
-    """A volume. A node must match one of the `node_affinity` terms to use it, and None allows every node.
+    """A volume. To use it, a node must match one of the `node_affinity` terms. If that is None, any node can.
 
     `phase` is Pending, Available, Bound, Released, or Failed.
     """
@@ -218,7 +220,11 @@ class StorageClass:
 
 @dataclass(frozen=True, slots=True)
 class CSINode:
-    """A node's CSI drivers, each with the number of volumes that it can attach, or None if it reports no limit."""
+    """A node's CSI drivers.
+
+    `drivers` has (name, limit) pairs. The limit is the number of volumes that the driver can attach, or None if the
+    driver reports no limit.
+    """
 
     name: str
     annotations: Labels = field(default_factory=dict)
@@ -264,7 +270,8 @@ class CSIDriver:
 class CSIStorageCapacity:
     """The storage of one class that a driver can still provision for the nodes that match `node_topology`.
 
-    Without `node_topology`, it applies to no node. If neither size is set, no storage is available.
+    Without `node_topology`, the object applies to no node. If neither `capacity` nor `maximum_volume_size` is set,
+    no storage is available.
     """
 
     name: str

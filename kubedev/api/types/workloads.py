@@ -1,7 +1,7 @@
 """Create the pods of built-in workloads, such as Deployments, StatefulSets, DaemonSets, and Jobs.
 
-These are only the initial pods, because nothing here replaces one that terminates. Kubernetes gives most pods a
-random suffix, but here they are numbered so that runs are repeatable.
+This module creates only the initial pods, and doesn't replace pods that terminate. Kubernetes gives most pod names
+a random suffix, but kubedev numbers them so that runs are repeatable.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -63,7 +63,10 @@ def template_path(workload: Workload) -> str:
 
 
 def validate_workload(workload: Workload, claims: bool = False) -> tuple[Problem, ...]:
-    """Return the reasons why the API server would reject a workload or its pods. `claims` is whether DRA is on."""
+    """Return the reasons why the API server would reject a workload or its pods.
+
+    `claims` says whether Dynamic Resource Allocation is on. If it is off, the pods' resource claims aren't checked.
+    """
     path = template_path(workload)
     template = workload_spec(workload).child("template").values
     pod = default_pod(pod_from_template(workload, 0))
@@ -84,7 +87,7 @@ def validate_workload(workload: Workload, claims: bool = False) -> tuple[Problem
 
 
 def number_problems(workload: Workload) -> Problems:
-    """Yield a problem for each negative number of pods."""
+    """Yield a problem if `replicas`, `parallelism` or `completions` is negative."""
     spec = workload_spec(workload)
     for name in ("replicas", "parallelism", "completions"):
         number = spec.integer(name)
@@ -93,7 +96,7 @@ def number_problems(workload: Workload) -> Problems:
 
 
 def workload_spec(workload: Workload) -> Fields:
-    """Return the spec with the pod template and the number of pods. A CronJob has it in its job template."""
+    """Return the spec that holds the pod template and the number of pods. For a CronJob, that is its Job's spec."""
     spec = Fields.of(workload.manifest).child("spec")
     return spec.child("jobTemplate").child("spec") if workload.kind == "CronJob" else spec
 
@@ -152,7 +155,7 @@ def _with_claim_volumes(pod: Pod, names: Sequence[str]) -> Pod:
 
 
 def pod_from_template(workload: Workload, number: int | str) -> Pod:
-    """Return one pod of a workload, without defaults. The pods of a template share their common parts in memory."""
+    """Return the workload's pod `NAME-number`, without defaults. Pods from one template share their data in memory."""
     name, template = f"{workload.name}-{number}", template_pod(IdentityKey(workload))
     metadata = Fields.of({**template.manifest["metadata"], "name": name})
     uid = metadata.text("uid", f"{workload.namespace}/{name}")
