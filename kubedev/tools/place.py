@@ -1,4 +1,7 @@
-"""`kubedev place`: simulate scheduling many pods on the nodes of a dump."""
+"""`kubedev place`: simulate scheduling many pods on a real cluster's nodes, and show where each would run.
+
+The cluster comes from a dump, which is a saved copy of its objects, or from kubectl with --live.
+"""
 
 import argparse
 import gc
@@ -71,7 +74,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def as_json(placement: Placement) -> dict[str, Any]:
-    """Convert the placement to JSON values."""
+    """Convert the placement to the values that `--json` prints. labs/docs/why-json.md describes them."""
     return {
         "version": VERSION,
         **placement.caveats.as_json(),
@@ -104,7 +107,7 @@ def preemption_as_json(preemption: Preemption) -> dict[str, Any]:
 
 
 def table(placement: Placement) -> list[str]:
-    """Format the placement as text."""
+    """Format the placement as lines of text: a summary, a table of nodes, and the pods that don't fit."""
     total = len(placement.placed) + len(placement.left)
     caveats = placement.caveats.as_json()
     lines = [*warning_lines(caveats), f"{len(placement.placed)} of {counted(total, 'pod')} can be scheduled."]

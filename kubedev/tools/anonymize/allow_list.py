@@ -1,8 +1,12 @@
-"""The fields that `kubedev anonymize` keeps, by kind.
+"""The fields that `kubedev anonymize` keeps. `KINDS` has the top-level objects, and `TYPES` has the nested ones.
 
-Each type lists its fields as `field:Rule`, and `a,b:Rule` gives several fields the same rule. A capitalized rule is
-another type, and a lowercase one is a method of `Rules`. A rule applies to each item of a list. The fields after `|`
-can't change a verdict, so they are dropped silently (`*` stands for all other fields). Any other field is unknown.
+Each definition is a string such as `"key:key operator,effect:enum | timeAdded"`:
+
+- `field:rule` keeps a field and says how to anonymize it. `a,b:rule` gives several fields the same rule.
+- A capitalized rule names another entry of `TYPES`. A lowercase rule is a method of `rules.Rules`, or one of the
+  special rules in `copier`, such as `number` and `labels`. If the field is a list, the rule applies to each item.
+- The fields after `|` don't affect scheduling, so they are dropped silently. `*` there means all remaining fields.
+- Any other field is dropped too, but is reported as unknown.
 """
 
 from collections.abc import Mapping
@@ -247,7 +251,7 @@ CONDITIONS = {"PodStatus": POD_CONDITIONS, "NodeStatus": NODE_CONDITIONS}
 
 
 def fields_of(definition: str) -> tuple[dict[str, str], frozenset[str]]:
-    """Return the rule for each field that a type keeps, and the fields that it drops silently."""
+    """Parse a definition into the rule for each kept field, and the set of fields that are dropped silently."""
     kept, _, dropped = definition.partition("|")
     groups = (group.split(":") for group in kept.split())
     return {field: rule for fields, rule in groups for field in fields.split(",")}, words(dropped)

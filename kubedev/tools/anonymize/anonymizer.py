@@ -1,4 +1,8 @@
-"""Anonymize a set of objects together, and keep track of what was left out."""
+"""Anonymize a set of objects together, so that each name gets the same replacement everywhere.
+
+The goal is that `kubedev why` reaches the same verdict (whether and where a pod fits) on the anonymized dump. If
+something is lost that could change the verdict, the output includes a doubt, a sentence that `why` shows as a warning.
+"""
 
 import json
 from collections import Counter
@@ -17,13 +21,16 @@ __all__ = ["Anonymizer", "anonymized", "is_known"]
 
 Values = Mapping[str, Any]
 NOTES = {"apiVersion": "kubedev/v1", "kind": "AnonymizerNotes", "metadata": {"name": "notes"}}
+"""The start of the extra object that carries the doubts in the anonymized dump."""
 SCHEDULING_GROUPS = ("resource.k8s.io", "scheduling.", "kueue.", "volcano.sh", "topology.node.k8s.io")
-"""Leaving out an object whose API group contains one of these might change a verdict."""
+"""If an object's API group contains one of these strings, leaving the object out might change a verdict."""
 CONFIGURATIONS = words("KubeSchedulerConfiguration KubeletConfiguration")
 MAX_ORDINALS = 1000
+"""The number of a StatefulSet's replicas for which the names of volume claims are tracked."""
 
 
 def _json_encoder() -> Callable[[Any], str]:
+    """Return a function that encodes compact JSON. It uses msgspec if that is installed, because it is faster."""
     try:
         import msgspec
     except ImportError:
@@ -40,7 +47,7 @@ def is_known(obj: Values) -> bool:
 
 
 def _can_affect_scheduling(version: str, kind: str, obj: Values) -> bool:
-    """Return whether `why` might have doubted its verdict because of an object that isn't on the allow-list."""
+    """Return whether leaving out this object, which isn't on the allow-list, might change a verdict."""
     metadata = obj.get("metadata")
     metadata = metadata if isinstance(metadata, Mapping) else {}
     is_manifest = "spec" in obj and not metadata.get("resourceVersion")
@@ -50,7 +57,7 @@ def _can_affect_scheduling(version: str, kind: str, obj: Values) -> bool:
 
 
 class Anonymizer:
-    """Replace private strings consistently. `add` every object, call `finish`, and then read `lines`."""
+    """Replaces private strings consistently. Call `add` for every object, then `finish`, and then `lines`."""
 
     def __init__(self) -> None:
         self._names = Names()
@@ -88,7 +95,10 @@ class Anonymizer:
         return True
 
     def _derive_claim_names(self, kind: str, obj: Values) -> None:
-        """Keep the names of generated volume claims in step with the names that they are built from."""
+        """Register the names of generated volume claims, so that they still match their pods after renaming.
+
+        Kubernetes names an ephemeral volume's claim `POD-VOLUME`, and a StatefulSet's claim `TEMPLATE-SET-ORDINAL`.
+        """
         spec = obj.get("spec")
         if kind not in ("Pod", "StatefulSet") or not isinstance(spec, dict):
             return
@@ -103,7 +113,7 @@ class Anonymizer:
                     self._names.derive(str(metadata["name"]), owner, f"-{ordinal}")
 
     def add_doubt(self, sentence: str) -> None:
-        """Record a reason why the verdict might change. It is written to the dump, so it must not be private."""
+        """Record a reason why the verdict might change. It goes into the output, so it must contain nothing private."""
         self._doubts.append(sentence)
 
     def finish(self) -> None:
@@ -133,7 +143,7 @@ class Anonymizer:
 
     @property
     def precomputed_selectors(self) -> int:
-        """The number of CEL selectors that were replaced by their results."""
+        """The number of CEL selectors that were replaced by their precomputed result for each device."""
         return self._copier.selectors.precomputed
 
     @property
@@ -153,11 +163,12 @@ class Anonymizer:
 
 
 def _objects(value: Any) -> list[dict[str, Any]]:
+    """Return the items of a list that are objects, or an empty list if the value isn't a list."""
     return [one for one in value if isinstance(one, dict)] if isinstance(value, list) else []
 
 
 def anonymized(objects: Sequence[Values]) -> tuple[dict[str, Any], Anonymizer]:
-    """Return an anonymized List of these objects, and the Anonymizer that knows their new names."""
+    """Return a Kubernetes `List` of the anonymized objects, and the `Anonymizer`, which can look up their new names."""
     anonymizer = Anonymizer()
     anonymizer.learn(objects)
     return {

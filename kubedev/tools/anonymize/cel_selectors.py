@@ -1,8 +1,8 @@
-"""Anonymize CEL selectors so that they still select the same devices.
+"""Anonymize the CEL selectors of ResourceClaims and DeviceClasses so that they still select the same devices.
 
-Renaming keeps `==` and `in` working, but not `startsWith`, `matches`, `<` and the like. So we evaluate each selector on
-each device before and after renaming. If any result differs, we record the original results in a new boolean attribute
-on the devices, and replace the selector with a test of that attribute.
+Renaming the strings keeps `==` and `in` working, but breaks `startsWith`, `matches`, `<` and the like. So we evaluate
+each selector on each device before and after renaming. If any result differs, we precompute the selector: we store
+its original result in a new boolean attribute on each device, and replace it with a test of that attribute.
 """
 
 import json
@@ -19,14 +19,16 @@ __all__ = ["Selectors"]
 
 Values = dict[str, Any]
 DOMAIN = "anonymized.example"
+"""The domain of the attributes that hold precomputed results."""
 MAX_ATTRIBUTES = 32
+"""The most attributes and capacities, combined, that Kubernetes allows on one device."""
 WHOLE_MAP_OPERATIONS = frozenset({"all", "exists", "exists_one", "existsOne", "filter", "map", "size", "+"})
-"""With one of these, a selector can depend on attributes that it doesn't name."""
+"""A selector that uses one of these operations can depend on attributes that it doesn't name."""
 UNCHECKED = "A CEL selector couldn't be evaluated, so its renamed form may select different devices."
 
 
 class Selectors:
-    """The selectors and devices of one dump."""
+    """Collects a dump's selectors and devices, and then works out a replacement for each selector."""
 
     def __init__(self, rules: Rules) -> None:
         self._rules = rules
@@ -37,7 +39,7 @@ class Selectors:
         self.problems: list[str] = []
 
     def add_expression(self, text: str) -> str:
-        """Register a selector, and return a placeholder for it."""
+        """Register a selector, and return a placeholder that `finish` later resolves to its anonymized text."""
         try:
             self._renamed[text] = "".join(self._rename(text))
         except CompileError:
@@ -46,6 +48,7 @@ class Selectors:
         return self._placeholders[text]
 
     def _rename(self, text: str) -> Iterator[str]:
+        """Yield the tokens of a selector with its names and literals anonymized. Raises CompileError."""
         all_tokens = list(tokens(text))[:-1]
         for index, token in enumerate(all_tokens):
             if index and text[token.at - 1].isspace():
@@ -59,6 +62,7 @@ class Selectors:
                 yield token.kind
 
     def _literal(self, value: Any, function: str) -> str:
+        """Anonymize a literal. If it directly follows a function's opening parenthesis, `function` is that name."""
         rules = self._rules
         if isinstance(value, str):
             if function == "quantity" and AMOUNT.fullmatch(value):
@@ -74,7 +78,7 @@ class Selectors:
         return f"{rules.small_number(value)}{'u' if isinstance(value, UInt) else ''}"
 
     def add_slice(self, original: Mapping[str, Any], copy: Values) -> None:
-        """Register a ResourceSlice's devices. `finish` may add attributes to those of the copy."""
+        """Register the devices of a ResourceSlice and of its anonymized copy, which `finish` may modify."""
         spec, new_spec = original.get("spec"), copy.get("spec")
         if (
             not isinstance(spec, dict)
@@ -96,6 +100,7 @@ class Selectors:
             names.resolve(placeholder, self._checked(text, names.fill(self._renamed[text])))
 
     def _checked(self, text: str, renamed: str) -> str:
+        """Return the renamed selector if it selects the same devices as the original, or else a precomputed one."""
         before, after = _evaluator(text), _evaluator(renamed)
         if before is None:
             self.problems.append(UNCHECKED)
@@ -115,10 +120,11 @@ class Selectors:
         return self._precompute([old for old, _ in results])
 
     def _precompute(self, results: Sequence[bool | None]) -> str:
+        """Store each device's result in a new attribute, and return a selector that reads that attribute."""
         self.precomputed += 1
         name = f"selector{self.precomputed}"
         for (*_, new), result in zip(self._devices, results, strict=True):
-            # Where the original failed, the attribute is missing, so the new selector fails too.
+            # If the original selector raised an error, leave the attribute out so that the new one raises an error too.
             if result is not None and isinstance(new.setdefault("attributes", {}), dict):
                 new["attributes"][f"{DOMAIN}/{name}"] = {"bool": result}
                 if len(new["attributes"]) + len(new.get("capacity") or ()) > MAX_ATTRIBUTES:
@@ -127,7 +133,10 @@ class Selectors:
 
 
 def _evaluator(text: str) -> Callable[[str, Values], bool | None] | None:
-    """Compile a selector into a function that returns None if it fails. Return None if it doesn't compile."""
+    """Compile a selector into a function of a driver and a device, or return None if it doesn't compile.
+
+    The function returns whether the device matches. If evaluation raises an error, it returns None.
+    """
     try:
         selector = compile_selector(text)
     except CompileError:
@@ -156,7 +165,7 @@ def _mentioned(all_tokens: Sequence[Token]) -> frozenset[Any] | None:
 
 
 def _visible(device: Values, mentioned: frozenset[Any] | None) -> list[Any]:
-    """Return the parts of a device that a selector can depend on, so that similar devices are evaluated once."""
+    """Return the parts of a device that a selector can depend on. Devices with equal parts are evaluated only once."""
     visible: list[Any] = [device.get("allowMultipleAllocations")]
     for field in ("attributes", "capacity"):
         for name, value in (device.get(field) or {}).items():

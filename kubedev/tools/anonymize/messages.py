@@ -16,16 +16,26 @@ PART = re.compile(
     |(?P<other>[^ (){}\[\],;.:])""",
     re.VERBOSE,
 )
+"""Matches one piece of a message. In order, the alternatives are:
+
+- a taint, such as `{gpu: true}`
+- a quoted name
+- a resource amount, such as `requested: 4`
+- a word, along with the word before it if that one announces a name, as in `Insufficient cpu`
+- any other character, except for spaces and harmless punctuation
+"""
 COUNT = re.compile(r"[0-9]{1,4}(/[0-9]{1,5})?")
+"""Matches a count of nodes, such as `3` or `0/24`."""
 PUBLIC = public.VALUES | public.KEY_NAMES | public.ENUMS
 
 
 def anonymize_message(
     message: str, names: Mapping[str, str], keys: Mapping[str, str], values: Mapping[str, str]
 ) -> str:
-    """Keep Kubernetes' own words, rename the names that occur in the dump, and redact everything else.
+    """Keep Kubernetes' own words, replace the names that occur in the dump, and redact everything else.
 
-    `keys` has the replacements for taint keys and resources, and `values` has those for taint values.
+    Each mapping goes from an original string to its replacement. `keys` has taint keys and resource names, `values`
+    has taint values, and `names` has all the other strings.
     """
 
     def name(text: str) -> str:

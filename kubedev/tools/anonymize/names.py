@@ -1,4 +1,7 @@
-"""Choose a replacement for every private string.
+"""Choose a made-up replacement for every private string.
+
+Each string is registered with a role, which says what it names. The role becomes the start of the replacement, so a
+node might become `node07`.
 
 Replacements must sort like the originals, so they can't be chosen until the whole dump has been read. Until then, each
 string is represented by a placeholder such as `~17~`. That lets us serialize an object as soon as we have copied it.
@@ -12,21 +15,22 @@ from kubedev.tools.anonymize.public_names import DOMAINS
 __all__ = ["MARK", "Names", "Numbers"]
 
 MARK = "~"
-"""Delimits a placeholder. None of the strings that are kept can contain it."""
+"""The character on both sides of a placeholder. It never appears in a string that is kept."""
 ORDERED_ROLES = ("node", "volume", "driver", "pool", "slice")
-"""The scheduler breaks ties by these names, so their order is part of the verdict."""
+"""The scheduler breaks ties by these names, so changing their order could change its decision."""
 ROLES = (
     *ORDERED_ROLES,
     *("namespace", "pod", "scheduler", "zone", "domain", "resource", "device", "attribute", "container"),
     *("name", "key", "value", "uid", "image"),
 )
-"""A string that has several roles is named after the first one."""
+"""All roles. If a string has several, its replacement uses the one that comes first here."""
 
 
 class Names:
     """A one-to-one mapping from private strings to made-up ones, such as `node07`.
 
-    Made-up names have only letters and digits, which makes them valid everywhere, even as CEL identifiers.
+    Most made-up names have only letters and digits, which makes them valid everywhere, even as CEL identifiers.
+    `problems` lists the ways in which the renaming might change the scheduler's decision.
     """
 
     def __init__(self) -> None:
@@ -44,12 +48,18 @@ class Names:
         return self.deferred_placeholder(text)
 
     def deferred_placeholder(self, source: str | Callable[[], str]) -> str:
-        """Return a placeholder for a registered string, or for what a function returns once names are chosen."""
+        """Return a new placeholder, and record where its text will come from once the names are chosen.
+
+        `source` is either a registered string, whose replacement is used, or a function that returns the text.
+        """
         self._pending.append(source)
         return f"{MARK}{len(self._pending) - 1}{MARK}"
 
     def derive(self, first: str, second: str, suffix: str = "") -> None:
-        """Record that Kubernetes builds a name by joining two others with a hyphen."""
+        """Record that Kubernetes builds a name as `f"{first}-{second}{suffix}"`.
+
+        The name's replacement is then built in the same way, from the replacements for `first` and `second`.
+        """
         parts = (first, second, suffix)
         if self._derived.setdefault(f"{first}-{second}{suffix}", parts) != parts:
             self.problems.append(
@@ -88,7 +98,10 @@ class Names:
         self._roles["driver"].add(text)
 
     def _place_drivers(self) -> None:
-        """Sort private drivers among the public ones, because the allocator tries drivers in order."""
+        """Add prefixes so that renamed drivers still sort in the same order relative to the public drivers.
+
+        The order matters because the allocator tries drivers by name.
+        """
         if self._roles["driver"] & DOMAINS:
             prefix = "a."
             for text in sorted(self._roles["driver"]):
@@ -98,7 +111,10 @@ class Names:
                     self.chosen[text] = prefix + self.chosen[text]
 
     def _group_zones(self) -> None:
-        """Keep the shape `locale-region-zone`, from which Kubernetes works out a regional GCE disk's region."""
+        """Give zones in the same region a common prefix, as in `region-1-zone2`.
+
+        Kubernetes finds the region of a regional GCE disk by dropping the last part of a name like `us-central1-a`.
+        """
         zones = sorted(zone for zone in self._roles["zone"] if zone.count("-") == 2)
         for number, (_, members) in enumerate(groupby(zones, lambda zone: zone.rpartition("-")[0]), 1):
             for zone in members:
@@ -113,14 +129,17 @@ class Names:
         return self.chosen.get(text, text)
 
     def fill(self, text: str) -> str:
-        """Replace the placeholders in a string. No replacement needs escaping in JSON."""
+        """Replace the placeholders in a string. The string may be JSON, because no replacement needs escaping."""
         parts = text.split(MARK)
         parts[1::2] = map(self._resolved.__getitem__, parts[1::2])
         return "".join(parts)
 
 
 class Numbers:
-    """Replace numbers by their rank, which hides an account number but keeps `Gt` and `Lt` working."""
+    """Replaces integers with their rank, so 500 and 9000 become 1 and 2.
+
+    This hides values such as account numbers, but keeps the selector operators `Gt` and `Lt` working.
+    """
 
     def __init__(self) -> None:
         self._texts: set[str] = set()

@@ -1,4 +1,4 @@
-"""The public words that `kubedev anonymize` keeps. Any string that isn't listed here is renamed."""
+"""The well-known strings that `kubedev anonymize` keeps, because they say nothing private about a cluster."""
 
 __all__ = [
     "API_VERSIONS",
@@ -30,7 +30,7 @@ DOMAINS = words(
     file.csi.azure.com cinder.csi.openstack.org csi.vsphere.vmware.com pxd.portworx.com topology.gke.io
     topology.ebs.csi.aws.com topology.cinder.csi.openstack.org topology.disk.csi.azure.com example.com"""
 )
-"""Drivers, and the part of a key or resource name before the slash."""
+"""Well-known drivers, and the domains that come before the slash in a key or a resource name."""
 
 KEY_NAMES = words(
     """cpu memory pods storage ephemeral-storage gpu tpu fpga neuron neuroncore efa gaudi i915 xe pod-eni
@@ -46,7 +46,7 @@ KEY_NAMES = words(
     type index model uuid numa productName brand architecture profile parentUUID pcieRoot driverVersion
     cudaDriverVersion cudaComputeCapability multiprocessors"""
 )
-"""Keys, resources and attributes, either alone or after a slash."""
+"""The names of keys, resources, and attributes. They are kept both on their own and after a domain and a slash."""
 
 OBJECT_NAMES = DOMAINS | words(
     """default kube-system kube-public kube-node-lease default-scheduler system-node-critical
@@ -62,7 +62,7 @@ VALUES = OBJECT_NAMES | words(
 NUMERIC_LABELS = frozenset(
     f"nvidia.com/gpu.{name}" for name in ("count", "memory", "replicas", "compute.major", "compute.minor")
 )
-"""Labels that describe hardware, so their numbers are kept."""
+"""Labels whose values are numbers that describe hardware. Those numbers are kept."""
 
 API_VERSIONS = words(
     """v1 apps/v1 batch/v1 batch/v1beta1 extensions/v1beta1 apps/v1beta1 apps/v1beta2 policy/v1 policy/v1beta1

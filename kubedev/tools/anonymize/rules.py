@@ -1,4 +1,9 @@
-"""How each kind of value is anonymized. The allow-list refers to these rules by name."""
+"""The rules for anonymizing each kind of string, such as a node name or a label value.
+
+The allow-list refers to a rule by its method name. For example, `nodeName:node` there means that `Rules.node` handles
+the field `nodeName`. A rule either keeps a string or returns a placeholder, which is replaced by a made-up name after
+the whole dump has been read.
+"""
 
 import re
 from collections.abc import Callable
@@ -19,6 +24,7 @@ SETTING = re.compile(
     rf"{AMOUNT.pattern}|[\d.]+%|([\d.]+(ns|us|ms|s|m|h))+|\d{{1,4}}([-,] ?\d{{1,4}})*|", re.ASCII
 )
 HARDWARE = re.compile(r"hugepages-\d{1,4}[KMG]i|mig-(\d+c\.)?\d{1,2}g\.\d{1,3}gb(\.me)?", re.ASCII)
+"""Matches resource names that only describe hardware, such as `hugepages-2Mi` and `mig-1g.5gb`. They are kept."""
 VERSION = re.compile(r"v?\d{1,5}\.\d{1,5}\.\d{1,5}(?!\d)", re.ASCII)
 EBS_VOLUME = re.compile(r"aws://[^/]*/+(vol-[^/]*)/*")
 CONTROL_PLANE = "kube-(?:scheduler|apiserver)"
@@ -27,12 +33,16 @@ INVALID = "!"
 """Appended to the replacement for an invalid key or value, so that Kubernetes would still reject it."""
 DEVICE_WORDS = public.VALUES | public.KEY_NAMES | public.CEL_WORDS
 LARGE_LABEL = 10_000_000
+"""A number in a hardware label is replaced if it is at least this large, because it might be an identifier."""
 LARGE = 100_000
-"""A device attribute of this size might be a serial number."""
+"""An integer device attribute is replaced if it is at least this large, because it might be a serial number."""
 
 
 class WrongValueError(ValueError):
-    """A value has the wrong type or format. `path` grows as the error travels up through the object."""
+    """A value has the wrong type or format, and the message says what was expected.
+
+    Each enclosing object adds its field name to the front of `path` as the error propagates.
+    """
 
     def __init__(self, expected: str) -> None:
         super().__init__(expected)
@@ -40,9 +50,9 @@ class WrongValueError(ValueError):
 
 
 class Rules:
-    """Each public method takes one nonempty string, and returns it or a placeholder for its replacement.
+    """The rules. Each takes a nonempty string and returns the anonymized string, which may contain placeholders.
 
-    The caller caches the results, so a method runs once for each distinct string.
+    The caller caches the results, so a rule runs only once for each distinct string.
     """
 
     def __init__(self, names: Names) -> None:
@@ -52,6 +62,7 @@ class Rules:
         self._addresses = 0
 
     def _rename(self, role: str, text: str, kept: frozenset[str] = public.OBJECT_NAMES) -> str:
+        """Return a placeholder for the string, unless it is empty or is one of the public strings in `kept`."""
         return text if text in kept or not text else self.names.placeholder(role, text)
 
     # Names of objects
@@ -83,11 +94,11 @@ class Rules:
         return self._rename("driver", text, DEVICE_WORDS)
 
     def namespace(self, text: str) -> str:
-        """Rename a namespace, in the same way as the value of its `kubernetes.io/metadata.name` label."""
+        """Rename a namespace. The result matches the renamed value of its `kubernetes.io/metadata.name` label."""
         return self.value(text) if INTEGER.fullmatch(text) else self._rename("namespace", text, public.VALUES)
 
     def pod(self, text: str) -> str:
-        """Rename a pod. `why` reads the cluster's version from the control plane's pods, so they stay recognizable."""
+        """Rename a pod. Control plane pods keep their prefix, because `why` uses them to detect the version."""
         match = re.match(CONTROL_PLANE, text)
         return (f"{match[0]}-" if match else "") + self._rename("pod", text)
 
@@ -117,7 +128,7 @@ class Rules:
         return "/".join(map(self.name, text.split("/")))
 
     def image(self, text: str) -> str:
-        """Rename an image on a node. The tag keeps the scheduler from appending `:latest`."""
+        """Rename an image on a node. The new name always has a tag, so that the scheduler doesn't append `:latest`."""
         match = re.search(rf"(?:^|/)({CONTROL_PLANE})[a-z0-9-]*:({VERSION.pattern})", text, re.ASCII)
         # `why` uses the kube-proxy image to notice that a dump lacks the system pods.
         ending = "/kube-proxy:tag" if "kube-proxy" in text else ":tag"
@@ -147,11 +158,12 @@ class Rules:
     # Keys and values
 
     def domain(self, text: str) -> str:
-        """Rename the part of a key before the slash. A domain under `kubernetes.io` has special meaning."""
+        """Rename the part of a key before the slash. A `kubernetes.io` suffix stays, because it has special meaning."""
         suffix = ".kubernetes.io" if text.endswith("kubernetes.io") and text not in public.DOMAINS else ""
         return self._rename("domain", text, public.DOMAINS) + suffix
 
     def _qualified(self, role: str, text: str) -> str:
+        """Rename a `domain/name` string, but keep the prefixes and suffixes that affect scheduling."""
         domain, slash, name = text.rpartition("/")
         prefix = "attachable-volumes-" if name.startswith("attachable-volumes-") else ""
         suffix = ".shared" if name.endswith(".shared") else ""
@@ -195,7 +207,7 @@ class Rules:
         return "__".join(self.value(zone, "zone") for zone in text.split("__"))
 
     def hardware_number(self, text: str) -> str:
-        """Keep a number that describes hardware, unless it is too large for that."""
+        """Keep a number that describes hardware, such as a GPU count. Replace it if it is implausibly large."""
         if not (text.isascii() and text.isdigit() and len(text) < 19):
             return self.value(text)
         if int(text) < LARGE_LABEL:
@@ -214,7 +226,7 @@ class Rules:
     # Devices
 
     def device_word(self, text: str, role: str = "value") -> str:
-        """Rename a string that a CEL expression can see or mention."""
+        """Rename a string that appears in a device's attributes or in a CEL selector."""
         return self._rename(role, text, DEVICE_WORDS)
 
     def attribute(self, text: str) -> str:
@@ -231,17 +243,17 @@ class Rules:
         return self.names.placeholder("value", text)
 
     def small_number(self, number: int) -> int:
-        """Keep a small integer, and replace a large one."""
+        """Return a small integer unchanged. Replace a large one, which might be a serial number, consistently."""
         return number if abs(number) < LARGE else self._large.setdefault(number, LARGE + len(self._large))
 
     # Strings that Kubernetes defines
 
     def enum(self, text: str) -> str:
-        """Keep one of Kubernetes' own values. Anything else is renamed, so it stays unrecognized."""
+        """Keep a value that Kubernetes defines, such as `NoSchedule`. Rename any other value."""
         return self._rename("name", text, public.ENUMS)
 
     def reason(self, text: str) -> str:
-        """Keep a pod's reason, which for `OutOf` ends with a resource name."""
+        """Keep a pod's `status.reason`. If it is `OutOf` plus a private resource name, rename that resource."""
         if text.startswith("OutOf") and text != "OutOf":
             return "OutOf" + self.resource(text.removeprefix("OutOf"))
         return self.enum(text)
@@ -273,6 +285,7 @@ class Rules:
 
 
 def _checked(matches: Callable[[str], Any], text: str, expected: str) -> str:
+    """Return the text if it has the expected format, and raise WrongValueError otherwise."""
     if not matches(text):
         raise WrongValueError(expected)
     return text

@@ -1,4 +1,7 @@
-"""Run admission on pods that no API server has seen, with whichever classes the dump has."""
+"""Run API server admission on pods that were written by hand.
+
+Admission applies the PriorityClasses, RuntimeClasses, and LimitRanges in the dump. This module calls them policies.
+"""
 
 from collections.abc import Iterable, Sequence
 
@@ -17,7 +20,8 @@ __all__ = ["admit_pods"]
 def admit_pods(pods: Iterable[Pod], policies: Sequence[AdmissionPolicy], remarks: Remarks) -> list[Pod]:
     """Return the pods as the API server would store them. Raises DumpError if it would reject one.
 
-    A class that is missing makes the verdict uncertain instead, because the dump may simply not include it.
+    A missing RuntimeClass or a problem with the priority isn't an error, because the dump may just be incomplete.
+    It adds a warning to `remarks` instead.
     """
     admitted = []
     priority_problems: dict[str, Pod] = {}
@@ -46,7 +50,10 @@ def admit_pods(pods: Iterable[Pod], policies: Sequence[AdmissionPolicy], remarks
 
 
 def _admit_anyway(pod: Pod, policies: Sequence[AdmissionPolicy]) -> Pod:
-    """Admit a pod whose priority is wrong or unknown. Its class decides, or the pod itself if the class is missing."""
+    """Admit a pod whose priority conflicts with its PriorityClass, or whose class isn't in the dump.
+
+    If the class exists, its priority wins. Otherwise, the pod keeps the priority in its own spec.
+    """
     known = {one.name for one in (*policies, *SYSTEM_PRIORITY_CLASSES) if isinstance(one, PriorityClass)}
     if pod.priority_class_name and pod.priority_class_name not in known:
         policy = pod.preemption_policy or "PreemptLowerPriority"

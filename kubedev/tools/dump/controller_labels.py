@@ -1,4 +1,7 @@
-"""Give the pods from `-f` the labels that their controller would add, because scheduling rules often select by them."""
+"""Add the labels that a controller would give to the pods from `-f`, such as `job-name` and `pod-template-hash`.
+
+Affinity and topology spread rules often select pods by these labels, so leaving them out would change the result.
+"""
 
 from collections.abc import Iterator, Sequence
 from zlib import crc32
@@ -25,11 +28,14 @@ OPERATOR_LABELS = {
     "MPIJob": (f"{KUBEFLOW}/",),
     "RayCluster": ("ray.io/",),
 }
-"""For each kind, the prefixes of labels that its controller may add but kubedev might not."""
+"""For each kind, the labels or label prefixes that its real controller may add but kubedev might not."""
 
 
 def with_controller_labels(pods: Sequence[Pod], remarks: Remarks) -> list[Pod]:
-    """Add the controllers' labels, and report any other such label that a pod's required rules depend on."""
+    """Return the pods with their controllers' labels.
+
+    If a required scheduling rule uses a controller's label that kubedev doesn't add, record a warning in `remarks`.
+    """
     selected_keys = {key for pod in pods for key in _selected_keys(pod)}
     labeled = []
     for pod in pods:
@@ -47,16 +53,17 @@ def with_controller_labels(pods: Sequence[Pod], remarks: Remarks) -> list[Pod]:
 
 
 def _labels_for(pod: Pod, selected_keys: set[str]) -> dict[str, str]:
+    """Return the labels that a new pod's controller would add. `selected_keys` are the keys that the rules use."""
     owner = next((one for one in pod.owner_references if one.controller), None)
     if owner is None or pod.resource_version:
         return {}
-    # This stands for a new revision or UID, so all that matters is that no existing pod has it.
+    # This is a stand-in for a new revision hash or UID. All that matters is that no existing pod has the same value.
     unique_value = f"{crc32(f'{owner.kind}/{pod.namespace}/{owner.name}'.encode()):08x}"
     if owner.kind in ("Job", "CronJob"):
         name = owner.name if owner.kind == "Job" else f"{owner.name}-{unique_value}"
         return {**dict.fromkeys(JOB_NAMES, name), **dict.fromkeys(JOB_UIDS, unique_value)}
     if owner.kind == "StatefulSet":
-        # Pods with different labels can't be explained together, so leave these out unless a rule needs them.
+        # The report groups replicas only if their labels are equal, so add per-pod labels only if a rule needs them.
         per_pod_labels = {POD_NAME: pod.name, POD_INDEX: pod.name.rpartition("-")[2]}
         return {
             REVISION: unique_value,

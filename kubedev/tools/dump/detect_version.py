@@ -1,4 +1,4 @@
-"""Work out which Kubernetes version a cluster runs, and so which rules to apply."""
+"""Work out which Kubernetes version a cluster runs, so that kubedev can use that version's scheduling rules."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -20,20 +20,26 @@ __all__ = ["Rules", "choose_rules"]
 
 DRA_KINDS = tuple(name for name, kind in KINDS.items() if kind.group == DRA_GROUP)
 DRA_MESSAGES = ("no new claims to deallocate", "still not schedulable")
+"""Phrases that appear in a FailedScheduling message only if Dynamic Resource Allocation (DRA) is turned on."""
 SOURCES = {
     "server": "the API server",
     "control-plane": "the image of a control plane pod",
     "api-versions": f"the version of its {DRA_GROUP} objects",
     "kubelets": "its newest kubelet",
 }
+"""Where a version can be detected, and how the report refers to each source."""
 
 
 @dataclass(frozen=True, slots=True)
 class Rules:
-    """The version whose rules apply, and how it was chosen.
+    """The Kubernetes version whose rules kubedev uses, and how it was chosen.
 
-    `source` is a key of `SOURCES`, "option" or "default". `detected` is the version that the source reported. `dra`
-    is true if the cluster has turned on Dynamic Resource Allocation, which is optional before 1.34.
+    Attributes:
+        version: The modeled version that kubedev uses.
+        source: Where the choice came from. It is a key of `VERSION_SOURCES`, or "option" if the user passed
+            --kubernetes-version, or "default" if the version is unknown.
+        detected: The version that the source reported, which may be one that kubedev doesn't model.
+        dra_enabled: Whether the cluster uses Dynamic Resource Allocation, which is optional before 1.34.
     """
 
     version: Version = DEFAULT_VERSION
@@ -48,7 +54,7 @@ class Rules:
 
     @property
     def is_newer(self) -> bool:
-        """Whether the cluster is newer than these rules, so that its objects may have unknown fields."""
+        """Whether the cluster is newer than every modeled version. If so, its objects may have unknown fields."""
         return bool(self.mismatch()) and numbers(self.detected) > numbers(self.version.name)
 
     def describe(self) -> str:
@@ -62,7 +68,7 @@ class Rules:
         return f"{used}. The cluster runs {runs}, according to {SOURCES[self.source]}."
 
     def mismatch(self) -> str:
-        """Return a caveat if the cluster is newer or older than every modeled version."""
+        """Return a warning if the cluster is newer or older than every modeled version, and "" otherwise."""
         if not self.detected or is_modeled(self.detected):
             return ""
         end = "newest" if numbers(self.detected) > numbers(self.version.name) else "oldest"
@@ -73,7 +79,11 @@ class Rules:
 
 
 def choose_rules(dump: Dump, override: Version | None = None, server: str = "", dra: bool = False) -> Rules:
-    """Choose the rules for a cluster. `server` and `dra` are what its API server said, if it was asked."""
+    """Choose the version whose rules to use for a cluster.
+
+    `override` is the user's choice, if any. With --live, `server` is the version that the API server reported, and
+    `dra_enabled` says whether it serves the DRA API.
+    """
     dra = dra or shows_dra(dump)
     if override is not None:
         return Rules(override, "option", dra=dra)
@@ -93,18 +103,21 @@ def shows_dra(dump: Dump) -> bool:
 
 
 def detect_version(dump: Dump, server: str) -> tuple[str, str]:
-    """Return the most reliable source of the scheduler's version, and the version."""
+    """Return the scheduler's version as (source, version), using the most reliable source that is available."""
     if parse_version(server):
         return "server", server
     if image := control_plane_version(dump):
         return "control-plane", image
-    # Both of these are lower bounds, because a kubelet may be older than the control plane but never newer.
+    # Both of these are lower bounds, so use the higher one. A kubelet is never newer than the control plane.
     kubelet, api = newest(dump.versions), newest(versions_required_by_apis(dump))
     return ("api-versions", api) if numbers(api) > numbers(kubelet) else ("kubelets", kubelet)
 
 
 def control_plane_version(dump: Dump) -> str:
-    """Return the version in the image tag of the scheduler or the API server. Managed clusters hide these pods."""
+    """Return the version in the image tag of the scheduler's or the API server's pod.
+
+    The result is empty if the dump has no such pods, which is normal for a managed cluster.
+    """
     system = [pod for pod in dump.pods.values() if pod.namespace == "kube-system"]
     for component in ("kube-scheduler", "kube-apiserver"):
         # Add-ons such as GPU schedulers run their own copy of kube-scheduler, so the pod's name must match too.
@@ -117,7 +130,7 @@ def control_plane_version(dump: Dump) -> str:
 
 
 def versions_required_by_apis(dump: Dump) -> Iterable[str]:
-    """Yield the first Kubernetes version that serves each version of the DRA API in the dump."""
+    """For each version of the DRA API in the dump, yield the oldest modeled Kubernetes version that serves it."""
     seen = set(dump.api_versions)
     for version in VERSIONS.values():
         served = {f"{DRA_GROUP}/{name}" for name in resource_api_versions(version.gates)}
@@ -132,4 +145,5 @@ def newest(versions: Iterable[str]) -> str:
 
 
 def numbers(version: str) -> tuple[int, int]:
+    """Return a version as (major, minor), or (0, 0) if the string isn't a version."""
     return parse_version(version) or (0, 0)

@@ -1,7 +1,11 @@
-"""List the objects in a dump.
+"""Split the bytes of a dump into Kubernetes objects.
 
-Clean JSON takes a fast path through msgspec, which decodes an object's fields only when they are needed. Everything
-else goes through the same reader as manifests do, `kubedev.api.parsing.reader`.
+There are two ways to do this. JSON with no other text around it takes the fast path, where msgspec decodes an
+object's fields only when they are needed. Anything else takes the general path, which is the reader that manifests
+use (`kubedev.api.parsing.reader`).
+
+Text that was pasted from a terminal can mix JSON or YAML with prompts and warnings. It is first split into segments,
+which are the stretches of JSON or YAML, and each segment then takes one of the two paths.
 """
 
 import json
@@ -27,15 +31,21 @@ except ImportError:  # msgspec isn't installed
 __all__ = ["Entry", "entries", "fast_json", "read_entries"]
 
 TRAILING = re.compile(r"trailing characters \(byte (\d+)\)")
+"""Matches msgspec's error when one JSON document is followed by another."""
 NOT_SPACE = re.compile(rb"\S")
 STRICT_JSON = re.compile(r'\s*(?:\[\s*)?\{\s*"')
+"""Matches the start of a JSON object or a list of objects. Unlike YAML's flow style, it has a quoted key."""
 SLOW_YAML = 1 << 20
 """The size in bytes above which YAML takes a noticeable time to read."""
 TRUNCATED = "the JSON ends in the middle of an object. The command may have been interrupted, so run it again"
 
 
 class Entry(NamedTuple):
-    """An object in a dump. `values()` returns all of it, and `item` is what msgspec decoded, if it was used."""
+    """One object in a dump, which may not have been fully decoded yet.
+
+    Call `values()` to get the whole object as dicts and lists. On the fast path, `decoded` is a `fast_json.Item` with
+    the fields that scheduling uses. On the general path, it is None.
+    """
 
     version: str
     kind: str
@@ -49,9 +59,9 @@ class Entry(NamedTuple):
 def read_entries(
     inputs: Iterable[str | Source], skipped: list[str] | None = None
 ) -> Iterator[tuple[str, Entry]]:
-    """Yield every object in files, folders, standard input, or bytes, with the name of its source.
+    """Yield every object in files, folders, standard input, or bytes, with the name of its source. Raises DumpError.
 
-    `skipped` gets a sentence for each part of the input that wasn't read and might matter. Raises DumpError.
+    If you pass a `skipped` list, a sentence is appended for each part of the input that wasn't read and might matter.
     """
     remarks = Remarks([], [] if skipped is None else skipped)
     for name, data in read_sources(inputs, remarks):
@@ -78,7 +88,10 @@ def entries(data: Any, source: str, remarks: Remarks | None = None) -> Iterator[
 
 
 def _json_documents(data: Any) -> list[tuple[Any, Any]]:
-    """Split clean JSON into documents, each as its header and its bytes. Return nothing for any other input."""
+    """Split JSON into documents, and return each one as (its decoded top level, its bytes).
+
+    The result is empty if the input can't take the fast path.
+    """
     if fast_json is None or not is_json(data):
         return []
     found, rest = [], memoryview(data)
@@ -97,7 +110,7 @@ def _json_documents(data: Any) -> list[tuple[Any, Any]]:
         if "truncated" in str(error) and STRICT_JSON.match(bytes(rest[:4096]).decode(errors="replace")):
             raise InputError(TRUNCATED) from None
         return []
-    # A document without a header has an unusual shape, and msgspec hasn't checked its syntax to the end.
+    # If a top level couldn't be decoded, msgspec stopped before it had checked all the syntax. Use the general path.
     return found if all(top is not None for top, _ in found) else []
 
 
@@ -115,6 +128,7 @@ def _fast_entries(documents: Iterable[tuple[Any, Any]], source: str, remarks: Re
 
 
 def _items(top: Any, source: str, remarks: Remarks) -> Iterator[Entry]:
+    """Yield the items of a list, such as a `List` or a `PodList`."""
     if top.metadata:
         report_next_page(fast_json.values(top.metadata), source, remarks)
     kind = top.kind.removesuffix("List")
@@ -124,7 +138,10 @@ def _items(top: Any, source: str, remarks: Remarks) -> Iterator[Entry]:
 
 
 def _item(raw: Any, header: tuple[str, str], source: str, remarks: Remarks) -> Iterator[Entry]:
-    """Yield one item. `header` has the apiVersion and kind to use if it has none, as in a PodList."""
+    """Yield the entry for one object, or the entries of a nested list.
+
+    `default_type` is the (apiVersion, kind) to assume if the object has none, like the items of a PodList.
+    """
     decoded = fast_json.item(raw)
     if decoded is None or not (
         decoded.kind or header[1]
@@ -198,6 +215,7 @@ def _check_json(segment: Segment) -> None:
 
 
 def _plain_entries(document: Any, source: str, remarks: Remarks) -> Iterator[Entry]:
+    """Yield the objects in a document that has already been decoded into dicts and lists."""
     try:
         objects = [values for _, values in objects_in(document, source, remarks)]
     except ValueError as error:

@@ -1,4 +1,7 @@
-"""A dump in memory: the newest version of each object, and notes about everything that was left out."""
+"""Read a dump, which is a saved copy of a cluster's objects, into memory.
+
+If an object appears more than once, the newest copy wins. Anything that is skipped or adjusted gets a note.
+"""
 
 import json
 from collections import Counter
@@ -39,26 +42,32 @@ REJECTION_REASONS = {
     "PodOSSelectorNodeLabelDoesNotMatch",
     "PodOSNotSupported",
 }
-"""The reasons of pods that failed through no fault of their own. Reasons that start with OutOf count too."""
+"""The values of `status.reason` that mean a pod was rejected, evicted, or preempted. So does any `OutOf...` reason."""
 MAX_DUPLICATES = 5
-"""How many objects that appear twice get a note each."""
+"""The number of duplicate objects that get a note of their own. One more note gives the total."""
 
 
 @dataclass(slots=True)
 class Dump:
-    """The objects of a cluster by kind and then by `namespace/name`, in the order in which they were read.
+    """The objects of a cluster, and what kubedev noticed while reading them.
 
     Attributes:
-        whole: For each pod, a function that returns its complete document. `node_documents` is the same for nodes.
-        notes: Sentences about input that was skipped or adjusted without affecting a verdict.
-        uncertain: Sentences about input that was skipped or not understood, and could change a verdict.
+        objects: The objects by kind and then by `namespace/name`, in the order in which they were read. The key of a
+            cluster-scoped object is `/name`.
+        pod_documents: For each pod, a function that returns its complete manifest.
+        node_documents: The same for each node, by name.
+        notes: Sentences about input that was skipped or adjusted, but that can't change whether a pod fits.
+        uncertain: Sentences about input that was skipped or not understood, and that could change whether a pod fits.
         skipped: The number of objects of each kind that kubedev doesn't use.
-        scheduler: The scheduler's configuration, if one was given. `scheduler_document` is its source.
-        kubelet: The kubelet's configuration, if one was given.
-        versions: The number of nodes with each kubelet version.
+        scheduler: The parsed KubeSchedulerConfiguration, if there is one.
+        scheduler_document: The same configuration before parsing.
+        kubelet: The parsed KubeletConfiguration, if there is one.
+        node_files: The kubelet checkpoints and PodResources responses in the input.
+        kubelet_versions: The number of nodes that run each kubelet version.
+        object_builder: The `fast_json.ObjectBuilder`, or None if msgspec isn't installed.
         api_versions: Every apiVersion that was seen.
-        gates: The features of the cluster's version. Set this before loading manifests.
-        admission_rules: The kind, namespace, and name of each quota and webhook, which kubedev doesn't model.
+        gates: The feature gates of the cluster's version. Set this before loading manifests.
+        admission_rules: The (kind, namespace, name) of each quota and webhook. kubedev doesn't model them.
     """
 
     objects: dict[str, dict[str, Any]] = field(default_factory=dict)
@@ -102,7 +111,7 @@ class Dump:
         return self.objects.get("Pod", {})
 
     def pod(self, key: str) -> Pod:
-        """Return a pod with all its fields, including those that the fast reader leaves out."""
+        """Return a pod with all its fields. The pods in `pods` may have only the fields that scheduling uses."""
         found = self.pods[key]
         if found.manifest.get("kind"):
             return found
@@ -113,21 +122,22 @@ class Dump:
 
     @property
     def version(self) -> str:
-        """The kubelet version that most nodes have, or an empty string if they don't say."""
+        """The kubelet version that most nodes run, or an empty string if the nodes don't report one."""
         return next((version for version, _ in self.versions.most_common(1)), "")
 
     @property
     def remarks(self) -> Remarks:
-        """A handle for adding to `notes` and `uncertain`."""
+        """An object whose `note` and `doubt` methods append to `notes` and `uncertain`."""
         return Remarks(self.notes, self.uncertain)
 
     @property
     def admission_policies(self) -> list[AdmissionPolicy]:
-        """The objects that admission applies to a new pod."""
+        """The PriorityClasses, RuntimeClasses, and LimitRanges, which the API server applies to new pods."""
         return [one for kind in ("PriorityClass", "RuntimeClass", "LimitRange") for one in self.of(kind)]
 
 
 def _identify(obj: Object) -> tuple[str, str]:
+    """Return an object's kind and its `namespace/name`."""
     return getattr(obj, "kind", type(obj).__name__), f"{getattr(obj, 'namespace', '')}/{obj.name}"
 
 
@@ -210,13 +220,16 @@ class _Builder:
                     with_defaults,
                 )  # most dumps don't need the validators
 
-                obj = with_defaults(obj, {DRA_ADMIN_ACCESS})  # the version isn't known yet
+                obj = with_defaults(obj, {DRA_ADMIN_ACCESS})  # the cluster's version isn't known yet
                 if kind in ("ReplicaSet", "StatefulSet", "ReplicationController"):
                     self._skipped.expect_pods(entry)
         dump.objects.setdefault(kind, {})[key] = obj
 
     def finish(self) -> None:
-        """Admit the pods that were written by hand, now that the classes are known, and report what was skipped."""
+        """Run admission on the handwritten pods, and report what was skipped.
+
+        A handwritten pod is one that no API server has stored. It can't be admitted until all the policies are read.
+        """
         dump = self._dump
         if self._duplicates > MAX_DUPLICATES:
             dump.notes.append(
@@ -228,7 +241,7 @@ class _Builder:
             pods = dump.objects["Pod"]
             keys = [key for key in pods if key in self._handwritten]
             pods.update({key: default_pod(pods[key]) for key in keys})
-            # Admission always sets a priority, so a pod that has one needs no more.
+            # Admission always sets a priority, so a pod that already has one is treated as admitted.
             new = {key: dump.pod(key) for key in keys if pods[key].priority is None}
             pods.update(
                 zip(new, admit_pods(new.values(), dump.admission_policies, dump.remarks), strict=True)
@@ -236,7 +249,7 @@ class _Builder:
         self._skipped.report(dump.pods.keys())
 
     def _is_newest(self, kind: str, key: str, revision: str, source: str) -> bool:
-        """Return whether this is the newest version of an object so far, and note duplicates."""
+        """Return whether this is the newest copy of an object so far. If it is a duplicate, also add a note."""
         before = self._revisions.get((kind, key))
         if before is None:
             self._revisions[kind, key] = revision
@@ -257,7 +270,10 @@ class _Builder:
 
 
 def _pod_of(entry: Entry, object_builder: Any) -> Pod:
-    """Parse all of a pod that a user is likely to ask about. Of other pods, parse only what scheduling needs."""
+    """Parse a pod. A pod that is waiting, terminating, or rejected gets all its fields, because users ask about it.
+
+    Other pods get only the fields that scheduling uses, which is much faster.
+    """
     item = entry.item
     if object_builder is None or item is None:
         return checked_pod(Pod.parse(entry.values()))

@@ -1,6 +1,7 @@
-"""The fast path for large dumps. msgspec decodes only the fields that scheduling uses, and skips the rest.
+"""Decode large JSON dumps quickly. msgspec decodes only the fields that scheduling uses, and skips the rest.
 
-Pods whose specs agree in those fields share one spec, which `kubedev.api` parses only once.
+A field of type `Raw` stays as undecoded bytes, which are cheap to compare. Pods whose specs have the same bytes,
+such as the replicas of a Deployment, are copied from one template pod, so the spec is parsed only once.
 """
 
 from collections.abc import Mapping
@@ -21,10 +22,11 @@ __all__ = ["Malformed", "ObjectBuilder", "item", "top", "values"]
 Malformed = msgspec.DecodeError
 Raw = msgspec.Raw
 ABSENT = Raw()
+"""The value of a `Raw` field that isn't in the JSON."""
 
 
 class Top(msgspec.Struct, frozen=True, gc=False):
-    """The header of a document, with its undecoded items if it is a list."""
+    """The top-level fields of a JSON document. If the document is a list, `items` has its undecoded items."""
 
     kind: str = ""
     apiVersion: str = ""  # noqa: N815
@@ -63,7 +65,7 @@ PodVolume = msgspec.defstruct(
 
 
 class Spec(msgspec.Struct, frozen=True, gc=False):
-    """The spec of a pod or a node. One type serves both, because their field names don't overlap."""
+    """The spec of a pod or a node. One type can serve both, because their field names don't overlap."""
 
     nodeName: str = ""  # noqa: N815
     containers: tuple[Container, ...] = ()
@@ -93,7 +95,7 @@ class NodeFacts(msgspec.Struct, frozen=True, gc=False):
 
 
 class ContainerStatus(msgspec.Struct, frozen=True, gc=False):
-    """What a container holds on its node, which differs from its requests during a resize."""
+    """The resources that a container actually has. During an in-place resize, they differ from its requests."""
 
     name: str = ""
     resources: Raw = ABSENT
@@ -132,7 +134,7 @@ _values = msgspec.json.Decoder().decode
 
 
 def top(data: Any) -> Top | None:
-    """Decode a document's header, or return None if it has another shape. Raises Malformed."""
+    """Decode a document's top level, or return None if its fields have unexpected types. Raises DecodeError."""
     try:
         return _top(data)
     except msgspec.ValidationError:
@@ -140,7 +142,10 @@ def top(data: Any) -> Top | None:
 
 
 def item(raw: Any) -> Item | None:
-    """Decode an object, or return None if it isn't shaped like a pod or a node. Raises Malformed."""
+    """Decode an object's scheduling fields, or return None if it isn't shaped like a pod or a node.
+
+    Raises DecodeError if the JSON is invalid.
+    """
     try:
         return _item(raw)
     except msgspec.ValidationError:
@@ -148,7 +153,7 @@ def item(raw: Any) -> Item | None:
 
 
 def values(raw: Any, header: tuple[str, str] = ("", "")) -> Any:
-    """Decode a whole object into dicts and lists. `header` has the apiVersion and kind to fill in."""
+    """Decode a whole object into dicts and lists. `default_type` is the (apiVersion, kind) to fill in, if any."""
     found = _values(raw)
     if header[1] and isinstance(found, dict):
         return {"apiVersion": header[0], **found, "kind": header[1]}
@@ -171,7 +176,7 @@ _container = attrgetter("name", "image", "resources", "ports", "restartPolicy")
 
 
 class ObjectBuilder:
-    """Builds pods and nodes from decoded items, sharing the parts that are equal."""
+    """Builds pods and nodes from decoded items. Parts that are equal are parsed once and then shared."""
 
     def __init__(self) -> None:
         self._pods: dict[tuple[Any, ...], Pod] = {}
@@ -264,7 +269,10 @@ class ObjectBuilder:
         )
 
     def with_images(self, node: Node, wanted: tuple[bytes, ...]) -> Node:
-        """Add a node's images to it, but only if they may include one of the wanted names."""
+        """Return the node with its list of images, if the list may contain one of the `wanted` names.
+
+        Image lists are long, so they stay undecoded until they are needed.
+        """
         raw = bytes(self.images.get(node.name, ABSENT))
         if not any(name in raw for name in wanted):
             return node
@@ -288,12 +296,13 @@ class ObjectBuilder:
 
 
 def _key(container: Container) -> tuple[Any, ...]:
+    """Return a key that is equal for containers whose scheduling fields are equal."""
     name, image, *raws = _container(container)
     return (name, image, *[bytes(raw) for raw in raws])
 
 
 def _template(spec: Spec, parts: list[bytes], owners: bytes) -> Pod:
-    """Parse a spec into a nameless pod that others are copied from."""
+    """Parse a spec into a nameless template pod. `parts` has the bytes of each field in `RAW_SPEC_FIELDS`."""
     spec_values: dict[str, Any] = {
         name: _values(part) for name, part in zip(RAW_SPEC_FIELDS, parts, strict=True) if part
     }
@@ -317,6 +326,7 @@ def _template(spec: Spec, parts: list[bytes], owners: bytes) -> Pod:
 
 
 def _volumes(volumes: tuple[Any, ...]) -> tuple[Volume, ...]:
+    """Parse the volumes that affect scheduling, and drop the others."""
     relevant = [msgspec.structs.asdict(one) for one in volumes if one != PodVolume(one.name)]
     return (
         tuple(map(Volume.read, Fields.of({"volumes": relevant}, "spec").children("volumes")))

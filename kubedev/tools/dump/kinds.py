@@ -1,4 +1,4 @@
-"""The kinds of objects that `why` and `place` read, and what kubectl returned for each."""
+"""The kinds of objects that `why` and `place` read, and the result of asking kubectl for one kind."""
 
 from typing import NamedTuple
 
@@ -8,9 +8,13 @@ __all__ = ["DRA_GROUP", "DRA_RESOURCES", "DUMP_COMMAND", "KINDS", "Kind", "Listi
 
 
 class Listing(NamedTuple):
-    """The result of listing one kind with kubectl.
+    """The result of running `kubectl get` for one kind.
 
-    `problem` says why the list is incomplete. If `namespace` is set too, the list is complete for that namespace.
+    Attributes:
+        data: The JSON that kubectl printed.
+        problem: Why the list is incomplete, such as "forbidden". It is empty if the list is complete.
+        namespace: If there was a problem, the one namespace that could still be listed, if any.
+        served: False if the cluster doesn't have this kind at all. Only the DRA kinds are optional.
     """
 
     data: bytes = b""

@@ -1,4 +1,4 @@
-"""Fetch a dump with the user's own kubectl.
+"""Read a running cluster's objects for --live, using the user's own kubectl.
 
 Only `kubectl version`, `kubectl config view` and `kubectl get` are run, so nothing in the cluster changes.
 """
@@ -16,14 +16,16 @@ from kubedev.tools.dump.sources import DumpError
 
 __all__ = ["Kubectl", "LiveCluster", "fetch_cluster"]
 
-# kubectl's own --request-timeout would make it ignore the service account when it runs inside a pod.
+# These limit the whole process, in seconds. Passing --request-timeout instead would make kubectl ignore the service
+# account when it runs inside a pod.
 CONNECT_TIMEOUT, LIST_TIMEOUT = 60, 600
 PARALLEL_REQUESTS = 4
 LOG_LINE = re.compile(r"[EWI]\d{4} \d\d:\d\d:\d\d|Warning:", re.IGNORECASE)
+"""Matches the log lines and warnings that kubectl prints along with its error message."""
 
 
 class KubectlError(DumpError):
-    """kubectl exited with an error. The text is kubectl's own."""
+    """A kubectl command failed. The message is usually kubectl's own."""
 
     @property
     def forbidden(self) -> bool:
@@ -72,7 +74,7 @@ class Kubectl:
 
 @dataclass(frozen=True, slots=True)
 class LiveCluster:
-    """What kubectl returned: the server's version, the namespace in effect, and a listing for each kind."""
+    """What kubectl reported: the server's version, the namespace in effect, and the result for each kind."""
 
     version: str
     namespace: str
@@ -80,7 +82,7 @@ class LiveCluster:
 
 
 def fetch_cluster(kubectl: Kubectl, namespace: str = "") -> LiveCluster:
-    """List every kind that the user may read. Raises DumpError if that doesn't include nodes and pods."""
+    """List every kind that the user may read. Raises DumpError if nodes or pods can't be listed."""
     version = server_version(kubectl)
     namespace = namespace or current_namespace(kubectl)
 
@@ -104,7 +106,7 @@ def fetch_cluster(kubectl: Kubectl, namespace: str = "") -> LiveCluster:
 
 
 def server_version(kubectl: Kubectl) -> str:
-    """Return the API server's version, or an empty string if it won't say. Raises DumpError."""
+    """Return the API server's version, or "" if it isn't available. Raises DumpError if kubectl can't connect."""
     try:
         return str(
             json.loads(kubectl.run("version", "--output=json", timeout=CONNECT_TIMEOUT))["serverVersion"][

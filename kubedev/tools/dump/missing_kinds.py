@@ -47,7 +47,7 @@ class Inventory:
     def gaps(self, kinds: str, task: str, namespace: str | None = None, decisive: bool = True) -> list[Gap]:
         """Return one `Gap` that names the missing kinds among `kinds`, or an empty list if none is missing.
 
-        `kinds` is separated by spaces. `task` completes the sentence "kubedev can't ...", as in "check the pod's volumes".
+        `kinds` is a space-separated list. `task` completes the sentence "kubedev can't ...".
         """
         missing = [kind for kind in kinds.split() if self.lacks(kind, namespace)]
         if not missing:

@@ -1,4 +1,7 @@
-"""Create and bind the claims of new pods, as a cluster's controllers do before the scheduler sees the pods."""
+"""Create the ResourceClaims and PersistentVolumeClaims that new pods need, and bind the volume claims.
+
+In a real cluster, controllers do this before the scheduler can place the pods.
+"""
 
 from collections.abc import Sequence
 
@@ -20,7 +23,7 @@ __all__ = ["create_claims"]
 
 
 def create_claims(dump: Dump, pods: Sequence[Pod]) -> list[Pod]:
-    """Add the pods' generated claims to the dump, and return the pods with references to them."""
+    """Add the pods' generated claims to the dump. Return the pods, with the new ResourceClaims in their status."""
     _bind_new_claims(dump, _create_volume_claims(dump, pods))
     claims: dict[str, ResourceClaim] = dict(dump.objects.get("ResourceClaim", {}))
     state = ClusterState(store=Store(resource_claims=claims))
@@ -48,7 +51,10 @@ def create_claims(dump: Dump, pods: Sequence[Pod]) -> list[Pod]:
 
 
 def _create_volume_claims(dump: Dump, pods: Sequence[Pod]) -> list[PersistentVolumeClaim]:
-    """Create the claims of ephemeral volumes, and return all claims of these pods that aren't in the cluster yet."""
+    """Return the pods' PersistentVolumeClaims that aren't in the cluster yet.
+
+    These are unbound claims from the manifests, and newly created claims for ephemeral volumes.
+    """
     known = dump.objects.get("PersistentVolumeClaim", {})
     new: dict[str, PersistentVolumeClaim] = {}
     mounts = [(pod, volume) for pod in pods for volume in pod.volumes]
@@ -64,7 +70,11 @@ def _create_volume_claims(dump: Dump, pods: Sequence[Pod]) -> list[PersistentVol
 
 
 def _bind_new_claims(dump: Dump, claims: Sequence[PersistentVolumeClaim]) -> None:
-    """Give each claim the default class, and a volume if its class doesn't wait for the scheduler."""
+    """Add the claims to the dump, as the PersistentVolume controller would handle them.
+
+    A claim without a StorageClass gets the default one. It is then bound to a volume if possible, unless its class
+    waits for the scheduler (WaitForFirstConsumer).
+    """
     free: dict[str, PersistentVolume] = {
         one.name: replace(one, phase=volumes.phase_of(one, Storage()) if one.claim_ref is None else one.phase)
         for one in dump.of("PersistentVolume")

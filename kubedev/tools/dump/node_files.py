@@ -1,4 +1,8 @@
-"""Read which containers hold a node's devices, from its kubelet_internal_checkpoint or its PodResources API."""
+"""Read files that were copied from a node and that say which containers hold its devices.
+
+Such a node file is a kubelet_internal_checkpoint, a response from the kubelet's PodResources API, or the output of
+`kubedev devices --json`.
+"""
 
 import json
 from collections.abc import Iterator, Mapping
@@ -14,7 +18,10 @@ MAX_FILE_BYTES = 8 << 20
 
 @dataclass(frozen=True, slots=True)
 class Holding:
-    """The devices of one container. `pod` is a UID in a checkpoint, and `namespace/name` otherwise."""
+    """The devices of one resource that a container holds.
+
+    `pod` is the pod's UID if the file is a checkpoint, and its `namespace/name` otherwise.
+    """
 
     pod: str
     container: str
@@ -25,7 +32,11 @@ class Holding:
 
 @dataclass(frozen=True, slots=True)
 class NodeFile:
-    """A file from a node. `problem` says why a kubelet would refuse to use it."""
+    """The contents of a node file.
+
+    `source` is the file's name. The last two fields apply only to a checkpoint: `registered` names the resources that
+    device plugins had registered, and `problem` says why a kubelet couldn't load the file.
+    """
 
     source: str
     holdings: tuple[Holding, ...]
@@ -34,7 +45,7 @@ class NodeFile:
 
 
 def node_file(data: Any, source: str) -> NodeFile | None:
-    """Read a checkpoint or a PodResources listing. Return None for any other file. Raises DumpError."""
+    """Read a node file, or return None if the data is some other kind of file. Raises DumpError."""
     if len(data) > MAX_FILE_BYTES or not any(
         mark in bytes(data) for mark in (b"PodDeviceEntries", b"odResources", b"pod_resources", b"numa_nodes")
     ):
@@ -63,7 +74,7 @@ def node_file(data: Any, source: str) -> NodeFile | None:
 
 
 def checkpoint(text: str, source: str) -> NodeFile:
-    """Read a kubelet_internal_checkpoint as a starting kubelet does."""
+    """Read a kubelet_internal_checkpoint the way a kubelet does when it starts."""
     from kubedev.core.checkpoint import read_checkpoint  # most dumps come without a checkpoint
 
     pods, registered, problem = read_checkpoint(text)
@@ -83,7 +94,7 @@ def checkpoint(text: str, source: str) -> NodeFile:
 
 
 def pod_resources(listed: list[Any]) -> Iterator[Holding]:
-    """Read a response to List, with field names in camelCase (as grpcurl prints them) or in snake_case."""
+    """Read the pods in a PodResources `List` response. Field names can be camelCase (from grpcurl) or snake_case."""
     for pod in dicts(listed):
         for container in dicts(get(pod, "containers")):
             for device in dicts(get(container, "devices")):
@@ -113,5 +124,5 @@ def dicts(values: Any) -> list[Mapping[str, Any]]:
 
 
 def get(values: Mapping[str, Any], *names: str) -> Any:
-    """Return the first of these fields that is present."""
+    """Return the value of the first of these fields that is present, or None."""
     return next((values[name] for name in names if name in values), None)

@@ -1,4 +1,7 @@
-"""Choose the pods to explain: one by name, those in manifests, or all that are Pending or were rejected."""
+"""Choose the pods to explain: one pod by name, the pods in manifests, or all pods that are Pending or were rejected.
+
+Pods that differ only in name, such as replicas, are grouped so that they are explained only once.
+"""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
@@ -24,12 +27,15 @@ __all__ = [
 ]
 
 RECENT_GROUPS = 20
-"""How many groups a pod is compared with. Similar pods are next to each other, and this keeps grouping linear."""
+"""Each pod is compared with only this many of the latest groups, which keeps grouping fast.
+
+That is enough, because identical pods are usually next to each other.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class SelectedPod:
-    """A pod to explain, along with the pods that differ from it only in name.
+    """A pod to explain, along with the other pods that differ from it only in name.
 
     `identical_pods` has those other pods, and `identical_names` has the `namespace/name` of each.
     """
@@ -54,7 +60,7 @@ def select_by_name(dump: Dump, name: str) -> SelectedPod:
 
 
 def similar_pod_names(dump: Dump, name: str) -> list[str]:
-    """Return the pods that the user may have meant, with waiting pods first."""
+    """Return up to three pods that the user may have meant. Pods without a node come first."""
     short = {key: key if "/" in name else key.partition("/")[2] for key in dump.pods}
     near = get_close_matches(name, set(short.values()), 12, 0.5)
     keys = [key for key in short if short[key] in near]
@@ -100,7 +106,7 @@ def all_waiting(dump: Dump) -> list[SelectedPod]:
     for pod in dump.pods.values():
         if (not pod.node_name and pod.phase in ("", "Pending")) or was_rejected(pod.phase, pod.reason):
             owners = tuple((owner.kind, owner.name) for owner in pod.owner_references)
-            # Only the first pod of a group is checked, so the others must not have doubts of their own.
+            # Only a group's first pod is compared with the real scheduler's result, so group by that result too.
             failed = any((one.type, one.status) == ("PodScheduled", "False") for one in pod.conditions)
             key = pod.namespace, owners, pod.reason, pod.message, failed
             similar.setdefault(key, []).append(pod)
@@ -110,7 +116,8 @@ def all_waiting(dump: Dump) -> list[SelectedPod]:
 def _group(pods: Iterable[Pod]) -> list[SelectedPod]:
     groups: list[tuple[object, Pod, list[Pod]]] = []
     for pod in pods:
-        # `Pod` doesn't compare unmodeled fields. Pods with the same owner share a template, so theirs are equal.
+        # `Pod` equality ignores the fields that kubedev doesn't model, so compare those separately. Pods with the
+        # same owner come from one template, so they don't need this.
         unmodeled = () if pod.owner_references else unmodeled_fields({**pod.manifest, "kind": "Pod"})
         shape = _shape(pod), unmodeled
         identical = next((members for other, _, members in groups[-RECENT_GROUPS:] if other == shape), None)
@@ -127,7 +134,8 @@ def same_shape(one: Pod, other: Pod) -> bool:
 
 
 def _shape(pod: Pod) -> Pod:
-    # The claims that kubedev generates for a new pod all come fresh from the template, so their names don't matter.
+    # Each new pod gets its own copy of a claim template, so ignore the names of those claims.
+    """Return the pod without the fields that differ between replicas, so that it can be compared."""
     statuses = pod.resource_claim_statuses if pod.phase else dict.fromkeys(pod.resource_claim_statuses)
     return replace(
         pod,

@@ -1,4 +1,8 @@
-"""Account for the objects in a dump that kubedev doesn't use, and decide which of them could change a verdict."""
+"""Keep track of the objects in a dump that kubedev doesn't use.
+
+Harmless ones are only counted in a note. If an object could change whether a pod fits, it gets a doubt, which is a
+sentence that the report shows as a warning.
+"""
 
 from collections import Counter
 from collections.abc import Collection
@@ -14,13 +18,17 @@ from kubedev.tools.dump.documents import Entry
 __all__ = ["CREATES_PODS", "SkippedObjects"]
 
 CREATES_PODS = frozenset({"Deployment", "DaemonSet", "Job", "CronJob"})
-"""The scheduler never reads these kinds. It only sees their pods, which a dump lists separately."""
+"""Workload kinds that the scheduler never reads. It only sees their pods, which a dump lists separately."""
 KINDS_BY_LOWERCASE = {kind.lower(): kind for kind in VERSIONS}
 MAX_NAMED = 20
 
 
 class SkippedObjects:
-    """Collects skipped objects. It counts them in `counts`, and lists quotas and webhooks in `admission_rules`."""
+    """Collects the skipped objects.
+
+    It updates the arguments in place: `remarks` gets the notes and doubts, `counts` gets the number of objects of
+    each kind, and `admission_rules` gets the (kind, namespace, name) of each quota and webhook.
+    """
 
     def __init__(
         self, remarks: Remarks, counts: Counter[str], admission_rules: list[tuple[str, str, str]]
@@ -78,12 +86,12 @@ class SkippedObjects:
             self._check_config_map(entry, source)
 
     def expect_pods(self, entry: Entry) -> None:
-        """Record a workload that was written by hand. If the dump has none of its pods, it was meant for -f."""
+        """Record a handwritten workload. If the dump has none of its pods, `report` suggests passing it with -f."""
         if len(self._unapplied) < MAX_NAMED:
             self._unapplied.append(entry)
 
     def report(self, pods: Collection[str]) -> None:
-        """Add the sentences that depend on the whole dump. `pods` has each pod's `namespace/name`."""
+        """Add the notes and doubts that must wait until the whole dump is read. `pods` has each `namespace/name`."""
         for entry in self._unapplied:
             spec = entry.values().get("spec")
             has_template = not isinstance(spec, dict) or spec.keys() - {"selector", "replicas"}

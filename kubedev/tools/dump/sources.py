@@ -69,7 +69,7 @@ class Progress:
 
 @contextmanager
 def reading(name: str) -> Iterator[None]:
-    """Turn an error in reading a source into a DumpError that names the source."""
+    """Catch errors while the source `name` is being read, and raise them as a DumpError that names the source."""
     try:
         yield
     except InputError as error:
@@ -134,7 +134,8 @@ def _read(name: str, limit: int) -> Any:
                 check_size(size, limit)
                 with open(name, "rb") as file:
                     mapped = mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)
-                if is_json(mapped) and b"\0" not in mapped[:4]:  # zeros mean UTF-16
+                # zero bytes mean UTF-16, which must be converted
+                if is_json(mapped) and b"\0" not in mapped[:4]:
                     return mapped
             return to_utf8(read_bytes(name, limit), limit)
         except OSError as error:
@@ -155,7 +156,7 @@ def _expand(argument: str) -> list[str]:
 
 
 def _files_in(folder: str, recursive: bool, remarks: Remarks) -> list[str]:
-    """List a folder's JSON and YAML files, and report what is left out."""
+    """List a folder's JSON and YAML files, and add a remark about any files or subfolders that are skipped."""
 
     def unreadable(error: OSError) -> None:
         raise DumpError(describe_error(error))

@@ -1,4 +1,8 @@
-"""Apply the files given with `-f` to a dump: add their objects to it, and return the pods that they would create."""
+"""Simulate `kubectl apply` for the manifests that were passed with `-f`.
+
+The manifests' objects are added to the dump, which is the saved copy of the cluster, and their workloads are
+expanded into pods.
+"""
 
 from collections.abc import Iterable, Sequence
 from functools import partial
@@ -29,7 +33,10 @@ MAX_NOTES = 20
 
 
 def apply_manifests(dump: Dump, paths: Sequence[str], recursive: bool, namespace: str) -> list[Pod]:
-    """Add the manifests' objects to the dump, and return their pods after admission. Raises DumpError."""
+    """Add the manifests' objects to the dump, and return the pods that they would create. Raises DumpError.
+
+    The pods have been through admission, but aren't added to the dump.
+    """
     label, earlier_doubt_count = ", ".join(paths), len(dump.uncertain)
     had_namespaces = "/kube-system" in dump.objects.get("Namespace", {})
     loaded = _load(dump, paths, recursive, namespace)
@@ -63,7 +70,7 @@ def apply_manifests(dump: Dump, paths: Sequence[str], recursive: bool, namespace
 
 def _load(dump: Dump, paths: Sequence[str], recursive: bool, namespace: str) -> Manifests:
     readers = dict.fromkeys(CONFIGURATIONS, partial(add_configuration, dump, source="configuration"))
-    # Whoever writes claims has a cluster with Dynamic Resource Allocation, whatever its version's default is.
+    # Always accept ResourceClaims. If a manifest has them, the user's cluster must have DRA turned on.
     loader = Loader(dump.remarks, readers, dump.gates | {CLAIMS_GATE}, what_if=True, namespace=namespace)
     try:
         for name, data in read_sources(paths, dump.remarks, recursive, MAX_MANIFEST_BYTES):
@@ -75,7 +82,10 @@ def _load(dump: Dump, paths: Sequence[str], recursive: bool, namespace: str) -> 
 
 
 def _check_admin_access(dump: Dump, loaded: Manifests) -> None:
-    """Reject a claim with adminAccess if its namespace doesn't allow that, or say that we can't tell."""
+    """Raise DumpError if a claim asks for adminAccess in a namespace that doesn't allow it.
+
+    If the namespace isn't in the dump, mark the result as uncertain instead.
+    """
     labels = {one.name: one.labels for one in dump.of("Namespace")}
     for obj in loaded.objects:
         namespace, what = getattr(obj, "namespace", ""), f'The {type(obj).__name__} "{obj.name}"'
@@ -89,7 +99,7 @@ def _check_admin_access(dump: Dump, loaded: Manifests) -> None:
 
 
 def _add(dump: Dump, obj: Object) -> None:
-    """Add an object to the dump. Like `kubectl apply`, keep the status of one that is already there."""
+    """Add an object to the dump. If it already exists, update it but keep its status, as `kubectl apply` does."""
     kind = obj.kind if isinstance(obj, Workload) else type(obj).__name__
     if kind in CREATES_PODS:
         return
@@ -124,7 +134,7 @@ def _daemon_pods(dump: Dump, daemon_set: Workload) -> list[Pod]:
 
 
 def _report_skipped(dump: Dump, loaded: Manifests) -> None:
-    """Name every kind in the manifests that kubedev doesn't model."""
+    """Add a note or a warning for each kind in the manifests that kubedev doesn't model."""
     names: dict[tuple[str, str], list[str]] = {}
     for one in loaded.skipped:
         names.setdefault((one.api_version, one.kind), []).append(one.name)
@@ -150,7 +160,10 @@ def _report_skipped(dump: Dump, loaded: Manifests) -> None:
 
 
 def _report_admission(dump: Dump, namespaces: set[str], had_namespaces: bool) -> None:
-    """Report what else could make the API server reject pods in these namespaces."""
+    """Report the quotas, webhooks, and missing namespaces that could make the API server reject the new pods.
+
+    `dump_has_namespaces` says whether the dump lists namespaces. If it doesn't, we can't tell that one is missing.
+    """
     rules: dict[str, list[str]] = {}
     for kind, namespace, name in dump.admission_rules:
         if not namespace or namespace in namespaces:

@@ -1,4 +1,8 @@
-"""Format resource amounts in readable units."""
+"""Format resource amounts in readable units.
+
+An amount is an integer in the units that the scheduler's `Resource` uses: millicores for CPU, bytes for memory and
+storage, and a count for everything else.
+"""
 
 from collections.abc import Mapping
 
@@ -15,12 +19,16 @@ EXACT_UNITS = (*UNITS[:3], (10**9, "G"), (10**6, "M"), *UNITS[3:], (10**3, "k"))
 
 
 def quantity(name: str, number: int) -> Quantity:
-    """Convert an amount from a `Resource` to a quantity. CPU amounts are in millicores."""
+    """Convert an amount of the resource `name` to a Kubernetes quantity. For example, 500 of CPU becomes `500m`."""
     return Quantity(number, MILLI) if name == CPU else Quantity(number)
 
 
 def amount(name: str, number: int, unit: tuple[int, str] | None = None) -> str:
-    """Format an amount from a `Resource` exactly. With a `unit`, round bytes to two decimal places of that unit."""
+    """Format an amount of the resource `name`, such as `500m` or `2Gi`.
+
+    The result is exact unless you pass a `unit`, such as `(1 << 30, "Gi")`. In that case, bytes are rounded to two
+    decimal places of that unit.
+    """
     if name in (MEMORY, EPHEMERAL_STORAGE) or name.startswith("hugepages-"):
         if unit is not None:
             return f"{number / unit[0]:.2f}".rstrip("0").rstrip(".") + unit[1]
@@ -30,7 +38,7 @@ def amount(name: str, number: int, unit: tuple[int, str] | None = None) -> str:
 
 
 def amounts(resource: Resource) -> Mapping[str, int]:
-    """Return a `Resource`'s amounts by name, leaving out CPU, memory, and ephemeral storage if they are 0."""
+    """Return a `Resource` as a dict of amounts. CPU, memory, and ephemeral storage are left out if they are 0."""
     known = {CPU: resource.milli_cpu, MEMORY: resource.memory, EPHEMERAL_STORAGE: resource.ephemeral_storage}
     return {**{name: number for name, number in known.items() if number}, **resource.scalar_resources}
 
@@ -43,7 +51,10 @@ def requested(resource: Resource) -> str:
 
 
 def describe_insufficient_resource(shortage: InsufficientResource) -> str:
-    """Describe a shortage in a unit that lets the reader check the arithmetic."""
+    """Describe how much of a resource the pod needs and how much the node has free.
+
+    Memory and storage are shown in the largest unit in which the rounded numbers still add up.
+    """
     if (
         shortage.used < 0
     ):  # no request is negative, so their sum overflowed and the subtraction would be meaningless
@@ -58,12 +69,16 @@ def describe_insufficient_resource(shortage: InsufficientResource) -> str:
 
 
 def format_shortage(name: str, needed: str, free: str, allocatable: str, used: str) -> str:
-    """Compare a request with what is free on a node."""
+    """Format a line such as `cpu: 4 needed, 2 free (16 allocatable - 14 already requested)`."""
     return f"{name}: {needed} needed, {free} free ({allocatable} allocatable - {used} already requested)"
 
 
 def adds_up_when_rounded(numbers: tuple[int, ...], size: int) -> bool:
-    """Return whether the arithmetic still adds up when the numbers are rounded to two decimal places of this unit."""
+    """Return whether a shortage still makes sense after rounding to two decimal places of a unit of `size` bytes.
+
+    `numbers` has the needed, free, allocatable, and used bytes. After rounding, needed must still exceed free, free
+    must still equal allocatable minus used, and the numbers must not be too small for the unit.
+    """
     needed, free, capacity, used = (round(number / size, 2) for number in numbers)
     adds_up = needed > free and abs(capacity - used - free) < 0.001
     return adds_up and needed >= 0.01 and max(needed, capacity) >= 1

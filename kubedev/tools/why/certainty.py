@@ -1,4 +1,8 @@
-"""Decide whether kubedev can be sure of its verdicts, and collect the caveats that `why` and `place` share."""
+"""Decide whether kubedev can be sure of its results, and collect the caveats that `why` and `place` print.
+
+A verdict is kubedev's prediction for one pod. A doubt is a sentence that says why a verdict might be wrong, for
+example because the dump lacks a kind of object or the pod uses a feature that kubedev doesn't model.
+"""
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -25,7 +29,11 @@ MAX_REASONS = 10
 
 
 class Verdict(NamedTuple):
-    """The prediction for a pod that has no node yet: the node that it would get, or the scheduler's message."""
+    """The prediction for a pod that has no node yet.
+
+    If the pod fits, `node` is the node that it would get. Otherwise, `message` is the scheduler's message, and
+    `preempts` says whether preemption would make room.
+    """
 
     pod: Pod
     node: str = ""
@@ -35,7 +43,15 @@ class Verdict(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Caveats:
-    """What a reader should know about a result. Each list holds whole sentences."""
+    """What a reader should know about a result.
+
+    Attributes:
+        rules: The Kubernetes version whose rules kubedev used.
+        cluster_version: The version that most nodes in the dump run.
+        uncertain: The doubts. If there are none, the result is certain.
+        notes: Other remarks, such as which objects were skipped.
+        missing: Sentences about the kinds of objects that could matter but aren't in the dump.
+    """
 
     rules: Rules = field(default_factory=Rules)
     cluster: str = ""
@@ -44,7 +60,7 @@ class Caveats:
     missing: tuple[str, ...] = ()
 
     def as_json(self) -> dict[str, Any]:
-        """Return the fields that both JSON formats have."""
+        """Return the fields that `why --json` and `place --json` have in common."""
         rules = self.rules
         return {
             "certain": not self.uncertain,
@@ -60,10 +76,10 @@ class Caveats:
 def assess(
     dump: Dump, view: SchedulerView, verdicts: Sequence[Verdict], known_doubts: Sequence[str] = ()
 ) -> Caveats:
-    """Look for everything that these verdicts depend on but kubedev doesn't have or doesn't model.
+    """Collect the caveats for these verdicts, by looking for input that is missing or that kubedev doesn't model.
 
-    `known_doubts` are reasons to be unsure that the caller has already found. They are listed first, unless the real
-    scheduler contradicts a verdict.
+    `known_doubts` are doubts that the caller has already found. In the result, they come right after any sentences
+    about verdicts that the real scheduler contradicts.
     """
     inventory = Inventory(dump, view.listings)
     missing: list[str] = []
@@ -100,11 +116,12 @@ def assess(
 
 
 def unique(sentences: Iterable[str]) -> tuple[str, ...]:
+    """Remove duplicates and empty strings, and keep the order."""
     return tuple(dict.fromkeys(filter(None, sentences)))
 
 
 def recorded_failure(pod: Pod) -> str | None:
-    """Return the message of the scheduler's last attempt if the pod records that it failed."""
+    """Return the real scheduler's message if the pod's status records a failed attempt, and None otherwise."""
     for condition in pod.conditions:
         if (condition.type, condition.status) == ("PodScheduled", "False"):
             return None if condition.reason == "SchedulingGated" else condition.message
@@ -112,7 +129,11 @@ def recorded_failure(pod: Pod) -> str | None:
 
 
 def reasons_in(message: str) -> frozenset[str]:
-    """Return the reasons in a FailedScheduling message, without the counts and wording that vary."""
+    """Return the reasons in a FailedScheduling message, so that two messages can be compared.
+
+    Node counts and differences in wording between versions are removed. For example, "0/3 nodes are available:
+    3 Insufficient cpu." becomes {"Insufficient cpu"}.
+    """
     for old, new in MESSAGES.values():
         message = message.replace(old, new)
     message = re.sub(r"untolerated taint \{.*?\}", "untolerated taint(s)", message)
@@ -125,13 +146,13 @@ def reasons_in(message: str) -> frozenset[str]:
 
 
 def is_confirmed(verdict: Verdict) -> bool:
-    """Return whether the real scheduler failed for the same reasons."""
+    """Return whether kubedev and the real scheduler both found the pod unschedulable, and for the same reasons."""
     recorded = recorded_failure(verdict.pod)
     return not verdict.node and recorded is not None and reasons_in(recorded) == reasons_in(verdict.message)
 
 
 def contradictions(verdicts: Sequence[Verdict]) -> Iterator[str]:
-    """Report the pods that fit although the real scheduler says that they don't."""
+    """Yield a doubt for each pod that fits according to kubedev, but that the real scheduler couldn't schedule."""
     for verdict in verdicts:
         if verdict.node and (recorded := recorded_failure(verdict.pod)) is not None:
             yield (
@@ -142,7 +163,10 @@ def contradictions(verdicts: Sequence[Verdict]) -> Iterator[str]:
 
 
 def not_for_the_scheduler(verdicts: Sequence[Verdict]) -> Iterator[str]:
-    """Report a pod that `place` leaves over although its `nodeName` bypasses most of the scheduler's rules."""
+    """Yield a doubt if `place` found no room for a pod that sets `nodeName`.
+
+    Such a pod bypasses the scheduler, so most of the rules that kubedev checked don't apply to it.
+    """
     if pod := next((one.pod for one in verdicts if one.pod.node_name and not one.node), None):
         yield (
             f"{key_of(pod)} sets nodeName, so it skips the scheduler, and only the kubelet's rules apply to it. "
@@ -151,7 +175,7 @@ def not_for_the_scheduler(verdicts: Sequence[Verdict]) -> Iterator[str]:
 
 
 def other_schedulers(view: SchedulerView, verdicts: Sequence[Verdict]) -> Iterator[str]:
-    """Report the schedulers that kubedev has no profile for."""
+    """Yield a doubt for each `schedulerName` that the pods use and that kubedev has no profile for."""
     for name, pod in {one.pod.scheduler_name: one.pod for one in verdicts}.items():
         if not view.state.queue.handles(name):
             yield (
@@ -161,9 +185,10 @@ def other_schedulers(view: SchedulerView, verdicts: Sequence[Verdict]) -> Iterat
 
 
 def extenders(dump: Dump, verdicts: Sequence[Verdict]) -> Iterator[tuple[str, bool]]:
-    """Report the extenders that the scheduler would call, and whether each could change a verdict.
+    """Yield a sentence for each extender that the scheduler would call, and whether it could change a verdict.
 
-    An extender can only rule out more nodes, so it can't help a pod that doesn't fit. Go: `IsInterested`.
+    An extender is a webhook that filters or scores nodes. It can only rule out more nodes, so it can't help a pod
+    that doesn't fit. Go: `IsInterested`.
     """
     for extender in dump.scheduler.values.get("extenders") or () if dump.scheduler else ():
         managed = {one["name"] for one in extender.get("managedResources") or ()}
@@ -183,7 +208,7 @@ def extenders(dump: Dump, verdicts: Sequence[Verdict]) -> Iterator[tuple[str, bo
 
 
 def warning_lines(values: Mapping[str, Any]) -> list[str]:
-    """Format the start of an uncertain report. `values` has the fields of `Caveats.as_json`."""
+    """Format the warning at the top of an uncertain report. `values` has the fields of `Caveats.as_json`."""
     if values["certain"]:
         return []
     first, *others = values["uncertain"]
@@ -195,6 +220,6 @@ def warning_lines(values: Mapping[str, Any]) -> list[str]:
 
 
 def caveat_lines(values: Mapping[str, Any]) -> list[str]:
-    """Format the end of a report: the notes that `warning_lines` didn't show, and the version."""
+    """Format the end of a report: the notes that aren't already in the warning, and the Kubernetes version used."""
     notes = (note for note in (*values["notes"], *values["missing"]) if note not in values["uncertain"])
     return ["", *(f"Note: {note}" for note in notes), values["rules"]["text"]]

@@ -1,4 +1,8 @@
-"""Explain why a pod's ResourceClaims can't be allocated, with the number of devices that each rule excludes."""
+"""Explain why a pod's ResourceClaims can't be allocated.
+
+For the request that fails, the explanation says how many devices each obstacle rules out. An obstacle is a
+selector, a constraint, or the fact that a device is already taken.
+"""
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
@@ -22,14 +26,18 @@ MAX_NAMES = 4
 
 @dataclass(frozen=True, slots=True)
 class FailedRequest:
-    """A request that can't be satisfied on a node, and the other claims that hold devices that it could use."""
+    """A device request that can't be satisfied on a node.
+
+    `counts` says how many devices the request needs and how many each obstacle rules out. `holders` names the other
+    claims that hold devices that the request could have used.
+    """
 
     node: str
     counts: Shortfall
     holders: tuple[str, ...]
 
     def as_json(self) -> dict[str, Any]:
-        """Return an entry of a group's `device_requests`."""
+        """Return one entry of the report's `device_requests` list."""
         counts = self.counts
         return {
             "node": self.node,
@@ -54,7 +62,7 @@ class FailedRequest:
 
 
 def claims_in_view(view: SchedulerView, pod: Pod) -> Claims:
-    """Return the claims, classes and slices that the pod's scheduler profile sees."""
+    """Return the ResourceClaims, DeviceClasses, and ResourceSlices that the pod's scheduler profile sees."""
     plugin = _plugin(view, pod)
     return plugin.claims if plugin else Claims()
 
@@ -62,7 +70,11 @@ def claims_in_view(view: SchedulerView, pod: Pod) -> Claims:
 def failed_requests(
     view: SchedulerView, pod: Pod, members: Sequence[tuple[Node, Status]]
 ) -> tuple[FailedRequest, ...]:
-    """Return what fails on the node that comes closest, among the nodes where the claims can't be allocated."""
+    """Find the node that comes closest to satisfying the pod's claims, and return the request that fails there.
+
+    Only nodes on which device allocation failed are considered. If the request lists alternatives
+    (`firstAvailable`), the result has one entry for each.
+    """
     nodes = [node for node, status in members if any(isinstance(why, Allocation) for why in status.why)]
     plugin = _plugin(view, pod)
     allocator = plugin.pre_filter(pod, (), view.snapshot.context)[0].allocator if plugin and nodes else None
@@ -75,6 +87,7 @@ def failed_requests(
             shortfalls_by_node[node.name] = find_shortfalls(allocator, node)
 
     def progress(name: str) -> tuple[int, ...]:
+        """Rank a node by how many requests succeeded before one failed, and then by its matching devices."""
         return max(
             (
                 order.index((one.claim, one.request.partition("/")[0])),
@@ -126,6 +139,7 @@ def _plugin(view: SchedulerView, pod: Pod) -> DynamicResources | None:
 
 
 def _holders(claims: Claims, counts: Shortfall) -> tuple[str, ...]:
+    """Return the claims that hold the devices that this request found in use."""
     wanted = set(counts.in_use)
     holding = (
         claim.key
@@ -158,6 +172,7 @@ def _request_lines(subject: str, failed: FailedRequest, indent: str) -> Iterator
 
 
 def _describe(obstacle: Obstacle, failed: FailedRequest) -> str:
+    """Return the phrase that follows a number of devices, such as "in use by default/trainer-gpu"."""
     rule = " ".join(obstacle.text.split())  # an expression often spans several lines
     return {
         shortfall.UNKNOWN_KIND: "of a kind that this Kubernetes version doesn't know",

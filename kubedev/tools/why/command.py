@@ -1,4 +1,8 @@
-"""`kubedev why`: explain why a pod is Pending or was rejected by a kubelet."""
+"""`kubedev why`: explain why a pod is Pending or was rejected by a kubelet.
+
+If the user names a pod or passes -f, the command prints a full report. Otherwise, it prints a brief report, which
+lists every waiting pod without searching for fixes.
+"""
 
 import argparse
 import gc
@@ -119,12 +123,12 @@ def _parser(name: str) -> Parser:
 
 
 def _split_arguments(options: argparse.Namespace) -> tuple[list[str], str]:
-    """Separate the dumps from the pod's name. Raises DumpError."""
+    """Split the positional arguments into dump files and a pod name, which may be empty. Raises DumpError."""
     arguments = options.arguments
     if options.live and arguments[:1] and arguments[0] in POD_PREFIXES and len(arguments) == 2:
         arguments = arguments[1:]  # `kubectl why pod NAME`, by analogy with `kubectl describe`
     files = [one for one in arguments if one == STANDARD_INPUT or os.path.exists(one)]
-    # A pod is often named after its project's folder, so with --live a final bare name is always the pod.
+    # A pod often has the same name as a local folder. With --live, treat a final name without a slash as the pod.
     last = arguments[-1] if arguments else ""
     if options.live and not options.manifests and os.path.isdir(last) and os.sep not in last:
         files.remove(last)
@@ -165,7 +169,7 @@ def _select_pods(cluster: LoadedCluster, name: str, options: argparse.Namespace)
 
 
 def _add_scope(report: dict[str, Any], cluster: LoadedCluster, all_namespaces: bool) -> None:
-    """Say which namespaces a list of pods covers."""
+    """Add a sentence to a brief report if it doesn't cover every namespace."""
     pods = cluster.listings.get("Pod")
     if cluster.namespace and not all_namespaces:
         report["notes"].append(

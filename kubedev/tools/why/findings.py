@@ -1,4 +1,4 @@
-"""Recognize situations that the scheduler's message doesn't reveal."""
+"""Recognize common situations that the scheduler's message doesn't reveal, such as a stuck rolling update."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -31,19 +31,20 @@ WAITING_HINTS: Mapping[str, str] = {
     "CreateContainerConfigError": "Check its securityContext, and that its ConfigMaps and Secrets exist.",
     "CrashLoopBackOff": "It keeps exiting, so check its logs.",
 }
+"""What to check for each reason that the kubelet gives for a waiting container."""
 NODE_DOWN_TAINTS = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
 
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """A recognized situation, with a `kind` for scripts and an explanation for people."""
+    """A situation that kubedev recognized. `kind` identifies it for scripts, and `lines` explain it to people."""
 
     kind: str
     lines: tuple[str, ...]
 
 
 def why_unschedulable(view: SchedulerView, decision: Decision, groups: Sequence[Group]) -> Iterator[Finding]:
-    """Look for the cause behind the scheduler's message."""
+    """Yield each recognized situation that explains why the pod is unschedulable."""
     yield from preemption_in_progress(view, decision)
     yield from rolling_update(view, decision.pod)
     yield from sibling_resources(view, groups)
@@ -77,7 +78,7 @@ def preemption_in_progress(view: SchedulerView, decision: Decision) -> Iterator[
 
 
 def rolling_update(view: SchedulerView, pod: Pod) -> Iterator[Finding]:
-    """Recognize a rolling update that is waiting for its own old pod."""
+    """Recognize a rolling update in which the new pod needs the room that an old pod still occupies."""
     if (old := blocking_old_pod(view, pod)) is not None:
         lines = (
             f"The Deployment {deployment_of(view, pod)} is in the middle of a rolling update.",
@@ -88,7 +89,7 @@ def rolling_update(view: SchedulerView, pod: Pod) -> Iterator[Finding]:
 
 
 def sibling_resources(view: SchedulerView, groups: Sequence[Group]) -> Iterator[Finding]:
-    """Recognize free devices that are advertised under a related name."""
+    """Recognize free devices that are advertised under a related name, such as `nvidia.com/gpu.shared`."""
     for name in sorted(
         {cause.resource for group in groups for cause in group.causes if "/" in cause.resource}
     ):
@@ -122,7 +123,7 @@ def stuck_on_node(dump: Dump, view: SchedulerView, pod: Pod) -> Iterator[Finding
 
 
 def waiting_containers(manifest: Mapping[str, Any]) -> Iterator[str]:
-    """Report each waiting container in the kubelet's words, followed by a hint."""
+    """Yield the kubelet's reason and message for each waiting container, followed by a hint if there is one."""
     status = Fields.of(manifest).child("status")
     for field, noun in (("initContainerStatuses", "Init container"), ("containerStatuses", "Container")):
         for container in status.children(field):

@@ -17,7 +17,7 @@ __all__ = ["REASONS", "Reason", "Rejection", "ResourceUsage", "explain_rejection
 
 @dataclass(frozen=True, slots=True)
 class Reason:
-    """The meaning of a reason in a pod's status, what to check next, and the lab that covers it."""
+    """The explanation of one `status.reason`: what it means, what to check next, and which lab covers it."""
 
     means: str
     next: str
@@ -96,6 +96,7 @@ REASONS: Mapping[str, Reason] = {
     "NodeShutdown": SHUTDOWN,
     "Terminated": SHUTDOWN,
 }
+"""The explanation for each `status.reason`. The entry "OutOf" covers `OutOfcpu`, `OutOfmemory`, and so on."""
 DETAILS: Mapping[str, str] = {
     "cannot allocate unregistered device": "No device plugin had registered the resource since the kubelet started.",
     "no healthy devices present": "The device plugin reported no healthy devices.",
@@ -103,12 +104,16 @@ DETAILS: Mapping[str, str] = {
     "requested number of devices unavailable": "The container requested more devices than were healthy and free.",
     "rpc error": "The device plugin returned an error or couldn't be reached.",
 }
-"""Plain-language explanations of the kubelet's device errors, by a phrase in the error message."""
+"""Plain-language explanations of the kubelet's device errors. Each key is a phrase in the error message."""
 
 
 @dataclass(frozen=True, slots=True)
 class ResourceUsage:
-    """The numbers for one resource. `asked` is this pod's request, and `requested` is the total of the node's pods."""
+    """How much of one resource the rejected pod requests, and how much of it the node has.
+
+    `total_requested` is the sum over the pods on the node, and `unhealthy` is a number of devices. `capacity` and
+    `allocatable` are None if the node doesn't advertise the resource.
+    """
 
     resource: str
     asked: int
@@ -122,9 +127,21 @@ class ResourceUsage:
 class Rejection:
     """An explanation of why a kubelet rejected or terminated a pod.
 
-    `now` is the reason that the kubelet would give today, or "" if it would admit the pod. `replacement` is the node
-    that a new copy of the pod would get, or "" if it would stay Pending. Both are None if the node isn't in the dump.
-    `settings` come from the kubelet's configuration, if the dump includes it.
+    Attributes:
+        reason: The pod's `status.reason`.
+        message: The pod's `status.message`.
+        node: The node that the pod was assigned to.
+        meaning: What the reason means.
+        detail: What this particular message means, if kubedev recognizes it.
+        next_step: What the user should check.
+        lab: The lab that covers the topic, if any.
+        usages: The node's numbers for each resource that the pod requests.
+        holders: The pods on the node that request the same devices, or the resource that ran out.
+        current_rejection: Why the kubelet would reject the pod now, or "" if it would admit it. It is None if the
+            node isn't in the dump.
+        replacement_node: The node that a new copy of the pod would get, or "" if the copy would stay Pending. It is
+            None if the original node isn't in the dump.
+        settings: The relevant kubelet settings, if the dump includes a KubeletConfiguration.
     """
 
     reason: str
@@ -142,7 +159,7 @@ class Rejection:
 
 
 def explain_rejection(dump: Dump, view: SchedulerView, pod: Pod) -> Rejection:
-    """Explain the status of a pod that failed."""
+    """Explain why a pod failed on its node, and check whether it would fit now."""
     reason = REASONS.get(pod.reason) or (REASONS["OutOf"] if pod.reason.startswith("OutOf") else None)
     if reason is None:
         reason = Reason("kubedev doesn't recognize this reason.", "Check the containers' statuses and logs.")

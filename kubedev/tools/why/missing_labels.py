@@ -9,7 +9,10 @@ __all__ = ["missing_labels"]
 
 
 def missing_labels(pod: Pod, node: Node) -> Mapping[str, str]:
-    """Return the fewest labels that would make the node match the pod. The result is empty if no labels would."""
+    """Return the smallest set of labels that would make the node match the pod.
+
+    The result is empty if the node already matches, or if setting labels can't make it match.
+    """
     selected = {
         key: value for key, value in (pod.node_selector or {}).items() if node.labels.get(key) != value
     }
@@ -23,7 +26,7 @@ def missing_labels(pod: Pod, node: Node) -> Mapping[str, str]:
 
 
 def missing_for_term(term: NodeSelectorTerm, node: Node) -> Mapping[str, str] | None:
-    """Return the labels that a node lacks for one term, or None if setting labels can't satisfy the term."""
+    """Return the labels that the node needs to match one term, or None if setting labels isn't enough."""
     needed: dict[str, str] = {}
     if term.match_fields:
         return None

@@ -1,4 +1,4 @@
-"""The command-line options that `why` and `place` share, and the cluster that they select."""
+"""Define the command-line options that `why` and `place` share, and load the cluster that they point to."""
 
 import argparse
 from collections.abc import Sequence
@@ -56,6 +56,7 @@ def add_shared_options(parser: argparse.ArgumentParser, manifest_help: str, mani
 
 
 def version_option(text: str) -> Version:
+    """Parse the value of --kubernetes-version for argparse."""
     try:
         return find_version(text)
     except ValueError as error:
@@ -63,7 +64,7 @@ def version_option(text: str) -> Version:
 
 
 def load_cluster(options: argparse.Namespace, files: Sequence[str], progress: Progress) -> LoadedCluster:
-    """Read the dumps, and with --live the cluster too. Raises DumpError."""
+    """Read the dump files and, with --live, also fetch the cluster's objects. Raises DumpError."""
     if [*files, *options.manifests].count(STANDARD_INPUT) > 1:
         raise DumpError("standard input (-) can only be read once. Save one of the inputs in a file.")
     for name in ("context", "kubeconfig"):
@@ -91,7 +92,7 @@ def load_cluster(options: argparse.Namespace, files: Sequence[str], progress: Pr
 
 
 def exit_status(certain: bool, all_scheduled: bool, strict: bool) -> int:
-    """Return the exit status for a report."""
+    """Return 2 if --strict is set and the result is uncertain. Otherwise, return 0 if every pod fits, or else 1."""
     if strict and not certain:
         return 2
     return 0 if all_scheduled else 1

@@ -27,7 +27,7 @@ def overflows(name: str, quantity: Quantity) -> bool:
 
 
 def describe_overflows(new_pods: Iterable[Pod], nodes: Iterable[NodeInfo]) -> list[str]:
-    """Describe the first few amounts that overflow in these pods, in these nodes, or in the pods on these nodes."""
+    """Describe the first few amounts that overflow. This checks the new pods, the nodes, and the pods on the nodes."""
     in_pods = (_in_pod(pod, compute_pod_resource_request(pod)) for pod in new_pods)
     return list(islice(chain.from_iterable(chain(in_pods, map(_in_node, nodes))), MAX_SENTENCES))
 
@@ -50,6 +50,7 @@ def _in_node(info: NodeInfo) -> Iterator[str]:
 
 
 def _sentence(subject: str, name: str, as_counted: Resource) -> str:
+    """Say that `subject` overflows. `as_counted` has the amounts that the scheduler ends up with."""
     number = as_counted.get(name)
     result = "a negative number" if number < 0 else amount(name, number)
     return (

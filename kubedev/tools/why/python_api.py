@@ -53,12 +53,15 @@ class DumpedCluster:
         )
 
     def world(self, pods: Iterable[Pod] = ()) -> SchedulerView:
-        """Return the scheduler's view of the cluster, prepared for scheduling these pods."""
+        """Return the scheduler's view of the cluster.
+
+        Pass the pods that you plan to schedule, so that the view includes what they need, such as the nodes' images.
+        """
         return self._loaded.scheduler_view(pods)
 
     @property
     def nodes(self) -> tuple[NodeInfo, ...]:
-        """The nodes with their pods, in the form that lab diagrams take: `scheduling.show(pod, cluster.nodes)`."""
+        """The nodes with their pods. You can pass them to a diagram, as in `scheduling.show(pod, cluster.nodes)`."""
         return self.world().nodes
 
     @property
@@ -67,7 +70,7 @@ class DumpedCluster:
         return tuple(self._dump.pods)
 
     def pod(self, name: str) -> Pod:
-        """Look up a pod by `name` or `namespace/name`. Raises ValueError if there is no single match."""
+        """Look up a pod by `name` or `namespace/name`. Raises ValueError unless exactly one pod matches."""
         return select_by_name(self._dump, name).pod
 
     def decide(self, pod: Pod | str) -> Decision:
@@ -91,7 +94,7 @@ class DumpedCluster:
         """
         dump = self._dump
         if isinstance(pods, str | os.PathLike):
-            # Reading a manifest adds its other objects and its notes to the dump, and they must not outlast this call.
+            # Reading a manifest adds objects and notes to the dump, so work on a copy.
             dump = copy.copy(dump)
             for field in dataclasses.fields(dump):
                 if isinstance(value := getattr(dump, field.name), dict | list | set):

@@ -1,4 +1,7 @@
-"""Name the labels, pods, topology domains, volumes and ports that rule out a node."""
+"""Explain why a node was filtered out, by naming the labels, pods, topology domains, volumes, or ports involved.
+
+A topology domain is a set of nodes that have the same value for a label, such as all the nodes in one zone.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from difflib import get_close_matches
@@ -29,7 +32,10 @@ MAX_NAMES = 4
 
 
 def describe_rejection(view: SchedulerView, pod: Pod, info: NodeInfo, status: Status) -> Iterator[str]:
-    """Explain why one node was filtered out. Yield nothing if the scheduler's reason and the shortages are enough."""
+    """Yield sentences that explain why one node was filtered out.
+
+    Some reasons, such as a resource shortage or a taint, yield nothing because the report explains them elsewhere.
+    """
     if status.plugin == "NodeAffinity":
         missing = missing_labels(pod, info.node)
         if missing:
@@ -69,7 +75,7 @@ def describe_rejection(view: SchedulerView, pod: Pod, info: NodeInfo, status: St
 
 
 def describe_emptiest_domain(view: SchedulerView, pod: Pod, skew: Skew) -> Iterator[str]:
-    """Name the nodes in the domain with the fewest matching pods, and any taints that keep the pod off them."""
+    """Name the nodes in the domain with the fewest matching pods, and any taints that keep the pod off those nodes."""
     state = count_for_filter(pod, hard_constraints(pod), view.nodes)
     smallest = state.smallest.get(skew.topology_key)
     if smallest is None or smallest[0][1] != skew.min_match_num:  # the minimum isn't a domain's count
@@ -124,7 +130,7 @@ def format_selector(selector: Selector) -> str:
 
 
 def pods_in_domain(view: SchedulerView, key: str, value: str) -> Iterable[Pod]:
-    """Return the pods on all nodes that have this label."""
+    """Return the pods on all nodes that have the label `key=value`."""
     return (one.pod for info in view.nodes if info.node.labels.get(key) == value for one in info.pods)
 
 
@@ -170,7 +176,7 @@ def similar_names(name: str, names: Sequence[str]) -> list[str]:
 
 
 def with_claim(pod: Pod, name: str, other: str) -> Pod:
-    """Return a copy of the pod that uses the claim `other` instead of `name`."""
+    """Return a copy of the pod that uses the PersistentVolumeClaim `other` instead of the one called `name`."""
     volumes = (
         replace(volume, claim_name=other) if volume.claim_name == name else volume for volume in pod.volumes
     )

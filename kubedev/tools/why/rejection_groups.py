@@ -22,7 +22,11 @@ __all__ = ["Cause", "Group", "Holder", "cause_of", "count_unhealthy", "groups_of
 
 @dataclass(frozen=True, slots=True)
 class Cause:
-    """The reason that a node has too little of a resource. `kind` is a key of `wording.CAUSES`, such as "in use"."""
+    """The reason that a node has too little of a resource.
+
+    `kind` is "absent", "none", "unhealthy", "too small", "in use", or "overflow". `wording.CAUSE_DESCRIPTIONS` says
+    what each one means.
+    """
 
     resource: str
     kind: str
@@ -32,11 +36,12 @@ PER_NODE_DETAIL_PLUGINS = ("InterPodAffinity", "NodePorts", "PodTopologySpread")
 """The plugins whose details differ from node to node, so the report shows them for several nodes."""
 MAX_DETAILED_NODES = 4
 GroupKey = tuple[str, tuple[str, ...], tuple[Cause, ...], Taint | None]
+"""What the nodes of a group have in common: the plugin, its reasons, the causes, and the untolerated taint."""
 
 
 @dataclass(frozen=True, slots=True)
 class Holder:
-    """A pod on a node, and how much of a resource it requests."""
+    """A pod that takes up some of a node's resource, and the amount that it requests."""
 
     pod: str
     resource: str
@@ -47,9 +52,17 @@ class Holder:
 class Group:
     """Nodes that were filtered out with the same message and for the same causes.
 
-    `closest` is the node with the smallest shortage. `sums` are its shortages, and `holders` are the pods that request
-    those resources there, largest first. `taint` is the taint that the pod doesn't tolerate. `details` are sentences
-    about the closest node, or about the first few nodes if the conflict is with other pods.
+    Attributes:
+        plugin: The scheduler plugin that filtered out the nodes.
+        reasons: That plugin's messages.
+        nodes: The names of the nodes.
+        causes: Why the nodes have too little of each resource, if that is the problem.
+        closest: The node that comes closest to fitting the pod.
+        shortages: The resources that the closest node has too little of.
+        holders: The pods that request those resources on the closest node, largest request first.
+        taint: The taint that the pod doesn't tolerate, if that is the problem.
+        details: Sentences about the closest node, or about the first few nodes if the conflict is with other pods.
+        device_requests: The ResourceClaim request that fails on the closest node, once for each alternative.
     """
 
     plugin: str
@@ -102,7 +115,7 @@ def build_group(
     taint: Taint | None,
     members: list[tuple[NodeInfo, Status]],
 ) -> Group:
-    """Build one group and find its closest node."""
+    """Build the group for `members`, which are nodes with their filter statuses, and find its closest node."""
     info, status = min(members, key=lambda member: distance(shortages_in(member[1])))
     failed = failed_requests(view, pod, [(one.node, its_status) for one, its_status in members])
     if failed:
@@ -170,7 +183,7 @@ def cause_of(shortage: InsufficientResource, node: Node) -> Cause:
 
 
 def count_unhealthy(name: str, node: Node) -> int:
-    """Return a node's number of unhealthy devices, which is an extended resource's capacity minus its allocatable."""
+    """Return how many of a node's devices are unhealthy. That is the resource's capacity minus its allocatable."""
     if "/" not in name or name not in node.capacity or name not in node.allocatable:
         return 0
     return max(node.capacity[name].value() - node.allocatable[name].value(), 0)

@@ -1,4 +1,9 @@
-"""Build the report as plain values. `--json` prints them, and labs/docs/why-json.md describes them."""
+"""Build the report of `kubedev why` as JSON values. `--json` prints them, and `text_report` formats them as text.
+
+A full report explains each pod in detail. A brief report, which you get when you don't name a pod, has only the
+result and the message for each one. labs/docs/why-json.md describes every key. The keys are a public format, so
+they can't be renamed.
+"""
 
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
@@ -45,7 +50,11 @@ def build_report(
     brief: bool,
     show_progress: Callable[[str], None] = lambda step: None,
 ) -> Values:
-    """Build the full report. `brief` skips the slow search for fixes, which suits a list of many pods."""
+    """Build the report for the selected pods.
+
+    `include_node_results` adds the filter result for every node. `brief` skips the detailed explanation and the slow
+    search for fixes.
+    """
     pods = []
     for number, one in enumerate(selected, 1):
         show_progress(f"running the scheduler for pod {number} of {len(selected)}")
@@ -85,14 +94,14 @@ def awaits_scheduler(pod: Pod) -> bool:
 
 
 def broken_node_files(dump: Dump) -> Iterable[str]:
-    """Point out checkpoints that a kubelet can't load."""
+    """Yield a note for each kubelet checkpoint in the input that a kubelet couldn't load."""
     for file in dump.node_files:
         if file.problem:
             yield f"{file.source}: {file.problem}. A kubelet that starts with this file loses its device assignments."
 
 
 def not_started(dump: Dump) -> Iterable[str]:
-    """Point out Pending pods that the list omits because they already have a node."""
+    """Yield a note about the Pending pods that already have a node, because a brief report doesn't list them."""
     names = [key for key, pod in dump.pods.items() if pod.node_name and pod.phase == "Pending"]
     if names:
         yield f"These pods have a node but haven't started: {abbreviate(names, 4)}. Name one to see why."
@@ -126,7 +135,10 @@ def check_combined_fit(
 
 
 def warn_about_combined_fit(pods: Iterable[Values], brief: bool) -> Iterable[str]:
-    """Point out that each pod's result ignores the other pods. A brief report doesn't check if they fit together."""
+    """If several pods fit, yield a note that each one was checked on its own.
+
+    A full report has also checked whether they fit together, so its note only offers to show where they would run.
+    """
     if sum(1 + len(pod["same"]) for pod in pods if pod["scheduled"] and pod["state"] == "pending") > 1:
         question = "whether they all fit together" if brief else "where they would run together"
         yield f"Each pod's result is for that pod on its own. To see {question}, use `kubedev place`."
@@ -174,7 +186,10 @@ def explain_pod(
 
 
 def gated_report(view: SchedulerView, pod: Pod, pre_enqueue_status: Status, brief: bool) -> Values:
-    """Build the report for a pod that PreEnqueue blocks, because of scheduling gates or a missing object."""
+    """Build the report for a pod that can't enter the scheduling queue.
+
+    A PreEnqueue plugin holds the pod back if it has scheduling gates or needs an object that doesn't exist yet.
+    """
     if not pod.scheduling_gates:
         return {
             "state": "gated",
@@ -204,7 +219,7 @@ def gated_report(view: SchedulerView, pod: Pod, pre_enqueue_status: Status, brie
 def decision_report(
     view: SchedulerView, pod: Pod, decision: Decision, every_node: bool, brief: bool
 ) -> Values:
-    """Build the report for the scheduler's decision."""
+    """Build the part of a pod's report that describes the scheduler's decision."""
     if decision.outcome is Outcome.SCHEDULED:
         scores = decision.scores
         best = {"score": scores.totals[decision.node_name]} if scores is not None and not brief else {}
@@ -232,7 +247,7 @@ def decision_report(
 
 
 def differing_condition(pod: Pod, message: str) -> Values | None:
-    """Return the pod's recorded PodScheduled failure if its message differs from ours."""
+    """Return the failure that the real scheduler recorded on the pod, unless its message equals kubedev's `message`."""
     condition = next((one for one in pod.conditions if one.type == "PodScheduled"), None)
     if condition is None or condition.status == "True" or condition.message == message:
         return None
@@ -340,7 +355,10 @@ def rejection_to_json(rejection: Rejection) -> Values:
 
 
 def device_assignments(dump: Dump) -> list[Values]:
-    """List the device assignments in the node files. `node` is empty if the pod isn't in the dump."""
+    """List which containers hold which devices, according to any checkpoint or PodResources file in the input.
+
+    If an assignment's pod isn't in the dump, `known` is false and `node` is empty.
+    """
     by_uid = {pod.uid: pod for pod in dump.pods.values()}
     found: list[Values] = []
     for file in dump.node_files:

@@ -17,7 +17,10 @@ ObjectEvent = tuple[ClusterEvent, Any, Any]
 
 
 def events_waited_for(framework: Framework, decision: Decision) -> Mapping[str, tuple[str, ...]]:
-    """Return the events registered by each plugin that rejected the pod, named as in the scheduler's metrics."""
+    """Return the events that can requeue the pod, for each plugin that rejected it.
+
+    The events have the same names as in the scheduler's metrics, such as `NodeAdd`.
+    """
     rejectors = sorted({*decision.unschedulable_plugins, *decision.pending_plugins})
     found: dict[str, dict[str, None]] = {name: {} for name in rejectors}
     for plugin, event, _ in framework.hints():
@@ -27,7 +30,10 @@ def events_waited_for(framework: Framework, decision: Decision) -> Mapping[str, 
 
 
 def metric_labels(event: ClusterEvent) -> list[str]:
-    """Return the metric label for each action of an event. If it covers every update, those share one label."""
+    """Return the metric label for each action that an event covers.
+
+    An event that covers every kind of update gets one label for all of them, such as `NodeUpdate`.
+    """
     if event.action == ActionType.ALL:
         return [f"{event.resource}Any"]
     updates = [f"{event.resource}Update"] if ActionType.UPDATE in event.action else []
@@ -38,7 +44,10 @@ def metric_labels(event: ClusterEvent) -> list[str]:
 def would_requeue(
     framework: Framework, decision: Decision, pod: Pod, events: Iterable[ObjectEvent]
 ) -> tuple[bool, str]:
-    """Return whether any of these events would requeue the pod, and the queueing hint's reason."""
+    """Return whether any of these events would requeue the pod, and why.
+
+    The reason comes from the queueing hints, the plugin callbacks that decide whether an event is worth a retry.
+    """
     queued = QueuedPod(
         pod,
         0,

@@ -1,4 +1,7 @@
-"""Format the report of `kubedev why` as text."""
+"""Format the report of `kubedev why` as text.
+
+The input is the JSON form of the report, which `report` builds and labs/docs/why-json.md describes.
+"""
 
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
@@ -21,6 +24,7 @@ __all__ = ["format_report"]
 
 Values = Mapping[str, Any]
 COLORS = {"bold": "1", "good": "32", "bad": "31", "warning": "33", "weak": "2"}
+"""The ANSI code for each text style."""
 MAX_HOLDERS, MAX_NAMES = 4, 4
 NO_PODS = "No pods are waiting for a node, and none were rejected by a kubelet."
 
@@ -54,7 +58,7 @@ class ReportFormatter:
         yield from (self.paint(line, "weak") for line in caveat_lines(report))
 
     def pod_list(self, report: Values) -> Iterator[str]:
-        """List many pods, grouped by their message."""
+        """Format a brief report, which lists the pods grouped by their message."""
         groups: dict[tuple[str, str], list[Values]] = {}
         for pod in report["pods"]:
             source = pod["refusal"] if pod["state"] == "refused" else pod
@@ -73,7 +77,7 @@ class ReportFormatter:
         yield from self.footer(report)
 
     def pod(self, pod: Values, report: Values) -> Iterator[str]:
-        """Format the report for one pod, starting with the verdict."""
+        """Format the report for one pod, starting with whether it can be scheduled."""
         more = f" (and {counted(len(pod['same']), 'identical pod')})" if pod["same"] else ""
         name, state = self.paint(pod["pod"], "bold") + more, pod["state"]
         if pod.get("bypasses_scheduler"):
@@ -136,7 +140,7 @@ class ReportFormatter:
             yield from ("", self.paint(head, "bold"), *body)
 
     def condition(self, pod: Values, report: Values) -> Iterator[str]:
-        """Show the pod's recorded condition if it differs from our result."""
+        """Show the failure that the real scheduler recorded on the pod, if it differs from kubedev's result."""
         recorded = pod.get("condition")
         if recorded:
             version = f" ({report['cluster']})" if report["cluster"] else ""
@@ -224,7 +228,7 @@ class ReportFormatter:
                 yield f"  On {nodes(preemption['not_tried'])}, the problem isn't one that evicting pods can solve."
 
     def queue(self, queue: Values) -> Iterator[str]:
-        """Explain what requeues the pod."""
+        """Explain when the scheduler will try the pod again."""
         if "SchedulingGates" in queue["events"]:
             yield "  The scheduler won't try to schedule the pod until all of its gates are removed."
         else:
@@ -279,7 +283,7 @@ class ReportFormatter:
 
 
 def list_heading(pod: Values, count: int, reason: str) -> str:
-    """Say what a group of pods like this one has in common."""
+    """Format the heading for `count` pods with the same result as `pod`, such as "3 pods can't be scheduled." """
     if pod["scheduled"]:
         return f"{counted(count, 'pod')} can be scheduled now."
     verdict = "failed" if pod["state"] == "refused" else "can't be scheduled"
@@ -294,7 +298,10 @@ def format_free_amount(usage: Values) -> str:
 
 
 def format_report(report: Values, colored: bool, brief: bool, explain: bool = False) -> list[str]:
-    """Format a report. `explain` adds scores and the events that requeue the pod."""
+    """Format a report as lines of text.
+
+    `brief` lists the pods instead of explaining each one. `explain` adds scores and the events that requeue the pod.
+    """
     formatter, safe = ReportFormatter(colored, explain), escaped(report)
     warning = [formatter.paint(line, "warning") for line in warning_lines(safe)]
     return [*warning, *(formatter.pod_list(safe) if brief else formatter.full_report(safe))]
@@ -314,6 +321,7 @@ def findings(pod: Values) -> list[str]:
 
 
 def format_device(assignment: Values) -> str:
+    """Describe the devices that one container holds."""
     numa = f" (NUMA node {', '.join(map(str, assignment['numa_nodes']))})" if assignment["numa_nodes"] else ""
     where = f" on {assignment['node']}" if assignment["known"] else ", which isn't in the dump"
     return (
@@ -328,6 +336,7 @@ def format_node_result(node: Values) -> str:
 
 
 def held_by(holders: Iterable[Values], resource: str) -> str:
+    """List the first few pods that request a resource, each with its amount."""
     return abbreviate([format_holder(one) for one in holders if one["resource"] == resource], MAX_HOLDERS)
 
 
@@ -340,4 +349,5 @@ def nodes(count: int) -> str:
 
 
 def pod_count(pod: Values) -> int:
+    """Return how many pods a report entry stands for: the pod itself and those that are identical to it."""
     return 1 + len(pod["same"])

@@ -1,4 +1,4 @@
-"""Plain-language descriptions of plugins, causes and events."""
+"""Plain-language descriptions and small formatting helpers for the reports of `why` and `place`."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -26,6 +26,7 @@ CAUSES: Mapping[str, str] = {
     "in use": "Other pods have already requested too much of the node's allocatable {resource}.",
     "overflow": "An amount of {resource} on the node is so large that the scheduler miscounts it.",
 }
+"""Why a node has too little of a resource, by the `kind` of a `rejection_groups.Cause`."""
 PLUGINS: Mapping[str, str] = {
     "NodeUnschedulable": "The node is cordoned, so it doesn't accept new pods.",
     "NodeName": "The pod's spec.nodeName names a different node.",
@@ -40,6 +41,7 @@ PLUGINS: Mapping[str, str] = {
     "VolumeRestrictions": "Another pod is using a volume that can't be shared.",
     "DynamicResources": "The pod's ResourceClaims can't be allocated on the node.",
 }
+"""What it means when each scheduler plugin filters out a node."""
 EVENTS: Mapping[str, str] = {
     "PodDelete": "a pod is deleted",
     "PodAdd": "a pod is assigned to a node",
@@ -55,7 +57,7 @@ EVENTS: Mapping[str, str] = {
     "PersistentVolumeAdd": "a PersistentVolume is created",
     "StorageClassAdd": "a StorageClass is created",
 }
-"""Cluster events, by the names used in the scheduler's metrics."""
+"""Descriptions of cluster events, by the names that the scheduler's metrics use."""
 
 
 def counted(count: int, noun: str) -> str:
@@ -64,7 +66,7 @@ def counted(count: int, noun: str) -> str:
 
 
 def abbreviate(names: Sequence[str], limit: int) -> str:
-    """List the first `limit` names, followed by the number of remaining ones."""
+    """List the first `limit` names and count the rest, as in `node-1, node-2 and 5 more`."""
     more = len(names) - limit
     return ", ".join(names[:limit]) + (f" and {more} more" if more > 0 else "")
 
@@ -75,7 +77,10 @@ def format_taint(taint: Taint) -> str:
 
 
 def describe_eviction(eviction: Mapping[str, Any], priority: int) -> str:
-    """Describe an eviction, such as `default/web (priority 5 < 10) from node-1`."""
+    """Describe an eviction, such as `default/web (priority 5 < 10) from node-1`.
+
+    `eviction` has the report's `node` and `evicts` fields. `priority` is that of the pod that needs the room.
+    """
     victims = [f"{one['pod']} (priority {one['priority']} < {priority})" for one in eviction["evicts"]]
     return f"{abbreviate(victims, 8)} from {eviction['node']}"
 
@@ -87,6 +92,6 @@ def format_port(port: HostPort) -> str:
 
 
 def describe_events(events: Sequence[str]) -> str:
-    """List cluster events by name, with a description of each one that has one."""
+    """List cluster events, such as `a node is added (NodeAdd)`. An event without a description appears by name."""
     descriptions = [f"{EVENTS[event]} ({event})" if event in EVENTS else event for event in events]
     return ", ".join(descriptions) or "none"

@@ -1,4 +1,7 @@
-"""Propose changes for a pod whose nodeSelector or node affinity rules out some nodes."""
+"""Propose changes for a pod whose nodeSelector or node affinity rules out some nodes.
+
+`groups` are the sets of nodes that the scheduler filtered out for the same reason.
+"""
 
 from collections.abc import Iterator, Mapping
 from functools import partial
@@ -62,7 +65,7 @@ def propose_label_changes(view: SchedulerView, pod: Pod, groups: tuple[Group, ..
 
 
 def safe_labels(pod: Pod, node: Node) -> Mapping[str, str]:
-    """Return the labels that the node lacks, or none if any of them is unsafe to add."""
+    """Return the labels that the node needs to match the pod. The result is empty if any of them is unsafe to add."""
     labels = missing_labels(pod, node)
     return labels if all(can_add_label(pod, node, key, value) for key, value in labels.items()) else {}
 

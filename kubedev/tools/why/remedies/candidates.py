@@ -1,4 +1,8 @@
-"""Propose changes based on why the nodes were filtered out. `search` tests them."""
+"""Propose changes that might make a pod fit. `search` then tests each one with the scheduler.
+
+The `propose_` functions all take the same arguments. `groups` are the sets of nodes that the scheduler filtered out
+for the same reason, and a group's closest node is the one that comes closest to fitting the pod.
+"""
 
 import json
 from collections.abc import Iterable, Iterator, Mapping
@@ -64,7 +68,7 @@ def propose_tolerations(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
         added = Toleration(taint.key, operator, exact, taint.effect)
         fields = {"key": taint.key, "operator": operator, "value": exact, "effect": taint.effect}
         entry = json.dumps({name: value for name, value in fields.items() if value})
-        from_condition = taint.key.startswith("node.kubernetes.io/")  # it's better to fix the node
+        from_condition = taint.key.startswith("node.kubernetes.io/")  # then it's better to fix the node
         yield Move(
             60 if from_condition else 10,
             "toleration",
@@ -80,7 +84,11 @@ def with_toleration(pod: Pod, added: Toleration) -> Pod:
 
 
 def propose_removing_taints(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
-    """Propose removing a taint from the node that the pod would then get, or else from the group's closest node."""
+    """Propose removing each blocking taint from one node.
+
+    It picks the node that the pod would get if it tolerated the taint. If the group has no such node, it picks the
+    group's closest node.
+    """
     for group in groups:
         taint = group.taint
         if taint is None or taint.key.startswith("node.kubernetes.io/"):
@@ -152,7 +160,10 @@ def without_cordon(node: Node) -> dict[str, object]:
 
 
 def propose_smaller_requests(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
-    """Propose lowering requests to what is free on a group's closest node, or to its allocatable if nothing is."""
+    """Propose lowering the pod's requests to what is free on each group's closest node.
+
+    If nothing is free and the request exceeds the whole node, propose the node's allocatable amount instead.
+    """
     seen = set()
     for group in groups:
         too_small = {cause.resource for cause in group.causes if cause.kind == "too small"}
@@ -178,7 +189,10 @@ def propose_smaller_requests(view: SchedulerView, pod: Pod, groups: tuple[Group,
 
 
 def container_settings(pod: Pod, names: Iterable[str]) -> Iterator[str]:
-    """Spell out each container's amounts. For devices and huge pages, the limit must equal the request."""
+    """Yield the settings that give the pod its amounts, such as "`cpu: 2` in the requests of container app".
+
+    For devices and huge pages, the limit must equal the request, so the text mentions both.
+    """
     for name in names:
         fields = "requests and limits" if "/" in name or name.startswith("hugepages-") else "requests"
         if number := pod_level_request(pod, name):
@@ -246,7 +260,7 @@ def propose_relaxing_rules(view: SchedulerView, pod: Pod, groups: tuple[Group, .
 
 
 def spread_caveats(pod: Pod, changes: Mapping[str, Any]) -> str:
-    """Name the other edits that the API server requires along with ScheduleAnyway."""
+    """Describe the other edits that the API server requires if the change switches to ScheduleAnyway."""
     if "when_unsatisfiable" not in changes:
         return ""
     constraints, text = pod.topology_spread_constraints, ""
@@ -264,7 +278,10 @@ def with_spread_changes(pod: Pod, changes: Mapping[str, Any]) -> Pod:
 
 
 def without_rule(pod: Pod, part: str) -> Pod:
-    """Return a copy of the pod without the required terms of its pod affinity or anti-affinity."""
+    """Return a copy of the pod without the required terms in `affinity_field`.
+
+    That field is "pod_affinity" or "pod_anti_affinity".
+    """
     rule = getattr(pod.affinity, part)
     relaxed = replace(pod.affinity, **{part: replace(rule, required=())})  # type: ignore[type-var]
     return replace(pod, affinity=relaxed)
@@ -284,7 +301,7 @@ def propose_removing_host_ports(view: SchedulerView, pod: Pod, groups: tuple[Gro
 
 
 def without_host_ports(pod: Pod) -> Pod:
-    """Return a copy of the pod without host ports. From Kubernetes 1.34 on, those of sidecars count too."""
+    """Return a copy of the pod without host ports. That includes sidecars, whose ports count since Kubernetes 1.34."""
 
     def cleared(containers: tuple[Container, ...]) -> tuple[Container, ...]:
         return tuple(

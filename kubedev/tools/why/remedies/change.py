@@ -1,4 +1,4 @@
-"""Changes that might make a pod fit. Each one returns modified copies of the cluster and the pod."""
+"""Describe a change that might make a pod fit, and simulate it on a copy of the cluster."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -16,16 +16,22 @@ from kubedev.tools.why.requeue_events import ObjectEvent
 __all__ = ["Change", "Changed", "Move", "fits_without", "node_changed", "pod_changed", "pods_removed"]
 
 Changed = tuple[SchedulerView, Pod, tuple[ObjectEvent, ...]]
+"""The cluster and the pod after a change, and the events that the change would send to the scheduling queue."""
 Change = Callable[[SchedulerView, Pod], Changed]
 
 
 @dataclass(frozen=True, slots=True)
 class Move:
-    """A proposed change. Changes with a lower `cost` are suggested first.
+    """A change that kubedev might suggest to the user.
 
-    `kind` identifies the change for scripts, `what` describes it, and `how` says how to make it. `change` returns the
-    modified cluster and pod, along with the events that the scheduling queue would see. `recreates_pod` means that
-    the pod has to be recreated, because the changed field is immutable.
+    Attributes:
+        cost: How disruptive the change is, relative to the others. Cheaper changes are suggested first. For example,
+            adding a toleration costs 10, lowering a request costs 30, and adding a node costs 70.
+        kind: An identifier for scripts. It appears in the JSON output, so it must not be reworded.
+        description: What to change.
+        instructions: How to make the change, as a sentence or a kubectl command.
+        apply: A function that simulates the change.
+        recreates_pod: Whether the pod has to be recreated, because the changed field is immutable.
     """
 
     cost: int
@@ -37,7 +43,7 @@ class Move:
 
 
 def pod_changed(edit: Callable[[Pod], Pod]) -> Change:
-    """Return a change that edits the pod and leaves the cluster as it is."""
+    """Return a function that simulates editing the pod. The rest of the cluster stays the same."""
 
     def change(view: SchedulerView, pod: Pod) -> Changed:
         new = edit(pod)
@@ -47,7 +53,7 @@ def pod_changed(edit: Callable[[Pod], Pod]) -> Change:
 
 
 def node_changed(name: str, edit: Callable[[Node], Mapping[str, object]]) -> Change:
-    """Return a change that edits one node. `edit` returns the fields to replace."""
+    """Return a function that simulates editing one node. `edit` returns the fields to replace."""
 
     def change(view: SchedulerView, pod: Pod) -> Changed:
         info = view.node(name)
@@ -60,7 +66,7 @@ def node_changed(name: str, edit: Callable[[Node], Mapping[str, object]]) -> Cha
 
 
 def pods_removed(pods: Sequence[Pod]) -> Change:
-    """Return a change that removes these pods from their nodes."""
+    """Return a function that simulates removing these pods from their nodes."""
 
     def change(view: SchedulerView, pod: Pod) -> Changed:
         cache = view.state.cache

@@ -1,4 +1,7 @@
-"""The most disruptive changes: removing other pods, and adding a node."""
+"""Propose the most disruptive changes: removing other pods, and adding a node.
+
+`groups` are the sets of nodes that the scheduler filtered out for the same reason.
+"""
 
 from collections.abc import Iterator, Sequence
 from functools import partial
@@ -26,11 +29,15 @@ __all__ = ["propose_adding_node", "propose_removing_pods"]
 MAX_NODE_KINDS = 12
 MIN_PREEMPTION_CANDIDATES = 100
 HIGHEST_PRIORITY = 2_147_483_647
+"""The largest int32. A pod with this priority can preempt any pod with a lower one, and can't be preempted."""
 NEW_NODE = "one-more-node"
 
 
 def propose_removing_pods(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
-    """Propose removing the fewest, least important pods, but never a DaemonSet's pod or a static pod."""
+    """Propose removing other pods to make room. It picks them the way preemption does.
+
+    DaemonSet pods and static pods are never picked, because they would come right back.
+    """
     victims = victims_for(view, pod, groups)
     if any(map(is_tied_to_node, victims)):
         pods = (one.pod for info in view.nodes for one in info.pods)
@@ -68,7 +75,10 @@ def only_in_use(group: Group) -> bool:
 
 
 def propose_adding_node(view: SchedulerView) -> Iterator[Move]:
-    """Propose adding a node of each existing kind, most common first. The new node runs only DaemonSet pods."""
+    """Propose adding a node of each type that the cluster has, starting with the most common type.
+
+    The new node is a copy of an existing one, and runs only that node's DaemonSet pods.
+    """
     kinds: dict[object, list[NodeInfo]] = {}
     for info in view.nodes:
         kinds.setdefault(kind_of(info), []).append(info)
@@ -94,7 +104,7 @@ def propose_adding_node(view: SchedulerView) -> Iterator[Move]:
 
 
 def add_node(view: SchedulerView, pod: Pod, new: Node, daemons: Sequence[Pod], like: str) -> Changed:
-    """Add a node with its DaemonSet pods, and with the volume attach limits of the node named `like`."""
+    """Simulate adding a node and its DaemonSet pods. Its volume attach limits are copied from `template_name`."""
     cache, listers = view.state.cache.add_node(new), view.state.listers
     for daemon in daemons:
         cache = cache.add_pod(daemon)
@@ -105,7 +115,10 @@ def add_node(view: SchedulerView, pod: Pod, new: Node, daemons: Sequence[Pod], l
 
 
 def kind_of(info: NodeInfo) -> object:
-    """Return a key that is equal for similar nodes: instance type, zone, allocatable resources, and lasting taints."""
+    """Return a key that is equal for nodes of the same type.
+
+    Such nodes have the same instance type, zone, and permanent taints, and about the same allocatable resources.
+    """
     allocatable: Resource = info.allocatable
     type_label = info.node.labels.get("node.kubernetes.io/instance-type", "")
     size = (
@@ -122,5 +135,5 @@ def kind_of(info: NodeInfo) -> object:
 
 
 def lasting_taints(taints: tuple[Taint, ...]) -> tuple[Taint, ...]:
-    """Return the taints that don't come from a node condition."""
+    """Return the taints that don't come from a temporary node condition, such as `node.kubernetes.io/not-ready`."""
     return tuple(taint for taint in taints if not taint.key.startswith("node.kubernetes.io/"))

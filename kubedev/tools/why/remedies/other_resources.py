@@ -1,4 +1,8 @@
-"""Suggest a different resource name: a spelling fix, or another way to get the same kind of GPU."""
+"""Suggest requesting a different resource, either to fix a typo or to use a sibling resource.
+
+Siblings are different ways to get the same kind of GPU. For example, `nvidia.com/gpu` is a whole GPU,
+`nvidia.com/gpu.shared` is a time-sliced share, and `nvidia.com/mig-1g.5gb` is a Multi-Instance GPU (MIG) partition.
+"""
 
 import re
 from collections.abc import Iterator
@@ -19,7 +23,10 @@ HOW = "Recreate the pod with {} in both its requests and its limits."
 
 
 def propose_other_resources(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
-    """Propose requesting another resource, but never one that the pod already requests."""
+    """Propose replacing or removing the request for each extended resource that some nodes have too little of.
+
+    The replacement is never a resource that the pod already requests.
+    """
     requests = compute_pod_resource_request(pod).scalar_resources
     insufficient = {cause.resource for group in groups for cause in group.causes} & set(requests)
     advertised = (
@@ -42,7 +49,7 @@ def propose_other_resources(view: SchedulerView, pod: Pod, groups: tuple[Group, 
                 pod_changed(partial(without_resource, name=name)),
                 recreates_pod=True,
             )
-        # Several slices can be parts of one GPU, so they don't replace several devices.
+        # Several shares or partitions may all come from one GPU, so they can't replace several devices.
         for other in free_siblings(view, name) if requests[name] == 1 else ():
             if other not in requests:
                 what = f"Request {other} instead of {name}, if {describe_sibling(other)} suits the workload"
@@ -51,7 +58,10 @@ def propose_other_resources(view: SchedulerView, pod: Pod, groups: tuple[Group, 
 
 
 def is_misspelling(name: str, other: str) -> bool:
-    """Return whether two names differ only by a typo or by the ending of the vendor's domain."""
+    """Return whether two names differ only by a typo or by the domain's ending, such as `.io` instead of `.com`.
+
+    Names with different numbers don't count, because they usually mean different hardware.
+    """
     if re.findall(r"\d+", name) != re.findall(r"\d+", other):
         return False
     matching = sum(block.size for block in SequenceMatcher(None, name, other).get_matching_blocks())
@@ -66,7 +76,7 @@ def family_of(name: str) -> str:
 
 
 def free_siblings(view: SchedulerView, name: str) -> dict[str, dict[str, int]]:
-    """Return how much of each related resource is free, by resource and then by node."""
+    """Return the free amount of each sibling of a resource, as {sibling: {node: amount}}."""
     known = {other for info in view.nodes for other in info.allocatable.scalar_resources}
     found: dict[str, dict[str, int]] = {}
     for other in sorted(one for one in known - {name} if family_of(one) == family_of(name)):
@@ -77,7 +87,7 @@ def free_siblings(view: SchedulerView, name: str) -> dict[str, dict[str, int]]:
 
 
 def describe_sibling(name: str) -> str:
-    """Say what one unit of the resource is."""
+    """Say what one unit of the resource is, such as "a whole device" or "a MIG partition of a GPU"."""
     unit = "MIG partition of a GPU" if f"/{MIG}" in name else "device"
     if name.endswith(SHARED):
         return f"a time-sliced share of a {unit}"

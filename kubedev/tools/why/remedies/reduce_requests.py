@@ -51,7 +51,10 @@ def without_resource(pod: Pod, name: str) -> Pod:
 
 
 def lower_request(pod: Pod, name: str, reduction: int) -> Pod | None:
-    """Lower the pod-level request, or else the largest container request. Return None if it can't go that low."""
+    """Return a copy of the pod that requests `reduction` less of a resource, or None if the request can't go that low.
+
+    It lowers the pod-level request if there is one, and otherwise the largest container request.
+    """
     if (pod_level := pod_level_resources(pod)) is not None and name in pod_level.requests:
         remaining = pod_level_request(pod, name) - reduction
         # The API server rejects a pod-level request that is less than the containers' total.
@@ -79,11 +82,11 @@ def lower_request(pod: Pod, name: str, reduction: int) -> Pod | None:
 
 
 def pod_level_request(pod: Pod, name: str) -> int:
-    """Return the request in the pod's `spec.resources`, or 0 if the containers' requests count instead."""
+    """Return the amount of a resource that the pod requests in `spec.resources`, or 0 if it sets none there."""
     shared = pod_level_resources(pod)
     return Resource.of(shared.requests).get(name) if shared else 0
 
 
 def container_request(container: Container, name: str) -> int:
-    """Return one container's request for a resource, in the units of `Resource`."""
+    """Return the amount of a resource that one container requests. CPU is in millicores."""
     return Resource.of({name: container.requests[name]}).get(name) if name in container.requests else 0

@@ -1,4 +1,4 @@
-"""Rules that keep suggestions safe to follow."""
+"""Keep suggestions safe to follow: quote commands, avoid false node labels, and leave system pods alone."""
 
 import re
 import shlex
@@ -12,7 +12,7 @@ __all__ = ["can_add_label", "is_tied_to_node", "kubectl"]
 GROUPING_KEY = re.compile(
     r"(node[-_.]?)?(app|dedicated|env|environment|group|owner|pool|project|purpose|role|team|tenant|tier|workload)"
 )
-"""Label keys that assign a node to a group. Any other key might describe its hardware or location."""
+"""Label keys that assign a node to a team or a purpose. Any other key might describe its hardware or location."""
 HARDWARE_VALUE = re.compile(
     r"[cgtn]pu|accel|fpga|cuda|nvidia|tesla|amd|intel|ssd|nvme|hdd|rdma|infiniband|highmem|zone|region|rack"
     r"|\b(arm|mig|spot|east|west|north|south|central)\b|[a-z]\d"
@@ -21,14 +21,22 @@ HARDWARE_VALUE = re.compile(
 
 
 def kubectl(command: str, operands: Sequence[str], *flags: str) -> str:
-    """Build a kubectl command in which neither the shell nor kubectl can misread a name from the dump."""
+    """Build a kubectl command line for the user to copy.
+
+    Names come from the dump, so they are quoted for the shell. If one starts with a hyphen, the names go after `--`
+    so that kubectl can't mistake it for a flag.
+    """
     if any(operand.startswith("-") for operand in operands):
         return f"kubectl {command} {shlex.join([*flags, '--', *operands])}"
     return f"kubectl {command} {shlex.join([*operands, *flags])}"
 
 
 def can_add_label(pod: Pod, node: Node, key: str, value: str) -> bool:
-    """Return whether a label only assigns the node to a group, without changing or inventing a fact about it."""
+    """Return whether it is safe to suggest adding this label to the node.
+
+    A label such as `team=ml` is safe. A label such as `gpu=a100` isn't, because it would claim something about the
+    hardware that may be false. Overwriting a label or changing the pod's topology domains isn't safe either.
+    """
     if key in node.labels or qualified_name_problems(key) or label_value_problems(value):
         return False
     if any(constraint.topology_key == key for constraint in pod.topology_spread_constraints):

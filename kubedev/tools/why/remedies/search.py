@@ -1,4 +1,9 @@
-"""Search for the cheapest changes that make a pod fit. Each one is tested with the scheduler before it's offered."""
+"""Search for the least disruptive changes that make a pod fit.
+
+The search applies each proposed change to a copy of the cluster and runs the scheduler again. A sequence of changes
+is an attempt, and an attempt that gets the pod a node becomes a remedy. If no cheap change works alone, the search
+extends the failed attempts with a second change, and then a third.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -23,7 +28,7 @@ __all__ = ["Remedy", "find_remedies", "preemption_of"]
 MAX_REMEDIES = 6
 MAX_MOVES = 3
 LAST_RESORT_COST = 50
-"""A move that costs at least this much is a last resort, so the search doesn't add more moves after it."""
+"""A change that costs at least this much is a last resort, so the search never adds another change after it."""
 PREEMPTION_COST = 20
 """The extra cost of a remedy that works only by preempting other pods."""
 MAX_EXTENDED_ATTEMPTS, MAX_CANDIDATES = 6, 24
@@ -31,10 +36,10 @@ MAX_EXTENDED_ATTEMPTS, MAX_CANDIDATES = 6, 24
 
 @dataclass(frozen=True)
 class Attempt:
-    """A sequence of moves, with the resulting cluster, pod, and queue events.
+    """A sequence of changes, with the cluster, the pod, and the queue events that result from them.
 
-    `preempting` says whether to try preemption too. `known` holds the scheduler's decision and the node groups if they
-    have already been computed.
+    `allow_preemption` says whether the scheduler may preempt other pods. `precomputed` holds the values of `decision`
+    and `groups` if the caller already has them.
     """
 
     moves: tuple[Move, ...]
@@ -46,7 +51,7 @@ class Attempt:
 
     @cached_property
     def decision(self) -> Decision:
-        """The scheduler's decision after the moves."""
+        """The scheduler's decision after the changes."""
         return self.known[0] if self.known else self.view.decide(self.pod, self.preempting)
 
     @property
@@ -61,7 +66,7 @@ class Attempt:
 
     @property
     def preemption(self) -> Preemption | None:
-        """The preemption that gets the pod a node, unless it would evict a DaemonSet's pod or a static pod."""
+        """The preemption that would get the pod a node, unless its victims include a DaemonSet or static pod."""
         found = None if self.scheduled else preemption_of(self.decision)
         return found if found and found.node_name and not any(map(is_tied_to_node, found.victims)) else None
 
@@ -71,16 +76,17 @@ class Attempt:
         return self.preemption.node_name if self.preemption else self.decision.node_name
 
     def and_then(self, move: Move) -> "Attempt":
-        """Return this attempt with one more move applied."""
+        """Return this attempt with one more change applied."""
         view, pod, new_events = move.change(self.view, self.pod)
         return Attempt((*self.moves, move), view, pod, self.preempting, self.events + new_events)
 
 
 @dataclass(frozen=True, slots=True)
 class Remedy:
-    """Moves that got the pod scheduled on `node` in a test, after preempting `victims` if there are any.
+    """Changes that got the pod scheduled on `node` in a simulation, after preempting `victims` if there are any.
 
-    `wakes` says whether the changes would requeue the pod right away, and `woken_by` is the queueing hint's reason.
+    `requeues_pod` says whether the changes would make the scheduler retry the pod right away. `requeue_reason` says
+    why or why not.
     """
 
     moves: tuple[Move, ...]
@@ -91,16 +97,17 @@ class Remedy:
 
     @property
     def cost(self) -> int:
-        """The total cost of the moves and any preemption."""
+        """The total cost of the changes and any preemption."""
         return sum(move.cost for move in self.moves) + (PREEMPTION_COST if self.victims else 0)
 
 
 def find_remedies(
     view: SchedulerView, pod: Pod, decision: Decision, groups: tuple[Group, ...] = ()
 ) -> tuple[Remedy, ...]:
-    """Return the cheapest ways to make the pod fit. Combine up to three moves if no cheap one works on its own.
+    """Return the cheapest ways to make the pod fit. If no cheap change works alone, combine up to three.
 
-    If preemption already helps the pod, don't offer remedies that preempt other pods.
+    `groups` are the sets of nodes that were filtered out for the same reason in `decision`. If preemption already
+    helps the pod, the result has no remedies that preempt other pods.
     """
     if pod.scheduling_gates:
         return remedies_for_gated_pod(view, pod)
@@ -144,9 +151,9 @@ def has_lower_priority_pod(view: SchedulerView, pod: Pod) -> bool:
 def extend_attempts(
     attempts: Sequence[Attempt], start: Attempt, decision: Decision
 ) -> tuple[list[Remedy], list[Attempt]]:
-    """Extend each attempt by one move. Return the remedies that were found, and the attempts that still fail.
+    """Try adding one more change to each attempt. Return the new remedies, and the new attempts that still fail.
 
-    The candidate moves come from the reasons why the nodes were filtered out after that attempt.
+    The changes to try are chosen by looking at why the nodes were still filtered out after that attempt.
     """
     remedies: list[Remedy] = []
     failed: list[Attempt] = []
@@ -175,9 +182,10 @@ def extend_attempts(
 
 
 def drop_unneeded_moves(start: Attempt, attempt: Attempt) -> Attempt:
-    """Remove the moves that an attempt doesn't need, unless preemption would have to take their place.
+    """Remove the changes that a successful attempt doesn't need, starting with the most expensive.
 
-    The last move is always needed, because the attempt failed without it.
+    A change stays if removing it would force the pod to preempt others. The last change always stays, because the
+    attempt failed without it.
     """
     for move in sorted(attempt.moves[:-1], key=lambda move: -move.cost):
         without_move = start
@@ -191,7 +199,7 @@ def drop_unneeded_moves(start: Attempt, attempt: Attempt) -> Attempt:
 def build_remedy(start: Attempt, decision: Decision, attempt: Attempt) -> Remedy:
     """Turn a successful attempt into a remedy, and check whether it would requeue the pod."""
     victims = attempt.preemption.victims if attempt.preemption else ()
-    if victims:  # after preempting, the pod goes back to the queue and has to be requeued again
+    if victims:  # a pod that preempts goes back to the queue, and the evictions have to requeue it
         _, _, deletions = pods_removed(victims)(attempt.view, attempt.pod)
         requeued, why = would_requeue(
             attempt.view.framework(attempt.pod), attempt.decision, attempt.pod, deletions
