@@ -3,10 +3,10 @@
 `compile_selector` parses and type-checks an expression. `view_of` converts a device to a CEL value, and
 `Selector.matches` evaluates the expression for that value.
 
-Some valid CEL is "unmodeled", which means that Kubernetes supports it but kubedev doesn't. Such an expression still
-compiles, and `Selector.unmodeled` lists the unsupported parts.
+A part of CEL is "unmodeled" if Kubernetes supports it but kubedev doesn't. An expression that uses such parts still
+compiles, and `Selector.unmodeled` lists them.
 
-Go: `k8s.io/dynamic-resource-allocation/cel/compile.go`, `github.com/google/cel-go`.
+Go source: `k8s.io/dynamic-resource-allocation/cel/compile.go`, `github.com/google/cel-go`.
 """
 
 from kubedev.api.cel.functions import EvaluationError

@@ -23,7 +23,8 @@ from kubedev.api.cel.syntax import (
 
 __all__ = ["depth_of", "estimate_cost", "literal_pattern", "unmodeled_name", "unmodeled_parts"]
 
-# Kubernetes has these, so using one is not a compile error. Go: `k8s.io/apiserver/pkg/cel/environment/base.go`.
+# The unmodeled functions and methods. Kubernetes has them, so using one isn't a compile error.
+# Go: `k8s.io/apiserver/pkg/cel/environment/base.go`.
 _FUNCTIONS = """
     bytes timestamp duration url isURL ip isIP cidr isCIDR ip.isCanonical strings.quote lists.range
     optional.ofNonZeroValue optional.unwrap
@@ -42,7 +43,7 @@ MAX_ENTRIES = 32
 
 
 def unmodeled_name(node: Expression) -> str:
-    """Return the name of a call or field that Kubernetes has but kubedev doesn't, or an empty string."""
+    """If the node is a call or field that Kubernetes has but kubedev doesn't, return its name. Otherwise, return ""."""
     if isinstance(node, Call):
         unmodeled_names = UNMODELED_METHODS if node.member else UNMODELED_FUNCTIONS
         if node.function in unmodeled_names or node.function.startswith("format."):
@@ -53,7 +54,7 @@ def unmodeled_name(node: Expression) -> str:
 
 
 def literal_pattern(node: Expression) -> Literal | None:
-    """Return the pattern argument of a `matches`, `find` or `findAll` call, or None unless it is a string literal."""
+    """If the node calls `matches`, `find` or `findAll` with a string literal, return that literal. Otherwise, None."""
     if isinstance(node, Call) and node.function in ("matches", "find", "findAll") and len(node.args) > 1:
         pattern = node.args[1]
         if isinstance(pattern, Literal) and isinstance(pattern.value, str):
@@ -84,7 +85,11 @@ def depth_of(node: Expression) -> int:
 
 
 def estimate_cost(node: Expression) -> int:
-    """Return a lower bound for Kubernetes' estimate of an expression's cost. Go: `cel-go/checker/cost.go`."""
+    """Return a lower bound for Kubernetes' estimate of an expression's cost. Go: `cel-go/checker/cost.go`.
+
+    A variable or operation costs 1, and a list literal costs 10. Literals, comparisons for equality, `&&` and `||`
+    are counted as free. A loop costs its body plus 1 for each item, or plus 3 for `all`.
+    """
     if isinstance(node, Comprehension):
         body = sum(estimate_cost(part) for part in (node.test, node.transform) if part is not None)
         return estimate_cost(node.range) + _size_of(node.range) * (body + (3 if node.macro == "all" else 1))

@@ -1,6 +1,7 @@
-"""Evaluate an expression. Go: `cel-go/interpreter/interpretable.go`.
+"""Evaluate a CEL (Common Expression Language) expression. Go: `cel-go/interpreter/interpretable.go`.
 
-`&&`, `||`, `exists` and `all` ignore an error in one operand if another operand decides the result.
+`&&`, `||`, `exists` and `all` ignore an error in one operand if another operand decides the result. For example,
+`1 / 0 == 1 || true` is true.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -31,7 +32,7 @@ Scope = Mapping[str, Any]
 NO_SUCH_OVERLOAD = "no such overload"
 COST_EXCEEDED = "operation cancelled: actual cost limit exceeded"
 MAX_STEPS = 50_000
-"""The most steps for one device. Kubernetes allows more, but Python would take seconds for each device."""
+"""The maximum number of evaluation steps per device. Kubernetes allows more, but that would take Python seconds."""
 STEPS = "@steps"
 """The key under which a scope stores the step counter. It can't clash with a CEL variable, because of the `@`."""
 
@@ -51,7 +52,7 @@ def evaluate(node: Expression, scope: Scope) -> Any:
 
 
 def count_steps(scope: Scope, steps: int) -> None:
-    """Count steps, and raise LimitError after too many."""
+    """Add to the step counter, and raise LimitError if it exceeds `MAX_STEPS`."""
     scope[STEPS][0] += steps
     if scope[STEPS][0] > MAX_STEPS:
         raise LimitError(f"a selector takes more than {MAX_STEPS:,} steps for one device")
@@ -143,7 +144,7 @@ def short_circuit(operands: Iterable[Callable[[], Any]], deciding_value: bool) -
                 return deciding_value
         except EvaluationError as caught:
             error = error or caught
-        except UnmodeledError as caught:  # the real result is unknown, so report this instead of an error
+        except UnmodeledError as caught:  # Kubernetes might not fail here, so this outranks other errors
             error = caught
     if error is not None:
         raise error

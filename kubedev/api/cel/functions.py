@@ -1,7 +1,10 @@
 """CEL's operators and core functions, and Kubernetes' functions for quantities and versions.
 
-Each overload lists its parameter types and result type for the checker, and an implementation for the evaluator.
-Go: `cel-go/common/stdlib/standard.go`, `k8s.io/apiserver/pkg/cel/library/{quantity,semverlib}.go`.
+Each function has a list of overloads. An overload gives the parameter and result types for the type checker, and an
+implementation for the evaluator. In an operator's name, such as `_+_`, the underscores stand for the operands. `A` and
+`B` are type parameters.
+
+Go source: `cel-go/common/stdlib/standard.go`, `k8s.io/apiserver/pkg/cel/library/{quantity,semverlib}.go`.
 """
 
 import math
@@ -55,7 +58,7 @@ class EvaluationError(ValueError):
 
 
 class CostError(Exception):
-    """An evaluation exceeded Kubernetes' cost limit. Unlike other errors, `||` can't recover from it."""
+    """An evaluation exceeded Kubernetes' cost limit. `||` and `&&` can ignore other errors, but not this one."""
 
 
 MAX_COST = 1_000_000

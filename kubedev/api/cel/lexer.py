@@ -18,7 +18,7 @@ class UnmodeledError(Exception):
 
 
 class LimitError(Exception):
-    """An evaluation reached a limit of kubedev's own, which is lower than Kubernetes'."""
+    """An evaluation took more steps than kubedev allows. Kubernetes has a higher limit, so it might have succeeded."""
 
 
 class CompileError(ValueError):

@@ -1,7 +1,8 @@
 """Match regular expressions without backtracking. Go: `regexp/exec.go`.
 
-A pattern becomes a list of states. The matcher reads the text once and follows every possible state at the same
-time, so its work is at most the number of states times the length of the text.
+A pattern is compiled into a list of states. The matcher reads the text once and follows every possible path through
+the states at the same time, so its work is at most the number of states times the length of the text. Each such
+path is called a thread.
 """
 
 from collections.abc import Iterator

@@ -1,6 +1,8 @@
 """Compile device selectors and evaluate them for a device.
 
-Go: `k8s.io/dynamic-resource-allocation/cel/compile.go: CompileCELExpression, DeviceMatches`.
+A selector is a CEL (Common Expression Language) expression, such as `device.driver == "gpu.example.com"`.
+
+Go source: `k8s.io/dynamic-resource-allocation/cel/compile.go: CompileCELExpression, DeviceMatches`.
 """
 
 from collections.abc import Mapping
@@ -37,8 +39,8 @@ class Domains(dict[str, dict[str, Any]]):
 class Selector:
     """A compiled expression.
 
-    `unmodeled` names the parts that kubedev can't evaluate, and `tree` is None if it can't even parse them.
-    `cost` is a lower bound for the cost that Kubernetes estimates.
+    `unmodeled` names the parts of it that kubedev can't evaluate. `tree` is its syntax tree, or None if kubedev
+    can't even parse it. `cost` is a lower bound for the cost that Kubernetes estimates.
     """
 
     expression: str
@@ -120,7 +122,7 @@ def attribute_value(name: str, attribute: DeviceAttribute) -> Any:
 
 
 def by_domain(values: Mapping[str, Any], driver: str) -> Domains:
-    """Group values by the domain in their names."""
+    """Group values by the domain in their names. A name without a domain belongs to the driver's."""
     domains = Domains()
     for name, value in values.items():
         domain, short_name = split_qualified_name(name, driver)

@@ -1,8 +1,11 @@
-"""Parse CEL into a syntax tree. An operator becomes a call such as `_==_`, and each macro gets its own node.
+"""Parse a CEL (Common Expression Language) expression into a syntax tree.
+
+An operator becomes a call, so `a == b` is a call to `_==_`. A macro, such as `list.exists(x, x > 0)`, looks like a
+call but is expanded into other nodes during parsing.
 
 Every token and node has a field `at`, which is its character offset in the expression. Error messages use it.
 
-Go: `cel-go/parser/parser.go`, `cel-go/parser/macro.go`.
+Go source: `cel-go/parser/parser.go`, `cel-go/parser/macro.go`.
 """
 
 import re
@@ -107,7 +110,8 @@ class MapOf:
 class Comprehension:
     """A macro that loops over a list or map: `exists`, `all`, `exists_one`, `filter` or `map`.
 
-    `test` is the condition for each item, and `transform` is the expression that `map` computes.
+    `range` is the list or map, and `variable` names each item. `test` is the condition for each item, and
+    `transform` is the expression that `map` computes.
     """
 
     at: int

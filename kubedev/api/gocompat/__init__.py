@@ -1,1 +1,1 @@
-"""Go's JSON, protobuf, number and text formatting, reproduced so that our messages match Kubernetes'."""
+"""Python versions of Go's JSON, protobuf, number and string handling, so that kubedev matches Kubernetes exactly."""

@@ -58,7 +58,7 @@ def rescale(number: int, exponent: int, scale: int) -> int:
 def quotient_and_rest(number: int, power: int) -> tuple[int, int]:
     """Return `divmod(number, 10**power)` without computing a huge power of ten.
 
-    For a negative number and a huge power, the remainder only shows that the division wasn't exact.
+    If the number is negative and the power is huge, the remainder is reported as 1, which only means "not zero".
     """
     if power > number.bit_length():
         return (0, number) if number >= 0 else (-1, 1)
@@ -66,7 +66,10 @@ def quotient_and_rest(number: int, power: int) -> tuple[int, int]:
 
 
 def remove_factors(number: int, factor: int) -> tuple[int, int]:
-    """Divide a number by `factor` as often as possible, and return the result and the count. For 0, both are 0."""
+    """Divide a number by `factor` as often as it divides evenly. Return the result and the number of divisions.
+
+    For example, (1200, 10) gives (12, 2). The number 0 gives (0, 0).
+    """
     if not number or number % factor:
         return number, 0
     number, times = remove_factors(
@@ -92,5 +95,5 @@ def wide_scaled_value(number: int, shift: int) -> int:
 
 
 def format_all_digits(number: int) -> str:
-    """Format an integer with all its digits, even if it exceeds the digit limit of `str`."""
+    """Format an integer with all of its digits. Unlike `str`, this works for numbers with thousands of digits."""
     return str(number) if fits_int64(number) else format(Decimal(number), "f")

@@ -1,11 +1,12 @@
 """Decode and encode JSON as Go's encoding/json does, in the cases where Python's json module differs.
 
-Go decodes into an existing value, and it is lenient. Keys match fields case-insensitively, unknown keys are skipped,
-and a repeated key is decoded again on top of the earlier result. A null clears a slice, map, or pointer, and leaves
-other values unchanged.
+Go's decoder is lenient, and fills in an existing value rather than creating a new one. Keys match fields
+case-insensitively, and unknown keys are skipped. If a key repeats, its second value is decoded on top of the first.
+A null clears a slice, map, or pointer, and leaves other values unchanged.
 
 To reproduce this, we keep each object's members in order. Each Go type has a reader, which is a function that decodes
-a JSON value on top of an existing value of that type.
+a JSON value on top of an existing value of that type. You combine readers to describe a type, as in
+`struct({"Count": int64})`.
 
 Go source: `encoding/json/decode.go, encode.go`.
 """

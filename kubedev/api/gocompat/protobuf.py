@@ -1,8 +1,9 @@
 """Encode and decode a ContainerAllocateResponse, which the kubelet's checkpoint stores as protobuf bytes.
 
-This is written by hand because the kubelet must also run where the protobuf library isn't available. Maps are
-written in order, so equal messages produce equal bytes. Like Kubernetes' generated code, the decoder skips unknown
-fields and rejects a known field with the wrong wire type.
+This module doesn't use the protobuf library, because the simulated kubelet must also run where that isn't
+available. Map entries are written in the order they are stored, so equal messages produce equal bytes. Like
+Kubernetes' generated code, the decoder skips unknown fields, and rejects a known field that has the wrong wire
+type.
 
 Go source: `k8s.io/kubelet/pkg/apis/deviceplugin/v1beta1/api.pb.go: Marshal, Unmarshal`.
 """

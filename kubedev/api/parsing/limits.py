@@ -36,7 +36,10 @@ MAX_DEPTH = 500
 """How deeply lists and objects may be nested."""
 
 MAX_ALIAS_RATIO, MIN_ALIAS_RATIO = 0.99, 0.10
-"""The share of a small and of a very large YAML document that may come from aliases. kubectl has the same limits."""
+"""The fraction of a YAML document that may come from aliases, as in kubectl.
+
+It falls from `MAX_ALIAS_RATIO` for a small document to `MIN_ALIAS_RATIO` for a very large one.
+"""
 
 MAX_PODS = 10_000
 """The maximum total number of pods that the manifests of one command can create."""

@@ -41,7 +41,7 @@ TOLERATION_SECONDS = 300
 
 
 class NamespaceError(ValueError):
-    """An object in a namespace that doesn't exist. The message is Kubernetes' own."""
+    """Raised for an object whose namespace doesn't exist. The message is Kubernetes' own."""
 
 
 def check_namespace(namespace: str, known: Collection[str]) -> None:
@@ -132,14 +132,17 @@ def _with_runtime_class(pod: Pod, runtime: RuntimeClass) -> Pod:
 
 
 def with_default_tolerations(pod: Pod) -> Pod:
-    """Let a pod stay on a not-ready or unreachable node for 300 seconds, unless it has its own toleration."""
+    """Add the tolerations that let a pod stay on a not-ready or unreachable node for 300 seconds.
+
+    Each one is added only if the pod doesn't already tolerate that taint.
+    """
     added = added_tolerations(IdentityKey(pod.tolerations))
     return replace(pod, tolerations=added) if added is not pod.tolerations else pod
 
 
 @lru_cache(maxsize=256)  # lets pods from the same template keep sharing their tolerations
 def added_tolerations(tolerations_key: IdentityKey[tuple[Toleration, ...]]) -> tuple[Toleration, ...]:
-    """Add the default tolerations that are missing. Return the same tuple if none are."""
+    """Return the tolerations plus any missing default ones. If nothing is missing, return the same tuple."""
     existing = tolerations_key.value
     added = [
         Toleration(key, "Exists", effect="NoExecute", toleration_seconds=TOLERATION_SECONDS)

@@ -1,6 +1,8 @@
-"""Validate the names of drivers, devices and attributes, and the lists in DRA objects.
+"""Validation helpers for Dynamic Resource Allocation objects.
 
-Go: `pkg/apis/resource/validation/validation.go`.
+They check the names of drivers, devices and attributes, and check lists for their length and for duplicates.
+
+Go source: `pkg/apis/resource/validation/validation.go`.
 """
 
 import re
@@ -82,7 +84,10 @@ def too_many_problems(items: Sequence[object], max_items: int, path: str) -> Pro
 
 
 def duplicate_problems(keys: Iterable[str], path: str, suffix: str = "") -> Problems:
-    """Report the duplicate keys in a list. Go: `validateSet`."""
+    """Report the duplicate keys in a list.
+
+    `suffix`, such as ".name", is added to each item's path. Go: `validateSet`.
+    """
     seen: set[str] = set()
     for i, key in enumerate(keys):
         if key in seen:

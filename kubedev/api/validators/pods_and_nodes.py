@@ -1,7 +1,7 @@
 """Validate the fields of pods and nodes that affect devices and scheduling, with the API server's error messages.
 
-Fill in an object's defaults before you validate it. The messages differ from Kubernetes in one way, on purpose.
-Where the API server prints a quantity as a Go struct, we print it as you would write it.
+Fill in an object's defaults before you validate it. The messages deliberately differ from Kubernetes' in one way. The
+API server prints some quantities as Go structs, whereas we print them as you would write them, such as `500m`.
 
 Go source: `pkg/apis/core/validation/validation.go`.
 """

@@ -1,4 +1,4 @@
-"""Admission checks for DRA objects, and notes about the parts of them that have no effect."""
+"""Admission checks for Dynamic Resource Allocation (DRA) objects, and notes about fields that have no effect."""
 
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
@@ -35,7 +35,7 @@ def admin_access_problems(obj: object, namespace_labels: Mapping[str, str]) -> P
 
 
 def device_notes(values: Mapping[str, Any], gates: Collection[str] = ()) -> Iterator[str]:
-    """Yield a note for each part of a valid manifest that has no effect. Other kinds of objects get none."""
+    """Yield a note for each part of a valid DRA object that has no effect. Yield nothing for any other kind."""
     if values["kind"] not in _KINDS:
         return
     obj = _KINDS[values["kind"]].parse(values)

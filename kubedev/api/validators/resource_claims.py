@@ -1,8 +1,10 @@
-"""Defaults and validation for claims, claim templates, device classes and the claims of a pod.
+"""Defaults and validation for ResourceClaims, ResourceClaimTemplates, DeviceClasses, and a pod's references to claims.
 
-The errors are the API server's. Our estimate of a CEL expression's cost is lower than the API server's.
+The error messages are the API server's. Device selectors are written in CEL (Common Expression Language), and the
+API server rejects those that are too expensive to evaluate. Our cost estimate is a lower bound, so we may accept a
+selector that it would reject.
 
-Go: `pkg/apis/resource/validation/validation.go`, `pkg/apis/resource/v1/defaults.go`, and for pods
+Go source: `pkg/apis/resource/validation/validation.go`, `pkg/apis/resource/v1/defaults.go`, and for pods
 `pkg/apis/core/validation/validation.go: validatePodResourceClaims, validateResourceClaimNames`.
 """
 
@@ -72,7 +74,9 @@ def default_device_object(obj: DeviceObject, gates: Collection[str] = ()) -> Dev
 
 
 def default_request(request: DeviceRequest, gates: Collection[str] = ()) -> DeviceRequest:
-    """Make a request ask for one device unless it says otherwise.
+    """Fill in a request's defaults, so that it asks for exactly one device unless it says otherwise.
+
+    `admin_access` is dropped if its feature gate is off.
 
     Go: `SetDefaults_ExactDeviceRequest`, `dropDisabledDRAAdminAccessFields`.
     """
@@ -231,7 +235,10 @@ def reference_problems(
 
 
 def configuration_problems(config: DeviceConfiguration, path: str) -> Problems:
-    """Check opaque configuration. Go: `validateDeviceConfiguration`."""
+    """Check a `config` entry, which needs a driver and a JSON object of parameters.
+
+    Go: `validateDeviceConfiguration`.
+    """
     if not config.driver and config.parameters is None:
         yield required(f"{path}.opaque")
         return

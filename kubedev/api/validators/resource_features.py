@@ -1,6 +1,6 @@
-"""Name the DRA features that an object uses but kubedev doesn't model.
+"""List the Dynamic Resource Allocation (DRA) features that an object uses but kubedev doesn't model.
 
-The allocator ignores these fields, so any answer that depends on them has to be marked as uncertain.
+kubedev's allocator ignores these features, so any answer that depends on them has to be marked as uncertain.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -27,7 +27,7 @@ _BY_FIELD = {field: name for name, fields in _FEATURES.items() for field in fiel
 
 @dataclass(frozen=True, slots=True)
 class Feature:
-    """A feature that kubedev doesn't model, and the field or CEL function that uses it."""
+    """A feature that kubedev doesn't model. `field` is the manifest field or selector function that uses it."""
 
     name: str
     field: str
@@ -42,7 +42,7 @@ def unmodeled_features(obj: DeviceObject) -> tuple[Feature, ...]:
 
 
 def slice_features(obj: ResourceSlice) -> Iterator[Feature]:
-    """Yield the unmodeled features of a slice as a whole, without those of its devices."""
+    """Yield the unmodeled features in a slice's own fields. Use `device_features` for its devices."""
     return _field_features(obj.unmodeled)
 
 
@@ -73,7 +73,8 @@ def _features(obj: DeviceObject) -> Iterator[Feature]:
                 if option.allocation_mode not in ("", ALL, EXACT_COUNT):
                     yield Feature("an unknown allocationMode", option.allocation_mode)
             if any(option.allocation_mode == ALL for option in request.first_available[1:]):
-                # After one device of such a subrequest, the 1.34.3 allocator continues with the first subrequest.
+                # This is a bug in 1.34.3. After it allocates one device for such a subrequest, the allocator
+                # continues with the first subrequest instead.
                 yield Feature(
                     "fixes for the 1.34.3 bug in allocationMode All as a fallback", "firstAvailable"
                 )

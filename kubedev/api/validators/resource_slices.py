@@ -82,7 +82,10 @@ def node_selection_problems(resource_slice: ResourceSlice, gates: Collection[str
 
 
 def device_problems(device: Fields, path: str, nested: bool = True, gates: Collection[str] = ()) -> Problems:
-    """Check a device's name, attributes and capacities. Go: `validateDevice`, `validateBasicDevice`."""
+    """Check a device's name, attributes and capacities. Go: `validateDevice`, `validateBasicDevice`.
+
+    If `nested` is true, the attributes and capacities are under `basic`, as in v1beta1.
+    """
     yield from label_problems(device.text("name"), f"{path}.name")
     if DRA_V1BETA2 not in gates and nested and not device.has("basic"):
         yield required(f"{path}.basic")
