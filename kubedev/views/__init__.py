@@ -1,6 +1,11 @@
 """Diagrams, graphs, tables and widgets that display a cluster's state.
 
-There are two ways to describe a diagram. The labs' diagrams in `diagrams` are drawn on a `drawing.Canvas`.
-Diagrams that are animated from one step to the next are a `picture.Picture`, which is a list of shapes (marks)
-with stable keys. Throughout this package, "the reader" is the person who takes the course.
+There are two kinds of diagram:
+
+- A `drawing.Diagram` is a still image, drawn by coordinates on a `drawing.Canvas`. The labs use these. They are
+  in the `diagrams` package, which is the place to add a new one.
+- A `picture.Picture` is a list of shapes with stable keys, so it can be animated from one step to the next. The
+  diagram of `Cluster.show` is one of these, and so are the diagrams that `layout.py` arranges automatically.
+
+Throughout this package, "the reader" is the person who takes the course.
 """

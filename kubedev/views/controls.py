@@ -1,8 +1,9 @@
 """Controls inside a diagram, and the actions that they trigger, as plain data.
 
 An action is a small mapping, such as `{"do": "set_health", "node": "gpu-node-1", "device": "d0"}`. In a
-notebook, the `Stage` widget replaces each `Control` with an HTML element, and adds the selected or typed value
-to the action as `value`. In a static SVG, the control is only drawn.
+notebook, the `Stage` widget replaces each `Control` with an HTML element. When the user operates it, the widget
+sends the action to the kernel, with any selected or typed value added as `value`. In a static SVG, a control is
+just a drawing.
 """
 
 import json

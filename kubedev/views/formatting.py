@@ -7,7 +7,7 @@ __all__ = ["format_mask", "natural_list", "natural_sort_key"]
 
 
 def format_mask(mask: int | None) -> str:
-    """Format a NUMA mask as a set of nodes, such as `{0,1}`. None means any node."""
+    """Format a NUMA bit mask as a set of nodes. For example, 0b11 becomes `{0,1}`. None means any node."""
     if mask is None:
         return ui_text("mask.any")
     return ui_text("mask.nodes", nodes=",".join(map(str, nodes_of(mask))))

@@ -22,10 +22,10 @@ _BOX_HEIGHT, _ROW_PITCH, _HEADING_HEIGHT = 24.0, 30.0, 26.0
 
 
 def graph_picture(graph: "nx.DiGraph", width: float = WIDTH) -> Picture:
-    """Draw a graph with one column for each `kind` of node. Nodes without a kind get one column for each layer.
+    """Draw a graph with one column for each value of its nodes' `kind` attribute.
 
-    If a column has too many nodes, those with incoming edges are preferred, and a note says how many are omitted.
-    The tables list all nodes.
+    Nodes without a kind are grouped by their depth in the graph instead. If a column has too many nodes, those without
+    incoming edges are dropped first, and a note says how many are omitted. The tables list all nodes.
     """
     columns = _columns(graph)
     counts = ", ".join(ui_text("graph.count", count=len(nodes), kind=kind) for kind, nodes in columns.items())
@@ -47,7 +47,7 @@ def _rows(graph: "nx.DiGraph") -> Iterator[tuple[str, str]]:
 
 
 def _columns(graph: "nx.DiGraph") -> dict[str, list[Hashable]]:
-    """Group the nodes by kind, in the graph's order. Sort each column so that nodes are close to their successors."""
+    """Group the nodes into columns by kind, ordered by depth. Sort each column to put nodes near their successors."""
     layers, kinds = assign_layers(graph), dict(graph.nodes(data="kind"))
     deepest_layer: dict[str, int] = {}
     columns: dict[str, list[Hashable]] = {}

@@ -3,8 +3,8 @@
 Graph nodes are strings such as `pod web` or `device gpu-node-1 d0`. Their `kind` attribute gives their type,
 and other attributes of nodes and edges hold the details.
 
-The layout functions of networkx need numpy, so `layered` assigns layers instead. Each function imports
-networkx when it is called, so that the import doesn't delay a notebook's first diagram.
+The layout functions of networkx need numpy, which we avoid, so `assign_layers` does a simple layout instead. Each
+function imports networkx when it is called, so that the import doesn't delay a notebook's first diagram.
 """
 
 from collections.abc import Hashable, Iterable, Mapping
@@ -79,7 +79,7 @@ def _role(pod: Pod | None, container: str) -> str:
 
 
 def _known_devices(state: DeviceManagerState) -> Iterable[tuple[str, str]]:
-    """Return the (resource, device) pairs that are listed or allocated, in order and without duplicates."""
+    """Return each (resource, device) pair that a plugin has listed or a pod holds, without duplicates."""
     listed = [
         (resource, device)
         for resource, resource_devices in state.all_devices.items()
@@ -112,8 +112,14 @@ def life_cycle_graph(transitions: Mapping[tuple[str, str], str]) -> "nx.MultiDiG
 def allocation_graph(decision: DevicesToAllocate) -> "nx.DiGraph":
     """Return a graph of the sets of devices that the kubelet narrows down during an allocation.
 
-    Each node is a set, with the attributes `layer` and `devices`. The layers are (all), (healthy), (reusable,
-    available), (aligned, unaligned, no_affinity) and (taken). An edge's `devices` are those in both of its sets.
+    Each node is a set, with the attributes `layer` and `devices`. An edge joins two sets that overlap, and its
+    `devices` attribute has the devices that they share. The layers are:
+
+    0. all
+    1. healthy
+    2. reusable, available
+    3. aligned, unaligned, no_affinity
+    4. taken
     """
     import networkx as nx
 
@@ -171,10 +177,10 @@ def machine_graph(config: KubeletConfig, devices: DeviceManagerState | None = No
 
 
 def messages_graph(state: ClusterState) -> "nx.MultiDiGraph":
-    """Return a graph with an edge from sender to receiver for each message so far, keyed by the message's number.
+    """Return a graph of the messages between the cluster's components, with an edge from each sender to its receiver.
 
-    An edge has the attributes `kind` (rpc, stream, api or local), `at` (the time in seconds), `says` (the key of
-    the message's template in `texts/en.toml`) and `values` (the template's arguments).
+    An edge's key is the message's number. Its attributes are `kind` (rpc, stream, api or local), `at` (the time in
+    seconds), `says` (the key of the message's template in `texts/en.toml`) and `values` (the template's arguments).
     """
     import networkx as nx
 

@@ -1,14 +1,13 @@
 """Automatic layout for diagrams, which are described as trees of parts.
 
 Each part is laid out for a given width and then reports its height. No position is set by hand, so parts can't
-overlap or be cut off. Parts that don't fit side by side are stacked. `picture` turns a tree into a `Picture`,
-and derives its tables and alt text from the same tree.
+overlap or be cut off. Parts that don't fit side by side are stacked. `build_picture` turns a tree into a
+`Picture`, and derives its tables and alt text from the same tree.
 
-    picture(title, caption, Column(Grid(Card("web", Words("...")), Card("db", Words("..."))), Legend(...)))
+    build_picture(title, caption, Column(Grid(Card("web", Label("...")), Card("db", Label("..."))), Legend(...)))
 
-This module has the containers, `part.py` has text and other small parts, and the `parts` package has arrows
-and the parts that display data. All of them implement the methods of `Part`: `lay` (lay out), `least` (minimum
-width), `wish` (preferred width), `says` (text for a table cell) and `about` (alt text).
+This module has the containers. `part.py` has the base class `Part` and small parts such as text, and the `parts`
+package has arrows and the parts that display data. All sizes are in pixels.
 """
 
 from collections.abc import Iterator, Sequence
@@ -60,7 +59,7 @@ PANEL_PADDING = 14.0
 
 
 def build_picture(title: str, caption: str, body: Part, width: float = WIDTH) -> Picture:
-    """Lay out a tree of parts for `width`, and return it as a `Picture`. `sentence` is the caption."""
+    """Lay out a tree of parts for `width`, and return it as a `Picture`."""
     block = body.layout(width, "at")
     description = body.alt_text()
     alt = (
@@ -101,8 +100,9 @@ class Column(Part):
 class Row(Part):
     """A row of parts with equal heights. The parts are stacked if any of them would get less than its minimum width.
 
-    `shares` gives the parts' relative widths, and a part with a share of 0 gets its preferred width. If `middle`
-    is true, the parts keep their own heights and are centered vertically.
+    `weights` gives the parts' relative widths, and a part with a weight of 0 gets its preferred width. For example,
+    `weights=(1, 0)` keeps the second part as narrow as its contents and gives the rest to the first. If
+    `center_vertically` is true, the parts keep their own heights.
     """
 
     def __init__(
@@ -175,10 +175,9 @@ class Row(Part):
 
 
 class Grid(Part):
-    """A grid of equally wide parts. `across` is the maximum number of columns.
+    """A grid of equally wide parts. The parts in each row have equal heights.
 
-    The parts in a row have equal heights. When space is short, a grid drops columns before the `Row` around it
-    starts to stack its parts.
+    If space is short, the grid uses fewer columns. Its minimum width is that of a single column.
 
     If `caption` is set, the grid also produces a table that has a row for each card and a column for each `Field`.
     """
@@ -210,7 +209,7 @@ class Grid(Part):
         return stack_blocks(rows, self.gap)
 
     def _with_aligned_cards(self, width: float, columns: int) -> Iterator[Part]:
-        """Yield the parts. If a row has only cards with the same number of parts, align their contents."""
+        """Yield the parts. If a row has only cards, all with equally many children, align their contents."""
         for first in range(0, len(self._parts), columns):
             row = self._parts[first : first + columns]
             cards = [part for part in row if isinstance(part, Card)]
@@ -252,7 +251,7 @@ def _side_by_side(blocks: Sequence[Block], pitch: float) -> Block:
 
 
 def align_cards(cards: Sequence["Card"], width: float) -> list["Card"]:
-    """Return copies of the cards in which the titles and corresponding parts have equal heights at this `width`."""
+    """Return copies of the cards, padded so that their titles and children line up when each card is `width` wide."""
     inner_width = width - 2 * cards[0].padding()[0]
     heights = [
         max(part.layout(inner_width, "").height for part in corresponding_parts)
@@ -263,7 +262,7 @@ def align_cards(cards: Sequence["Card"], width: float) -> list["Card"]:
 
 
 class MinHeight(Wrapper):
-    """A wrapper that gives a part a minimum height. `high` is that height in pixels."""
+    """A wrapper that gives a part a minimum height."""
 
     def __init__(self, part: Part, min_height: float) -> None:
         super().__init__(part)
@@ -275,7 +274,7 @@ class MinHeight(Wrapper):
 
 
 class NoMinWidth(Wrapper):
-    """A wrapper that removes a part's minimum width, so that a long name wraps instead of breaking up the row."""
+    """A wrapper that removes a part's minimum width. A long name then wraps instead of forcing its `Row` to stack."""
 
     def min_width(self) -> float:
         return 0.0
@@ -290,9 +289,9 @@ def _fields(part: Part) -> Iterator["Field"]:
 
 
 class Field(Wrapper):
-    """A part that is also a column in its grid's table.
+    """A part of a card whose text also appears in the table of the surrounding `Grid`, in the column `heading`.
 
-    `head` is the column's heading. If `shown` is true, the heading is also drawn above the part.
+    If `show_heading` is true, the heading is also drawn above the part.
     """
 
     def __init__(self, heading: str, *parts: Part, show_heading: bool = False) -> None:
@@ -308,11 +307,11 @@ class Card(CachedPart):
     """A container with a title.
 
     Args:
-        look: "panel" draws a plain background. Any other style draws a box with a border.
+        look: The style. "panel" draws a plain background, and any `picture.Look` draws a box with a border.
         corner: Parts for the right end of the title line.
         key: Identifies the card for arrows, and from one step to the next.
-        high: The minimum height in pixels.
         name: Replaces the title in the alt text.
+        action: The action that a click on the box triggers. A panel ignores it.
     """
 
     def __init__(
@@ -343,7 +342,7 @@ class Card(CachedPart):
         return self._parts
 
     def with_parts(self, header_height: float, *parts: Part) -> "Card":
-        """Return a copy of the card with different parts. `top` is the minimum height of its header."""
+        """Return a copy of the card with different parts. `header_height` is the minimum height of its header."""
         card = copy(self)
         vars(card).pop("_contents", None)
         card._layouts = {}

@@ -1,7 +1,8 @@
 """The base class for the parts of a diagram, and the simplest parts, such as text, spacing and controls.
 
-`grammar.py` arranges parts in rows and columns. Laying out a part produces a `Block`, and drawing a block produces
-marks, which are the positioned shapes that `picture.py` defines.
+A diagram is described as a tree of parts, and `layout.py` has the rows and columns that hold them. Drawing takes
+two passes. First, `part.layout(width, key)` returns a `Block`, which knows its height. Then `block.draw(x, y,
+height)` yields marks, which are the positioned shapes that `picture.py` defines. All sizes are in pixels.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -33,7 +34,11 @@ _MIN_WRAP_WIDTH = 90.0  # Text that wraps in fewer pixels than this is hard to r
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """A part that has been laid out for a width. `draw(x, y, height)` yields its marks, stretched to `height`."""
+    """A part that has been laid out for a width.
+
+    `height` is the height that it needs. `draw(x, y, height)` yields its marks with the top left corner at (x, y).
+    The caller may pass a greater height, for example to make all cards in a row equally tall.
+    """
 
     height: float
     draw: Callable[[float, float, float], Iterator[Mark]]
@@ -49,7 +54,7 @@ class Part:
         raise NotImplementedError
 
     def min_width(self) -> float:
-        """Return the minimum width. If less room is available, the part should get a row of its own."""
+        """Return the minimum width. A `Row` that can't give each part this much stacks its parts instead."""
         return 0.0
 
     def preferred_width(self) -> float:
@@ -61,11 +66,11 @@ class Part:
         return ()
 
     def cell_text(self) -> str:
-        """Return the part's contents as text for a table cell."""
+        """Return the part's contents as plain text, for a cell in one of the diagram's tables."""
         return " ".join(text for part in self.parts() if (text := part.cell_text()))
 
     def alt_text(self) -> str:
-        """Return a description of the part for the diagram's alt text."""
+        """Describe the part for screen readers. An empty string leaves it out of the diagram's alt text."""
         return ", ".join(text for part in self.parts() if (text := part.alt_text()))
 
     def tables(self) -> tuple[Table, ...]:
@@ -79,7 +84,10 @@ def line_height(size: int = SIZE_TEXT) -> float:
 
 
 class CachedPart(Part):
-    """The base class for parts that cache their layout and marks, because later diagrams may reuse them."""
+    """The base class for parts that cache their layout and marks. Subclasses implement `_layout`.
+
+    The cache saves time when the diagrams of several steps share one part.
+    """
 
     def __init__(self) -> None:
         self._layouts: dict[tuple[float, str], Block] = {}
@@ -118,7 +126,8 @@ class Wrapper(Part):
 class Label(Part):
     """Text that wraps and is never truncated.
 
-    `tone` is the name of its color, and `key` identifies it from one step of the diagram to the next.
+    `tone` is the name of a color in `style.PALETTE`. `key` identifies the text from one step of the diagram to the
+    next, and defaults to its position in the tree of parts.
     """
 
     text: str
@@ -159,7 +168,7 @@ class Label(Part):
 
 @dataclass(frozen=True, slots=True)
 class Space(Part):
-    """Empty space. `high` is its height in a column, and `wide` is its width in a row, both in pixels."""
+    """Empty space. Set `height` for use in a column, or `width` for use in a row."""
 
     height: float = 0.0
     width: float = 0.0
@@ -173,7 +182,7 @@ class Space(Part):
 
 @dataclass(frozen=True, slots=True)
 class HiddenTable(Part):
-    """A table that accompanies the diagram without being drawn. It holds the details and numbers that don't fit."""
+    """A table that takes up no space in the drawing. It appears in the collapsed section below the diagram."""
 
     table: Table
 
@@ -186,7 +195,7 @@ class HiddenTable(Part):
 
 @dataclass(frozen=True, slots=True)
 class ControlPart(Part):
-    """A part that shows a control at its natural width. `what` is the control, such as a `Button`."""
+    """A part that shows a control, such as a `Button`, at its natural width."""
 
     control: ControlSpec
     key: str = ""
@@ -207,7 +216,7 @@ class ControlPart(Part):
 
 
 def stack_blocks(blocks: Sequence[Block], gap: float) -> Block:
-    """Stack blocks vertically into one block. A block with no height doesn't get a gap either."""
+    """Stack blocks vertically into one block, with `gap` between them. Empty blocks take up no space."""
     tops = [0.0, *accumulate(block.height + gap * (block.height > 0) for block in blocks)]
     last = max((n for n, block in enumerate(blocks) if block.height), default=-1)
     total = tops[last] + blocks[last].height if last >= 0 else 0.0

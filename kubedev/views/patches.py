@@ -1,8 +1,8 @@
 """Convert diagrams into JSON documents for the browser, and compute the patches between them.
 
-A document consists of keyed SVG fragments and table rows. A patch lists the fragments that changed, the keys
-that were removed, and the rows that differ. picture.js applies the patches, whether they come from a kernel or
-from a recording.
+A document holds a diagram's tables, and an SVG fragment for each of its shapes (marks). A patch lists the
+fragments that changed, the marks that were removed, and the table rows that differ. picture.js applies the
+patches, whether they come from a running kernel or were saved in a page.
 """
 
 from collections.abc import Iterable, Sequence
@@ -126,7 +126,10 @@ def _columns(doc: Document) -> list[tuple[str, tuple[str, ...]]]:
 
 
 def _retained_marks(old: Document, new: Document) -> dict[str, tuple[str, str]]:
-    """Return the old position and fragment of each mark that keeps its drawing order. The others are recreated."""
+    """Return the marks that the page can keep, as a map from key to (old position, old fragment).
+
+    A mark that has moved in the drawing order is left out, so the patch removes it and adds it again.
+    """
     order = {key: index for index, (key, _, _) in enumerate(old.marks)}
     retained = {}
     last = -1
@@ -150,6 +153,7 @@ def _changed_marks(retained: dict[str, tuple[str, str]], new: Document) -> Itera
 
 
 def _row_change(index: int, old: Table, new: Table) -> list[object] | None:
+    """Return the entry for `JsonPatch.rows` that turns one table into the other, or None if their rows are equal."""
     if old.rows == new.rows:
         return None
     shorter = min(len(old.rows), len(new.rows))

@@ -1,10 +1,15 @@
 """A diagram as an immutable value, with positioned shapes (marks), a caption, tables and alt text.
 
-Views build a `Picture` from a cluster's state. `svg`, `patches` and `widgets.live` render it. A mark's `key`
-identifies it from one step to the next, so a mark that keeps its key and changes its position is animated.
+Other modules build a `Picture` from a cluster's state, and `svg`, `patches` and `widgets.live` render it. A mark's
+`key` identifies it from one step to the next, so a mark that keeps its key and changes its position is animated.
 
-Coordinates are in pixels, and `WIDTH` is the default width. The title and caption (`sentence`) appear above the
-diagram and aren't marks. A mark's `tone` is the name of a color in `style.PALETTE`, and "lit" means highlighted.
+Coordinates are in pixels, and `WIDTH` is the default width. The title and the caption appear above the diagram and
+aren't marks. Released code can read the fields below, so they keep these short names:
+
+- `sentence` is the caption.
+- `tone` is the name of a color in `style.PALETTE`.
+- `look` is the name of a style.
+- `lit`, as a field or a style, means highlighted.
 """
 
 from collections.abc import Iterable
@@ -39,7 +44,11 @@ __all__ = [
 
 Point = tuple[float, float]
 Look = Literal["plain", "lit", "muted", "dead", "mask", "impossible", "preferred"]
-"""The style of a box. "dead" and "impossible" have a dashed outline, and "mask" is the color of a NUMA mask."""
+"""The style of a box.
+
+"lit" is highlighted, and "muted" has no fill. "dead" and "impossible" have a dashed outline. "mask" and "preferred"
+are outlined in the colors for a NUMA mask and for a preferred choice.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,7 +120,10 @@ class Text:
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """A connector or divider through `points`, with an optional arrowhead at its end."""
+    """A connector or divider through `points`, with an optional arrowhead at its end.
+
+    The styles are "quiet" (gray), "faint" and "rule" (light gray), and "lit" and "strong" (thick, in the accent color).
+    """
 
     key: str
     points: tuple[Point, ...]
@@ -161,7 +173,7 @@ class Dot:
 
 @dataclass(frozen=True, slots=True)
 class Dots:
-    """Many points in the same style."""
+    """Many points in the same style, drawn as a single shape."""
 
     key: str
     points: tuple[Point, ...]
@@ -231,7 +243,8 @@ class Picture:
 def make_table(name: str, columns: str, rows: Iterable[tuple[str, ...]]) -> Table:
     """Return a table whose caption and headings come from `texts/en.toml`.
 
-    `name` and each word in `columns` are keys in that file, without the prefix `table.`.
+    For example, `make_table("pods", "pod phase", rows)` takes its caption from the key `table.pods`, and its headings
+    from `table.pod` and `table.phase`.
     """
     headings = tuple(ui_text(f"table.{column}") for column in columns.split())
     return Table(ui_text(f"table.{name}"), headings, tuple(rows))
@@ -240,7 +253,10 @@ def make_table(name: str, columns: str, rows: Iterable[tuple[str, ...]]) -> Tabl
 def legend_marks(
     key: str, x: float, y: float, states: tuple[DeviceState, ...], *, preferred: bool = False
 ) -> list[Mark]:
-    """Return a legend with each state's symbol and name, in a row that starts at `x` on the baseline `y`."""
+    """Return a legend with each state's symbol and name, in a row that starts at `x` on the baseline `y`.
+
+    If `preferred` is true, add an entry for the star on preferred devices.
+    """
     marks: list[Mark] = []
     for state in states:
         marks.append(Cell(f"{key}/{state.value}", x, y - 13, 16, "", state))

@@ -2,7 +2,7 @@
 
 Color is never the only sign of a state. Each state also has its own style (outlined, filled, hatched, dashed or
 starred) and a label. Every color has a light and a dark variant. Text colors have a contrast ratio of at least
-4.5:1 on every background that they appear on, which tests/unit/views/test_style.py checks.
+4.5:1 on every background that they appear on, and tests/unit/views/test_style.py checks that.
 """
 
 from collections.abc import Sequence
@@ -55,7 +55,11 @@ PALETTE: dict[str, tuple[str, str]] = {
     "accent": ("#0067a5", "#4aa8e0"),
     "on-accent": ("#ffffff", "#10161c"),
 }
-"""The (light, dark) variants of each color, by name."""
+"""The (light, dark) variants of each color, by name.
+
+"ink" is for text, "ground" is the page's background, and "wash" is a pale highlight. "line" is for faint lines, and
+"edge" is for outlines and arrows. "mask" marks a set of NUMA nodes, and "on-accent" is for text on a filled shape.
+"""
 
 FONT = "Inter,'Segoe UI','Noto Sans',system-ui,sans-serif"
 MONO = "ui-monospace,'SF Mono',Menlo,Consolas,'DejaVu Sans Mono',monospace"
@@ -148,7 +152,7 @@ def wrap_and_truncate(
     bold: bool = False,
     mono: bool = False,
 ) -> Sequence[str]:
-    """Wrap `text` at spaces, and truncate what doesn't fit. `lines` is the maximum number of lines."""
+    """Wrap `text` at spaces into at most `max_lines` lines, and truncate what doesn't fit."""
     words = text.split()
     wrapped: list[str] = []
     while words and len(wrapped) < max_lines:
@@ -165,7 +169,7 @@ def wrap_and_truncate(
 
 
 def _is_break_point(before: str, after: str) -> bool:
-    """Return whether this is a good place to break a long word, which is after punctuation or before a capital."""
+    """Return whether a long word may be split between two characters: after punctuation, or before a capital."""
     return before in "/-.,:=" or (before.islower() and after.isupper())
 
 

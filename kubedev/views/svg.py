@@ -1,8 +1,8 @@
 """Render a diagram as SVG. The output is deterministic, has no IDs or scripts, and uses one small style sheet.
 
 Each of the diagram's shapes (marks, see `picture.py`) becomes a `<g>` fragment. It is drawn around its own origin
-and positioned with a translation, so moving a mark changes only one attribute. `standalone` produces a file, such
-as an image for a README. `inline` produces an element that follows the theme of its page.
+and positioned with a translation, so moving a mark changes only one attribute. `standalone_svg` produces a file,
+such as an image for a README. `inline_svg` produces an element that follows the theme of its page.
 """
 
 import json
@@ -127,7 +127,7 @@ def style_sheet(theme: Theme | None = None) -> str:
     for name in names:
         value = f"var(--kd-{name})" if theme is None else theme_color(name, theme)
         rules = rules.replace(f"${name}", value)
-    # A `Drawing` sets its own text sizes and colors, and it also needs the color accent-soft.
+    # A `Drawing` sets its own text sizes and colors, so our text rule must skip its text. It also uses accent-soft.
     if theme is None:
         rules = rules.replace(".kd text{", ".kd text:where(:not([fill])){")
         rules += ".kd{--kd-accent-soft:color-mix(in srgb,var(--kd-accent) 11%,var(--kd-card))}"
@@ -185,7 +185,7 @@ def positioned_fragment(mark: Mark) -> str:
 def inline_svg(picture: Picture, *, show_controls: bool = True) -> str:
     """Return a diagram as an `<svg>` element, for a page that includes `theme_sheet` and `style_sheet`.
 
-    If `controls` is false, the controls are left out and their space stays empty.
+    If `show_controls` is false, the controls are left out and their space stays empty.
     """
     bounds = _numbers(
         -_EDGE_PADDING, -_EDGE_PADDING, picture.width + 2 * _EDGE_PADDING, picture.height + 2 * _EDGE_PADDING
@@ -203,7 +203,7 @@ def inline_svg(picture: Picture, *, show_controls: bool = True) -> str:
 def standalone_svg(picture: Picture, theme: Theme, *, show_controls: bool = False) -> str:
     """Return a diagram as a complete SVG file in one theme, with its title, caption and description.
 
-    Controls don't work in a file, so they are left out unless `controls` is true.
+    Controls don't work in a file, so they are left out unless `show_controls` is true.
     """
     content_width = picture.width
     lines = wrap_text(picture.sentence, content_width, SIZE_TEXT + 1)

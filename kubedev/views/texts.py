@@ -37,7 +37,7 @@ def ui_text(key: str, **values: object) -> str:
 def templates(prefix: str) -> dict[str, str]:
     """Return the templates that share a key prefix, keyed by the rest of the key.
 
-    `room` is the prefix. For example, "stage" selects "stage.still" and returns it under the key "still".
+    For example, the prefix "stage" selects "stage.still" and returns it under the key "still".
     """
     return {
         key.removeprefix(f"{prefix}."): text for key, text in TEXTS.items() if key.startswith(f"{prefix}.")

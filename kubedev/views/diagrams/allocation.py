@@ -128,7 +128,7 @@ def _headroom(name: str) -> float:
 
 
 def _extent(flow: DeviceFlow, stack: Stack) -> Box:
-    """Return a stack's outline, stretched to the height of its labels."""
+    """Return a stack's outline, extended vertically to include its labels."""
     box = flow.box(stack)
     if stack.name in _SIDE_NOTES:
         return Box.around(box.cx, box.cy, box.width, max(box.height, 44))
@@ -138,7 +138,7 @@ def _extent(flow: DeviceFlow, stack: Stack) -> Box:
 
 
 def _make_room_for_notes(flow: DeviceFlow, stacks: Mapping[str, Stack]) -> None:
-    """Move the "In use" stack up and the "Unhealthy" stack down, until their notes don't overlap other stacks."""
+    """Move the "In use" stack up and the "Unhealthy" stack down, so that the notes beside them cover no other stack."""
     if in_use := stacks.get("In use"):
         later = [_extent(flow, stack).y for stack in stacks.values() if stack.x > in_use.x]
         in_use.top -= max([0, *(flow.box(in_use).cy + 24 - top for top in later)])

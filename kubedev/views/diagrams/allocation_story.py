@@ -1,6 +1,7 @@
 """Describe how the kubelet picked a container's devices, as a graph and in words.
 
-The input is the result of `devices_to_allocate`, which is called the decision. `allocation.py` draws the diagram.
+The input is the result of `devices_to_allocate`, which is called the decision. The kubelet narrows the node's
+devices down through a series of sets, such as "Healthy" and "Available". `allocation.py` draws the diagram.
 """
 
 from collections.abc import Iterable
@@ -113,7 +114,7 @@ class AllocationStory:
 
     @cached_property
     def graph(self) -> "nx.DiGraph[str]":
-        """A tree of sets with the devices as its leaves.
+        """A graph of the sets and their subsets, in which each device hangs below the smallest set that contains it.
 
         The only path from "All" to a device lists the sets that the device passed through. A device that was a
         candidate also has an edge to its outcome, which is "Allocated" or "Not needed".
@@ -171,7 +172,7 @@ class AllocationStory:
         return tuple(sorted(set(nodes or ()) - {NODE_WITHOUT_TOPOLOGY}))
 
     def mark(self, device: str) -> DeviceMark:
-        """Return how to draw a device before it is allocated."""
+        """Return the style in which to draw a device before this allocation."""
         sets = self.decision.sets
         if device in sets.reusable:
             return "reusable"
@@ -234,6 +235,7 @@ class AllocationStory:
         return f"Take {count}" if first else f"Take {count} more"
 
     def _graph_node(self, device: str) -> str:
+        """Return a device's name in the graph. It gets a prefix if a set has the same name."""
         return f"device {device}" if device in self.sets else device
 
     @property

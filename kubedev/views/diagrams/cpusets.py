@@ -59,7 +59,7 @@ def _cores(kubelet: KubeletState) -> dict[int, list[list[int]]]:
 
 
 def partly_owned_cores(kubelet: KubeletState, pod_uid: str) -> list[list[int]]:
-    """Return the cores on which the pod has some of the CPUs to itself, but not all of them."""
+    """Return each core on which some CPUs, but not all, are exclusive to the pod. A core is a list of CPUs."""
     pod_cpus = frozenset[int]().union(*kubelet.reconciled_cpus().assignments.get(pod_uid, {}).values())
     return [
         core
@@ -72,10 +72,10 @@ def partly_owned_cores(kubelet: KubeletState, pod_uid: str) -> list[list[int]]:
 def draw_cpusets(
     kubelet: KubeletState, pod_uid: str = "", title: str = "", *, narrow: bool = False
 ) -> Diagram:
-    """Draw one row of CPUs per container, with one pod highlighted.
+    """Draw one row of CPUs per container, and highlight the containers of the pod `pod_uid`.
 
-    A small machine's hardware is drawn too. If `narrow` is true, the hardware is left out and the diagram is narrow
-    enough to go next to a question.
+    If the machine is small, its hardware is drawn too. If `narrow` is true, the hardware is left out and the diagram is
+    narrow enough to go next to a question.
     """
     rows = sorted(read_cpusets(kubelet), key=lambda row: (row.pod_uid != pod_uid, not row.exclusive))
     cores, hardware = _cores(kubelet), read_hardware(kubelet, pod_uid)

@@ -16,7 +16,7 @@ from kubedev.views.formatting import natural_sort_key
 __all__ = ["DeviceFlow", "Stack", "count_of", "list_devices", "push_apart"]
 
 MAX_RIBBONS = 10
-"""With more devices than this, devices that go the same way share a ribbon."""
+"""With more devices than this, devices that pass through the same stacks share a ribbon."""
 
 MAX_SQUARES = 64
 """With more devices than this, a stack no longer shows a square for each one."""
@@ -39,8 +39,8 @@ def list_devices(devices: Collection[str], noun: str) -> str:
 def push_apart(ideal_tops: Sequence[float], sizes: Sequence[float], weights: Sequence[float]) -> list[float]:
     """Move items vertically just enough that they don't overlap, keeping their order. Return each item's new top.
 
-    `wanted` has each item's ideal top, and `sizes` has its height. Items with a greater weight move less. This is
-    isotonic regression with the pool-adjacent-violators algorithm.
+    `sizes` has the items' heights. Items with a greater weight move less. This is isotonic regression with the
+    pool-adjacent-violators algorithm.
     """
     offsets = [sum(sizes[:index]) for index in range(len(sizes))]
     pools: list[tuple[float, float, int]] = []
@@ -71,7 +71,11 @@ class Stack:
 
 
 class DeviceFlow:
-    """A layout of stacks and ribbons. Add the stacks column by column, and then draw the ribbons that connect them."""
+    """A layout of stacks and ribbons. Add the stacks column by column, and then draw the ribbons that connect them.
+
+    `summarized` is true if there are too many devices to give each its own ribbon. `labels` maps each device's ID to
+    the text in its square, which is a number if the IDs are too long.
+    """
 
     def __init__(self, devices: Iterable[str]) -> None:
         ids = sorted(devices, key=natural_sort_key)
@@ -142,7 +146,7 @@ class DeviceFlow:
             stack.top += distance
 
     def ribbon_midpoint(self, target: Stack, devices: Collection[str]) -> tuple[float, float]:
-        """Return the point halfway along the ribbons on which these devices arrive in a stack."""
+        """Return the point halfway along the ribbons that carry `devices` into the stack `target`."""
         sources = {
             d: self._routes[d][self._routes[d].index(target) - 1] for d in target.devices if d in devices
         }
@@ -151,7 +155,10 @@ class DeviceFlow:
         return (source.x + target.x) / 2, fmean(ends)
 
     def draw_ribbons(self, canvas: Canvas, color_of: Callable[[str, Stack, Stack], Color | None]) -> None:
-        """Connect each device's stacks. `color_of(device, source, target)` returns None to leave a ribbon out."""
+        """Connect each device's stacks with ribbons.
+
+        `color_of(device, source, target)` returns the color of one ribbon, or None to leave that ribbon out.
+        """
         sources = {
             (device, target): source
             for device, route in self._routes.items()

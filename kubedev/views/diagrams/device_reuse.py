@@ -44,7 +44,12 @@ _LEGEND = (
 class Turn:
     """The devices that one container got.
 
-    `kind` is "init", "sidecar" or "app". `reusable` and `free` are the devices that remain for later containers.
+    Attributes:
+        kind: "init", "sidecar" or "app".
+        reused: The devices that it took over from earlier init containers.
+        new: The devices that it took from the node's free ones.
+        reusable: The init containers' devices that later containers can still reuse.
+        free: The node's devices that are still free afterward.
     """
 
     name: str
@@ -98,8 +103,9 @@ def draw_device_reuse(
 ) -> Diagram:
     """Draw how the node's free devices pass through a pod's containers, and where they end up.
 
-    `states` has the device manager's state at the start and after each container. If `error` is given, the last of
-    those containers failed. `columns` limits the number of columns, so that a lab can reveal them step by step.
+    `states` has the device manager's state at the start and after each container. If `error` is given, the allocation
+    failed for the last of those containers. `columns` limits the number of columns, so that a lab can reveal them step
+    by step.
     """
     turns, noun = read_turns(pod, resource, states), device_noun(resource)
     graph = _graph(turns, failed=error is not None)

@@ -33,8 +33,8 @@ _MAX_TICKS = 24
 class ResourceComparison:
     """The comparison for one resource on one node, in the scheduler's units (millicores, bytes or devices).
 
-    `requested` is the total of the pods already on the node, and `request` is the new pod's amount. `short` is true
-    if the scheduler found that the node has too little.
+    `requested` is the total of the pods already on the node, and `request` is the new pod's amount. `insufficient` is
+    true if the scheduler found that the node has too little.
     """
 
     resource: str
@@ -71,7 +71,7 @@ class ResourceComparison:
 
 @dataclass(frozen=True, slots=True)
 class NodeFit:
-    """The scheduler's result for one node.
+    """The scheduler's result for one node. `reasons` says why the node was filtered out, and is empty if it wasn't.
 
     `checked` is false if the NodeResourcesFit filter never ran, for example because an earlier filter failed.
     """
@@ -141,7 +141,7 @@ def draw_fits(
 ) -> Diagram:
     """Draw a card for each of up to three nodes. A resource has the same scale on every card.
 
-    Each of `resources` gets a bar even if the pod doesn't request it. If `message` is true, the scheduler's event
+    Each of `resources` gets a bar even if the pod doesn't request it. If `show_message` is true, the scheduler's event
     message appears below the cards, with arrows to it from each node's reasons.
     """
     node_fits = read_node_fits(decision, nodes, resources)
@@ -175,7 +175,7 @@ def draw_fits(
 
 
 def _pick_nodes(nodes: Sequence[NodeFit], max_cards: int) -> list[NodeFit]:
-    """Choose the nodes to draw, and prefer those with reasons that no earlier node has."""
+    """Choose the nodes to draw. To show a variety of results, prefer the first node with each set of reasons."""
     first_with = {node.reasons: index for index, node in reversed(list(enumerate(nodes)))}
     ranked = sorted(range(len(nodes)), key=lambda index: first_with[nodes[index].reasons] != index)
     return [nodes[index] for index in sorted(ranked[:max_cards])]
@@ -338,6 +338,7 @@ def _counted_reasons(decision: Decision) -> dict[str, str]:
 def _draw_message(
     canvas: Canvas, top: float, decision: Decision, arrow_starts: Sequence[tuple[str, Point]]
 ) -> None:
+    """Draw the scheduler's event message. If there is room, each reason gets a box (chip) that the arrows point to."""
     if decision.node_name:
         canvas.panel(0, top, canvas.width, 84)
         _draw_event_name(canvas, top, "Scheduled", "free")

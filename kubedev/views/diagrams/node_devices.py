@@ -41,7 +41,7 @@ class NodeDevices:
     """One resource on one node.
 
     `devices` comes from the kubelet, and `capacity` and `allocatable` come from the Node's status. `requested` is
-    the scheduler's total for the pods on the node.
+    the sum of the requests of the node's pods, as the scheduler counts it.
     """
 
     node: str
@@ -67,7 +67,7 @@ class NodeDevices:
 
     @property
     def requestable(self) -> int:
-        """The number of devices that the scheduler still lets new pods request."""
+        """The number of devices that new pods can still request, according to the scheduler."""
         return max(self.allocatable - self.requested, 0)
 
 
@@ -84,9 +84,9 @@ def draw_node_devices(
     """Draw a node's GPUs.
 
     Args:
-        counts: Whether to draw brackets under the devices that count as free, allocatable and capacity.
+        show_counts: Whether to draw brackets under the devices that count as free, allocatable and capacity.
         control: In an interactive diagram, the name of the control that a click on a device sets.
-        show_room: Whether to add a line that shows how many more devices the scheduler can hand out.
+        show_requestable: Whether to add a line that shows how many more devices the scheduler can hand out.
     """
     height = (300 if show_counts else 170) + (40 if show_requestable else 0)
     canvas = Canvas(width, height)

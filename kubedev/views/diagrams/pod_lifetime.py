@@ -1,4 +1,7 @@
-"""Draw what a pod's containers request in each phase of its life, and the effective request that results."""
+"""Draw what a pod's containers request in each phase of the pod's life.
+
+The largest total of any phase is the pod's effective request, which the scheduler reserves for the whole time.
+"""
 
 import math
 from dataclasses import dataclass
@@ -98,6 +101,7 @@ def _number(amount: float) -> str:
 
 
 def _unit(resource: str, request: float) -> tuple[str, int]:
+    """Return the name of the unit in which to show a request, and its size. For example, ("MiB", 2**20)."""
     if resource in (MEMORY, EPHEMERAL_STORAGE) or resource.startswith("hugepages-"):
         units = [("bytes", 1), ("KiB", 2**10), ("MiB", 2**20), ("GiB", 2**30)]
         return [unit for unit in units if unit[1] <= max(request, 1)][-1]
@@ -182,8 +186,8 @@ def draw_pod_lifetime(
 ) -> Diagram:
     """Draw when each container runs, and stack up their requests below.
 
-    To give several diagrams the same layout, pass `scale_to` and `rows`. The vertical axis goes up to at least
-    `scale_to`, and `rows` is the minimum number of container rows.
+    To give several diagrams the same layout, pass `min_axis_top` and `min_rows`. The vertical axis goes up to at least
+    `min_axis_top`, and there is room for at least `min_rows` containers.
     """
     full_lifetime = read_lifetime(pod, resource)
     containers = len(pod.containers) + len(pod.init_containers)

@@ -1,4 +1,16 @@
-"""Draw a device plugin's registration with the kubelet as a sequence diagram, using a cluster's history."""
+"""Draw a device plugin's registration with the kubelet as a sequence diagram, using a cluster's history.
+
+The handshake has these steps:
+
+- "serve": The plugin starts listening on its socket.
+- "register": The plugin calls Register.
+- "check": The kubelet validates the request. This step is drawn only if it fails.
+- "dial": The kubelet connects to the plugin's socket.
+- "options": The kubelet calls GetDevicePluginOptions.
+- "reply": Register returns.
+- "stream": The kubelet calls ListAndWatch.
+- "list": The first device list arrives.
+"""
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
@@ -53,7 +65,7 @@ class Handshake:
 
     @property
     def failed_step(self) -> str | None:
-        """The step that failed: "check", "dial", "options" or "list"."""
+        """The step that failed, which is "check", "dial", "options" or "list". It is None if all steps succeeded."""
         if self.error is None:
             return "list" if self.devices is None else None
         return ("check", "dial", "options")[len(self.calls)]

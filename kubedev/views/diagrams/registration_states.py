@@ -1,4 +1,8 @@
-"""Draw the states of a device plugin's registration, using the kubelet's transition table `PLUGIN_PHASES`."""
+"""Draw the states of a device plugin's registration, using the kubelet's transition table `PLUGIN_PHASES`.
+
+The table calls them phases, and `_STATE_NAMES` has the name that the diagram shows for each. The main path is the
+row of states that a normal registration passes through. The other states are rare, and are drawn below it.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -109,7 +113,7 @@ def trace_registration(history: History, node: str) -> list[Transition]:
 
 
 def _node_status(device_count: int) -> dict[str, tuple[int, int]]:
-    """Return the capacity and allocatable that a node with one plugin reports, by the state of the registration."""
+    """Return the (capacity, allocatable) that a node with one plugin reports in each state of the registration."""
     resource = "example.com/gpu"
     connected = with_plugin(DeviceManagerState(), resource, make_devices(device_count))
     stopped, _ = stream_ended(connected, connected.endpoints[resource], now=0)
@@ -192,7 +196,7 @@ class _Route:
 
 
 def _route(transition: Transition, source: Box, target: Box) -> _Route:
-    """Route an edge from box `a` to box `b` so that it crosses no other edge."""
+    """Route an edge between two states' boxes so that it crosses no other edge."""
     if transition == _RESTART:
         x = target.x + 30
         return _Route([(x, target.y - 38), (x, target.y - 2)], (x, target.y - 46), from_dot=True)

@@ -31,8 +31,8 @@ class Snapshot:
 class PodOutcome:
     """A pod that was running before the restart.
 
-    `stopped` names its containers that request the resource and weren't running when the new kubelet started.
-    `error` is the kubelet's message if it rejected the pod, and `phase` is the pod's phase at the end.
+    `stopped_containers` names its containers that request the resource but weren't running when the new kubelet
+    started. `error` is the kubelet's message if it rejected the pod, and `phase` is the pod's phase at the end.
     """
 
     name: str
@@ -67,7 +67,7 @@ class Restart:
     pods: tuple[PodOutcome, ...]
 
     def graph(self) -> "nx.DiGraph[Any]":
-        """Link the checkpoint to the devices that it restores, and those to their pods and admission results."""
+        """Link the checkpoint to its devices, each device to its pod, and each pod to its admission result."""
         graph: nx.DiGraph[Any] = nx.DiGraph()
         graph.add_node("checkpoint", kind="file", label="Checkpoint file", layer=0)
         for device in self.restored.allocated:

@@ -1,4 +1,4 @@
-"""Draw a kubelet restart as a timeline, above the checkpoint file that connects the old kubelet to the new one."""
+"""Draw a kubelet restart as a timeline. Below it is the checkpoint file, which the new kubelet reads at startup."""
 
 import json
 from collections.abc import Sequence
@@ -11,7 +11,10 @@ from kubedev.views.drawing import WIDTH, Canvas, Color, DeviceMark, Diagram, Tab
 __all__ = ["COLUMN_COUNT", "draw_restart"]
 
 COLUMN_COUNT = 5
-"""The number of columns. They show the old kubelet, the downtime, the checkpoint, admission and the plugin's return."""
+"""The number of columns in the full diagram.
+
+They show the old kubelet, the downtime, the reading of the checkpoint, admission, and the plugin's return.
+"""
 
 MAX_PODS, MAX_DEVICES, MAX_ENTRIES = 4, 6, 2
 _COLUMN_EDGES = (150, 336, 470, 664, 858, WIDTH)
@@ -31,8 +34,8 @@ def draw_restart(
 ) -> Diagram:
     """Draw a kubelet restart.
 
-    `stages` is the number of columns to show. If `masked` is true, the new kubelet's healthy devices and allocatable
-    are replaced with question marks, so that a lab can ask about them.
+    `columns` is the number of columns to show. If `hide_answers` is true, the new kubelet's healthy devices and
+    allocatable are replaced with question marks, so that a lab can ask about them.
     """
     canvas = Canvas()
     pods = sorted(restart.pods, key=lambda pod: (not pod.error, not pod.devices))
@@ -149,7 +152,10 @@ def _draw_header(canvas: Canvas, restart: Restart, columns: int, bottom: float) 
 def _draw_bar(
     canvas: Canvas, y: float, start: int, end: int, columns: int, label: str, color: Color | None
 ) -> None:
-    """Draw a bar between two columns. A bar without a color is dashed, to show that something is absent."""
+    """Draw a bar from the column `start` up to the column `end`, which is excluded.
+
+    A bar without a color is dashed, to show that something is absent.
+    """
     if start >= columns:
         return
     x, width = _COLUMN_EDGES[start] + 1, _COLUMN_EDGES[min(end, columns)] - _COLUMN_EDGES[start] - 2

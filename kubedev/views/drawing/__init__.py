@@ -1,4 +1,4 @@
-"""The drawing kit for the course's diagrams: draw on a `Canvas`, and wrap it in a `Diagram`."""
+"""The tools for drawing the course's diagrams. Draw on a `Canvas`, and then wrap it in a `Diagram`."""
 
 from kubedev.views.drawing.canvas import Canvas, DeviceMark
 from kubedev.views.drawing.colors import Color

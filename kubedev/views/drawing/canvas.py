@@ -16,7 +16,10 @@ from kubedev.views.svg import hatch_path
 __all__ = ["DEVICE_STYLES", "Canvas", "DeviceMark"]
 
 DeviceMark = Literal["free", "taken", "other", "unhealthy", "unhealthy-taken", "reusable", "unknown"]
-"""How to draw a device. "taken" means allocated to the pod of interest, and "other" means allocated to another pod."""
+"""The style in which to draw a device.
+
+"taken" means allocated to the pod that the diagram is about, and "other" means allocated to another pod.
+"""
 
 DEVICE_STYLES: dict[str, tuple[Color, Color, Color, str]] = {
     "free": ("card", "free", "free", "free"),
@@ -27,7 +30,7 @@ DEVICE_STYLES: dict[str, tuple[Color, Color, Color, str]] = {
     "reusable": ("card", "reusable", "reusable", "reusable"),
     "unknown": ("card", "edge", "muted", "unknown to the kubelet"),
 }
-"""Mark -> (fill, outline, label color, what the mark means)."""
+"""Maps each `DeviceMark` to (fill color, outline color, label color, description for tooltips and legends)."""
 
 _FAN_BLADES = "M0 0Q9 0 8.4 8.6M0 0Q4.5 7.8 -3.3 11.5M0 0Q-4.5 7.8 -11.6 2.9"
 
@@ -85,7 +88,11 @@ class Canvas(Surface):
         tinted: bool = False,
         dashed: bool = False,
     ) -> Box:
-        """Draw a component. A `color` highlights it. A card taller than 80 px has its title at the top."""
+        """Draw a box for a component, such as the kubelet.
+
+        `color` highlights its outline, and `tinted` gives it a pale fill. The title is centered vertically, unless the
+        card is taller than 80 px.
+        """
         box = self.rect(
             x,
             y,
@@ -109,7 +116,7 @@ class Canvas(Surface):
         return box
 
     def code(self, x: float, y: float, width: float, text: str, *, highlight: Collection[int] = ()) -> Box:
-        """Draw a listing, such as YAML. `highlight` holds line numbers, starting at 1."""
+        """Draw a code listing, such as YAML. `highlight` holds line numbers, starting at 1."""
         lines = text.splitlines()
         box = self.rect(x, y, width, 19 * len(lines) + 20, stroke="line", radius=8)
         for number, line in enumerate(lines, 1):
@@ -217,8 +224,9 @@ class Canvas(Surface):
     ) -> Box:
         """Draw a device centered on (x, y). If it is smaller than 24 px, its label appears only in the tooltip.
 
-        `control` is for explorers, which are diagrams with controls such as sliders and lists. It names the control
-        that is set to this device's label when the device is clicked.
+        `control` is for explorers, which are diagrams with controls such as sliders and lists. It is the name of a
+        control, and a click on the device sets that control to the device's label. `key` lets an explorer animate the
+        device when it moves.
         """
         if mark not in DEVICE_STYLES:
             raise ValueError(f"unknown device mark {mark!r} (choose from {', '.join(DEVICE_STYLES)})")
@@ -270,7 +278,7 @@ class Canvas(Surface):
         *,
         control: str | None = None,
     ) -> Box:
-        """Draw a graphics card of 84 x 47 px around (x, y), with its device mark and a note below it."""
+        """Draw a graphics card of 84 x 47 px around (x, y), with a note below it. See `device` for the arguments."""
         box, is_allocated = Box.around(x, y, 84, 47), mark in ("taken", "unhealthy-taken")
         outline = "accent" if is_allocated else "edge"
         with self.clickable(control, label, label) if control else nullcontext():
@@ -294,7 +302,10 @@ class Canvas(Surface):
     def legend(
         self, x: float, y: float, entries: Iterable[tuple[str, str]], *, width: float | None = None
     ) -> Box:
-        """Draw (device mark or color, meaning) pairs in a row centered on `y`, wrapping at `width`."""
+        """Draw a legend in a row that is centered on `y` and wraps at `width`.
+
+        Each entry is a pair of a `DeviceMark` or color name and its meaning, such as `("taken", "this pod")`.
+        """
         limit = self.width if width is None else x + width
         left, middle, right = x, y, x
         for sample, meaning in entries:

@@ -1,4 +1,4 @@
-"""The HTML card that holds a diagram, a tour, a question or a check in a notebook."""
+"""The HTML frame (card) around a diagram, a question or any other output of a lab."""
 
 from functools import cache
 from html import escape
@@ -15,7 +15,7 @@ __all__ = ["card_html", "card_style", "details_html", "heading_html", "table_htm
 # Our style sheet hides this note, so it is visible only in that case.
 _UNTRUSTED = '<p class="kdl-untrusted"><i>Run the notebook again to see this output properly.</i></p>'
 
-# plotly doesn't know the notebook's theme, so swap light and dark in its charts and keep the hues.
+# plotly doesn't know the notebook's theme. In a dark theme, invert the lightness of its charts and keep their hues.
 _DARK_CHARTS = (
     ":is([data-jp-theme-light=false],.vscode-dark) .js-plotly-plot"
     "{filter:invert(1) hue-rotate(180deg);mix-blend-mode:screen}"

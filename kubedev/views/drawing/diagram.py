@@ -28,7 +28,8 @@ class Diagram:
     """A drawing that displays itself in a notebook.
 
     `title` states the main point, and `caption` explains it in whole sentences. `alt` describes the drawing for
-    screen readers, and defaults to the title and the caption. `tables` and `graph` show the same data in other forms.
+    screen readers, and defaults to the title and the caption. `tables` and `graph` hold the same data in other forms.
+    They appear below the drawing, under "Show as a table" and "Show as a graph".
     """
 
     canvas: Canvas
@@ -49,7 +50,7 @@ class Diagram:
         return self.alt or strip_markup(f"{self.title}\n{self.caption}").strip()
 
     def as_graph(self) -> "Diagram":
-        """Return a diagram of the graph behind this one."""
+        """Return a new diagram that draws `graph` as nodes and edges."""
         if self.graph is None:
             raise ValueError("this diagram has no graph behind it")
         alt = f"The same diagram as a graph. Nodes: {len(self.graph)}. Edges: {self.graph.number_of_edges()}."
@@ -89,8 +90,8 @@ class Diagram:
     def drawing_html(self) -> str:
         """Return just the drawing, for use inside a card. It follows the page's theme and width."""
         width, height = self.canvas.width + 4, self.canvas.height + 4  # leaves room for outlines at the edge
-        # Our style sheet overrides display:none. In an untrusted notebook, Jupyter strips the style sheet and the
-        # SVG tags but keeps their text, so this hides what would be a jumble of labels.
+        # In an untrusted notebook, Jupyter strips our style sheet and the SVG tags but keeps their text, which would
+        # be a jumble of labels. display:none hides that text. Everywhere else, our style sheet overrides it.
         return (
             f'<div class="kdl-drawing" style="display:none"><svg viewBox="-2 -2 {width:g} {height:g}" role="img" '
             f'aria-label="{escape(self.description)}" '
@@ -99,7 +100,7 @@ class Diagram:
         )
 
     def other_views_html(self) -> str:
-        """Return the graph view and the table view, each in a collapsed section."""
+        """Return the collapsed sections "Show as a graph" and "Show as a table"."""
         views = "" if self.graph is None else details_html("Show as a graph", self.as_graph().drawing_html())
         if self.tables:
             views += details_html("Show as a table", "".join(map(table_html, self.tables)))

@@ -88,7 +88,11 @@ class Box:
 
 
 def spread(count: int, start: float, end: float, max_step: float | None = None) -> list[float]:
-    """Return the centers of `count` equal slots between `start` and `end`, at most `max_step` apart."""
+    """Divide the range from `start` to `end` into `count` equal slots, and return their centers.
+
+    For example, `spread(2, 0, 100)` is `[25, 75]`. `max_step` limits the size of a slot, in which case the slots
+    are centered in the range.
+    """
     step = (end - start) / max(count, 1)
     if max_step is not None:
         step = max(-max_step, min(step, max_step))
@@ -131,9 +135,10 @@ def layers_of(graph: "nx.Graph[Any]") -> list[list[Hashable]]:
 def layered_positions(
     graph: "nx.Graph[Any]", box: Box, direction: str = "right", max_step: float | None = None
 ) -> dict[Any, Point]:
-    """Return a center inside `box` for every node. The layers run "right", "down" or "up".
+    """Return a position inside `box` for every node, with the nodes grouped into layers by `layers_of`.
 
-    `max_step` limits the distance between the nodes of one layer.
+    `direction` says which way the layers advance, and is "right", "down" or "up". `max_step` limits the distance
+    between the nodes of one layer.
     """
     ranges = {"right": (box.x, box.right), "down": (box.y, box.bottom), "up": (box.bottom, box.y)}
     if direction not in ranges:

@@ -21,10 +21,14 @@ _MIN_COLUMN_WIDTH = 105
 
 
 def draw_graph(graph: "nx.Graph[Any]", width: float = WIDTH) -> Canvas:
-    """Draw a graph from left to right, and say how many nodes were left out of a large one.
+    """Draw a graph from left to right. If it is too large, draw part of it and add a note that says so.
 
-    A node's `label` attribute is its text. A node with a `mark` is drawn as a device, and one whose `kind` is the
-    name of an icon gets that icon. A `color` highlights a node or an edge.
+    These attributes affect the drawing:
+
+    - `label` is a node's text.
+    - `mark` draws a node as a device in that style, such as "free".
+    - `kind` gives a node an icon, if there is an icon with that name.
+    - `color` highlights a node or an edge.
     """
     columns = [layer[:MAX_ROWS] for layer in layers_of(graph)[: int(width // _MIN_COLUMN_WIDTH)]]
     height = _ROW_HEIGHT * max(map(len, columns), default=1) + 12

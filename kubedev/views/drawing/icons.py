@@ -79,4 +79,4 @@ ICONS: dict[str, tuple[str, str]] = {
     "star": ("", "M0 -10l2.7 6.5l6.9 .5l-5.3 4.5l1.6 6.7l-5.9 -3.7l-5.9 3.7l1.6 -6.7l-5.3 -4.5l6.9 -.5z"),
     "warning": ("M0 -12l13 23h-26zM0 -3v6", _circle(0, 7, 1.3)),
 }
-"""Name -> (the path to outline, the path to fill)."""
+"""Maps each icon's name to two SVG paths. The first is drawn as an outline, and the second is filled."""

@@ -1,6 +1,6 @@
 """Basic SVG shapes and measured text. `Canvas` builds the course's components from these.
 
-Some methods add support for explorers, which are diagrams that are redrawn when you change one of their controls.
+`group` and `clickable` add support for explorers, which are diagrams that are redrawn when you change a control.
 """
 
 import math
@@ -19,7 +19,7 @@ from kubedev.views.style import FONT, MONO, text_width, truncate, wrap_text
 __all__ = ["MIN_TEXT_SIZE", "WIDTH", "Anchor", "Surface", "element"]
 
 WIDTH = 1052
-"""The width of a full-size drawing. With its card's padding, it is 1100 px wide."""
+"""The width of a full-size drawing, in pixels. The card around it adds padding, for a total of 1100 px."""
 
 MIN_TEXT_SIZE = 13
 
@@ -161,7 +161,7 @@ class Surface:
         arrow: bool = False,
         vertical: bool = False,
     ) -> None:
-        """Draw an S-shaped curve that leaves and arrives horizontally, or vertically."""
+        """Draw an S-shaped curve. Its ends are horizontal, unless `vertical` is true."""
         x, y = (start[0] + end[0]) / 2, (start[1] + end[1]) / 2
         first, second = ((start[0], y), (end[0], y)) if vertical else ((x, start[1]), (x, end[1]))
         tip = self._arrowhead(second, end, color, width) if arrow else end
@@ -177,7 +177,7 @@ class Surface:
         color: Color = "accent-flow",
         opacity: float | None = None,
     ) -> None:
-        """Draw a band that flows horizontally from `start` to `end`, which are on its center line."""
+        """Draw a wide band that curves from left to right. `start` and `end` are the ends of its center line."""
         (x0, y0), (x1, y1), half = start, end, thickness / 2
         x = (x0 + x1) / 2
         top = _points((x, y0 - half), (x, y1 - half), (x1, y1 - half))

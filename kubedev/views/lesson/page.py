@@ -1,4 +1,4 @@
-"""The HTML cards for a lab's tours, questions and other interactive parts. They work with or without a kernel."""
+"""Build the HTML for a lab's interactive cards, such as its questions. The cards work with or without a kernel."""
 
 from functools import cache
 from html import escape

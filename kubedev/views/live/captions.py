@@ -27,7 +27,7 @@ class Caption:
 
 
 def caption_of(state: ClusterState, message: Message, show_status: bool = True) -> Caption:
-    """Describe a message. If `status` is false, leave out the node's capacity and allocatable."""
+    """Describe a message. If `show_status` is false, leave out the node's capacity and allocatable."""
     kind, _, name = message.target.partition("/")
     pod = state.store.pods.get(name.rpartition("/")[0]) if kind == "container" else None
     return _caption(message, pod.name if pod else "", show_status)
@@ -35,6 +35,11 @@ def caption_of(state: ClusterState, message: Message, show_status: bool = True) 
 
 @lru_cache(4096)  # Each message appears again in the table of every later step.
 def _caption(message: Message, pod: str, show_status: bool) -> Caption:
+    """Fill in the template `caption.KEY` from en.toml, or one of its variants if it has one that applies.
+
+    The variants are `.hidden` (without the node's status), `.dial` (for a Dial call), `.one` (for a count of 1) and
+    `.plain` (if a value that the template needs is empty).
+    """
     values = {"node": node_of(message), "pod": pod, **_values(message)}
     key = f"caption.{message.key}"
     variants = {
@@ -64,7 +69,7 @@ def arrow_label(message: Message) -> str:
 
 
 def timeline_label(message: Message) -> str:
-    """Return the timeline label for a message that was caused by the user, or else an empty string."""
+    """Return the label that marks a user's action on the playback timeline, or "" for any other message."""
     return _text_if_defined(f"tick.{message.key}", message)
 
 
@@ -73,7 +78,7 @@ def _text_if_defined(key: str, message: Message) -> str:
 
 
 class MessageLog:
-    """A cluster's messages, which print as one line each. `last` limits the log to that many recent messages."""
+    """The messages between a cluster's components, printed as one line each. `last` keeps only the latest few."""
 
     def __init__(self, state: ClusterState, last: int | None = None) -> None:
         if last is not None and last < 0:

@@ -15,13 +15,14 @@ RIGHT = 330
 _CARD_X, _CARD_WIDTH, _TOP = 14, RIGHT - 28, 48
 _ROW_X, _ROW_WIDTH = _CARD_X + 10, _CARD_WIDTH - 20
 _BELOW_SERVER = 96  # The room for two arrows, the scheduler and the panel's margin.
-_MAX_STRETCH = 420  # Next to a taller node, the scheduler stays near the top, where it is on screen.
+# The API server grows with the node only up to this height, so the scheduler stays visible.
+_MAX_STRETCH = 420
 _MAX_PODS, _MAX_RESOURCES, _MAX_SEGMENTS = 4, 2, 8
 _PHASE_COLORS: dict[str, Color] = {"Running": "free", "Pending": "reusable", "Failed": "unhealthy"}
 
 
 def draw_control_plane(scene: Scene, node: str, height: float) -> tuple[Box, float]:
-    """Draw the control plane, and return the API server's box and the actual height. `height` is the minimum."""
+    """Draw the control plane at least `height` tall. Return the API server's box and the actual height."""
     scene.add_button("add_pod", RIGHT - 14, 24, "add-pod", make_action("add_pod"))
     y = _draw_status(scene, node, _TOP + 44) if node else _TOP + 44
     bottom = max(_draw_pods(scene, y) + 4, min(height, _MAX_STRETCH) - _BELOW_SERVER)

@@ -18,7 +18,7 @@ SQUARE_STEP = 36
 
 
 def fit_on_cards(resource: str, devices: Sequence[DeviceFacts]) -> bool:
-    """Return whether to draw the devices as graphics cards, which is only done for a few GPUs with short IDs."""
+    """Return whether to draw the devices as graphics cards. That requires a small number of GPUs with short IDs."""
     has_short_ids = all(text_width(device.id, 13, bold=True) <= 28 for device in devices)
     return "gpu" in resource and len(devices) <= _MAX_CARDS and has_short_ids
 

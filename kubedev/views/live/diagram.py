@@ -19,10 +19,10 @@ _MIN_HEIGHT = 340
 def cluster_picture(
     state: ClusterState, node: str = "", *, show_status: bool = True, interactive: bool = True
 ) -> Picture:
-    """Draw a cluster, with its latest message as the caption.
+    """Draw a cluster. The caption describes the latest message between its components.
 
-    `node` names the node to draw in detail, and defaults to the node with the most recent activity. If `status` is
-    false, the nodes' capacity and allocatable are hidden.
+    `node` names the node to draw in detail, and defaults to the node with the most recent activity. If `show_status`
+    is false, the nodes' capacity and allocatable are hidden. If `interactive` is false, there are no buttons.
     """
     scene = Scene(state, show_status=show_status, interactive=interactive)
     height = draw_cluster_scene(scene, node)
@@ -34,7 +34,7 @@ def cluster_picture(
 
 
 def draw_cluster_scene(scene: Scene, node: str = "") -> float:
-    """Draw the whole cluster on a sheet, and return its height."""
+    """Draw the whole cluster, and return the height of the drawing."""
     names = node_names(scene.state)
     if node not in names:
         known = set(names)
@@ -90,7 +90,7 @@ def _draw_links(scene: Scene, kubelet: str, left: float) -> None:
 
 
 def _explain_stuck_pod(scene: Scene, y: float) -> float:
-    """Show Kubernetes' message for the newest pod that has one, and return the new height."""
+    """Show Kubernetes' explanation for the newest pod that is unschedulable or has failed. Return the new height."""
     for pod in reversed(list(scene.state.store.pods.values())):
         if message := why_not_running(pod)[1]:
             text = ui_text("live.why", pod=pod.name, phase=pod.phase or "Pending", message=message)

@@ -88,7 +88,10 @@ def why_not_running(pod: Pod) -> tuple[str, str]:
 
 
 def tables_of(state: ClusterState, show_status: bool) -> tuple[Table, ...]:
-    """Return tables of the devices, pods and messages. If `status` is true, add the nodes' capacity and allocatable."""
+    """Return tables of the devices, the pods, and the messages that the cluster's components have exchanged.
+
+    If `show_status` is true, add a table of the nodes' capacity and allocatable.
+    """
     nodes = node_names(state)
     devices = (
         (node, resource, device.id, "Healthy" if device.healthy else "Unhealthy", ", ".join(device.holders))
@@ -112,5 +115,6 @@ def tables_of(state: ClusterState, show_status: bool) -> tuple[Table, ...]:
 
 
 def _table(name: str, rows: Iterable[tuple[str, ...]]) -> Table:
+    """Build a table. The text `live.table.NAME` holds its caption and column headings, separated by `|`."""
     caption, *columns = ui_text(f"live.table.{name}").split("|")
     return Table(caption, tuple(columns), tuple(rows))

@@ -1,6 +1,8 @@
 """Draw the nodes in the diagram of `Cluster.show`. One node is shown in detail, and a few others get one row each.
 
-A "party" is the sender or receiver of a message, identified by a string such as `kubelet/gpu-node-1`.
+Each step of the diagram shows one message between two components. A "party" is the sender or receiver of a
+message, identified by a string such as `kubelet/gpu-node-1`. Most functions here return the y coordinate below
+what they drew.
 """
 
 from collections.abc import Mapping, Sequence
@@ -28,7 +30,9 @@ from kubedev.views.texts import ui_text
 __all__ = ["KUBELET", "LEFT", "ROW_HEIGHT", "draw_node", "draw_node_row"]
 
 LEFT = 440
+"""The x coordinate of the node's left edge."""
 KUBELET = Box(LEFT + 16, 48, 140, 60)
+"""The kubelet's card. It grows downward if the node has several plugins."""
 ROW_HEIGHT = 48
 
 _CONTENT_LEFT, _CONTENT_RIGHT = LEFT + 16, WIDTH - 16
@@ -166,6 +170,7 @@ def _draw_containers(scene: Scene, node: str, top: float) -> float:
 def _draw_devices(
     scene: Scene, node: str, resources: Mapping[str, Sequence[DeviceFacts]], y: float, is_monitored: bool
 ) -> float:
+    """Draw a node's devices with notes below them. If `is_monitored` is true, lines link GPU cards to the plugin."""
     width, all_devices = _CONTENT_RIGHT - _CONTENT_LEFT, list(chain(*resources.values()))
     if not resources:
         scene.draw_note("devices/none", LEFT + 130, y + 40, ui_text("live.no-devices"), 440)

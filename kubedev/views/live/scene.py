@@ -1,7 +1,8 @@
-"""Collect the parts of one step of the diagram that `Cluster.show` displays.
+"""Collect the parts of the diagram that `Cluster.show` displays, for one step of the cluster's history.
 
-Each part has a key, so that the page can update it in place at the next step. A "party" is the sender or
-receiver of a message, identified by a string such as `scheduler` or `kubelet/gpu-node-1`.
+Each part has a key, so that the page can update it in place at the next step. Each step shows one message between
+two components, which is called the current message. A "party" is the sender or receiver of a message, identified
+by a string such as `scheduler`, `store` (the API server) or `kubelet/gpu-node-1`.
 """
 
 from collections.abc import Iterator
@@ -21,8 +22,8 @@ __all__ = ["Scene"]
 class Scene:
     """The shapes (marks) that have been drawn for one step, and the message that the step shows.
 
-    If `status` is true, the diagram shows the nodes' capacity and allocatable. If `controls` is true, it has buttons
-    and clickable devices.
+    If `show_status` is true, the diagram shows the nodes' capacity and allocatable. If `interactive` is true, it has
+    buttons and clickable devices.
     """
 
     def __init__(self, state: ClusterState, *, show_status: bool, interactive: bool) -> None:
@@ -56,7 +57,10 @@ class Scene:
             self._marks.append(drawing)
 
     def add_button(self, key: str, right: float, y: float, name: str, action: Action) -> float:
-        """Add a button whose right edge is at `right`, centered on `y`. Return the right edge for the next button."""
+        """Add a button whose right edge is at `right`, centered on `y`. Its label is the text `live.button.NAME`.
+
+        Return the `right` to use for another button to its left.
+        """
         if not self.interactive:
             return right
         button = Button(ui_text(f"live.button.{name}"), action)
@@ -64,7 +68,9 @@ class Scene:
         self._marks.append(Control(f"control/{key}", right - width, y - height / 2, width, height, button))
         return right - width - 8
 
-    def draw_note(self, key: str, x: float, y: float, text: str, width: float, color: Color = "muted") -> float:
+    def draw_note(
+        self, key: str, x: float, y: float, text: str, width: float, color: Color = "muted"
+    ) -> float:
         """Draw wrapped text with its top at `y`, and return its bottom."""
         with self.part(key) as canvas:
             return canvas.paragraph(x, y, width, text, size=13, color=color).bottom
@@ -83,19 +89,31 @@ class Scene:
             return ""
         return arrow_label(self.message)
 
-    def draw_arrow(self, source: str, target: str, *points: Point, label_at: Point, label_width: float, idle_label: str = "") -> None:
-        """Draw the arrow between two parties.
+    def draw_arrow(
+        self,
+        source: str,
+        target: str,
+        *points: Point,
+        label_at: Point,
+        label_width: float,
+        idle_label: str = "",
+    ) -> None:
+        """Draw the arrow between two parties, with a label at the point `label_at`.
 
-        If the current message travels along this arrow, the message is its label. Otherwise, the label is the text
-        in `idle`. `at` is the label's position, and `room` is the width available for a message.
+        If the current message travels along this arrow, the label shows that message, shortened to `label_width`.
+        Otherwise, it shows `idle_label`.
         """
         label = self.message_label(source, target)
         with self.part(f"arrow/{source}/{target}") as canvas:
             canvas.arrow(*points, color="accent" if label else "edge")
             if label:
                 is_tight = text_width(label, 13, bold=True) + 18 > label_width
-                canvas.pill(*label_at, truncate(label, label_width - 18, 13, bold=not is_tight), filled=not is_tight)
+                canvas.pill(
+                    *label_at, truncate(label, label_width - 18, 13, bold=not is_tight), filled=not is_tight
+                )
             elif points[0][0] == points[-1][0]:
                 canvas.text(points[0][0] + 10, label_at[1], idle_label, size=13, color="muted")
             else:
-                canvas.text(label_at[0], label_at[1] - 12, idle_label, size=13, color="muted", anchor="middle")
+                canvas.text(
+                    label_at[0], label_at[1] - 12, idle_label, size=13, color="muted", anchor="middle"
+                )

@@ -1,4 +1,7 @@
-"""Arrows between the cards of a diagram, and the messages that travel along them."""
+"""Arrows between the cards of a diagram, and the messages that travel along them.
+
+A message, such as a gRPC call from one component to another, is drawn as a rounded label called a pill.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -23,10 +26,11 @@ class Arrow:
     """An arrow between the cards with the keys `source` and `target`.
 
     Attributes:
-        round: Whether the arrow goes around the cards in between. Such an arrow is drawn only while it has a message.
-        pill: The text of a message that travels along the arrow, in a rounded label. It also highlights the arrow.
-        short: A shorter text to use if the message doesn't fit.
-        number: Distinguishes one message from the next.
+        label: The text next to the arrow while it has no message.
+        detour: Whether the arrow goes around the cards in between. Such an arrow is drawn only while it has a message.
+        message: The text of a message that travels along the arrow. An arrow with a message is highlighted.
+        short_message: A shorter text to use if the message doesn't fit.
+        message_number: The message's number in the log. A new number restarts the animation.
     """
 
     source: str
@@ -46,9 +50,9 @@ class Arrow:
 
 @dataclass(frozen=True, slots=True)
 class InlineMessage(Part):
-    """A message that is shown inside a card, because it is a decision that the component makes by itself.
+    """A message that is shown inside a card instead of on an arrow, because the component sends it to itself.
 
-    `short` is a shorter text to use if `text` doesn't fit.
+    `short_text` is used if `text` doesn't fit, and `number` is the message's number in the log.
     """
 
     text: str
@@ -75,7 +79,8 @@ class InlineMessage(Part):
 class WithArrows(Wrapper):
     """A wrapper that adds arrows between the cards inside a part.
 
-    Arrows between the same two cards are spread along the facing edges. Labels that a message would cover are hidden.
+    If several arrows connect the same two cards, they are spaced evenly. An arrow's label is hidden if a message
+    would cover it.
     """
 
     def __init__(self, body: Part, *arrows: Arrow) -> None:
@@ -160,7 +165,7 @@ def _route(
 ) -> _Route:
     """Route an arrow between its two cards.
 
-    Several arrows can connect the same two cards. `slot` holds this arrow's index among them, and their number.
+    Several arrows can connect the same two cards. `slot` is (this arrow's index among them, how many there are).
     """
     source, target = rects[arrow.source], rects[arrow.target]
     fraction = (slot[0] + 1) / (slot[1] + 1)

@@ -17,15 +17,19 @@ from kubedev.views.texts import ui_text
 __all__ = ["Device", "DeviceCells", "Legend"]
 
 
-# These sizes leave room for the owner's name below each cell.
+# Each entry is (cell size, column pitch, row pitch). These sizes leave room for the owner's name below each cell.
 _SIZES_WITH_OWNER = ((44, 70, 66), (44, 62, 66), (38, 64, 59), (38, 56, 59))
 
 
 @dataclass(frozen=True, slots=True)
 class Device:
-    """A device or CPU to draw as a square cell. Its label appears inside if it fits, and its `owner` appears below.
+    """A device or CPU to draw as a square cell.
 
-    Consecutive devices in the same `group` are drawn together, above the group's name. `lit` highlights the cell.
+    Attributes:
+        label: The text inside the cell. It is left out if it doesn't fit.
+        group: Consecutive devices in the same group are drawn together, above the group's name.
+        owner: The pod that holds the device. Its name appears below the cell.
+        shared_with: Any other containers that hold the device.
     """
 
     label: str
@@ -57,9 +61,9 @@ class Device:
 
 
 class DeviceCells(CachedPart):
-    """A set of devices that is scaled to fit its area. `high` is the area's height in pixels.
+    """A set of devices, scaled to fit an area that is `area_height` pixels high.
 
-    Eight devices are drawn large, and 500 are drawn small enough that they all fit.
+    For example, eight devices get large cells, while 500 get cells that are small enough for all of them to fit.
     """
 
     def __init__(self, *devices: Device, area_height: float = 66.0) -> None:
@@ -154,9 +158,9 @@ class Legend(Part):
 
     Args:
         preferred: Whether to add an entry for the star on preferred devices.
-        wash: The label for an entry that explains the pale background highlight, if there is one.
-        tones: More entries, each as (label, color or device state, whether it is outlined).
-        upright: Whether to put the entries in a single column instead of in rows.
+        highlight_label: If given, add an entry with this label for the pale background highlight.
+        extra_entries: More entries, each as (label, color or device state, whether it is outlined).
+        vertical: Whether to put the entries in a single column instead of in rows.
         inset: The left margin in pixels. At the edge of a diagram, it keeps the outlines from being clipped.
     """
 

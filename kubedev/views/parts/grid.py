@@ -1,7 +1,8 @@
-"""Fit many cells into a small area, in groups that are side by side and have as many rows as they need.
+"""Fit many square cells into a small area.
 
-The layout uses the largest cell size that fits. Eight devices are large enough to show their owners' names,
-and 500 devices are small but all visible.
+The cells come in groups, such as the devices of each NUMA node. The groups sit side by side, and each wraps into
+several rows if necessary. The layout uses the largest cell size that fits. With eight devices, there is room to show
+their owners' names. With 500, the cells are small, but all of them are visible.
 """
 
 from collections.abc import Sequence
@@ -12,7 +13,7 @@ from kubedev.views.picture import Point
 
 __all__ = ["CellGroup", "CellLayout", "lay_out_cells"]
 
-# Each entry is (cell size, column pitch, row pitch).
+# Each entry is (cell size, column pitch, row pitch). The pitch is the distance from one cell's start to the next.
 _SIZES = ((44, 70, 66), (44, 62, 66), (40, 47, 47), (34, 40, 40), (28, 33, 33), (24, 28, 28), (20, 23, 23))
 _SMALL_SIZES = ((17, 20, 20), (14, 17, 17), (11, 13, 13), (8, 10, 10), (6, 7, 7), (4, 5, 5))
 _GAP = 22
@@ -30,9 +31,9 @@ class CellGroup:
 
 @dataclass(frozen=True, slots=True)
 class CellLayout:
-    """A layout of cells.
+    """The size and positions of all cells.
 
-    `pitch` is the distance between columns. `named` is true if there is room for a name below each cell.
+    `pitch` is the distance between columns. `has_room_for_names` is true if a name fits below each cell.
     """
 
     size: int
@@ -58,8 +59,8 @@ def lay_out_cells(
 ) -> CellLayout:
     """Lay out groups of cells in an area. `counts` has the number of cells in each group.
 
-    If there is room, each group is at least as wide as its label. `first` lists sizes to try before the default
-    ones, each as (cell size, column pitch, row pitch).
+    If there is room, each group is at least `label_width` wide. `preferred_sizes` are tried before the default sizes,
+    and each is a tuple of (cell size, column pitch, row pitch).
     """
     return _lay_out(tuple(counts), width, height, label_width, tuple(preferred_sizes))
 

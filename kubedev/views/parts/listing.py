@@ -16,10 +16,7 @@ _BAR_WIDTH = 90.0
 
 @dataclass(frozen=True, slots=True)
 class ListingRow:
-    """A row whose cells are strings, or numbers from 0 to 1 that are drawn as bars.
-
-    Set `lit` to highlight the row, or `quiet` to gray it out.
-    """
+    """A row of a `Listing`. Each cell is a string, or a number from 0 to 1 that is drawn as a bar."""
 
     cells: tuple[str | float, ...]
     highlighted: bool = False
@@ -28,10 +25,10 @@ class ListingRow:
 
 
 class Listing(Part):
-    """A table of entries.
+    """A table that is drawn as part of a diagram.
 
-    `mono` has the indexes of the columns that use a monospace font. `caption` and the column headings in `heads`
-    aren't drawn, and appear only in the diagram's table view.
+    `mono_columns` has the indexes of the columns that use a monospace font. `caption` and `headings` aren't drawn. If
+    `caption` is set, the rows are repeated in an HTML table below the diagram, which uses both.
     """
 
     def __init__(

@@ -19,10 +19,8 @@ class UsageBar:
     """The data for one bar.
 
     Attributes:
-        taken: The amount in use.
-        room: The capacity.
-        asked: The amount of a new request, or None if no request was checked against this resource.
-        short: Whether the new request didn't fit.
+        requested: The amount of a new request, or None if no request was checked against this resource.
+        overflows: Whether the new request is more than what is free.
     """
 
     name: str
@@ -33,7 +31,7 @@ class UsageBar:
 
 
 class UsageBars(Part):
-    """A stack of bars, each scaled so that all of their capacities line up. `high` is the height of one bar.
+    """A stack of bars, each scaled so that all of their capacities line up.
 
     Names appear in front of the bars if there is room. An overflow starts at the capacity line and is cut off at
     the right edge.

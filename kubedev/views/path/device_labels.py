@@ -44,7 +44,10 @@ def _numa_text(numa: tuple[int, ...]) -> str:
 
 
 def short_names(ids: Sequence[str]) -> dict[str, str]:
-    """Return a short name for each ID by removing their common prefix. If any is still long, number them instead."""
+    """Map each ID to a name of at most three characters, by removing the IDs' common prefix.
+
+    For example, `gpu-0` and `gpu-1` become `0` and `1`. If any name is still too long, number the devices instead.
+    """
     prefix_length = 0
     while ids and all(len(i) > prefix_length + 1 and not i[prefix_length].isdigit() for i in ids):
         if len({i[prefix_length] for i in ids}) > 1:

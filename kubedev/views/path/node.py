@@ -35,6 +35,7 @@ _FULL_HEIGHT, _PLUGIN_ROW_HEIGHT, _CONTAINER_ROW_HEIGHT = 75.0, 47.0, 30.0
 _NAMES_WIDTH = 92.0  # The width available for a container's name and its pod's name on one line.
 _CELLS_HEIGHT = 60.0
 _GAPS_BY_WIDE = {True: (162.0, 68.0), False: (140.0, 66.0)}
+"""The gaps to the left and right of the kubelet, for a wide layout (True) and a narrow one (False)."""
 
 
 def node_card(state: PathState, node: NodeView | None, message: MessageView | None, *, wide: bool) -> Card:
@@ -117,7 +118,10 @@ def _other_nodes(state: PathState, node: NodeView) -> Part:
 
 
 def _message_subject(message: MessageView | None, kind: str) -> str:
-    """Return the plugin's resource or the container's pod, if that kind of component sends or receives the message."""
+    """Return which plugin or container is involved in a message, or "" if there is none.
+
+    For the `kind` "plugin", the result is the plugin's resource. For "container", it is the name of the pod.
+    """
     return message.about if message is not None and kind in (message.source, message.target) else ""
 
 
@@ -254,7 +258,11 @@ def _container_cards(node: NodeView, message: MessageView | None) -> list[Part]:
 
 
 def _short_labels(container: ContainerView, node: NodeView) -> tuple[str, ...]:
-    """Return a container's name and its pod's name. If those are too long for any container, return one unique name."""
+    """Return the labels for a container's compact card.
+
+    Normally, these are the container's name and its pod's name. If they are too long for any container on the node,
+    return a single label that tells this container apart from the others.
+    """
     if all(
         text_width(candidate.name, bold=True) + text_width(candidate.pod) <= _NAMES_WIDTH
         for candidate in node.containers
@@ -275,7 +283,7 @@ def _is_involved(container: ContainerView, message: MessageView | None) -> bool:
 def _container_card(
     container: ContainerView, short_labels: tuple[str, ...], highlighted: bool, decision: MessageView | None
 ) -> Card:
-    """Return a container's card. If short labels are given, they replace the lines with its pod and state."""
+    """Return a container's card. With `short_labels`, the card is compact and shows only those labels."""
     pid = container.pid
     process_text = ui_text("path.plugin.memory") if pid is None else ui_text("path.plugin.pid", pid=pid)
     state = process_text if container.running else ui_text("path.container.ended")
@@ -316,7 +324,7 @@ def _resource(
     clickable: bool,
     show_status: bool,
 ) -> Column:
-    """Return a resource's counts from the node status, and its devices with their owners, grouped by NUMA node."""
+    """Return a resource's capacity and allocatable, followed by its devices, which are grouped by NUMA node."""
     if not show_status:
         status_text = ""
     elif resource.capacity is None:
@@ -377,9 +385,9 @@ def _device(node: str, resource: str, device: DeviceView, name: str, *, clickabl
 
 
 def with_message(arrow: Arrow, message: MessageView | None, parties: tuple[str, str]) -> Arrow:
-    """Put the message on the arrow `way` if it travels along it, and otherwise return the arrow unchanged.
+    """Return the arrow with the message on it, or unchanged if the message doesn't travel along this arrow.
 
-    `pair` has the kinds of component at the arrow's start and end.
+    `parties` names the components at the arrow's start and end, such as `("kubelet", "plugin")`.
     """
     if message is None or (message.source, message.target) != parties:
         return arrow

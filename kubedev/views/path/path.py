@@ -1,7 +1,8 @@
 """Draw a pod's path from the API server to its device, as a pure function of a `PathState`.
 
 The control plane is at the top, and the active node is below it. The pods and the message log are on the right,
-or at the bottom in a narrow layout. The current message is animated, and its sender and receiver are highlighted.
+or at the bottom in a narrow layout. Each step shows one message between two components, which are called its
+parties. The message is animated, and both parties are highlighted. The party "store" is the API server.
 """
 
 from functools import lru_cache
@@ -31,9 +32,10 @@ from kubedev.views.texts import ui_text
 
 __all__ = ["path_picture"]
 
-_CONTROL_PLANE_GAP = 36.0  # The gap between the control plane and the node, for messages and errors.
+_CONTROL_PLANE_GAP = 36.0  # The gap between the control plane and the node. Messages are drawn in it.
 _WIDE_LAYOUT_WIDTH = 900.0
 _GAPS_BY_WIDE = {True: (66.0, 72.0), False: (52.0, 54.0)}
+"""The gaps to the left and right of the API server, for a wide layout (True) and a narrow one (False)."""
 _ARROWS = (
     ("you", "store", "path.link.apply"),
     ("store", "scheduler", "path.link.watch"),
@@ -41,6 +43,7 @@ _ARROWS = (
     ("kubelet", "store", "path.link.status"),
     ("store", "kubelet", "path.link.bound"),
 )
+"""The arrows, as (source, target, key of the label's text)."""
 
 
 def path_picture(state: PathState, width: float = WIDTH) -> Picture:
@@ -85,7 +88,7 @@ def _caption(state: PathState, message: MessageView | None) -> str:
 def _footer(state: PathState) -> Row:
     """Return a footer with the mode and the clock, for a diagram without controls.
 
-    The mode is highlighted for a fork, which is a copy of a cluster that continues from an earlier step.
+    The mode is highlighted if it is "fork", which means a copy of a cluster that continues from an earlier step.
     """
     text = ui_text(f"path.mode.{state.mode}")
     mode = InlineMessage(text, text, key="mode") if state.mode == "fork" else Label(text, "muted", key="mode")

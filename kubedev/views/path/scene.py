@@ -42,7 +42,7 @@ def path_state(
     """Return the diagram's data for a cluster's state.
 
     `step` is the state's position in the history, and `total` is the number of steps. `node` is the node to show in
-    detail. If `status` is false, the node's capacity and allocatable are hidden.
+    detail. If `show_status` is false, the node's capacity and allocatable are hidden.
     """
     messages = tuple(_message(state, message, show_status) for message in state.messages)
     return PathState(
@@ -162,7 +162,7 @@ def _node(state: ClusterState, name: str, show_pids: bool) -> NodeView:
 
 
 def _streaming(state: ClusterState, kubelet: KubeletState) -> set[str]:
-    """Return the resources whose ListAndWatch stream is open, excluding those whose stream is about to open."""
+    """Return the resources whose ListAndWatch stream is open. A stream that is only about to open doesn't count."""
     to_open = {
         event.effect.client
         for event in state.pending
@@ -192,7 +192,7 @@ def _devices(state: ClusterState, kubelet: KubeletState, resource: str) -> tuple
 
 
 def _owner(state: ClusterState, uid: str, container: str) -> tuple[str, str, bool]:
-    """Return the pod's name, the container's name if the pod has several, and whether the pod was deleted."""
+    """Return (pod name, container name, whether the pod was deleted). The container is "" if it is the only one."""
     pod = state.store.pods.get(uid)
     if pod is None:
         return ui_text("owner.gone"), "", True
@@ -238,7 +238,7 @@ def _kubelet_activity(kubelet: KubeletState) -> str:
 
 
 class Log:
-    """A cluster's messages, which print as one line each. `last` limits the log to that many recent messages."""
+    """The messages between a cluster's components, printed as one line each. `last` keeps only the latest few."""
 
     def __init__(self, state: ClusterState, last: int | None = None) -> None:
         messages = state.messages if last is None else state.messages[-last:] if last else ()

@@ -22,7 +22,10 @@ _PHASE_TONES = {"Running": "free", "Pending": "reusable", "Failed": "unhealthy",
 
 
 def pods_card(state: PathState) -> Card:
-    """Return the card that shows one pod in detail, a line each for a few more, and just the names of the rest."""
+    """Return the card that lists the pods.
+
+    The selected pod is shown in detail, and a few more get one line each. The rest are listed by name only.
+    """
     if not state.pods:
         return Card(ui_text("path.pods"), Label(ui_text("path.pods.none"), "muted"), min_height=109)
     focus = next((pod for pod in state.pods if pod.name == state.focus), state.pods[-1])
@@ -146,7 +149,7 @@ def log_card(state: PathState) -> Card:
 class _Log(Part):
     """The latest messages. The last one is highlighted and shown in full.
 
-    `here` is the node that the diagram shows in detail. A message from any other node starts with that node's name.
+    `shown_node` is the node that the diagram shows in detail. Messages from other nodes start with the node's name.
     """
 
     messages: tuple[MessageView, ...]

@@ -26,7 +26,8 @@ PathMode = Literal["live", "memory", "replay", "fork", "asleep", "closed"]
 """The state of the cluster, for the diagram's footer.
 
 "live" runs real processes, and "memory" simulates them. "replay" means that the cluster was rewound to an earlier
-step, "fork" is a copy that continues from such a step, and "asleep" is a suspended cluster.
+step, and "fork" is a copy that continues from such a step. "asleep" is a suspended cluster, and "closed" is one that
+has been shut down.
 """
 
 
@@ -43,10 +44,10 @@ class PluginView:
 
 @dataclass(frozen=True, slots=True)
 class DeviceView:
-    """A device as the kubelet sees it. `numa` is empty if the device has no topology.
+    """A device as the kubelet sees it. `numa` has its NUMA nodes, and is empty if the device has no topology.
 
-    `owner` and `container` name the pod and container that it is allocated to. `gone` is true if that pod has
-    been deleted, in which case the kubelet reclaims the device when it next admits a pod.
+    `owner` and `container` name the pod and container that it is allocated to, and `shared_with` names any other
+    containers that hold it. If `owner_deleted` is true, the kubelet reclaims the device when it next admits a pod.
     """
 
     id: str
@@ -86,7 +87,7 @@ class ContainerView:
 class NodeView:
     """A node. `files` are the names in its socket directory, and `kubelet` describes the kubelet's current activity.
 
-    `conditions` has only the abnormal ones, such as MemoryPressure.
+    `conditions` lists only the node's abnormal conditions, such as MemoryPressure.
     """
 
     name: str
@@ -113,16 +114,17 @@ class PodView:
 
 @dataclass(frozen=True, slots=True)
 class MessageView:
-    """A message in the log. If `source` equals `target`, it is a component's own decision.
+    """A message between two components. If `source` equals `target`, it is a decision that one component makes.
 
     Attributes:
         text: The text for the log.
         label: A short version, such as `Allocate` or `bind`, for places where `text` doesn't fit.
         sentence: A caption such as "the kubelet asks the plugin to prepare device 2". The default is `text`.
-        about: The resource of the plugin that is involved, or the pod of the container that is involved.
+        about: For a message to or from a plugin, its resource. For a container, the name of its pod.
         file: The socket that the message goes through.
         node: The node that the message belongs to.
-        container: The name of the container that is involved.
+        stream: Whether the message is part of a gRPC stream.
+        container: The name of the container that sends or receives the message.
     """
 
     number: int
@@ -142,10 +144,10 @@ class MessageView:
 class PathControls:
     """The diagram's controls. `samples` are the pods to choose from, and `sample` is the selected one.
 
-    The controls trigger these actions: `apply` (with the selected manifest), `paste`, `start_plugin` (node),
-    `kill_plugin` (resource, node), `restart_kubelet` (node), `show_node` (node) and `delete` (pod). Clicking a
-    device triggers `set_health` (node, resource, device, healthy). If `changing` is false, the controls that
-    change the cluster are visible but disabled.
+    The controls trigger these actions, with their arguments in parentheses: `apply` (manifest), `paste`,
+    `start_plugin` (node), `kill_plugin` (resource, node), `restart_kubelet` (node), `show_node` (node) and `delete`
+    (pod). Clicking a device triggers `set_health` (node, resource, device, healthy). If `can_change` is false, the
+    controls that change the cluster are visible but disabled.
     """
 
     samples: tuple[str, ...]
@@ -159,13 +161,14 @@ class PathState:
 
     Attributes:
         step: The number of this step, starting from 0.
+        total: The number of steps.
         now: The simulated time in seconds.
         messages: The log so far. Its last message is highlighted.
         node: The node to show in detail. The default is the first one.
         focus: The pod to show in detail. The default is the last one.
         queued: The number of pods that are waiting to be scheduled.
-        cached: The number of pods that are bound to a node.
-        status: Whether to show the node's capacity and allocatable.
+        bound: The number of pods that are bound to a node.
+        show_status: Whether to show the node's capacity and allocatable.
     """
 
     title: str

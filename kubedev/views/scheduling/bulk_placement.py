@@ -1,4 +1,4 @@
-"""A diagram of where many pods were placed, with each node's usage before and after, and the pods that didn't fit."""
+"""Draw where a batch of pods was placed. The diagram shows each node's usage and lists the pods that didn't fit."""
 
 from collections.abc import Mapping, Sequence
 
@@ -28,8 +28,8 @@ def placing_picture(
 ) -> Picture:
     """Draw the result of placing many pods.
 
-    Each item in `nodes` has a node before and after the placement, and the number of pods that it received.
-    `left` maps each `FailedScheduling` message to the names of the pods that it applies to.
+    Each item in `nodes` is a tuple of (the node before, the node after, the number of pods that it received).
+    `unplaced` maps each `FailedScheduling` message to the names of the pods that it applies to.
     """
     names = [name for name in resources if name != EPHEMERAL_STORAGE][:MAX_BARS] or [CPU, MEMORY]
     cards = [_card(before, after, count, names) for before, after, count in nodes[:MAX_NODE_CARDS]]

@@ -26,7 +26,10 @@ __all__ = ["LivePicture", "frames_html", "unpack_frames", "with_frames"]
 
 
 class LivePicture(SharedAssetsWidget):
-    """A widget for a diagram that doesn't change. For one that does, use `stage.Stage`."""
+    """A widget for a single diagram. Despite its name, it never changes. For a diagram that does, use `stage.Stage`.
+
+    `whole` holds the data that live.js displays.
+    """
 
     _esm = loader_script("picture.js", "live.js")
     whole = traitlets.Dict().tag(sync=True)
@@ -38,7 +41,7 @@ class LivePicture(SharedAssetsWidget):
         )
 
     def _repr_mimebundle_(self, **options: Any) -> Any:
-        """Return the widget's own formats, and HTML for a page that has no kernel."""
+        """Return the widget's display data, plus HTML for a page that has no kernel."""
         bundle = super()._repr_mimebundle_(**options)
         data = bundle[0] if isinstance(bundle, tuple) else bundle
         if data is not None:

@@ -67,7 +67,7 @@ def _read(name: str) -> str:
 
 
 def loader_script(*names: str) -> str:
-    """Return a widget's loader script, which finds the named scripts among those that all widgets share."""
+    """Return the script to use as a widget's `_esm`. It loads the named scripts from those that all widgets share."""
     return f"const NAMES = {json.dumps([*names, 'restored.js'])};\n{_read('page.js')}"
 
 

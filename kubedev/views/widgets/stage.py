@@ -1,8 +1,9 @@
 """`Stage`, a widget that shows a series of diagrams (frames) with playback controls below them.
 
-The page stores every frame as a patch and steps through them by itself, so playback works in a saved notebook
-without a kernel. The kernel adds frames and receives the user's actions as data. If the user changes the cluster
-at an earlier frame, that creates a copy of the cluster (a fork), and the kernel replaces all later frames.
+The browser page stores each frame as a patch to the previous one (see `patches.py`), and steps through the frames by
+itself. That is why playback works in a saved notebook without a kernel. The kernel adds frames and receives the
+user's actions. If the user changes the cluster at an earlier frame, the kernel continues with a copy of the cluster
+(a fork) and replaces all later frames. stage.js is the browser side of this widget.
 
 `Stage.put` is safe to call from any thread and at any rate, because updates to the browser are throttled.
 """
@@ -34,14 +35,21 @@ SAVED_BYTES = 200_000
 Kind = Literal["message", "you", "health", "healthy"]
 """A frame's marker on the timeline.
 
-"you" is an action by the user, "health" is a device that failed, and "healthy" is a device that recovered.
+"message" is an ordinary step, and "you" is an action by the user. "health" is a device that failed, and "healthy"
+is a device that recovered.
 """
 
 Mode = Literal["live", "memory", "fork", "asleep", "paused", "closed", "plain", "turned"]
 """The state of the cluster in the last frame.
 
-"live" runs real processes, "memory" simulates them, and "asleep" is suspended. Two modes have no cluster: "plain"
-is a fixed series of diagrams, and "turned" means that the user has changed one of the diagram's controls.
+- "live": The cluster runs real processes.
+- "memory": The cluster simulates its processes.
+- "fork": The cluster is a copy that continues from an earlier step.
+- "asleep": The cluster stopped its processes while it was idle.
+- "paused": The widget doesn't follow the cluster at the moment.
+- "closed": The cluster has been shut down.
+- "plain": There is no cluster, just a fixed series of diagrams.
+- "turned": There is no cluster, and the user has changed one of the diagram's controls.
 """
 
 if TYPE_CHECKING:
@@ -65,14 +73,15 @@ class Stage(SharedAssetsWidget):
     """A series of diagrams that the user can step through, play and interact with.
 
     Args:
-        since: The index of the frame to start at.
-        forms: Fields to ask for before an action is sent, by the action's name.
-        bar: Extra buttons, as (label, action) pairs.
+        since: The index of the frame to start at. The default is the last one.
+        play: Whether to play new frames automatically instead of jumping to the last one.
+        forms: Maps an action's name to a form that the user fills in before the action is sent.
+        bar: Extra buttons for the toolbar, as (label, action) pairs.
         on_action: Called with an action, the index of the frame on screen, and the key of the control.
         on_seek: Called with the index of the frame that the user moves to.
         on_width: Called with the width of the output area.
-        on_look: Called periodically while the page is visible.
-        graph: Draws a frame's data as a graph, when the user opens that view.
+        on_look: Called for every message from the page, including the heartbeat that it sends while it is visible.
+        graph: Called with a frame's index when the user opens the graph section. It returns the diagram to show there.
     """
 
     _esm = loader_script("picture.js", "stage.js")
@@ -141,11 +150,11 @@ class Stage(SharedAssetsWidget):
     def put(self, keep: int, frames: Sequence[Frame], **fields: Any) -> None:
         """Replace all frames from the index `keep` onward with `frames`.
 
-        `fields` updates the widget's other state, such as `mode`. It can also hold these one-time commands:
+        `fields` updates the widget's other state, such as `mode` (see `_full_state`). It can also hold these commands:
 
-        - `at` jumps to a frame.
-        - `begin` plays from a frame to the end, if autoplay is on.
-        - `resume` continues playing from the frame on screen.
+        - `at=N` jumps to frame N.
+        - `begin=N` plays from frame N to the end, if autoplay is on.
+        - `resume=True` continues playing from the frame on screen.
         """
         with self._lock:
             self._valid_frames = min(self._valid_frames, keep)
@@ -172,7 +181,10 @@ class Stage(SharedAssetsWidget):
             self.put(len(self._frames), (), at=at)
 
     def report(self, text: str, control: str = "", *, error: bool = True) -> None:
-        """Show an error or a note below the diagram. An empty text removes it."""
+        """Show an error or a note below the diagram. An empty text removes it.
+
+        `control` is the key of the control that caused it. An error reopens that control's form, if it has one.
+        """
         report = {"text": text, "control": control, "error": error} if text else None
         with self._lock:
             self.put(len(self._frames), (), report=report)
@@ -191,6 +203,7 @@ class Stage(SharedAssetsWidget):
         self._throttle.send_now()
 
     def _transmit(self) -> bool:
+        """Send the pending changes to the page, and return whether there were any."""
         changes: dict[str, Any] = {
             name: self._fields[name] for name in self._changed_fields
         } | self._one_time_fields
@@ -223,7 +236,21 @@ class Stage(SharedAssetsWidget):
         return out | {"steps": steps}
 
     def _full_state(self) -> dict[str, Any]:
-        """Return the widget's complete state, including all frames."""
+        """Return the widget's complete state, which the page knows as `whole`.
+
+        Saved notebooks contain these keys, so they keep their short names:
+
+        - `number` counts the updates, so that the page can tell when it has missed one.
+        - `first` is the first frame, and `steps` has a patch for each later one.
+        - `ticks` has the [kind, label, clock] of each frame, for the timeline.
+        - `acts` and `graphs` say whether the widget handles actions and can draw graphs.
+        - `limit` is the size limit for saved frames, and `words` has the labels of the user interface.
+        - `move` counts the user's moves, so that the page can ignore a jump that was sent before the latest one.
+        - `code` is Python code that repeats the user's actions, and `ghost` describes where a fork began.
+        - `report` is the error or note below the diagram, and `at` is the index of the frame on screen.
+
+        The other keys are the widget's `id` and the arguments of the constructor.
+        """
         with self._lock:
             documents = [render_document(frame.picture) for frame in self._frames]
             self._last_sent = len(documents) - 1, documents[-1]
@@ -267,12 +294,16 @@ class Stage(SharedAssetsWidget):
                 self._on_seek(self._at)
 
     def _frame_index(self, content: Mapping[str, Any]) -> int:
-        """Return the index of the frame on screen. `end` means the newest frame, even if it is still being sent."""
+        """Return the index of the frame that a message from the page refers to.
+
+        If the message has `end`, the page is at its last frame. That stands for our newest frame, even if the page
+        hasn't received it yet.
+        """
         last = len(self._frames) - 1
         return last if content.get("end") else min(max(int(content["at"]), 0), last)
 
     def _repr_mimebundle_(self, **options: Any) -> Any:
-        """Return the widget's own formats, plus a fallback for viewers without a kernel or saved widget state."""
+        """Return the widget's display data, plus a fallback for viewers without a kernel or saved widget state."""
         bundle = super()._repr_mimebundle_(**options)
         data = bundle[0] if isinstance(bundle, tuple) else bundle
         if data is not None:
@@ -280,7 +311,7 @@ class Stage(SharedAssetsWidget):
         return bundle
 
     def still(self) -> dict[str, str]:
-        """Return the current frames as plain text and as HTML, with a note on how to get the interactive version."""
+        """Return a static copy of the frames as text and HTML, with a note on how to get the interactive version."""
         formats = Stage.without_kernel(self)
         return {**formats, "text/html": formats["text/html"] + _static_note()}
 
@@ -303,17 +334,17 @@ def _static_note() -> str:
 
 
 def _serialize(update: Mapping[str, Any]) -> bytes | str:
-    """Serialize an update for the page, and compress it unless it is a single short step.
+    """Serialize an update for the page, and compress it unless it is small and has at most one frame.
 
-    Frames are similar, so they compress to about a fifth of their size. A short step takes longer to decompress
-    than to send.
+    Frames are similar to each other, so they compress to about a fifth of their size. For a small update, decompression
+    would take more time than it saves.
     """
     text = json.dumps(update, ensure_ascii=False)
     short = len(update.get("steps", ())) <= 1 and len(text) <= _MAX_UNCOMPRESSED_CHARS
     return text if short else zlib.compress(text.encode())
 
 
-_MAX_UNCOMPRESSED_CHARS = 8_000  # characters
+_MAX_UNCOMPRESSED_CHARS = 8_000
 _ONE_TIME_FIELDS = {"at", "begin", "graph", "resume"}
 
 

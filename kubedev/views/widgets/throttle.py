@@ -21,7 +21,7 @@ class Throttle:
     def __init__(self, send: Callable[[], bool], clock: Callable[[], float] = time.monotonic) -> None:
         self.lock = threading.RLock()
         self._send, self._clock = send, clock
-        self._due = float("-inf")  # When the updates so far would have finished at a steady rate.
+        self._due = float("-inf")  # When the next update would be due if all were sent at a steady rate.
         self._timer: threading.Timer | None = None
 
     def send_soon(self) -> None:

@@ -82,7 +82,10 @@ def draw_ranking(ranking: Ranking, title: str = "") -> Diagram:
 
 
 def draw_pod_memory(pods: Sequence[Ranked], title: str, *, numbered: bool = False) -> Diagram:
-    """Draw a few pods' requests, usage and priorities in the given order, narrow enough to go next to a question."""
+    """Draw a few pods' requests, usage and priorities, in the given order.
+
+    The diagram is narrow enough to go next to a question.
+    """
     canvas, left = Canvas(496), 42 if numbered else 14
     for index, ranked_pod in enumerate(pods):
         y = 56 * index + 26

@@ -33,7 +33,7 @@ def duration_text(seconds: float) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Eviction:
-    """A pod that was evicted for memory, and the number of seconds that it got to shut down."""
+    """A pod that was evicted for lack of memory. `seconds` is the time that it was given to shut down."""
 
     pod: str
     threshold: Threshold
@@ -80,7 +80,7 @@ class EvictionCheck:
 
     @property
     def waiting(self) -> bool:
-        """Whether the grace period of a soft threshold is running."""
+        """Whether memory is below a soft threshold, but the kubelet is still waiting for the grace period to end."""
         due = {threshold.key for threshold in self.round.state.met}
         pending = any(
             threshold.signal == MEMORY_SIGNAL and threshold.key not in due for threshold in self.round.crossed

@@ -43,10 +43,11 @@ class _Scale:
 def draw_memory_timeline(
     checks: Sequence[EvictionCheck], title: str = "", *, show_actions: bool = True
 ) -> Diagram:
-    """Draw a series of eviction checks, which must not be empty. If `actions` is false, omit the kubelet's reaction.
+    """Draw a series of eviction checks, which must not be empty.
 
     The vertical axis zooms in on the thresholds. If the history is long, only the time around the latest eviction or
-    threshold crossing is shown.
+    threshold crossing is shown. If `show_actions` is false, the diagram leaves out what the kubelet did, so that a
+    lab can ask about it.
     """
     shown = _checks_to_show(checks)
     scale, canvas = _scale(shown), Canvas()
@@ -84,7 +85,7 @@ def _scale(checks: Sequence[EvictionCheck]) -> _Scale:
 
 
 def _draw_zoom(canvas: Canvas, scale: _Scale, capacity: int) -> None:
-    """Draw all of the node's memory as a column, and show which part of it the axis covers."""
+    """Draw a column for all of the node's memory, and show which part of that column the vertical axis covers."""
     edge = _BOTTOM - (_BOTTOM - _TOP) * scale.top / max(capacity, 1)
     canvas.text(0, 10, "Available memory", bold=True)
     canvas.text(0, 30, memory_text(capacity), size=13, color="muted")

@@ -1,4 +1,4 @@
-"""ListAndWatch messages, device health and node status on one time axis."""
+"""A timeline that shows a plugin's ListAndWatch messages, its devices' health and the node's status."""
 
 from kubedev.views.diagrams.list_and_watch.timeline import Timeline, read_timeline
 

@@ -1,4 +1,7 @@
-"""Draw the history of a resource on a node: the plugin's messages, each device's health, and the node's status."""
+"""Draw the history of a resource on a node: the plugin's messages, each device's health, and the node's status.
+
+Each of these three sections has a function that draws it and returns any notes to print below the diagram.
+"""
 
 import math
 from collections.abc import Callable, Sequence

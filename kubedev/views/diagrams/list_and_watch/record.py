@@ -19,8 +19,8 @@ __all__ = ["Moment", "ResourceRecord", "read_record"]
 MomentKind = Literal["list", "end", "removed", "restart"]
 """The type of an event.
 
-"list" is a device list from the plugin, "end" is the end of its stream, "removed" is the end of the grace period,
-and "restart" is a kubelet restart.
+"list" is a device list from the plugin, and "end" is the end of its stream. "removed" means that the grace period
+after that has expired, so the kubelet removed the devices. "restart" is a kubelet restart.
 """
 
 
@@ -28,8 +28,8 @@ and "restart" is a kubelet restart.
 class Moment:
     """An event, and the kubelet's view of the resource right after it. `at` is the time in seconds.
 
-    `health` says whether each known device is healthy. `devices` is the content of a ListAndWatch message, and
-    `error` is the error that ended the stream.
+    `health` says whether each known device is healthy. For a "list" event, `devices` is the content of the ListAndWatch
+    message. For an "end" event, `error` is the error that ended the stream.
     """
 
     at: float
@@ -58,7 +58,7 @@ class ResourceRecord:
 
     @property
     def graph(self) -> "nx.DiGraph[str]":
-        """A graph with one layer per moment, which holds the event, the node's status and the devices."""
+        """A graph with one layer per moment. Each layer has nodes for the event, the Node's status and the devices."""
         import networkx as nx
 
         graph: nx.DiGraph[str] = nx.DiGraph()
@@ -97,7 +97,10 @@ class ResourceRecord:
 
 
 def read_record(history: History, node: str, resource: str = "") -> ResourceRecord:
-    """Return the record of a resource. Raises ValueError if no plugin has connected with that name."""
+    """Return the record of a resource. `resource` is optional if the node has only one.
+
+    Raises ValueError if no plugin has sent a device list for that resource.
+    """
     moments_by_resource: dict[str, list[Moment]] = {}
     seen_clients: set[int] = set()
     resumed_resources: set[str] = set()  # Resuming a suspended cluster makes its plugins register again.

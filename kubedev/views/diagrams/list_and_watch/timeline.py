@@ -31,6 +31,9 @@ class Timeline(ResourceRecord):
 
 
 def read_timeline(history: History, node: str, resource: str = "") -> Timeline:
-    """Return the timeline of a resource. Raises ValueError if no plugin has connected with that name."""
+    """Return the timeline of a resource. `resource` is optional if the node has only one.
+
+    Raises ValueError if no plugin has sent a device list for that resource.
+    """
     record = read_record(history, node, resource)
     return Timeline(record.node, record.resource, record.moments, record.now)

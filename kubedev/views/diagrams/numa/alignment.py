@@ -25,7 +25,7 @@ _LEGEND = (
 
 
 def is_aligned(hardware: Hardware) -> bool | None:
-    """Return whether the pod's data stays off the interconnect, or None if that can't be known."""
+    """Return whether the pod's memory and devices are all on one NUMA node, or None if that can't be known."""
     if len(hardware.pod_memory_nodes) > 1 or any(
         source != target for source, target, _ in hardware.data_paths
     ):
@@ -51,7 +51,7 @@ def describe_placement(hardware: Hardware) -> str:
 
 
 def draw_alignment(first: Hardware, second: Hardware) -> Diagram:
-    """Draw two placements of a pod side by side. The diagram's graph view shows the second one."""
+    """Draw two placements of a pod side by side. The diagram's `graph` attribute describes only the second one."""
     canvas = Canvas()
     draw_panel(canvas, 0, first)
     draw_panel(canvas, WIDTH - PANEL_WIDTH, second)
@@ -66,7 +66,10 @@ def draw_alignment(first: Hardware, second: Hardware) -> Diagram:
 
 
 def draw_placement(hardware: Hardware, pod: str, *, control: str | None = None) -> Diagram:
-    """Draw one pod's placement on a machine of any size. `pod` is the pod's name."""
+    """Draw one pod's placement on a machine of any size. `pod` is the pod's name.
+
+    In an interactive diagram, `control` names the control that a click on a device sets.
+    """
     canvas = Canvas()
     height = draw_hardware(Canvas(), 14, 44, WIDTH - 28, hardware).bottom + 42
     canvas.panel(0, 0, WIDTH, height)
@@ -89,7 +92,7 @@ def draw_placement(hardware: Hardware, pod: str, *, control: str | None = None) 
 def draw_panel(canvas: Canvas, x: float, hardware: Hardware, *, only_node: int | None = None) -> None:
     """Draw the machine in a half-width panel, and say whether the pod is aligned.
 
-    A small machine also gets a graph of its topology. If `only` is given, only that NUMA node is drawn.
+    If the machine is small, a simple tree of its topology is drawn below it. `only_node` selects a single NUMA node.
     """
     bottom = draw_hardware(Canvas(), 12, 42, PANEL_WIDTH - 24, hardware).bottom
     canvas.panel(x, 0, PANEL_WIDTH, max(PANEL_HEIGHT, bottom + 96))

@@ -1,4 +1,7 @@
-"""Draw a machine's NUMA nodes with their memory, CPUs and devices."""
+"""Draw a machine's NUMA nodes with their memory, CPUs and devices.
+
+Within a NUMA node, a vertical line (the bus) connects these parts. The interconnect links the NUMA nodes.
+"""
 
 import math
 from collections.abc import Collection, Sequence
@@ -27,8 +30,8 @@ def draw_hardware(
 ) -> Box:
     """Draw the machine, with the path from the pod's memory to its devices. `width` must be at least 492.
 
-    A machine with one or two NUMA nodes is drawn as circuit boards, and `only` can select a single node to show. A
-    larger machine is drawn as compact cards along the interconnect. In an interactive diagram, `control` names the
+    A machine with one or two NUMA nodes is drawn as circuit boards, and `only_node` can select a single node to show.
+    A larger machine is drawn as compact cards along the interconnect. In an interactive diagram, `control` names the
     control that a click on a device sets.
     """
     if len(hardware.nodes) > MAX_DETAILED_NODES:
@@ -70,7 +73,10 @@ def draw_hardware(
 def _draw_processor(
     canvas: Canvas, bus: float, y: float, half_width: float, hardware: Hardware, node: int, side: int
 ) -> None:
-    """Draw a NUMA node's memory and processor around its bus, with the labels on the left (-1) or right (1)."""
+    """Draw a NUMA node's memory and processor, centered on the x coordinate `bus`.
+
+    `half_width` is half of the processor's width. `side` puts the labels on the left (-1) or the right (1).
+    """
     _draw_memory(canvas, bus, y + 32, node in hardware.pod_memory_nodes)
     pins = "".join(
         f"M{x:g} {y + 82:g}v4m0 84v4"
@@ -209,9 +215,9 @@ def draw_node_cards(
     show_memory: bool = False,
     control: str | None = None,
 ) -> Box:
-    """Draw one compact card per NUMA node, centered on `spread(len(nodes), x, x + width)`.
+    """Draw one compact card per NUMA node, spaced evenly across `width`.
 
-    A card has a row for each of `resources`, or for every resource. The nodes in `highlight` are outlined.
+    A card has a row for each of `resources`, or by default for every resource. The nodes in `highlight` are outlined.
     """
     resources = resources or list(dict.fromkeys(component.resource for component in hardware.components))
     size = min(width / len(hardware.nodes) - (14 if len(hardware.nodes) <= 4 else 6), 340)
@@ -284,7 +290,10 @@ def _draw_without_topology(
 
 
 def _device_sizes(components: Sequence[Component]) -> list[float]:
-    """Return the sizes to try for devices. A size that shows a label is only offered if every label fits."""
+    """Return the sizes to try for the devices' squares, largest first.
+
+    The list includes a size that is large enough to show labels only if all labels fit.
+    """
     needed = max(
         (text_width(component.name, 13, bold=True) for component in components if component.resource != CPU),
         default=0,

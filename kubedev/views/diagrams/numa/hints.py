@@ -65,7 +65,10 @@ def draw_hint_list(
     picked: TopologyHint | None = None,
     dropped: Sequence[TopologyHint] = (),
 ) -> None:
-    """Fill an area with rows of hints, and say how many didn't fit. The hint in `picked` is always shown."""
+    """Fill an area with rows of hints, and say how many didn't fit.
+
+    The hint `picked` is outlined and always shown. The hints in `dropped` are crossed out.
+    """
     rows = int(area.height // _ROW_HEIGHT)
 
     def place(listed: Sequence[TopologyHint], reserved_width: float) -> list[tuple[TopologyHint, float, int]]:

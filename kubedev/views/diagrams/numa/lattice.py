@@ -36,6 +36,11 @@ MAX_LATTICE_NODES = 4
 MAX_NODES = 8
 
 Verdict = Literal["preferred", "possible", "impossible", "any"]
+"""What a resource's hints say about a mask.
+
+"possible" means that the mask has a hint that isn't preferred, and "impossible" means that it has no hint. "any"
+means that the resource has no topology, so any mask will do.
+"""
 _MaskAttributes = Mapping[str, Any]
 
 _STYLES: dict[Verdict, tuple[Color, Color]] = {
@@ -61,8 +66,8 @@ _LEGEND: dict[Verdict, str] = {
 def mask_graph(hardware: Hardware, hints: Sequence[ResourceHints]) -> "nx.DiGraph[str]":
     """Return a graph with a node for each mask, and an edge to each mask that has one more NUMA node.
 
-    A node is named like "{0, 1}". Its `hints` attribute says for each resource whether the mask is "preferred",
-    "possible" or "impossible", or "any" if the resource has no topology. `free` counts what is free in the mask.
+    A graph node is named like "{0, 1}". Its `hints` attribute maps each resource to a `Verdict`, and its `free`
+    attribute maps each resource to the amount that is free on the mask's NUMA nodes.
     """
     import networkx as nx
 
@@ -222,7 +227,7 @@ def _draw_masks(
 def _draw_opaque_label(
     canvas: Canvas, x: float, y: float, text: str, color: Color, *, size: float = 13, ends_at_x: bool = False
 ) -> None:
-    """Draw a label on a background that hides the lines behind it. If `left` is true, the label ends at `x`."""
+    """Draw a label on a background that hides the lines behind it. It starts at `x`, unless `ends_at_x` is true."""
     bold = color != "muted"
     width = text_width(text, size, bold=bold)
     start = x - width if ends_at_x else x

@@ -59,8 +59,8 @@ def nodes_text(nodes: Iterable[int]) -> str:
 class Component:
     """A CPU or a device.
 
-    `nodes` are its NUMA nodes, and `mark` is the style to draw it in. A CPU that is reserved for the system has the
-    style "unknown".
+    `nodes` are its NUMA nodes, and `status` is a description such as "used by trainer". `mark` is the style to draw it
+    in. A CPU that is reserved for the system has the mark "unknown".
     """
 
     name: str
@@ -74,8 +74,8 @@ class Component:
 class Hardware:
     """A machine from one pod's point of view.
 
-    That pod's CPUs and devices have the mark "taken", and those of other pods have the mark "other". `memory` has the
-    NUMA nodes that hold the pod's memory. The threads of one core are next to each other in `parts`.
+    That pod's CPUs and devices have the mark "taken", and those of other pods have the mark "other". In `components`,
+    the CPUs of one core are next to each other. `pod_memory_nodes` are the NUMA nodes that hold the pod's memory.
     """
 
     nodes: tuple[int, ...]
@@ -99,7 +99,7 @@ class Hardware:
         return [component for component in devices if node in component.nodes]
 
     def free(self, resource: str, nodes: Iterable[int]) -> int:
-        """Count a resource's free parts on some NUMA nodes."""
+        """Count a resource's free CPUs or devices on the given NUMA nodes."""
         wanted = set(nodes)
         return sum(
             component.resource == resource and component.mark == "free" and bool(wanted & {*component.nodes})

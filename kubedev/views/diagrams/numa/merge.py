@@ -61,7 +61,8 @@ def draw_merge(
     """Draw the admission of a pod with one container, or of a whole pod with the `pod` scope.
 
     `before` and `after` are the machine before and after the admission. `hints` are passed separately because the
-    `none` policy never asks for them.
+    `none` policy never asks for them. In an interactive diagram, `control` names the control that a click on a
+    device sets.
     """
     if len(admission.alignments) > 1 or not hints:
         raise ValueError("can only draw one merge, for a pod that requests exclusive CPUs or devices")
@@ -117,7 +118,7 @@ def _draw_panel(
 def _draw_columns(canvas: Canvas, inner: Box, hints: Sequence[ResourceHints], merge: Merge) -> float | None:
     """Line up the preferred hints in columns to show the mask that they share, and return the bottom edge.
 
-    Return None without drawing if the merged hint isn't preferred by every resource, or if the columns don't fit.
+    Draw nothing and return None unless every resource prefers the merged hint and the columns fit.
     """
     rows = [[hint for hint in hints_as_tuple(provider.hints) if hint.preferred] for provider in hints]
     columns = sorted({hint for row in rows for hint in row}, key=lambda hint: hint.numa_node_affinity or 0)
@@ -185,7 +186,7 @@ def _explain(
     hints: Sequence[ResourceHints],
     after: Hardware,
 ) -> tuple[str, str]:
-    """Return the outcome as the end of the title "A pod with ... is", and a sentence that explains it."""
+    """Return the outcome, which completes a title such as "A pod with 2 GPUs is", and a sentence that explains it."""
     if decision and not decision.admit:
         empty = [resource_label(provider.resource) for provider in hints if provider.hints == ()]
         if empty:

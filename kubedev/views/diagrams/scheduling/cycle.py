@@ -100,7 +100,7 @@ def draw_cycle(
 
 
 def draw_nodes(nodes: Sequence[NodeInfo], resource: str, title: str) -> Diagram:
-    """Draw only the cycle's node cards, narrow enough to go next to a question."""
+    """Draw only the nodes and what is requested on them. The diagram is narrow enough to go next to a question."""
     canvas = Canvas(_CARD_WIDTH + 4)
     canvas.text(0, 10, "Already requested", size=13, color="muted")
     for row, node in enumerate(nodes):

@@ -55,7 +55,7 @@ def draw_pod(
     *,
     show_priorities: bool,
 ) -> float:
-    """Draw a pod, and return the x coordinate of its right edge. `slot` is the width of one device."""
+    """Draw a pod, and return the x coordinate of its right edge. `slot_width` is the width of one device."""
     count = count_requested_devices(pod, resource)
     if not count:
         return x
@@ -113,7 +113,7 @@ def draw_node_row(
     victim_uids: Collection[str] = (),
     show_priorities: bool = False,
 ) -> None:
-    """Draw a node's pods on its devices. `new` and `victims` hold the UIDs of the pods to highlight."""
+    """Draw a node's pods on its devices. The pods in `new_uids` and `victim_uids` are highlighted."""
     draw_slots(canvas, x, y, slot_width, node.requested.get(resource), node.allocatable.get(resource))
     for pod in (info.pod for info in node.pods):
         role: PodRole = "victim" if pod.uid in victim_uids else "new" if pod.uid in new_uids else "running"
@@ -137,7 +137,7 @@ def draw_placement(
     new_uids: Collection[str] = (),
     show_priorities: bool = False,
 ) -> Diagram:
-    """Draw one row per node. `waiting` is a pending pod to draw below them on the same scale."""
+    """Draw one row per node, and `pending_pod` below them on the same scale. Highlight the pods in `new_uids`."""
     canvas, shown, left = Canvas(), nodes[:MAX_ROWS], 160
     counts = [max(node.allocatable.get(resource), node.requested.get(resource)) for node in shown]
     slot_width = min(

@@ -1,4 +1,7 @@
-"""Draw the two parts of preemption: the search for victims on one node, and the choice between nodes."""
+"""Draw the two parts of preemption: the search for victims on one node, and the choice between nodes.
+
+A victim is a running pod that the scheduler would preempt to make room for a new pod.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -29,7 +32,10 @@ __all__ = ["SearchStep", "draw_node_choice", "draw_victim_search", "search_steps
 
 @dataclass(frozen=True, slots=True)
 class SearchStep:
-    """One set of pods that the scheduler tries on a node. `fits` is true if the new pod passes the filters."""
+    """One set of pods that the scheduler tries on a node. `fits` is true if the new pod passes the filters.
+
+    `action`, `detail` and `result` are the step's labels, such as "Add back web", "priority 100" and "web stays".
+    """
 
     action: str
     detail: str
@@ -146,7 +152,7 @@ def draw_victim_search(
 
 
 def _criteria(trial: NodeTrial) -> tuple[tuple[str, str], ...]:
-    """Return a heading and this node's value for each of `CRITERIA`, in the same order."""
+    """Return a heading and this node's value for each rule by which the scheduler compares nodes, in order."""
     priorities = [priority_of(pod) for pod in trial.victims]
     started = min(start_time_of(pod) for pod in trial.victims if priority_of(pod) == max(priorities))
     return (
@@ -173,7 +179,10 @@ def _outcome(trial: NodeTrial | None) -> str:
 def draw_node_choice(
     pod: Pod, nodes: Sequence[NodeInfo], preemption: Preemption, resource: str, title: str, caption: str = ""
 ) -> Diagram:
-    """Draw each node's victims, and a band that runs through the comparisons until the node is eliminated."""
+    """Draw each node's victims, and how the scheduler chooses between the nodes.
+
+    A band runs from each node through the scheduler's comparisons, and stops at the one that eliminates the node.
+    """
     trials = {trial.node_name: trial for trial in preemption.trials}
     shown_names = {
         node.name for node in sorted(nodes, key=lambda node: node.name != preemption.node_name)[:MAX_ROWS]

@@ -28,9 +28,10 @@ class Retries:
     """A pod's history in the scheduling queue. Times are in seconds since it was first queued.
 
     Attributes:
-        places: The time of each move, and the part of the queue that the pod moved to.
-        deletions: The times at which a pod was deleted from the cluster.
+        moves: The time of each move, and the part of the queue that the pod moved to.
+        deletions: The times at which any pod was deleted from the cluster.
         requeued: The times at which a cluster event requeued the pod.
+        end: The time at which the history ends.
     """
 
     moves: tuple[tuple[float, Place], ...]
@@ -87,7 +88,7 @@ _LABELS = (
 
 
 def draw_retries(retries: Retries, title: str, caption: str = "") -> Diagram:
-    """Draw the pod's path through the three parts of the queue, on one time axis with the events that move it."""
+    """Draw the pod's path through the active, backoff and unschedulable queues, and the events that move it."""
     canvas, end = Canvas(), max(retries.end, 1)
 
     def x(time: float) -> float:
