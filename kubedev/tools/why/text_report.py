@@ -177,7 +177,7 @@ class ReportFormatter:
         for number, remedy in enumerate(pod["remedies"], 1):
             moves = remedy["moves"]
             adds_node = any(move["kind"] == "node more" for move in moves) and not self._explain
-            where = self.paint(f" -> {'the adds_node node' if adds_node else remedy['node']}", "good")
+            where = self.paint(f" -> {'the new node' if adds_node else remedy['node']}", "good")
             if len(moves) == 1:
                 yield f"  {number}. {moves[0]['what']}{where}"
                 yield f"       {moves[0]['how']}"

@@ -180,3 +180,10 @@ def test_a_new_node_has_the_attach_limit_of_the_node_that_it_copies(tmp_path, li
     volumes = [{"name": disk, "persistentVolumeClaim": {"claimName": disk}} for disk in disks]
     report = explain(dump(tmp_path, *objects, pod("web", spec={"volumes": volumes})))
     assert any(remedy["moves"][0]["kind"] == "node more" for remedy in report["remedies"]) == suggested
+
+
+def test_fix_that_adds_a_node_points_to_the_new_node(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    path = dump(tmp_path, node("a"), pod("web", "a", cpu="4"), pod("trainer", cpu="2"))
+    assert "-> the new node" in run_why(path, capsys, "trainer")
