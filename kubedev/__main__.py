@@ -12,7 +12,14 @@ import importlib
 from collections.abc import Sequence
 
 from kubedev import KUBERNETES_VERSION, __version__
-from kubedev.console import Parser, describe_error, flush_stdout, has_directory, report_error, setup_streams
+from kubedev.console import (
+    Parser,
+    current_directory_exists,
+    describe_error,
+    flush_stdout,
+    report_error,
+    setup_streams,
+)
 
 __all__ = ["main"]
 
@@ -58,7 +65,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     except SystemExit as exit_request:  # The parser has printed its help or a usage error.
         sys.exit(flush_stdout("kubedev", exit_request.code if isinstance(exit_request.code, int) else 0))
     except OSError as error:
-        code = report_error("kubedev", describe_error(error) if has_directory() else NO_DIRECTORY)
+        code = report_error("kubedev", describe_error(error) if current_directory_exists() else NO_DIRECTORY)
     return flush_stdout("kubedev", code)
 
 

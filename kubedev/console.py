@@ -21,24 +21,24 @@ from functools import cache
 from typing import IO, Any, NoReturn
 
 __all__ = [
-    "END_SIGNALS",
+    "STOP_SIGNALS",
     "Parser",
     "ShutdownHandler",
+    "current_directory_exists",
     "describe_error",
-    "end_quietly",
     "escape_control_chars",
     "flush_stdout",
-    "has_directory",
     "is_terminal",
     "json_line",
     "read_bytes",
     "read_file",
     "read_stream",
+    "restore_default_signal_handlers",
     "setup_streams",
     "write",
 ]
 
-END_SIGNALS = tuple(
+STOP_SIGNALS = tuple(
     getattr(signal, name) for name in ("SIGINT", "SIGTERM", "SIGHUP") if hasattr(signal, name)
 )
 """The signals that ask a command to stop."""
@@ -87,7 +87,7 @@ def describe_error(error: Exception) -> str:
     return str(error)
 
 
-MAX_FILE = 64 << 20
+MAX_FILE_BYTES = 64 << 20
 """The default limit on the size of a file, in bytes."""
 
 
@@ -99,8 +99,8 @@ def read_file(path: str | os.PathLike[str]) -> str:
 def read_bytes(path: str | os.PathLike[str], limit: int | None = None) -> bytes:
     """Read a file, or a pipe that a shell provides, such as `<(...)` or `/dev/stdin`.
 
-    Raises OSError if the file is larger than `limit` bytes (by default `MAX_FILE`). Named pipes and devices also raise
-    OSError, because reading them could block forever.
+    Raises OSError if the file is larger than `limit` bytes (by default `MAX_FILE_BYTES`). Named pipes and devices
+    also raise OSError, because reading them could block forever.
     """
     name = os.fspath(path)
     if not name:  # Path would treat it as the current directory
@@ -117,7 +117,9 @@ def read_bytes(path: str | os.PathLike[str], limit: int | None = None) -> bytes:
             raise IsADirectoryError(errno.EISDIR, "is a directory, expected a file", name)
         raise OSError(errno.EINVAL, "Not a regular file", name)
     with open(descriptor, "rb") as file:
-        return read_stream(file, MAX_FILE if limit is None else limit, name, os.fstat(descriptor).st_size)
+        return read_stream(
+            file, MAX_FILE_BYTES if limit is None else limit, name, os.fstat(descriptor).st_size
+        )
 
 
 def read_stream(stream: IO[bytes], limit: int, name: str, size: int = 0) -> bytes:
@@ -170,16 +172,16 @@ def setup_streams() -> None:
     if isinstance(sys.stdout, io.TextIOWrapper) and sys.stdout.errors in ("strict", "surrogateescape"):
         is_utf8 = sys.stdout.encoding.lower().replace("-", "") == "utf8"
         sys.stdout.reconfigure(errors=sys.stdout.errors if is_utf8 else "backslashreplace")
-    end_quietly()
+    restore_default_signal_handlers()
 
 
-def end_quietly() -> None:
+def restore_default_signal_handlers() -> None:
     """Restore the default signal handlers, so that a signal ends the process immediately.
 
     Use this in a command that has nothing to clean up.
     """
     if threading.current_thread() is threading.main_thread():
-        for number in END_SIGNALS:
+        for number in STOP_SIGNALS:
             signal.signal(number, signal.SIG_DFL)
 
 
@@ -214,7 +216,7 @@ def report_error(command: str, sentence: str, code: int = 1) -> int:
     return code
 
 
-def has_directory() -> bool:
+def current_directory_exists() -> bool:
     """Return whether the current directory still exists."""
     try:
         os.getcwd()
@@ -228,14 +230,14 @@ def is_terminal(descriptor: int) -> bool:
     return os.isatty(descriptor)
 
 
-def write(text: str, stopping: Callable[[], bool]) -> None:
+def write(text: str, should_stop: Callable[[], bool]) -> None:
     """Write a line to standard output, unbuffered.
 
-    If the other end of a pipe is slow, keep waiting, but give up as soon as `stopping()` returns true.
+    If the other end of a pipe is slow, keep waiting, but give up as soon as `should_stop()` returns true.
     A closed pipe is ignored. Any other failure raises OSError.
     """
     unwritten = f"{text}\n".encode(errors="backslashreplace")
-    while unwritten and not stopping():
+    while unwritten and not should_stop():
         if select.select([], [1], [], 0.1)[1]:
             try:
                 unwritten = unwritten[os.write(1, unwritten[:_PIPE_BUF]) :]
@@ -256,36 +258,34 @@ _PIPE_BUF = 4096
 class ShutdownHandler:
     """A signal handler that asks a command to stop, and ends the process if the command takes too long.
 
-    The command registers its callbacks by calling the method `of`. The process gets `SHUTDOWN_TIMEOUT` seconds
-    after the first signal, and is then ended with the exit status `code`. The attribute `asked` is true once a
-    signal has arrived.
+    The first signal sets `stop_requested` and calls the command's callback (see `set_callbacks`). If the process is
+    still running `SHUTDOWN_TIMEOUT` seconds later, it is ended with the exit status `code`.
     """
 
     def __init__(self, code: int = 0) -> None:
         self._request_stop: Callable[[], None] | None = None
         self._final_cleanup: Callable[[], None] | None = None
         self._exit_status = code
-        self.asked = False
-        for number in END_SIGNALS:
+        self.stop_requested = False
+        for number in STOP_SIGNALS:
             signal.signal(number, self._handle_signal)
         if hasattr(signal, "SIGTTIN"):  # reading the terminal in the background shouldn't stop the process
             signal.signal(signal.SIGTTIN, signal.SIG_IGN)
 
-    def of(self, ask: Callable[[], None], at_last: Callable[[], None]) -> None:
+    def set_callbacks(self, request_stop: Callable[[], None], final_cleanup: Callable[[], None]) -> None:
         """Register the shutdown callbacks.
 
-        `ask` should tell the command to stop. It runs on the main thread when a signal arrives, or right away if
-        one has already arrived. `at_last` does the final cleanup. It runs on another thread if the command
-        doesn't stop in time.
+        `request_stop` runs on the main thread when a signal arrives, or right away if one has already arrived.
+        `final_cleanup` runs on another thread, and only if the command doesn't stop in time.
         """
-        self._request_stop, self._final_cleanup = ask, at_last
-        if self.asked:
-            ask()
+        self._request_stop, self._final_cleanup = request_stop, final_cleanup
+        if self.stop_requested:
+            request_stop()
 
     def _handle_signal(self, *_: object) -> None:
-        if self.asked:
+        if self.stop_requested:
             return
-        self.asked = True
+        self.stop_requested = True
         timer = threading.Timer(SHUTDOWN_TIMEOUT, self._force_exit)
         timer.daemon = True
         timer.start()

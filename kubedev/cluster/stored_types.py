@@ -160,7 +160,7 @@ STORED_TYPES: dict[str, str] = {
     "AllocationDecision": "core.device_manager:AllocationDecision",
     "DeviceAllocateInfo": "core.device_state:DeviceAllocateInfo",
     "DeviceManagerState": "core.device_state:DeviceManagerState",
-    "Written": "core.device_state:Written",
+    "Written": "core.device_state:WrittenCheckpoint",
     "Endpoint": "core.endpoint:Endpoint",
     "InsufficientResource": "core.fits:InsufficientResource",
     "NodeInfo": "core.node_info:NodeInfo",

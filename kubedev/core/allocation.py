@@ -39,7 +39,7 @@ from kubedev.core.device_state import (
     allocated_by,
     container_devices,
 )
-from kubedev.core.endpoint import ask
+from kubedev.core.endpoint import call_plugin
 
 __all__ = [
     "Affinity",
@@ -52,7 +52,7 @@ __all__ = [
     "filter_by_affinity",
 ]
 
-NONE: Ids = frozenset()
+NO_DEVICES: Ids = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,14 +74,14 @@ def filter_by_affinity(devices: Mapping[str, Device], available: Ids, affinity: 
     Go: `manager.go: filterByAffinity`.
     """
     if affinity is None:
-        return Affinity(NONE, NONE, available)
-    on_nodes: dict[tuple[int, ...] | None, list[str]] = {}
+        return Affinity(NO_DEVICES, NO_DEVICES, available)
+    ids_by_numa_nodes: dict[tuple[int, ...] | None, list[str]] = {}
     for id_ in available:
         nodes = devices[id_].numa_nodes if id_ in devices else None
-        on_nodes.setdefault(nodes, []).append(id_)
+        ids_by_numa_nodes.setdefault(nodes, []).append(id_)
     aligned: set[str] = set()
     unaligned: set[str] = set()
-    for nodes, ids in on_nodes.items():
+    for nodes, ids in ids_by_numa_nodes.items():
         numa_nodes = [node for node in nodes or () if node != NODE_WITHOUT_TOPOLOGY]
         if any(node >= 0 and affinity >> node & 1 for node in numa_nodes):
             aligned.update(ids)
@@ -128,8 +128,8 @@ class Step:
 
     rule: Rule
     why: str
-    offered: Ids = NONE
-    taken: Ids = NONE
+    offered: Ids = NO_DEVICES
+    taken: Ids = NO_DEVICES
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,16 +141,16 @@ class DeviceSets:
     allocation finished before computing a set, that set is empty.
     """
 
-    all: Ids = NONE
-    healthy: Ids = NONE
-    reusable: Ids = NONE
-    in_use: Ids = NONE
-    available: Ids = NONE
-    aligned: Ids = NONE
-    unaligned: Ids = NONE
-    no_affinity: Ids = NONE
-    preferred: Ids = NONE
-    taken: Ids = NONE
+    all: Ids = NO_DEVICES
+    healthy: Ids = NO_DEVICES
+    reusable: Ids = NO_DEVICES
+    in_use: Ids = NO_DEVICES
+    available: Ids = NO_DEVICES
+    aligned: Ids = NO_DEVICES
+    unaligned: Ids = NO_DEVICES
+    no_affinity: Ids = NO_DEVICES
+    preferred: Ids = NO_DEVICES
+    taken: Ids = NO_DEVICES
 
 
 @dataclass(frozen=True, slots=True)
@@ -169,7 +169,7 @@ class DevicesToAllocate:
     asked: ContainerPreferredAllocationRequest | None = None
 
 
-Decided = tuple[DeviceManagerState, DevicesToAllocate]
+Outcome = tuple[DeviceManagerState, DevicesToAllocate]
 
 
 @dataclass(frozen=True, slots=True)
@@ -186,10 +186,10 @@ class _Allocation:
     steps: tuple[Step, ...] = ()
     asked: ContainerPreferredAllocationRequest | None = None
 
-    def take(self, rule: Rule, offered: Ids, why: str, among: Ids | None = None) -> "_Allocation":
+    def take(self, rule: Rule, offered: Ids, why: str, candidates: Ids | None = None) -> "_Allocation":
         """Take the offered devices until the request is satisfied or none are left.
 
-        If the plugin picked these devices from a larger set, pass that set as `among` so that the step records it.
+        If the plugin picked these devices from a larger set, pass that set as `candidates` to record it in the step.
 
         Go: the `allocateRemainingFrom` closure.
         """
@@ -197,16 +197,16 @@ class _Allocation:
             return self
         resource, allocated = self.request.resource, self.state.allocated_devices
         chosen = frozenset(sorted(offered - self.sets.taken)[: self.needed])
-        reserved = {**allocated, resource: allocated.get(resource, NONE) | chosen}
+        reserved = {**allocated, resource: allocated.get(resource, NO_DEVICES) | chosen}
         return replace(
             self,
             state=replace(self.state, allocated_devices=reserved),
             needed=self.needed - len(chosen),
             sets=replace(self.sets, taken=self.sets.taken | chosen),
-            steps=(*self.steps, Step(rule, why, among or offered, chosen)) if offered else self.steps,
+            steps=(*self.steps, Step(rule, why, candidates or offered, chosen)) if offered else self.steps,
         )
 
-    def done(self) -> Decided:
+    def done(self) -> Outcome:
         """Finish with the devices taken so far, or fail if there aren't enough."""
         required = self.request.required
         if self.needed != 0:
@@ -217,7 +217,7 @@ class _Allocation:
             )
         return self.state, self._decision(self.sets.taken, None)
 
-    def fail(self, rule: Rule, error: str) -> Decided:
+    def fail(self, rule: Rule, error: str) -> Outcome:
         """Finish with an error and no devices."""
         state = self.state
         # v1.32 leaks the devices reserved so far. FIX_LEAKED_ALLOCATION releases them.
@@ -226,7 +226,7 @@ class _Allocation:
         failed = replace(self, steps=(*self.steps, Step(rule, error)))
         return state, failed._decision(None, error)
 
-    def nothing_to_do(self, rule: Rule, why: str) -> Decided:
+    def nothing_to_do(self, rule: Rule, why: str) -> Outcome:
         """Finish successfully without allocating any devices."""
         return self.state, replace(self, steps=(*self.steps, Step(rule, why)))._decision(None, None)
 
@@ -235,7 +235,7 @@ class _Allocation:
 
 
 def devices_to_allocate(
-    state: DeviceManagerState, request: DeviceRequest, reusable: Ids = NONE, affinity: int | None = None
+    state: DeviceManagerState, request: DeviceRequest, reusable: Ids = NO_DEVICES, affinity: int | None = None
 ) -> Conversation[DeviceManagerState, DevicesToAllocate]:
     """Choose a container's devices of one resource.
 
@@ -249,7 +249,7 @@ def devices_to_allocate(
     """
     resource, required = request.resource, request.required
     held_devices = container_devices(state.pod_devices, request.pod_uid, request.container, resource)
-    healthy = state.healthy_devices.get(resource, NONE)
+    healthy = state.healthy_devices.get(resource, NO_DEVICES)
     sets = DeviceSets(frozenset(state.all_devices.get(resource, ())), healthy, reusable)
     allocation = _Allocation(state, request, required - len(held_devices or ()), sets)
     outcome = _check_before_allocating(allocation, held_devices)
@@ -304,7 +304,7 @@ def devices_to_allocate(
     ).done()
 
 
-def _check_before_allocating(allocation: _Allocation, held_devices: Ids | None) -> Decided | None:
+def _check_before_allocating(allocation: _Allocation, held_devices: Ids | None) -> Outcome | None:
     """Run the checks that come before any device is taken, in the same order as Kubernetes.
 
     Return the outcome if a check ends the request, or None if allocation should continue.
@@ -327,7 +327,7 @@ def _check_before_allocating(allocation: _Allocation, held_devices: Ids | None) 
         return allocation.fail(
             "healthy", f"no healthy devices present; cannot allocate unhealthy devices {resource}"
         )
-    if not (held_devices or NONE) <= healthy:
+    if not (held_devices or NO_DEVICES) <= healthy:
         return allocation.fail(
             "held healthy",
             "previously allocated devices are no longer healthy; "
@@ -356,21 +356,21 @@ def _take_preferred(
         return allocation, f"endpoint not found in cache for a registered resource: {resource}"
     if endpoint.options is None or not endpoint.options.get_preferred_allocation_available:
         return allocation, None
-    asked = ContainerPreferredAllocationRequest(
+    preference_request = ContainerPreferredAllocationRequest(
         tuple(sorted(allowed | allocation.sets.taken)),
         tuple(sorted(allocation.sets.taken)),
         wrap(allocation.request.required, 32),
     )
-    state, answer = yield from ask(
+    state, answer = yield from call_plugin(
         allocation.state,
         endpoint,
         "GetPreferredAllocation",
-        PreferredAllocationRequest((asked,)),
+        PreferredAllocationRequest((preference_request,)),
         PreferredAllocationResponse,
     )
-    allocation = replace(allocation, state=state, asked=asked)
+    allocation = replace(allocation, state=state, asked=preference_request)
     if isinstance(answer, str):
         return allocation, f"device plugin GetPreferredAllocation rpc failed with err: {answer}"
-    preferred = frozenset(answer.container_responses[0]) if answer.container_responses else NONE
+    preferred = frozenset(answer.container_responses[0]) if answer.container_responses else NO_DEVICES
     allocation = replace(allocation, sets=replace(allocation.sets, preferred=preferred))
-    return allocation.take("preferred", preferred & allowed, why, among=allowed), None
+    return allocation.take("preferred", preferred & allowed, why, candidates=allowed), None

@@ -14,7 +14,7 @@ from typing import Literal
 from kubedev.api.messages import HEALTHY, UNHEALTHY
 from kubedev.api.switches import FIX_CHECKPOINT_DETECTION
 from kubedev.core.device_state import DeviceManagerState, Ids, write_checkpoint
-from kubedev.core.registration import grace_period_over
+from kubedev.core.registration import remove_expired_endpoint
 
 __all__ = [
     "CHECKPOINT_FILE",
@@ -69,19 +69,19 @@ def get_capacity(state: DeviceManagerState, now: float) -> tuple[DeviceManagerSt
     Go: `manager.go: GetCapacity`.
     """
     resources = sorted(state.healthy_devices.keys() | state.unhealthy_devices.keys())
-    lines = tuple(_line(state, resource, now) for resource in resources)
+    lines = tuple(_count_devices(state, resource, now) for resource in resources)
     remaining = [line for line in lines if line.plugin in ("active", "stopped")]
     deleted = tuple(line.resource for line in lines if line.plugin in ("expired", "missing"))
-    answer = Capacity(
+    result = Capacity(
         {line.resource: line.healthy + line.unhealthy for line in remaining},
         {line.resource: line.healthy for line in remaining if line.resource in state.healthy_devices},
         deleted,
         lines,
     )
-    return (_forget(state, deleted) if deleted else state), answer
+    return (_remove_resources(state, deleted) if deleted else state), result
 
 
-def _line(state: DeviceManagerState, resource: str, now: float) -> CapacityLine:
+def _count_devices(state: DeviceManagerState, resource: str, now: float) -> CapacityLine:
     healthy = len(state.healthy_devices.get(resource, ()))
     unhealthy = len(state.unhealthy_devices.get(resource, ()))
     endpoint = state.endpoint(resource)
@@ -92,10 +92,10 @@ def _line(state: DeviceManagerState, resource: str, now: float) -> CapacityLine:
     return CapacityLine(resource, healthy, unhealthy, "stopped" if endpoint.stopped else "active")
 
 
-def _forget(state: DeviceManagerState, resources: Collection[str]) -> DeviceManagerState:
+def _remove_resources(state: DeviceManagerState, resources: Collection[str]) -> DeviceManagerState:
     """Remove resources from the state, but keep the records of the pods that hold their devices."""
     for resource in resources:
-        state = grace_period_over(state, resource)
+        state = remove_expired_endpoint(state, resource)
     state = replace(
         state,
         healthy_devices={r: ids for r, ids in state.healthy_devices.items() if r not in resources},

@@ -36,7 +36,13 @@ from kubedev.api.gocompat.protobuf import (
     encode_container_allocate_response,
 )
 from kubedev.api.gocompat.text import fnv_32a
-from kubedev.core.device_state import DeviceAllocateInfo, DeviceManagerState, PodDevices, Written, insert
+from kubedev.core.device_state import (
+    DeviceAllocateInfo,
+    DeviceManagerState,
+    PodDevices,
+    WrittenCheckpoint,
+    insert,
+)
 
 __all__ = [
     "CORRUPTED",
@@ -44,17 +50,17 @@ __all__ = [
     "PodDevicesEntry",
     "checkpoint_text",
     "checksum",
-    "data_of",
     "hash_text",
     "marshal_checkpoint",
     "read_checkpoint",
+    "to_checkpoint_data",
     "unmarshal_checkpoint",
 ]
 
 # Kubernetes' error message for a checksum mismatch.
 CORRUPTED = "checkpoint is corrupted"
 
-Lists = Mapping[Any, tuple[str, ...] | None]
+IdLists = Mapping[Any, tuple[str, ...] | None]
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +74,7 @@ class PodDevicesEntry:
     pod_uid: str
     container_name: str
     resource_name: str
-    device_ids: Lists | None
+    device_ids: IdLists | None
     alloc_resp: bytes | None
 
 
@@ -81,7 +87,7 @@ class CheckpointData:
     """
 
     entries: tuple[PodDevicesEntry, ...] | None
-    registered: Lists | None
+    registered: IdLists | None
 
 
 def checkpoint_text(state: DeviceManagerState) -> str | None:
@@ -89,12 +95,12 @@ def checkpoint_text(state: DeviceManagerState) -> str | None:
 
     The caller is responsible for writing it to disk.
     """
-    if isinstance(state.checkpoint, Written):
-        return marshal_checkpoint(data_of(state.checkpoint))
+    if isinstance(state.checkpoint, WrittenCheckpoint):
+        return marshal_checkpoint(to_checkpoint_data(state.checkpoint))
     return state.checkpoint
 
 
-def data_of(written: Written) -> CheckpointData:
+def to_checkpoint_data(written: WrittenCheckpoint) -> CheckpointData:
     """Convert a snapshot of the state to checkpoint data, in sorted order.
 
     With no allocation records, `entries` is None. With no resources, `registered` is an empty map.
@@ -132,7 +138,7 @@ def _entry_json(entry: PodDevicesEntry) -> str:
     )
 
 
-def _lists_json(lists: Lists | None) -> str:
+def _lists_json(lists: IdLists | None) -> str:
     if lists is None:
         return "null"
     members = sorted((str(key), ids) for key, ids in lists.items())
@@ -164,15 +170,15 @@ def hash_text(data: CheckpointData) -> str:
 
 
 def _entry_text(entry: PodDevicesEntry) -> str:
-    octets = "<nil>" if entry.alloc_resp is None else f"[{' '.join(map(str, entry.alloc_resp))}]"
+    response = "<nil>" if entry.alloc_resp is None else f"[{' '.join(map(str, entry.alloc_resp))}]"
     return (
         f"{{PodUID:(string){entry.pod_uid} ContainerName:(string){entry.container_name} "
         f"ResourceName:(string){entry.resource_name} "
-        f"DeviceIDs:(checkpoint.DevicesPerNUMA){_lists_text(entry.device_ids)} AllocResp:([]uint8){octets}}}"
+        f"DeviceIDs:(checkpoint.DevicesPerNUMA){_lists_text(entry.device_ids)} AllocResp:([]uint8){response}}}"
     )
 
 
-def _lists_text(lists: Lists | None) -> str:
+def _lists_text(lists: IdLists | None) -> str:
     if lists is None:
         return "<nil>"
     members = (f"{key}:{_list_text(ids)}" for key, ids in sorted(lists.items()))
@@ -224,10 +230,10 @@ _ENTRY = struct(
         "AllocResp": octets,
     }
 )
-_NO_ENTRY = {"PodUID": "", "ContainerName": "", "ResourceName": "", "DeviceIDs": None, "AllocResp": None}
-_DATA = struct({"PodDeviceEntries": list_of(_ENTRY, _NO_ENTRY), "RegisteredDevices": map_of(_IDS)})
+_EMPTY_ENTRY = {"PodUID": "", "ContainerName": "", "ResourceName": "", "DeviceIDs": None, "AllocResp": None}
+_DATA = struct({"PodDeviceEntries": list_of(_ENTRY, _EMPTY_ENTRY), "RegisteredDevices": map_of(_IDS)})
 _FILE = struct({"Data": _DATA, "Checksum": uint64})
-_NO_FILE = {"Data": {"PodDeviceEntries": [], "RegisteredDevices": {}}, "Checksum": 0}
+_EMPTY_FILE = {"Data": {"PodDeviceEntries": [], "RegisteredDevices": {}}, "Checksum": 0}
 
 
 def unmarshal_checkpoint(source: str) -> CheckpointData | None:
@@ -238,25 +244,25 @@ def unmarshal_checkpoint(source: str) -> CheckpointData | None:
 
     Go: `checkpoint.go: UnmarshalCheckpoint, VerifyChecksum`.
     """
-    parsed = unmarshal(source, _FILE, _NO_FILE)
+    parsed = unmarshal(source, _FILE, _EMPTY_FILE)
     entries, registered = parsed["Data"]["PodDeviceEntries"], parsed["Data"]["RegisteredDevices"]
     data = CheckpointData(
-        None if entries is None else tuple(map(_entry, entries)),
-        None if registered is None else _lists(registered),
+        None if entries is None else tuple(map(_parse_entry, entries)),
+        None if registered is None else _parse_id_lists(registered),
     )
     return data if checksum(data) == parsed["Checksum"] else None
 
 
-def _entry(parsed: Mapping[str, Any]) -> PodDevicesEntry:
+def _parse_entry(parsed: Mapping[str, Any]) -> PodDevicesEntry:
     device_ids = parsed["DeviceIDs"]
     return PodDevicesEntry(
         parsed["PodUID"],
         parsed["ContainerName"],
         parsed["ResourceName"],
-        None if device_ids is None else _lists(device_ids),
+        None if device_ids is None else _parse_id_lists(device_ids),
         parsed["AllocResp"],
     )
 
 
-def _lists(parsed: Mapping[Any, list[str] | None]) -> Lists:
+def _parse_id_lists(parsed: Mapping[Any, list[str] | None]) -> IdLists:
     return {key: None if ids is None else tuple(ids) for key, ids in parsed.items()}

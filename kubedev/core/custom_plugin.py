@@ -53,7 +53,7 @@ from kubedev.api.messages import (
     RpcError,
 )
 
-__all__ = ["METHODS", "OwnPlugin", "unimplemented"]
+__all__ = ["METHODS", "CustomPlugin", "unimplemented"]
 
 METHODS = {
     "GetDevicePluginOptions": "get_device_plugin_options(self)",
@@ -65,7 +65,7 @@ METHODS = {
 """The signature of the Python method for each gRPC method."""
 
 T = TypeVar("T")
-Run = Callable[[Callable[[], Any]], Any]
+Runner = Callable[[Callable[[], Any]], Any]
 """A function that runs the user's code and returns its result. It may raise TimeoutError if the code takes too long."""
 
 
@@ -74,19 +74,19 @@ def unimplemented(method: str) -> RpcError:
     return RpcError("Unimplemented", f"unknown method {method} for service v1beta1.DevicePlugin")
 
 
-class OwnPlugin:
+class CustomPlugin:
     """An adapter that turns device plugin API calls into calls to the methods of a user's class.
 
-    `run` is the function that runs the user's code, for example with a timeout. `unlisted` is the error from the
+    `run` is the function that runs the user's code, for example with a timeout. `list_error` is the error from the
     latest `list_and_watch` call, or None if that call succeeded.
 
     The constructor raises ValueError if the class can't be instantiated or its `resource` isn't a string.
     """
 
-    def __init__(self, cls: Callable[[], object], run: Run = lambda call: call()) -> None:
+    def __init__(self, cls: Callable[[], object], run: Runner = lambda call: call()) -> None:
         self._name = getattr(cls, "__name__", repr(cls))
         self._run = run
-        self.unlisted: RpcError | None = None
+        self.list_error: RpcError | None = None
         try:
             self._plugin = run(cls) if callable(cls) else cls
         except Exception as error:
@@ -108,12 +108,12 @@ class OwnPlugin:
         return self._call_method("GetDevicePluginOptions", (), _options)
 
     def devices(self) -> tuple[Device, ...]:
-        """Return the current devices. If the call fails, return an empty tuple and store the error in `unlisted`."""
-        found = self._call_method(
+        """Return the current devices. If the call fails, return an empty tuple and store the error in `list_error`."""
+        result = self._call_method(
             "ListAndWatch", (), lambda value: tuple(map(_device, _list(value, "devices")))
         )
-        self.unlisted = found if isinstance(found, RpcError) else None
-        return () if isinstance(found, RpcError) else found
+        self.list_error = result if isinstance(result, RpcError) else None
+        return () if isinstance(result, RpcError) else result
 
     def answer(self, request: Request) -> Answer:
         """Return the response to a request from the kubelet."""
@@ -134,7 +134,7 @@ class OwnPlugin:
             case AllocateRequest(groups):
                 answers: list[ContainerAllocateResponse] = []
                 for ids in groups:
-                    responses = self._call_method("Allocate", (list(ids),), _containers)
+                    responses = self._call_method("Allocate", (list(ids),), _container_responses)
                     if isinstance(responses, RpcError):
                         return responses
                     answers += responses
@@ -159,8 +159,8 @@ class OwnPlugin:
             if inspect.ismethod(call):  # the method has no parameter for `self`
                 return RpcError("Unknown", f"{where}: expected {METHODS[method]} (self is missing)")
         try:
-            return self._run(lambda: _read(call(*args), where, convert))  # type: ignore[no-any-return]
-        except _ReadError as error:
+            return self._run(lambda: _convert_result(call(*args), where, convert))  # type: ignore[no-any-return]
+        except _InvalidResultError as error:
             return RpcError("Unknown", str(error))
         except TimeoutError as error:
             return RpcError(
@@ -181,25 +181,25 @@ class OwnPlugin:
         return f" ({self._name} has {names[matches[0]]!r}, expected {name!r})" if matches else ""
 
 
-class _ReadError(Exception):
+class _InvalidResultError(Exception):
     """The user's method returned an invalid value.
 
     The converters below raise it with a description of what they expected.
     """
 
 
-def _read(value: Any, where: str, convert: Callable[[Any], T]) -> T:
+def _convert_result(value: Any, where: str, convert: Callable[[Any], T]) -> T:
     """Convert a method's return value.
 
     If it is invalid, raise an error that names the method and the likely mistake.
     """
     try:
         return convert(value)
-    except _ReadError as error:
+    except _InvalidResultError as error:
         if inspect.isgenerator(value):
-            raise _ReadError(f"{where} is a generator. Use return, not yield.") from None
+            raise _InvalidResultError(f"{where} is a generator. Use return, not yield.") from None
         hint = ". Is its return statement missing?" if value is None else ""
-        raise _ReadError(f"{where} returned {value!r:.200}: expected {error}{hint}") from None
+        raise _InvalidResultError(f"{where} returned {value!r:.200}: expected {error}{hint}") from None
 
 
 def _method_name(method: str) -> str:
@@ -213,7 +213,7 @@ def _options(value: Any) -> DevicePluginOptions:
 
 
 def _device(value: Any) -> Device:
-    convert = {"id": _text, "health": _text, "numa_nodes": _nodes}
+    convert = {"id": _text, "health": _text, "numa_nodes": _numa_nodes}
     return Device(value) if isinstance(value, str) else _message(value, Device, convert, "id")
 
 
@@ -223,90 +223,94 @@ def _preference(value: Any) -> tuple[str, ...]:
     return tuple(map(_text, _list(value, "device IDs")))
 
 
-def _containers(value: Any) -> tuple[ContainerAllocateResponse, ...]:
+def _container_responses(value: Any) -> tuple[ContainerAllocateResponse, ...]:
     if isinstance(value, AllocateResponse):
         return value.container_responses
     if isinstance(value, Mapping | ContainerAllocateResponse):
-        return (_container(value),)
+        return (_container_response(value),)
     if isinstance(value, str | bytes) or not isinstance(value, Iterable):
-        raise _ReadError("a dict of what one container needs")
-    return tuple(map(_container, value))
+        raise _InvalidResultError("a dict with one container's envs, mounts or devices")
+    return tuple(map(_container_response, value))
 
 
-def _container(value: Any) -> ContainerAllocateResponse:
-    return _message(value, ContainerAllocateResponse, _CONTAINER)
+def _container_response(value: Any) -> ContainerAllocateResponse:
+    return _message(value, ContainerAllocateResponse, _CONTAINER_CONVERTERS)
 
 
 def _message(
-    value: Any, kind: type[T], convert: Mapping[str, Callable[[Any], Any]], required_key: str = ""
+    value: Any, message_type: type[T], converters: Mapping[str, Callable[[Any], Any]], required_key: str = ""
 ) -> T:
-    """Convert a dict to a message, using the converter that `convert` has for each key.
+    """Convert a dict to a message, using the converter that `converters` has for each key.
 
     A message is returned as it is.
     """
-    if isinstance(value, kind):
+    if isinstance(value, message_type):
         return value
     if (
         not isinstance(value, Mapping)
-        or not value.keys() <= convert.keys()
+        or not value.keys() <= converters.keys()
         or (required_key and required_key not in value)
     ):
-        raise _ReadError(f"{kind.__name__} or a dict with {', '.join(convert)}, got {value!r}")
+        raise _InvalidResultError(
+            f"{message_type.__name__} or a dict with {', '.join(converters)}, got {value!r}"
+        )
     try:
-        return kind(**{name: convert[name](field_value) for name, field_value in value.items()})
-    except _ReadError as error:
-        raise _ReadError(f"{error} in {kind.__name__}") from None
+        return message_type(**{name: converters[name](field_value) for name, field_value in value.items()})
+    except _InvalidResultError as error:
+        raise _InvalidResultError(f"{error} in {message_type.__name__}") from None
 
 
 def _list(value: Any, what: str) -> list[Any]:
     if isinstance(value, str | bytes | Mapping) or not isinstance(value, Iterable):
-        raise _ReadError(f"a list of {what}")
+        raise _InvalidResultError(f"a list of {what}")
     return list(value)
 
 
 def _bool(value: Any) -> bool:
     if not isinstance(value, bool):
-        raise _ReadError(f"True or False, got {value!r}")
+        raise _InvalidResultError(f"True or False, got {value!r}")
     return value
 
 
 def _text(value: Any) -> str:
     if not isinstance(value, str):
-        raise _ReadError(f"a string, got {value!r}")
+        raise _InvalidResultError(f"a string, got {value!r}")
     return value
 
 
-def _nodes(value: Any) -> tuple[int, ...] | None:
+def _numa_nodes(value: Any) -> tuple[int, ...] | None:
     nodes = [value] if isinstance(value, int) else value
     if value is None:
         return None
     if not all(isinstance(node, int) and not isinstance(node, bool) for node in _list(nodes, "numbers")):
-        raise _ReadError(f"the numbers of NUMA nodes, got {value!r}")
+        raise _InvalidResultError(f"the numbers of NUMA nodes, got {value!r}")
     return tuple(nodes)
 
 
 def _pairs(value: Any) -> Pairs:
     if not isinstance(value, Mapping):
-        raise _ReadError(f"a dict of strings, got {value!r}")
+        raise _InvalidResultError(f"a dict of strings, got {value!r}")
     return tuple((_text(name), _text(item)) for name, item in value.items())
 
 
-def _paths(kind: type[Any], convert: Mapping[str, Callable[[Any], Any]], **more: Any) -> Callable[[Any], Any]:
+def _path_list_converter(
+    kind: type[Any], convert: Mapping[str, Callable[[Any], Any]], **defaults: Any
+) -> Callable[[Any], Any]:
     """Return a converter for a list of mounts or devices. A string is used as both the host and container path."""
 
     def convert_path(value: Any) -> Any:
         if isinstance(value, str):
-            return kind(container_path=value, host_path=value, **more)
+            return kind(container_path=value, host_path=value, **defaults)
         return _message(value, kind, convert, "host_path")
 
     return lambda value: tuple(map(convert_path, _list(value, f"paths, or of {kind.__name__}")))
 
 
-_PATHS = {"container_path": _text, "host_path": _text}
-_CONTAINER: Mapping[str, Callable[[Any], Any]] = {
+_PATH_CONVERTERS = {"container_path": _text, "host_path": _text}
+_CONTAINER_CONVERTERS: Mapping[str, Callable[[Any], Any]] = {
     "envs": _pairs,
-    "mounts": _paths(Mount, {**_PATHS, "read_only": _bool}, read_only=True),
-    "devices": _paths(DeviceSpec, {**_PATHS, "permissions": _text}, permissions="rw"),
+    "mounts": _path_list_converter(Mount, {**_PATH_CONVERTERS, "read_only": _bool}, read_only=True),
+    "devices": _path_list_converter(DeviceSpec, {**_PATH_CONVERTERS, "permissions": _text}, permissions="rw"),
     "annotations": _pairs,
     "cdi_devices": lambda value: tuple(map(_text, _list(value, "names"))),
 }

@@ -48,7 +48,7 @@ from kubedev.core.device_state import (
     is_device_plugin_resource,
     write_checkpoint,
 )
-from kubedev.core.endpoint import Endpoint, ask, transition
+from kubedev.core.endpoint import Endpoint, call_plugin, transition
 from kubedev.core.list_and_watch import list_and_watch
 from kubedev.core.registration import stream_ended
 from kubedev.core.run_options import DeviceRunContainerOptions, device_run_container_options
@@ -102,11 +102,11 @@ def allocate(
     state = replace(state, devices_to_reuse={pod.uid: state.devices_to_reuse.get(pod.uid, {})})
     state, decision = yield from _allocate_container_resources(state, pod, container, active_pods, affinity)
     if decision.error is None:
-        state = _offer_for_reuse(state, pod, container)
+        state = _update_reusable_devices(state, pod, container)
     return state, decision
 
 
-def _offer_for_reuse(state: DeviceManagerState, pod: Pod, container: Container) -> DeviceManagerState:
+def _update_reusable_devices(state: DeviceManagerState, pod: Pod, container: Container) -> DeviceManagerState:
     """Update the pod's reusable devices after allocating to a container.
 
     An init container adds its devices to the set. An app container or a sidecar removes its devices from the
@@ -114,12 +114,12 @@ def _offer_for_reuse(state: DeviceManagerState, pod: Pod, container: Container) 
 
     Go: `pod_devices.go: addContainerAllocatedResources, removeContainerAllocatedResources`.
     """
-    init = next((c for c in pod.init_containers if c.name == container.name), None)
+    init_container = next((c for c in pod.init_containers if c.name == container.name), None)
     reusable = dict(state.devices_to_reuse.get(pod.uid, {}))
     for resource, info in state.pod_devices.get(pod.uid, {}).get(container.name, {}).items():
-        known = reusable.get(resource, frozenset())
-        keeps_running = init is None or init.restartable
-        reusable[resource] = known - info.devices if keeps_running else known | info.devices
+        previous = reusable.get(resource, frozenset())
+        keeps_running = init_container is None or init_container.restartable
+        reusable[resource] = previous - info.devices if keeps_running else previous | info.devices
     return replace(state, devices_to_reuse={**state.devices_to_reuse, pod.uid: reusable})
 
 
@@ -159,9 +159,9 @@ def _allocate_container_resources(
         decisions.append(replace(decision, error=error))
         if error is not None:
             return state, _make_decision(pod, container, error, decisions, skipped)
-    return write_checkpoint(state) if needs_checkpoint else state, _make_decision(
-        pod, container, None, decisions, skipped
-    )
+    if needs_checkpoint:
+        state = write_checkpoint(state)
+    return state, _make_decision(pod, container, None, decisions, skipped)
 
 
 def _make_decision(
@@ -182,15 +182,15 @@ def _allocate_from_plugin(
     resource = request.resource
     endpoint = state.endpoint(resource)
     if endpoint is None:
-        return _roll_back(state), f"unknown Device Plugin {resource}"
-    state, answer = yield from ask(
+        return _rebuild_allocated_devices(state), f"unknown Device Plugin {resource}"
+    state, answer = yield from call_plugin(
         state, endpoint, "Allocate", AllocateRequest((tuple(sorted(devices)),)), AllocateResponse
     )
     if isinstance(answer, str):
-        return _roll_back(state), answer
+        return _rebuild_allocated_devices(state), answer
     if not answer.container_responses:
         # v1.32 leaks the reserved devices here. FIX_LEAKED_ALLOCATION releases them.
-        state = _roll_back(state) if FIX_LEAKED_ALLOCATION in state.switches else state
+        state = _rebuild_allocated_devices(state) if FIX_LEAKED_ALLOCATION in state.switches else state
         text = "&AllocateResponse{ContainerResponses:[]*ContainerAllocateResponse{},}"
         return state, f"no containers return in allocation response {text}"
     nodes = by_numa_node(state.all_devices.get(resource, {}), devices)
@@ -199,7 +199,7 @@ def _allocate_from_plugin(
     return replace(state, pod_devices=records), None
 
 
-def _roll_back(state: DeviceManagerState) -> DeviceManagerState:
+def _rebuild_allocated_devices(state: DeviceManagerState) -> DeviceManagerState:
     """Rebuild `allocated_devices` from the allocation records, releasing devices that were only reserved."""
     return replace(state, allocated_devices=allocated_by(state.pod_devices))
 
@@ -216,7 +216,7 @@ def update_allocated_devices(state: DeviceManagerState, active_pods: Collection[
     if not state.sources_ready or not inactive:
         return state
     records = {uid: containers for uid, containers in state.pod_devices.items() if uid not in inactive}
-    return _roll_back(replace(state, pod_devices=records))
+    return _rebuild_allocated_devices(replace(state, pod_devices=records))
 
 
 def get_device_run_container_options(
@@ -242,9 +242,9 @@ def get_device_run_container_options(
         state, error = yield from _pre_start_container(state, pod.uid, container.name, resource)
         if error is not None:
             return state, error
-        active = any(p.uid == pod.uid for p in active_pods)
+        is_active = any(p.uid == pod.uid for p in active_pods)
         held_devices = container_devices(state.pod_devices, pod.uid, container.name, resource)
-        allocate_again |= active and held_devices is None
+        allocate_again |= is_active and held_devices is None
     if allocate_again:
         state, decision = yield from allocate(state, pod, container, active_pods, affinity)
         if decision.error is not None:
@@ -268,11 +268,11 @@ def _pre_start_container(
             f"container {container}, resource {resource}"
         )
     request = PreStartContainerRequest(tuple(sorted(devices)))
-    state, answer = yield from ask(
+    state, answer = yield from call_plugin(
         state, endpoint, "PreStartContainer", request, Empty, PRE_START_CONTAINER_TIMEOUT
     )
-    failed = f"device plugin PreStartContainer rpc failed with err: {answer}"
-    return state, failed if isinstance(answer, str) else None
+    error = f"device plugin PreStartContainer rpc failed with err: {answer}"
+    return state, error if isinstance(answer, str) else None
 
 
 def restart(

@@ -19,7 +19,7 @@ __all__ = [
     "DevicesPerNUMA",
     "Ids",
     "PodDevices",
-    "Written",
+    "WrittenCheckpoint",
     "allocated_by",
     "by_numa_node",
     "container_devices",
@@ -61,7 +61,7 @@ PodDevices = Mapping[str, Mapping[str, ContainerDevices]]  # by pod uid, then by
 
 
 @dataclass(frozen=True, slots=True)
-class Written:
+class WrittenCheckpoint:
     """A snapshot of the state that was last written to the checkpoint file."""
 
     pod_devices: PodDevices
@@ -83,7 +83,7 @@ class DeviceManagerState:
     - `running` holds, by pod UID, the containers that were already running when the kubelet started.
     - `sources_ready` is false after a restart, until the kubelet has received all of its pods.
     - `checkpoint` is the checkpoint file. It is None if there is no file, the file's text if it was found at startup,
-      and a `Written` once the device manager has written it.
+      and a `WrittenCheckpoint` once the device manager has written it.
     - `read_error` says why the checkpoint file couldn't be read at startup, or is None.
     - `switches` holds the enabled feature gates and bug fixes (see `kubedev.api.switches`).
     """
@@ -99,7 +99,7 @@ class DeviceManagerState:
     endpoints: Mapping[str, int] = field(default_factory=dict)
     running: Mapping[str, Ids] = field(default_factory=dict)
     sources_ready: bool = True
-    checkpoint: str | Written | None = None
+    checkpoint: str | WrittenCheckpoint | None = None
     read_error: str | None = None
     switches: Ids = frozenset()
 
@@ -174,10 +174,14 @@ def get_devices(
     Go: `manager.go: GetDevices`.
     """
     resources = state.pod_devices.get(pod_uid, {}).get(container, {})
-    return {resource: _with_nodes(info.device_ids) for resource, info in resources.items() if info.device_ids}
+    return {
+        resource: _devices_with_numa_nodes(info.device_ids)
+        for resource, info in resources.items()
+        if info.device_ids
+    }
 
 
-def _with_nodes(device_ids: DevicesPerNUMA) -> dict[str, Device]:
+def _devices_with_numa_nodes(device_ids: DevicesPerNUMA) -> dict[str, Device]:
     nodes: dict[str, tuple[int, ...]] = {}
     for node in sorted(device_ids):
         for device in device_ids[node]:
@@ -226,4 +230,4 @@ def write_checkpoint(state: DeviceManagerState) -> DeviceManagerState:
 
     Go: `manager.go: writeCheckpoint`.
     """
-    return replace(state, checkpoint=Written(state.pod_devices, state.healthy_devices))
+    return replace(state, checkpoint=WrittenCheckpoint(state.pod_devices, state.healthy_devices))

@@ -15,7 +15,7 @@ __all__ = [
     "STOP_GRACE_PERIOD",
     "Endpoint",
     "Phase",
-    "ask",
+    "call_plugin",
     "transition",
 ]
 
@@ -78,25 +78,30 @@ class Endpoint:
         return self.stop_time is not None and now - self.stop_time > STOP_GRACE_PERIOD
 
 
-def transition(endpoint: Endpoint, what: str) -> Endpoint:
-    """Move the endpoint to its next phase. `what` is the name of an event in PLUGIN_PHASES.
+def transition(endpoint: Endpoint, event: str) -> Endpoint:
+    """Move the endpoint to its next phase. `event` is one of the events in PLUGIN_PHASES.
 
     Raises KeyError if PLUGIN_PHASES has no such transition.
     """
-    return replace(endpoint, phase=PLUGIN_PHASES[endpoint.phase, what])
+    return replace(endpoint, phase=PLUGIN_PHASES[endpoint.phase, event])
 
 
 S = TypeVar("S")
 A = TypeVar("A", bound=Answer)
 
 
-def ask(
-    state: S, endpoint: Endpoint, method: str, request: Request, answer: type[A], timeout: float | None = None
+def call_plugin(
+    state: S,
+    endpoint: Endpoint,
+    method: str,
+    request: Request,
+    response_type: type[A],
+    timeout: float | None = None,
 ) -> Conversation[S, A | str]:
     """Call the plugin, and return its response or an error message.
 
-    This is a `Conversation`, which is a generator that yields the call and receives the response. `answer` is the
-    expected type of that response. If the plugin has stopped, return an error message without calling it.
+    This is a `Conversation`, which is a generator that yields the call and receives the response. If the
+    plugin has stopped, the result is an error message and no call is made.
 
     Go: `endpoint.go: allocate, getPreferredAllocation, preStartContainer`.
     """
@@ -105,9 +110,9 @@ def ask(
     state, response = yield state, Call(endpoint.resource, endpoint.socket, method, request, timeout)
     if isinstance(response, RpcError):
         return state, str(response)
-    if not isinstance(response, answer):
+    if not isinstance(response, response_type):
         raise TypeError(
-            f"{method} of {endpoint.resource}: expected {answer.__name__} or RpcError, got {response!r}. "
+            f"{method} of {endpoint.resource}: expected {response_type.__name__} or RpcError, got {response!r}. "
             "The code that runs the conversation must send back the plugin's response to the latest call."
         )
     return state, response

@@ -13,7 +13,7 @@ from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY, PODS, is_extended_
 from kubedev.api.requests import Resource
 from kubedev.core.node_info import NodeInfo
 
-__all__ = ["InsufficientResource", "fits", "is_ignored", "wanted"]
+__all__ = ["InsufficientResource", "fits", "is_ignored", "requested_amounts"]
 
 UNITS = {CPU: "m", MEMORY: " bytes", EPHEMERAL_STORAGE: " bytes"}
 
@@ -71,25 +71,25 @@ def fits(
     """
     used, capacity = node_info.requested, node_info.allocatable
     insufficient: list[InsufficientResource] = []
-    pods, allowed = len(node_info.pods), capacity.allowed_pod_number
-    if pods + 1 > allowed:
-        insufficient.append(InsufficientResource(PODS, "Too many pods", 1, pods, allowed))
+    pods, max_pods = len(node_info.pods), capacity.allowed_pod_number
+    if pods + 1 > max_pods:
+        insufficient.append(InsufficientResource(PODS, "Too many pods", 1, pods, max_pods))
     if request.milli_cpu:
-        check(insufficient, CPU, request.milli_cpu, used.milli_cpu, capacity.milli_cpu)
+        check_resource(insufficient, CPU, request.milli_cpu, used.milli_cpu, capacity.milli_cpu)
     if request.memory:
-        check(insufficient, MEMORY, request.memory, used.memory, capacity.memory)
+        check_resource(insufficient, MEMORY, request.memory, used.memory, capacity.memory)
     if request.ephemeral_storage:
         storage = used.ephemeral_storage, capacity.ephemeral_storage
-        check(insufficient, EPHEMERAL_STORAGE, request.ephemeral_storage, *storage)
-    ignores = bool(ignored_resources or ignored_groups)
+        check_resource(insufficient, EPHEMERAL_STORAGE, request.ephemeral_storage, *storage)
+    has_ignored = bool(ignored_resources or ignored_groups)
     for name, requested in request.scalar_resources.items():
-        if not (ignores and is_ignored(name, ignored_resources, ignored_groups)):
+        if not (has_ignored and is_ignored(name, ignored_resources, ignored_groups)):
             in_use, allocatable = used.scalar_resources.get(name, 0), capacity.scalar_resources.get(name, 0)
-            check(insufficient, name, requested, in_use, allocatable)
+            check_resource(insufficient, name, requested, in_use, allocatable)
     return tuple(insufficient)
 
 
-def wanted(request: Resource) -> list[tuple[str, int]]:
+def requested_amounts(request: Resource) -> list[tuple[str, int]]:
     """Return the name and amount of each resource with a request above 0, in the order that `fits` uses."""
     amounts = (
         (CPU, request.milli_cpu),
@@ -99,7 +99,7 @@ def wanted(request: Resource) -> list[tuple[str, int]]:
     return [(name, amount) for name, amount in (*amounts, *request.scalar_resources.items()) if amount > 0]
 
 
-def check(
+def check_resource(
     insufficient: list[InsufficientResource], name: str, requested: int, used: int, capacity: int
 ) -> None:
     """Append the resource to `insufficient` if the pod requests more than the node has left."""

@@ -9,7 +9,7 @@ from typing import Literal
 
 from kubedev.core.device_state import NODE_WITHOUT_TOPOLOGY, DeviceManagerState
 
-__all__ = ["DeviceCondition", "Holding", "condition_of", "who_holds", "without_record"]
+__all__ = ["DeviceCondition", "Holding", "condition_of", "reserved_without_record", "who_holds"]
 
 DeviceCondition = Literal["healthy", "unhealthy", "not listed"]
 """A device is `not listed` if a container holds it but it is missing from the plugin's latest list."""
@@ -56,7 +56,7 @@ def who_holds(state: DeviceManagerState) -> Iterator[Holding]:
                     yield Holding(pod_uid, container, resource, device, numa_nodes, condition)
 
 
-def without_record(state: DeviceManagerState) -> Iterator[tuple[str, str]]:
+def reserved_without_record(state: DeviceManagerState) -> Iterator[tuple[str, str]]:
     """Yield (resource, device) for each device that is reserved but has no allocation record.
 
     Either an Allocate call is in progress, or a failed allocation leaked the device. In Go, these are the

@@ -21,7 +21,7 @@ __all__ = ["HostPort", "NodeInfo", "PodInfo", "host_ports", "pod_host_ports"]
 
 HostPort = tuple[str, str, int]  # address, protocol, port
 ANY_ADDRESS = "0.0.0.0"
-NOTHING = Resource()
+NO_RESOURCES = Resource()
 NO_NODE = Node("")
 
 
@@ -88,9 +88,9 @@ class NodeInfo:
     pods: tuple[PodInfo, ...] = ()
     pods_with_affinity: tuple[PodInfo, ...] = ()
     pods_with_required_anti_affinity: tuple[PodInfo, ...] = ()
-    requested: Resource = NOTHING
-    non_zero_requested: Resource = NOTHING
-    allocatable: Resource = NOTHING
+    requested: Resource = NO_RESOURCES
+    non_zero_requested: Resource = NO_RESOURCES
+    allocatable: Resource = NO_RESOURCES
     used_ports: frozenset[HostPort] = frozenset()
     generation: int = 0
 
@@ -165,9 +165,9 @@ class NodeInfo:
         removed = info if info.pod is pod else pod_info(pod)
         return replace(
             self,
-            pods=without(self.pods, info),
-            pods_with_affinity=without(self.pods_with_affinity, info),
-            pods_with_required_anti_affinity=without(self.pods_with_required_anti_affinity, info),
+            pods=remove_from_list(self.pods, info),
+            pods_with_affinity=remove_from_list(self.pods_with_affinity, info),
+            pods_with_required_anti_affinity=remove_from_list(self.pods_with_required_anti_affinity, info),
             requested=self.requested.plus(removed.resource, sign=-1),
             non_zero_requested=self.non_zero_requested.plus(removed.non_zero, sign=-1),
             used_ports=self.used_ports - removed.ports,
@@ -175,7 +175,7 @@ class NodeInfo:
         )
 
 
-def without(pods: tuple[PodInfo, ...], removed: PodInfo) -> tuple[PodInfo, ...]:
+def remove_from_list(pods: tuple[PodInfo, ...], removed: PodInfo) -> tuple[PodInfo, ...]:
     """Remove a pod from the list, moving the last pod into its position. Go: `removeFromSlice`."""
     for i, info in enumerate(pods):
         if info is removed:

@@ -27,19 +27,19 @@ from kubedev.api.messages import (
     Request,
     RpcError,
 )
-from kubedev.core.custom_plugin import OwnPlugin
+from kubedev.core.custom_plugin import CustomPlugin
 from kubedev.core.preferred_allocation import preferred_allocation
 
 __all__ = [
-    "OPTIONS",
+    "DEFAULT_OPTIONS",
     "Plugin",
     "PluginError",
     "answer",
     "apply_command",
-    "container_answer",
+    "build_container_response",
+    "from_custom_plugin",
     "list_error",
     "make_devices",
-    "own_plugin",
     "set_count",
     "set_health",
     "set_listed",
@@ -47,7 +47,7 @@ __all__ = [
 ]
 
 
-OPTIONS = DevicePluginOptions(get_preferred_allocation_available=True)
+DEFAULT_OPTIONS = DevicePluginOptions(get_preferred_allocation_available=True)
 
 
 MAX_DEVICES = 1_000_000
@@ -67,19 +67,19 @@ class Plugin:
     - `registers_again` says whether the plugin registers again after a kubelet restart. If it doesn't, the new
       kubelet never connects to it.
     - `left_out` holds devices that are temporarily missing from the plugin's list.
-    - `own` wraps a user-written plugin class. If it is set, that class responds to the kubelet's calls.
+    - `custom` wraps a user-written plugin class. If it is set, that class responds to the kubelet's calls.
     - `host_device` is an optional device node on the host. If it is set, every device maps to it, and containers
       get no mount for the driver's files.
     """
 
     resource: str
     devices: tuple[Device, ...] = ()
-    options: DevicePluginOptions = OPTIONS
+    options: DevicePluginOptions = DEFAULT_OPTIONS
     numa: int = -1
     endpoint: str = ""
     registers_again: bool = True
     left_out: tuple[Device, ...] = ()
-    own: OwnPlugin | None = None
+    custom: CustomPlugin | None = None
     host_device: str = ""
 
     def __post_init__(self) -> None:
@@ -105,16 +105,16 @@ def make_devices(count: int, numa: int = 0) -> tuple[Device, ...]:
     return tuple(Device(f"d{i}", HEALTHY, (i * numa // count,) if numa else None) for i in range(count))
 
 
-def own_plugin(own: OwnPlugin) -> Plugin:
+def from_custom_plugin(custom: CustomPlugin) -> Plugin:
     """Create a Plugin from a user-written class, using its current devices and options."""
-    options, devices = own.options(), own.devices()
+    options, devices = custom.options(), custom.devices()
     supported = options if isinstance(options, DevicePluginOptions) else DevicePluginOptions()
-    return Plugin(own.resource, devices, supported, own=own)
+    return Plugin(custom.resource, devices, supported, custom=custom)
 
 
 def list_error(plugin: Plugin) -> RpcError | None:
     """Return the error that keeps the plugin from listing its devices, or None if there isn't one."""
-    return plugin.own.unlisted if plugin.own is not None else None
+    return plugin.custom.list_error if plugin.custom is not None else None
 
 
 def set_health(plugin: Plugin, device_id: str, healthy: bool) -> Plugin:
@@ -165,8 +165,8 @@ def apply_command(plugin: Plugin, command: str) -> Plugin:
     match command.strip().split(maxsplit=1):
         case ["healthy" | "unhealthy" as health, device_id]:
             return set_health(plugin, device_id, health == "healthy")
-        case ["leave-out" | "list" as what, device_id]:
-            return set_listed(plugin, device_id, what == "list")
+        case ["leave-out" | "list" as action, device_id]:
+            return set_listed(plugin, device_id, action == "list")
         case ["set", count] if count.isdecimal():
             return set_count(plugin, int(count))
     raise PluginError(
@@ -180,8 +180,8 @@ def answer(plugin: Plugin, request: Request) -> Answer:
     ListAndWatch isn't handled here, because it is a stream that sends `plugin.devices` after every change. An
     unknown device ID gives the gRPC code Unknown, which is what a Go plugin sends when it returns an error.
     """
-    if plugin.own is not None:
-        return plugin.own.answer(request)
+    if plugin.custom is not None:
+        return plugin.custom.answer(request)
     match request:
         case PreferredAllocationRequest(containers):
             preferences = (preferred_allocation(plugin.devices, container) for container in containers)
@@ -189,7 +189,7 @@ def answer(plugin: Plugin, request: Request) -> Answer:
         case AllocateRequest(containers):
             ids = [device_id for container in containers for device_id in container]
             return _unknown_device_error(plugin, ids) or AllocateResponse(
-                tuple(container_answer(plugin, container) for container in containers)
+                tuple(build_container_response(plugin, container) for container in containers)
             )
         case PreStartContainerRequest(ids):
             return _unknown_device_error(plugin, ids) or Empty()
@@ -197,7 +197,7 @@ def answer(plugin: Plugin, request: Request) -> Answer:
             return plugin.options
 
 
-def container_answer(plugin: Plugin, device_ids: tuple[str, ...]) -> ContainerAllocateResponse:
+def build_container_response(plugin: Plugin, device_ids: tuple[str, ...]) -> ContainerAllocateResponse:
     """Build the environment variables, mounts, device nodes and annotations for one container.
 
     For example, devices d0 and d3 of `example.com/gpu` give `KUBEDEV_EXAMPLE_COM_GPU=d0,d3`, the device nodes

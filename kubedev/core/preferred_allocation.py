@@ -46,11 +46,11 @@ def preferred_allocation(
     must_include = request.must_include_device_ids[:size]
     places = {device.id: device.numa_nodes for device in devices}
     free = _free_by_place(devices, set(request.available_device_ids) - set(must_include))
-    used = {places[i] for i in must_include if i in places}
+    required_places = {places[i] for i in must_include if i in places}
     steps = [PreferenceStep(None, must_include, "must be included")] if must_include else []
     missing = size - len(must_include)
     while missing > 0 and free:
-        place, why = _best_place(free, used, missing)
+        place, why = _best_place(free, required_places, missing)
         taken = tuple(free.pop(place)[:missing])
         steps.append(PreferenceStep(place, taken, why))
         missing -= len(taken)
@@ -65,10 +65,14 @@ def _free_by_place(devices: Iterable[Device], available: set[str]) -> dict[Place
     return free
 
 
-def _best_place(free: Mapping[Place, list[str]], used: set[Place], missing: int) -> tuple[Place, str]:
+def _best_place(
+    free: Mapping[Place, list[str]], required_places: set[Place], missing: int
+) -> tuple[Place, str]:
     """Return the place to take devices from next, and the reason. Ties go to the place that is listed first."""
-    if shared := [place for place in free if place in used]:
-        return shared[0], "holds devices that must be included"
-    if enough := [place for place in free if len(free[place]) >= missing]:
-        return min(enough, key=lambda place: len(free[place])), "is the smallest with enough free devices"
+    if required := [place for place in free if place in required_places]:
+        return required[0], "holds devices that must be included"
+    if large_enough := [place for place in free if len(free[place]) >= missing]:
+        return min(
+            large_enough, key=lambda place: len(free[place])
+        ), "is the smallest with enough free devices"
     return max(free, key=lambda place: len(free[place])), "has the most free devices, though not enough"

@@ -42,19 +42,19 @@ from kubedev.api.messages import (
 from kubedev.api.names import is_extended_resource_name
 from kubedev.api.switches import FIX_SUPERSEDED_CONNECTION
 from kubedev.core.device_state import DeviceManagerState, mark_resource_unhealthy
-from kubedev.core.endpoint import PLUGIN_PHASES, Endpoint, Phase, ask, transition
+from kubedev.core.endpoint import PLUGIN_PHASES, Endpoint, Phase, call_plugin, transition
 
 __all__ = [
     "DIAL_TIMEOUT",
     "PLUGIN_PHASES",
     "Phase",
-    "clients",
     "deregister",
     "forget_superseded",
-    "grace_period_over",
+    "open_connections",
     "plugin_connected",
     "plugin_disconnected",
     "register",
+    "remove_expired_endpoint",
     "resource_of",
     "server_socket_error",
     "socket_path",
@@ -68,7 +68,7 @@ __all__ = [
 DIAL_TIMEOUT = 10.0
 
 # The new state, and the IDs of the connections that the caller must close.
-Disconnected = tuple[DeviceManagerState, tuple[int, ...]]
+DisconnectResult = tuple[DeviceManagerState, tuple[int, ...]]
 
 
 def validate(version: str, resource_name: str) -> str | None:
@@ -136,32 +136,31 @@ def register(
     resource = request.resource_name
     path = socket_path(socket_dir, request.endpoint)
     try:
-        socket, invalid_path = dial_address(path), None
+        socket, path_error = dial_address(path), None
     except URLError as url_error:
-        socket, invalid_path = path, str(url_error)
+        socket, path_error = path, str(url_error)
     endpoint = transition(Endpoint(resource, socket, "absent"), "Register")
     state = _with_connection(state, client, endpoint)
     # v1.32 replaces the resource's client before it knows whether the new plugin responds.
     if FIX_SUPERSEDED_CONNECTION not in state.switches:
         state = replace(state, clients={**state.clients, resource: client})
 
-    if invalid_path is not None:
-        return _fail_registration(
-            state, client, "dial fails"
-        ), f"failed to dial device plugin: {invalid_path}"
-    state, dialed = yield state, Call(resource, endpoint.socket, "Dial", Dial(), DIAL_TIMEOUT)
-    if isinstance(dialed, RpcError):
-        return _fail_registration(
-            state, client, "dial fails"
-        ), f"failed to dial device plugin: {dialed.message}"
+    if path_error is not None:
+        state = _fail_registration(state, client, "dial fails")
+        return state, f"failed to dial device plugin: {path_error}"
+    state, dial_result = yield state, Call(resource, endpoint.socket, "Dial", Dial(), DIAL_TIMEOUT)
+    if isinstance(dial_result, RpcError):
+        state = _fail_registration(state, client, "dial fails")
+        return state, f"failed to dial device plugin: {dial_result.message}"
     endpoint = transition(endpoint, "dialed")
     state = _with_connection(state, client, endpoint)
 
-    state, options = yield from ask(state, endpoint, "GetDevicePluginOptions", Empty(), DevicePluginOptions)
+    state, options = yield from call_plugin(
+        state, endpoint, "GetDevicePluginOptions", Empty(), DevicePluginOptions
+    )
     if isinstance(options, str):
-        return _fail_registration(
-            state, client, "options fail"
-        ), f"failed to get device plugin options: {options}"
+        state = _fail_registration(state, client, "options fail")
+        return state, f"failed to get device plugin options: {options}"
     return plugin_connected(state, client, options), None
 
 
@@ -204,7 +203,7 @@ def plugin_disconnected(state: DeviceManagerState, resource: str, now: float) ->
     return _with_connection(mark_resource_unhealthy(state, resource), client, endpoint)
 
 
-def stream_ended(state: DeviceManagerState, client: int, now: float) -> Disconnected:
+def stream_ended(state: DeviceManagerState, client: int, now: float) -> DisconnectResult:
     """Handle the end of a ListAndWatch stream. Return the new state and the connections to close.
 
     v1.32 closes the connection that registered last, even if the stream belonged to an older one.
@@ -217,13 +216,13 @@ def stream_ended(state: DeviceManagerState, client: int, now: float) -> Disconne
     is_active = state.endpoints.get(endpoint.resource) == client
     if not is_active:
         state = _apply_transition(state, client, "stream ends")
-    last = state.clients.get(endpoint.resource)
+    latest_client = state.clients.get(endpoint.resource)
     # With FIX_SUPERSEDED_CONNECTION, the end of an old stream doesn't disconnect the newer plugin.
-    if last is None or (FIX_SUPERSEDED_CONNECTION in state.switches and last != client):
+    if latest_client is None or (FIX_SUPERSEDED_CONNECTION in state.switches and latest_client != client):
         unnoticed = is_active and endpoint.phase == "connected"
         return (_apply_transition(state, client, "stream ends unnoticed") if unnoticed else state), ()
-    state, close = deregister(state, endpoint.resource, now)
-    return state, tuple(c for c in close if c != client)
+    state, to_close = deregister(state, endpoint.resource, now)
+    return state, tuple(c for c in to_close if c != client)
 
 
 def forget_superseded(state: DeviceManagerState, client: int) -> DeviceManagerState:
@@ -232,7 +231,7 @@ def forget_superseded(state: DeviceManagerState, client: int) -> DeviceManagerSt
     return _apply_transition(state, client, "stream ends") if superseded else state
 
 
-def grace_period_over(state: DeviceManagerState, resource: str) -> DeviceManagerState:
+def remove_expired_endpoint(state: DeviceManagerState, resource: str) -> DeviceManagerState:
     """Remove the endpoint of a stopped plugin whose grace period has expired."""
     if resource not in state.endpoints:
         return state
@@ -240,32 +239,32 @@ def grace_period_over(state: DeviceManagerState, resource: str) -> DeviceManager
     return replace(state, endpoints={r: c for r, c in state.endpoints.items() if r != resource})
 
 
-def deregister(state: DeviceManagerState, resource: str, now: float) -> Disconnected:
+def deregister(state: DeviceManagerState, resource: str, now: float) -> DisconnectResult:
     """Disconnect the plugin that registered last. Return the new state and the connections to close.
 
     Go: `handler.go: DeRegisterPlugin, disconnectClient`.
     """
     if resource not in state.clients:
         return state, ()
-    last = state.clients[resource]
-    dialing = last in state.connections and state.connections[last].phase == "dialing"
+    latest_client = state.clients[resource]
+    is_dialing = latest_client in state.connections and state.connections[latest_client].phase == "dialing"
     state = plugin_disconnected(_without_client(state, resource), resource, now)
-    return state, () if dialing else (last,)
+    return state, () if is_dialing else (latest_client,)
 
 
-def stop(state: DeviceManagerState, now: float) -> Disconnected:
+def stop(state: DeviceManagerState, now: float) -> DisconnectResult:
     """Disconnect all plugins when the kubelet shuts down. Go: `server.go: Stop`."""
-    closed: tuple[int, ...] = ()
+    all_to_close: tuple[int, ...] = ()
     for resource in sorted(state.clients):
-        state, close = deregister(state, resource, now)
-        closed += close
-    return state, closed
+        state, to_close = deregister(state, resource, now)
+        all_to_close += to_close
+    return state, all_to_close
 
 
-def clients(state: DeviceManagerState) -> tuple[int, ...]:
+def open_connections(state: DeviceManagerState) -> tuple[int, ...]:
     """Return the IDs of the open connections."""
-    closed = ("stopped", "dead unnoticed")
-    return tuple(client for client, e in sorted(state.connections.items()) if e.phase not in closed)
+    closed_phases = ("stopped", "dead unnoticed")
+    return tuple(client for client, e in sorted(state.connections.items()) if e.phase not in closed_phases)
 
 
 def resource_of(state: DeviceManagerState, client: int) -> str | None:

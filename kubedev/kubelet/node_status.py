@@ -90,7 +90,7 @@ def restart(
         memory_file = memory_file if state.memory.assignments else None
         config.check_reservations(state.node)
     config = config or state.config
-    close_streams = tuple(CloseStream(client) for client in registration.clients(state.devices))
+    close_streams = tuple(CloseStream(client) for client in registration.open_connections(state.devices))
     recovered = {
         uid: recover_record(record, reboot)
         for uid, record in state.pods.items()

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-from kubedev.console import END_SIGNALS, Parser, describe_error, escape_control_chars
+from kubedev.console import STOP_SIGNALS, Parser, describe_error, escape_control_chars
 from kubedev.tools.jupyter.kernels import exit_on_signals, private_folder, transport
 from kubedev.tools.lab_copies import prepare_student_copy, prepare_work_folder
 from kubedev.tools.notebooks import BadNotebookError, UnknownLabError, find, require_file, section_cell
@@ -179,7 +179,7 @@ def _serve(notebook: Path, cell: str, port: int, *, open_browser: bool) -> None:
             exit_on_signals(ui_text("lab.stopped"))  # A second signal exits immediately.
             server.stop(from_signal=True)
 
-        for number in END_SIGNALS:
+        for number in STOP_SIGNALS:
             signal.signal(number, stop)
 
         def print_url() -> None:

@@ -20,8 +20,8 @@ from kubedev.console import (
     report_error,
     write,
 )
-from kubedev.core.custom_plugin import OwnPlugin
-from kubedev.core.plugin import Plugin, make_devices, own_plugin
+from kubedev.core.custom_plugin import CustomPlugin
+from kubedev.core.plugin import Plugin, from_custom_plugin, make_devices
 from kubedev.wire.socket_dir import SocketDirectoryError, require_unix_sockets
 from kubedev.wire.stdin import read_lines
 from kubedev.wire.transport import PluginEvent
@@ -66,12 +66,12 @@ def main(argv: Sequence[str] | None = None) -> int:
     runner = PluginRunner(
         plugin,
         options.kubelet_socket,
-        lambda event: write(format_event(event), lambda: shutdown.asked),
+        lambda event: write(format_event(event), lambda: shutdown.stop_requested),
         ahead=MAX_QUEUED_COMMANDS,
-        looks=plugin.own is not None,
+        looks=plugin.custom is not None,
         restores_socket=True,
     )
-    shutdown.of(lambda: runner.post("stop"), runner.abandon)
+    shutdown.set_callbacks(lambda: runner.post("stop"), runner.abandon)
     threading.Thread(target=_read_commands, args=(read_lines(0), runner), daemon=True).start()
     return runner.run()
 
@@ -131,7 +131,7 @@ def _from_file(location: str) -> Plugin:
     if len(plugins) > 1:
         names = ", ".join(cls.__name__ for cls in plugins)
         raise ValueError(f"{path} has several plugin classes: {names}. Use {path}:NAME to choose one")
-    return own_plugin(OwnPlugin(plugins[0]))
+    return from_custom_plugin(CustomPlugin(plugins[0]))
 
 
 def _read_commands(lines: Iterator[str], runner: "PluginRunner") -> None:

@@ -96,7 +96,7 @@ class RealBackend:
     def plugin(self, transport: Transport, plugin: Plugin, on_event: OnPluginEvent) -> PluginHandle:
         from kubedev.wire.processes.plugin_thread import PluginThread
 
-        if self._plugins == "thread" or plugin.own is not None:
+        if self._plugins == "thread" or plugin.custom is not None:
             return PluginThread(plugin, transport.directory, on_event)
         process, self._spare_process = self._spare_process, None
         return PluginProcess(plugin, transport.directory, on_event, process=process)

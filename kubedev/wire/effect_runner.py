@@ -15,7 +15,7 @@ from kubedev.api.messages import HEALTHY, RegisterRequest
 from kubedev.cluster import events as e
 from kubedev.cluster.handlers.plugins import plugin_at
 from kubedev.cluster.state import ClusterState, ContainerState
-from kubedev.core.custom_plugin import OwnPlugin
+from kubedev.core.custom_plugin import CustomPlugin
 from kubedev.core.plugin import Plugin
 from kubedev.kubelet import events as k
 from kubedev.wire import resume
@@ -59,7 +59,7 @@ class World:
         """Return the handle of a plugin. Raises KeyError if the plugin was killed or never started."""
         return self._node(node).plugins[name]
 
-    def answers(self, node: str, name: str, own: OwnPlugin) -> None:
+    def answers(self, node: str, name: str, own: CustomPlugin) -> None:
         """Use a custom plugin (a class that the user wrote) whenever the plugin called `name` starts on this node."""
         self._node(node).own[name] = own
 

@@ -10,7 +10,7 @@ from kubedev.cluster import events as e
 from kubedev.cluster.handlers.kubelets import SOCKET_DIR
 from kubedev.cluster.state import PluginState
 from kubedev.console import escape_control_chars
-from kubedev.core.custom_plugin import OwnPlugin
+from kubedev.core.custom_plugin import CustomPlugin
 from kubedev.core.plugin import Plugin
 from kubedev.wire.kubelet_io import KubeletWire
 from kubedev.wire.processes.container_runtime import Runtime
@@ -77,7 +77,7 @@ def _warn(node: str, message: str) -> None:
 def _endpoint_of(plugin: PluginState) -> str:
     """Return the file name of a plugin's socket.
 
-    The second plugin for a resource is called `RESOURCE#2`, so it gets a different file name than the first.
+    An additional plugin for the same resource has a name like `example.com/gpu#spare`, so it gets its own socket.
     """
     return endpoint_name(plugin.name.replace("#", "-"))
 
@@ -89,7 +89,7 @@ class Node:
         self._backend, self._post = backend, post
         self.transport = backend.transport(name)
         self.plugins: dict[str, PluginHandle] = {}
-        self.own: dict[str, OwnPlugin] = {}
+        self.own: dict[str, CustomPlugin] = {}
         """The custom plugins that the user wrote, by plugin name."""
         self.wire = KubeletWire(
             self.transport,
@@ -132,7 +132,7 @@ class Node:
             endpoint=_endpoint_of(plugin),
             registers_again=plugin.registers_again,
             left_out=plugin.left_out,
-            own=self.own.get(plugin.name),
+            custom=self.own.get(plugin.name),
         )
         handle = self._backend.plugin(self.transport, spec, on_event)
         self.plugins[plugin.name] = handle

@@ -83,7 +83,8 @@ def streams(state: ClusterState) -> Iterator[Stream]:
     for node, kubelet in state.kubelets.items():
         queued = list(_pending(state, node))
         opened = [
-            (client, kubelet.devices.connections[client]) for client in registration.clients(kubelet.devices)
+            (client, kubelet.devices.connections[client])
+            for client in registration.open_connections(kubelet.devices)
         ]
         for client, endpoint in opened:
             if endpoint.phase not in ("connected", "superseded"):

@@ -55,7 +55,7 @@ def events(history, kind):
 
 def every_stream_has_sent_a_list(history, state):
     senders = {event.client for event in events(history, ListReceived)}
-    return senders.issuperset(registration.clients(manager(state)))
+    return senders.issuperset(registration.open_connections(manager(state)))
 
 
 def test_a_cluster_stays_usable_under_a_flood_and_ends_with_the_last_list(cluster, caplog, monkeypatch):
@@ -106,7 +106,7 @@ def test_a_registration_storm_is_answered_with_few_threads_and_connections(clust
         )
         assert cluster.node().allocatable[GPU].value() == 7
         assert "keeps registering" in caplog.text
-    cluster.wait(lambda state: not registration.clients(manager(state)), PATIENCE)
+    cluster.wait(lambda state: not registration.open_connections(manager(state)), PATIENCE)
     cluster.wait()
     assert cluster.node().allocatable[GPU].value() == 0
     assert History.from_json(cluster.history.to_json()).state.kubelets == cluster.state.kubelets

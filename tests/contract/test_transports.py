@@ -23,7 +23,7 @@ from kubedev.api.messages import (
     PreStartContainerRequest,
     RpcError,
 )
-from kubedev.core.plugin import OPTIONS, Plugin, PluginError, make_devices, set_count, set_health
+from kubedev.core.plugin import DEFAULT_OPTIONS, Plugin, PluginError, make_devices, set_count, set_health
 from kubedev.wire.memory import MemoryTransport
 from kubedev.wire.memory_plugin import MemoryPlugin
 from kubedev.wire.processes.plugin_process import PluginProcess
@@ -267,4 +267,4 @@ def test_grpc_matches_the_in_memory_transport(scenario: Callable[[World], object
 
 
 def test_default_options_enable_only_preferred_allocation() -> None:
-    assert DevicePluginOptions(False, True) == OPTIONS
+    assert DevicePluginOptions(False, True) == DEFAULT_OPTIONS

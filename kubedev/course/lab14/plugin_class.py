@@ -10,8 +10,8 @@ from typing import Any
 
 from kubedev.api.names import is_extended_resource_name
 from kubedev.cluster.check_plugin import run_in_memory_checks
-from kubedev.core.custom_plugin import OwnPlugin
-from kubedev.core.plugin import own_plugin
+from kubedev.core.custom_plugin import CustomPlugin
+from kubedev.core.plugin import from_custom_plugin
 from kubedev.lab import Checklist, Requirement
 from kubedev.lab.teaching.source import format_value
 
@@ -158,7 +158,7 @@ def _check_unknown_id(cls: _PluginClass) -> str | None:
 
 
 def _check_with_kubelet(cls: _PluginClass) -> str | None:
-    verdicts, _ = run_in_memory_checks(own_plugin(OwnPlugin(lambda: cls(make_cards()))))
+    verdicts, _ = run_in_memory_checks(from_custom_plugin(CustomPlugin(lambda: cls(make_cards()))))
     failed = (verdict for verdict in verdicts if verdict.outcome == "broken")
     return next(
         (f"The check `{failure.duty.key}` failed: {format_as_code(failure.seen)}" for failure in failed), None

@@ -1,6 +1,7 @@
 """`Cluster` methods that act on device plugins.
 
-`kubedev.lab.run.branches` explains the terms "live run" and "fork".
+Some of them only work in the live run, which is the cluster's main simulation. They fail if the cluster is rewound, or
+is in a fork (a branch that starts at an earlier step). See `kubedev.lab.run.branches`.
 """
 
 import re
@@ -15,7 +16,7 @@ from kubedev.api.names import is_extended_resource_name
 from kubedev.cluster import events as e
 from kubedev.cluster.history import History
 from kubedev.cluster.state import KUBELET_SOCKET
-from kubedev.core.custom_plugin import OwnPlugin
+from kubedev.core.custom_plugin import CustomPlugin
 from kubedev.core.plugin import make_devices
 from kubedev.lab.run.actions import action
 from kubedev.lab.run.branches import Branches
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
 __all__ = ["PluginActions"]
 
 _METHOD_TIMEOUT = 20
-"""The number of seconds that a method of a user's own plugin may take."""
+"""How long each method of a plugin that the user wrote may run, in seconds."""
 
 
 class PluginActions(Branches):
@@ -145,7 +146,7 @@ class PluginActions(Branches):
             ClusterError: If the cluster is rewound or in a fork.
         """
         target_node = node_name(self.state, node)
-        custom = OwnPlugin(
+        custom = CustomPlugin(
             plugin if isinstance(plugin, type) else lambda: plugin, with_timeout(_METHOD_TIMEOUT)
         )
         if not is_extended_resource_name(custom.resource):
@@ -153,7 +154,7 @@ class PluginActions(Branches):
                 f'the plugin\'s resource must be a name like "example.com/gpu", got {custom.resource!r}'
             )
         custom.devices()
-        for result in (custom.options(), custom.unlisted):
+        for result in (custom.options(), custom.list_error):
             if isinstance(result, RpcError):
                 raise ValueError(result.message)
         served = ServedPlugin(self, custom, target_node, custom.resource)
@@ -258,7 +259,7 @@ class PluginActions(Branches):
 
         return read_timeline(self.history.fork(self.position), node_name(self.state, node), resource)
 
-    # The history doesn't know about manual plugins, so they are stopped and restarted here.
+    # Manual plugins aren't recorded in the history, so the methods below stop and restart them along with the cluster.
 
     @cached_property
     def _manual_plugins(self) -> list[ManualPlugin]:

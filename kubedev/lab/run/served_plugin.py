@@ -2,8 +2,8 @@
 
 from kubedev.cluster import events as e
 from kubedev.cluster.handlers.plugins import events_to_update_devices
-from kubedev.core.custom_plugin import OwnPlugin
-from kubedev.core.plugin import own_plugin
+from kubedev.core.custom_plugin import CustomPlugin
+from kubedev.core.plugin import from_custom_plugin
 from kubedev.lab.run.branches import Branches
 
 __all__ = ["ServedPlugin"]
@@ -15,7 +15,7 @@ class ServedPlugin:
     `own` wraps your plugin object, and `lab` is the cluster.
     """
 
-    def __init__(self, lab: Branches, own: OwnPlugin, node: str, name: str) -> None:
+    def __init__(self, lab: Branches, own: CustomPlugin, node: str, name: str) -> None:
         self.node, self.name = node, name
         self._cluster, self._plugin = lab, own
 
@@ -24,7 +24,7 @@ class ServedPlugin:
 
     def start(self) -> None:
         """Start the plugin, or restart it if it is running."""
-        plugin = own_plugin(self._plugin)
+        plugin = from_custom_plugin(self._plugin)
         self._cluster.world.answers(self.node, self.name, self._plugin)
         self._cluster.do(e.PluginLaunched(self.node, self.name, plugin.devices, plugin.options))
 
@@ -35,8 +35,8 @@ class ServedPlugin:
     def refresh(self) -> None:
         """Call `list_and_watch` again, and send the list if it has changed. Raises ValueError if the call fails."""
         devices = self._plugin.devices()
-        if self._plugin.unlisted:
-            raise ValueError(str(self._plugin.unlisted))
+        if self._plugin.list_error:
+            raise ValueError(str(self._plugin.list_error))
         events = events_to_update_devices(self._cluster.state.plugins[self.node, self.name], devices)
         if events is None:
             self.start()

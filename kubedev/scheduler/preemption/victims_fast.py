@@ -15,7 +15,7 @@ from kubedev.api.immutable import IdentityKey
 from kubedev.api.objects import Node, Pod
 from kubedev.api.requests import Resource, summed
 from kubedev.api.types.cluster_objects import PodDisruptionBudget
-from kubedev.core.fits import is_ignored, wanted
+from kubedev.core.fits import is_ignored, requested_amounts
 from kubedev.core.node_info import NodeInfo, PodInfo
 from kubedev.scheduler.cache.snapshot import NodeChecker, priority_of
 from kubedev.scheduler.framework import run_filters
@@ -60,7 +60,9 @@ def required_resources(checker_key: IdentityKey[NodeChecker]) -> tuple[tuple[str
         plugin = plugins[name]
         if type(plugin) is NodeResourcesFit and isinstance(state, Resource):
             ignored = plugin.ignored_resources, plugin.ignored_groups
-            requests += [request for request in wanted(state) if not is_ignored(request[0], *ignored)]
+            requests += [
+                request for request in requested_amounts(state) if not is_ignored(request[0], *ignored)
+            ]
         elif type(plugin) not in NODE_ONLY_FILTERS:
             return None
     return tuple(requests)

@@ -13,7 +13,7 @@ from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY
 from kubedev.api.objects import Node, Pod
 from kubedev.api.requests import Resource
 from kubedev.api.versions import OVERSIZED_IS_UNRESOLVABLE
-from kubedev.core.fits import is_ignored, wanted
+from kubedev.core.fits import is_ignored, requested_amounts
 from kubedev.core.node_info import HostPort, NodeInfo
 from kubedev.scheduler.plugins.node_affinity import NodeAffinity
 from kubedev.scheduler.plugins.node_name import NodeName
@@ -113,7 +113,7 @@ def filter_resources_fit(table: Table, plugin: NodeResourcesFit, state: Resource
     Each node's code is a bit mask. Bit 0 means too many pods, and the next bits mark the insufficient resources.
     """
     ignored = plugin.ignored_resources, plugin.ignored_groups
-    requests = tuple(request for request in wanted(state) if not is_ignored(request[0], *ignored))
+    requests = tuple(request for request in requested_amounts(state) if not is_ignored(request[0], *ignored))
     if len(requests) > MAX_RESOURCES:
         return None
     reasons = "Too many pods", *(f"Insufficient {name}" for name, _ in requests)

@@ -110,7 +110,11 @@ def _run_checks(
     options: argparse.Namespace, shutdown: ShutdownHandler, directories: Directories, command: list[str]
 ) -> int:
     """Run all checks, print the results as they come in, and return the exit status."""
-    table = None if options.json else ResultTable(options.resource, is_terminal(1), lambda: shutdown.asked)
+    table = (
+        None
+        if options.json
+        else ResultTable(options.resource, is_terminal(1), lambda: shutdown.stop_requested)
+    )
 
     def on_stage(stage: str, observed: Observations) -> None:
         if table:
@@ -118,7 +122,7 @@ def _run_checks(
 
     on_progress = table.show_progress if table else lambda _: None
     check = PluginCheck(options.resource, directories, command, limits_from(options), on_stage, on_progress)
-    shutdown.of(check.stop, check.abandon)
+    shutdown.set_callbacks(check.stop, check.abandon)
     try:
         observed = check.run(options.health_command or "", options.recover_command or "", options.isolate)
     finally:

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from traitlets.config import Config
 
-from kubedev.console import END_SIGNALS, is_terminal
+from kubedev.console import STOP_SIGNALS, is_terminal
 from kubedev.tools.check_plugin.supervisor import adopt_orphans, descendants
 from kubedev.tools.notebooks import TEMP_FILES
 from kubedev.wire.socket_dir import have_unix_sockets
@@ -107,7 +107,7 @@ def exit_on_signals(message: str = "") -> None:
     """
 
     def clean_up_and_exit(*_: object) -> None:
-        for number in END_SIGNALS:
+        for number in STOP_SIGNALS:
             signal.signal(number, signal.SIG_IGN)
         KERNEL_START_LOCK.acquire(timeout=5)
         kill_descendants()
@@ -121,7 +121,7 @@ def exit_on_signals(message: str = "") -> None:
             os.write(1, f"{text}\n".encode() if message else b"")
         os._exit(130)
 
-    for number in END_SIGNALS:
+    for number in STOP_SIGNALS:
         signal.signal(number, clean_up_and_exit)
 
 

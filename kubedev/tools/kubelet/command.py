@@ -79,12 +79,12 @@ def _run_with_json_output(
     shutdown = ShutdownHandler()
 
     def print_line(line: Line) -> None:
-        write(json_line(line), lambda: shutdown.asked)
+        write(json_line(line), lambda: shutdown.stop_requested)
 
     for note in configuration.notes:
         print_line({"event": "note", "note": note})
     tool = KubeletTool(directory, 0, print_line, pod_resources, configuration.config, plugins_registry)
-    shutdown.of(tool.end, tool.abandon)
+    shutdown.set_callbacks(tool.end, tool.abandon)
 
     def read_commands() -> None:
         for line in read_lines(0):

@@ -13,7 +13,7 @@ from kubedev.api.names import is_extended_resource_name
 from kubedev.core.allocation import DevicesToAllocate
 from kubedev.core.device_manager import AllocationDecision
 from kubedev.core.device_state import DeviceManagerState
-from kubedev.core.holdings import Holding, condition_of, who_holds, without_record
+from kubedev.core.holdings import Holding, condition_of, reserved_without_record, who_holds
 from kubedev.kubelet.events import (
     Answered,
     Ask,
@@ -127,7 +127,7 @@ def device_lines(state: KubeletState) -> list[Line]:
     """
     manager = state.devices
     holdings = {(holdings.resource, holdings.device): holdings for holdings in who_holds(manager)}
-    allocated = {*holdings, *without_record(manager)}
+    allocated = {*holdings, *reserved_without_record(manager)}
     listed_resources = manager.healthy_devices.keys() | manager.unhealthy_devices.keys()
     lines = []
     for resource in sorted(listed_resources | {resource for resource, _ in allocated}):

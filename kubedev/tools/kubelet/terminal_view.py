@@ -44,7 +44,7 @@ def run_on_terminal(
         os.write(1, RESTORE_SCREEN)
         termios.tcsetattr(0, termios.TCSANOW, saved_settings)
 
-    shutdown.of(tool.end, clean_up)
+    shutdown.set_callbacks(tool.end, clean_up)
     console = Console()
     typed_text = [""]
 

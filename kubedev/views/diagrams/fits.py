@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY, PODS
 from kubedev.api.requests import compute_pod_resource_request
-from kubedev.core.fits import fits, wanted
+from kubedev.core.fits import fits, requested_amounts
 from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.cycle import Decision
 from kubedev.views.drawing import WIDTH, Box, Canvas, Diagram, Point, Table, spread, text_width
@@ -97,7 +97,7 @@ def read_node_fits(
     """Return each node's result. It covers `resources`, plus every other resource that the pod requests."""
     request = compute_pod_resource_request(decision.pod)
     shortages = [{shortage.resource_name for shortage in fits(request, info)} for info in nodes]
-    names = dict.fromkeys([*resources, *(name for name, _ in wanted(request))])
+    names = dict.fromkeys([*resources, *(name for name, _ in requested_amounts(request))])
     results = []
     for info, insufficient_resources in zip(nodes, shortages, strict=True):
         comparisons = [

@@ -7,7 +7,7 @@ from kubedev.api.objects import ResourceList
 from kubedev.cluster.events import FromKubelet
 from kubedev.cluster.state import ClusterState, ContainerState, Message
 from kubedev.core.holdings import who_holds
-from kubedev.core.registration import clients
+from kubedev.core.registration import open_connections
 from kubedev.kubelet.events import OpenStream, PodBound
 from kubedev.kubelet.kubelet import KubeletState
 from kubedev.views.live.captions import timeline_label
@@ -168,7 +168,9 @@ def _streaming(state: ClusterState, kubelet: KubeletState) -> set[str]:
         for event in state.pending
         if isinstance(event, FromKubelet) and isinstance(event.effect, OpenStream)
     }
-    connections = {client: kubelet.devices.connections[client] for client in clients(kubelet.devices)}
+    connections = {
+        client: kubelet.devices.connections[client] for client in open_connections(kubelet.devices)
+    }
     return {e.resource for c, e in connections.items() if e.phase == "connected" and c not in to_open}
 
 

@@ -246,15 +246,15 @@ class PluginRunner:
     def _poll_devices(self) -> None:
         """Ask the user's custom plugin for its device list, and send the list if it has changed.
 
-        If the custom plugin fails, its `unlisted` attribute holds the error. Only a new error is reported.
+        If the custom plugin fails, its `list_error` attribute holds the error. Only a new error is reported.
         """
-        custom_plugin = self._plugin.own
+        custom_plugin = self._plugin.custom
         if custom_plugin is None or not self._polls_devices:
             return
-        previous_error, devices = custom_plugin.unlisted, custom_plugin.devices()
-        if custom_plugin.unlisted:
-            if custom_plugin.unlisted != previous_error:
-                self._report("error", error=str(custom_plugin.unlisted))
+        previous_error, devices = custom_plugin.list_error, custom_plugin.devices()
+        if custom_plugin.list_error:
+            if custom_plugin.list_error != previous_error:
+                self._report("error", error=str(custom_plugin.list_error))
         elif devices != self._plugin.devices:
             self._plugin = replace(self._plugin, devices=devices)
             self._send_devices()

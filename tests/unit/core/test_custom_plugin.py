@@ -26,8 +26,8 @@ from kubedev.api.messages import (
     RpcError,
 )
 from kubedev.compat.old_lab.devices.custom_plugin import judge
-from kubedev.core.custom_plugin import OwnPlugin
-from kubedev.core.plugin import own_plugin
+from kubedev.core.custom_plugin import CustomPlugin
+from kubedev.core.plugin import from_custom_plugin
 from kubedev.lab import Lab, own
 from kubedev.tools.plugin import _from_file
 from kubedev.wire.processes.plugin_runner import PluginRunner
@@ -65,7 +65,7 @@ def plugin_class(**more: Any) -> type:
 
 
 def call_plugin(cls: type, request: Request) -> Any:
-    return OwnPlugin(cls, with_timeout(0.2)).answer(request)
+    return CustomPlugin(cls, with_timeout(0.2)).answer(request)
 
 
 def allocated(value: Any) -> Any:
@@ -74,9 +74,9 @@ def allocated(value: Any) -> Any:
 
 
 def listed(value: Any) -> Any:
-    plugin = OwnPlugin(plugin_class(cards=value))
+    plugin = CustomPlugin(plugin_class(cards=value))
     devices = plugin.devices()
-    return plugin.unlisted.message if plugin.unlisted else devices
+    return plugin.list_error.message if plugin.list_error else devices
 
 
 def check_result(cls: type, key: str) -> tuple[str, str]:
@@ -138,7 +138,7 @@ def test_invalid_device_list_reports_expected_and_actual(value: Any, expected: s
 @pytest.mark.parametrize(
     ("value", "expected"),
     [
-        (None, "a dict of what one container needs. Is its return statement missing?"),
+        (None, "a dict with one container's envs, mounts or devices. Is its return statement missing?"),
         ({"env": {}}, "a dict with envs, mounts, devices, annotations, cdi_devices, got {'env': {}}"),
         ({"envs": {"A": 1}}, "a string, got 1 in ContainerAllocateResponse"),
         ({"envs": ["A"]}, "a dict of strings, got ['A']"),
@@ -156,9 +156,9 @@ def test_generator_error_suggests_using_return() -> None:
     def list_and_watch(self: Any) -> Any:
         yield ["g0", "g1"]
 
-    plugin = OwnPlugin(plugin_class(list_and_watch=list_and_watch))
+    plugin = CustomPlugin(plugin_class(list_and_watch=list_and_watch))
     assert plugin.devices() == ()
-    assert "Use return, not yield." in plugin.unlisted.message
+    assert "Use return, not yield." in plugin.list_error.message
 
 
 def test_misspelled_method_is_unimplemented_and_the_error_names_it() -> None:
@@ -202,9 +202,9 @@ def test_method_without_self_reports_the_expected_signature() -> None:
     def nothing() -> Any:
         return ["g0"]
 
-    plugin = OwnPlugin(plugin_class(list_and_watch=nothing))
+    plugin = CustomPlugin(plugin_class(list_and_watch=nothing))
     assert plugin.devices() == ()
-    reported = plugin.unlisted and plugin.unlisted.message
+    reported = plugin.list_error and plugin.list_error.message
     assert reported == "Mine.list_and_watch: expected list_and_watch(self) (self is missing)"
 
 
@@ -255,7 +255,7 @@ def test_class_that_cannot_be_instantiated_fails_every_check() -> None:
     outcomes = {(one.outcome, one.came) for one in judge(plugin_class(__init__=fails))}
     assert outcomes == {("broken", "Mine() failed: OSError: no driver")}
     with pytest.raises(ValueError, match=r"expected a string such as 'example\.com/gpu', got 5"):
-        OwnPlugin(plugin_class(resource=5))
+        CustomPlugin(plugin_class(resource=5))
 
 
 def test_correct_class_passes_all_checks_and_empty_class_fails_most() -> None:
@@ -329,7 +329,9 @@ def test_polling_sends_a_changed_device_list(lab: Lab) -> None:
 
 def test_runner_reports_each_list_change_or_error_once(tmp_path: Any) -> None:
     cards, events = ["g0", "g1"], []
-    plugin = own_plugin(OwnPlugin(plugin_class(list_and_watch=lambda self: [1 / len(cards)] and list(cards))))
+    plugin = from_custom_plugin(
+        CustomPlugin(plugin_class(list_and_watch=lambda self: [1 / len(cards)] and list(cards)))
+    )
     runner = PluginRunner(plugin, str(tmp_path / "kubelet.sock"), events.append, looks=True)
     runner._poll_devices()
     assert events == []

@@ -47,8 +47,8 @@ from kubedev.core.device_state import (
 from kubedev.core.endpoint import PLUGIN_PHASES, Endpoint
 from kubedev.core.list_and_watch import list_and_watch, pods_to_update, with_plugin
 from kubedev.core.registration import (
-    clients,
     deregister,
+    open_connections,
     register,
     resource_of,
     socket_path,
@@ -118,7 +118,7 @@ def test_register_records_each_phase() -> None:
     assert error is None
     assert state.connections[7].phase == "connected"
     assert resource_of(state, 7) == GPU
-    assert clients(state) == (7,)
+    assert open_connections(state) == (7,)
 
 
 def test_response_of_the_wrong_type_raises_type_error() -> None:
@@ -172,7 +172,7 @@ def test_stop_disconnects_all_plugins() -> None:
     state = connect(connect(DeviceManagerState(), GPU, client=1), "example.com/nic", client=2)
     state, close = stop(state, now=1.0)
     assert close == (1, 2)
-    assert clients(state) == ()
+    assert open_connections(state) == ()
     assert deregister(state, GPU, now=2.0) == (state, ())
 
 

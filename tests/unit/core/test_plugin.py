@@ -17,7 +17,7 @@ from kubedev.api.messages import (
     RpcError,
 )
 from kubedev.core.plugin import (
-    OPTIONS,
+    DEFAULT_OPTIONS,
     Plugin,
     PluginError,
     answer,
@@ -150,7 +150,7 @@ def test_unknown_devices_are_rejected(request_: AllocateRequest | PreStartContai
 
 
 def test_options_and_pre_start_calls_succeed() -> None:
-    assert answer(GPU, Empty()) == OPTIONS
+    assert answer(GPU, Empty()) == DEFAULT_OPTIONS
     assert answer(GPU, PreStartContainerRequest(("d0",))) == Empty()
 
 

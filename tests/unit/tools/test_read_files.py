@@ -154,7 +154,7 @@ def test_oversized_file_or_pipe_is_rejected(
         file.truncate(1 << 40)
     with pytest.raises(ManifestError, match="File too large: more than 64 MiB"):
         lab.apply(path)
-    monkeypatch.setattr(console, "MAX_FILE", 10)
+    monkeypatch.setattr(console, "MAX_FILE_BYTES", 10)
     reading, writing = os.pipe()
     os.write(writing, b"12345678901")
     os.close(writing)

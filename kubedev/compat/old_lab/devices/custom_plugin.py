@@ -13,8 +13,8 @@ from kubedev.cluster.check_plugin import in_memory_checks
 from kubedev.cluster.check_plugin import run_in_memory_checks as judge_plugin
 from kubedev.compat.old_lab.stepper import Turns
 from kubedev.compat.old_views.devices.plugin_checks import Owed, duties_picture, owed
-from kubedev.core.custom_plugin import METHODS, OwnPlugin
-from kubedev.core.plugin import own_plugin
+from kubedev.core.custom_plugin import METHODS, CustomPlugin
+from kubedev.core.plugin import from_custom_plugin
 from kubedev.deviceplugin.checks import DUTIES, Verdict
 from kubedev.deviceplugin.custom_plugin_source import source
 from kubedev.lab.run.lookup import node_name
@@ -35,7 +35,7 @@ def serve(lab: Lab, cls: Callable[[], object], node: str = "", name: str = "") -
 
     With a `name` it runs beside another of its resource. Raises ValueError for a class without a resource.
     """
-    own = OwnPlugin(cls, with_timeout(PATIENCE))
+    own = CustomPlugin(cls, with_timeout(PATIENCE))
     if not own.resource:
         raise ValueError(ui_text("own.no-resource", name=getattr(cls, "__name__", cls)))
     served = Served(lab, own, node_name(lab.state, node), f"{own.resource}#{name}" if name else own.resource)
@@ -52,10 +52,10 @@ class Served(ServedPlugin):
 def judge(cls: Callable[[], object]) -> tuple[Owed, ...]:
     """The verdict on each duty that can be tried without a socket: what was expected, and what came."""
     try:
-        own = OwnPlugin(cls, with_timeout(PATIENCE))
+        own = CustomPlugin(cls, with_timeout(PATIENCE))
     except ValueError as error:
         return tuple(owed(Verdict(duty, "broken", str(error)), False) for duty in in_memory_checks())
-    verdicts, asked = judge_plugin(own_plugin(own))
+    verdicts, asked = judge_plugin(from_custom_plugin(own))
     return tuple(_advised(cls, owed(verdict, asked)) for verdict in verdicts)
 
 

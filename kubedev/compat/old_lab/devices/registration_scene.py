@@ -15,7 +15,7 @@ from kubedev.compat.old_views.devices.registration import (
     registration_picture,
 )
 from kubedev.core.endpoint import PLUGIN_PHASES, Endpoint, Phase
-from kubedev.core.registration import clients
+from kubedev.core.registration import open_connections
 from kubedev.kubelet import events as k
 from kubedev.lab.session import Lab
 from kubedev.views.picture import Picture
@@ -111,7 +111,7 @@ def files(state: ClusterState, node: str) -> tuple[tuple[str, ...], frozenset[st
     known = set(state.sockets.get(node, ()))
     if node in state.kubelets:
         devices = state.kubelets[node].devices
-        opened = (devices.connections[client] for client in clients(devices))
+        opened = (devices.connections[client] for client in open_connections(devices))
         known |= {posixpath.basename(c.socket) for c in opened if c.phase != "dialing"}
     served = {p.socket for p in state.plugins.values() if p.node == node and p.alive}
     dead = {p.socket for p in state.plugins.values() if p.node == node and not p.alive} - served
