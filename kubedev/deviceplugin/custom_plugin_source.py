@@ -17,7 +17,7 @@ def source(cls: type) -> str:
     """Return the source of a class and its base classes, as a file that `kubedev plugin FILE` can serve.
 
     The file starts with the imports and constants that the classes use. Raises ValueError if the source isn't
-    available, or if a class uses any other kind of object from the notebook.
+    available, or if a class uses something from the notebook that is neither an import nor a constant.
     """
     parts = [_source(base) for base in reversed(cls.__mro__[:-1])]
     global_names = _globals(compile("\n".join(parts), "plugin", "exec"))
@@ -32,11 +32,12 @@ def source(cls: type) -> str:
 
 
 def program_source(main: Callable[..., object], replacements: Mapping[ModuleType, str]) -> str:
-    """Return a program that calls `main`. It includes everything that `main` uses from the notebook.
+    """Return the source of a program that calls `main`. It includes everything that `main` uses from the notebook.
 
-    The program can't import kubedev. `replacements` maps a module to the code that is written instead of its import.
-    In that code, `{name}` stands for the name under which the notebook imported the module. Raises ValueError if
-    `main` uses something that can't be written to a file.
+    The program must run without kubedev. So `replacements` can map a module to code that takes the place of its import
+    statement. In that code, `{name}` stands for the name under which the notebook imported the module.
+
+    Raises ValueError if `main` uses something that can't be written to a file.
     """
     scope, visited = main.__globals__, {"__name__", "__annotations__"}
     imports: list[str] = []
@@ -72,7 +73,7 @@ def program_source(main: Callable[..., object], replacements: Mapping[ModuleType
 
 
 def _globals(code: CodeType) -> Iterator[str]:
-    """Yield the names that the code looks up in its module."""
+    """Yield the global names that the code reads."""
     stored = set()
     for instruction in dis.get_instructions(code):
         if instruction.opname == "STORE_NAME":
@@ -89,7 +90,8 @@ def _definition(used_by: str, name: str, value: object) -> str:
         return f"import {value.__name__}" + f" as {name}" * (name != value.__name__)
     module = getattr(value, "__module__", "__main__")
     if getattr(value, "__name__", "") == name and module != "__main__":
-        package = module.partition(".")[0]  # prefer pathlib to pathlib._local
+        # Prefer the public name, such as pathlib instead of pathlib._local.
+        package = module.partition(".")[0]
         public = package if getattr(sys.modules.get(package), name, None) is value else module
         return f"from {public} import {name}"
     try:
@@ -113,7 +115,8 @@ def _source(cls: type) -> str:
         definitions = [
             n for n in ast.walk(ast.parse(text)) if isinstance(n, ast.ClassDef) and n.name == cls.__name__
         ]
-        if definitions and definitions[-1].col_offset:  # a nested class loses its comments
+        # Unparsing removes a nested class's indentation, but also its comments.
+        if definitions and definitions[-1].col_offset:
             return ast.unparse(definitions[-1])
         if definitions:
             first_line = min(

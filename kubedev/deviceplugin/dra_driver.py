@@ -70,7 +70,11 @@ def with_attributes(
 
 
 def value_for_device(name: str, given: object, number: int, count: int) -> Any:
-    """Return the value for the device at index `number`. `given` is a single value, or a list of `count` values."""
+    """Return one device's value of the attribute or capacity `name`.
+
+    `given` is either one value for all devices, or a list with a value for each of the `count` devices. `number` is the
+    index of the device.
+    """
     if isinstance(given, str | int):
         return given
     values = tuple(given) if isinstance(given, Sequence) else ()
@@ -92,7 +96,7 @@ def healthy_devices(devices: Sequence[Device], listed: Sequence[ListedDevice]) -
 
 
 def resource_slice(node: str, driver: str, devices: tuple[Device, ...], generation: int) -> ResourceSlice:
-    """Return the ResourceSlice that holds all of a node's devices. It is deleted when the node is."""
+    """Return the ResourceSlice that holds all of a node's devices. The node owns it, so it is deleted with the node."""
     owner = OwnerReference("Node", node, node, "v1", controller=True)
     pool = ResourcePool(node, generation, 1)
     return ResourceSlice(f"{node}-{driver}", driver, pool, node, devices=devices, owner_references=(owner,))
@@ -101,10 +105,10 @@ def resource_slice(node: str, driver: str, devices: tuple[Device, ...], generati
 def prepare_devices(
     driver: str, claim: str, results: Sequence[DeviceResult]
 ) -> tuple[tuple[str, ...], tuple[tuple[str, str], ...]]:
-    """Return the CDI names of a claim's devices, and the environment variables that they add to a container.
+    """Return the Container Device Interface (CDI) names of a claim's devices, and the environment variables they set.
 
-    `claim` is the pod's name for the claim. Device d0 of `gpu.example.com` in the claim `training` has the CDI name
-    `k8s.gpu.example.com/gpu=d0` and sets `KUBEDEV_GPU_EXAMPLE_COM_TRAINING=d0`.
+    `claim` is the pod's name for the claim. For example, device d0 of `gpu.example.com` in the claim `training` has the
+    CDI name `k8s.gpu.example.com/gpu=d0` and sets `KUBEDEV_GPU_EXAMPLE_COM_TRAINING=d0`.
     """
     kind = driver.partition(".")[0]
     names = tuple(f"k8s.{driver}/{kind}={result.device}" for result in results)

@@ -46,7 +46,7 @@ __all__ = [
     "find_problems",
     "manifests",
 ]
-__all__ += RENAMED[__name__]  # `from kubedev.lab import *` still provides the old names
+__all__ += RENAMED[__name__]  # `from kubedev.lab import *` also provides the names from earlier releases.
 
 _EXPORTS = {
     "Checklist": "lab.teaching.checklist",

@@ -1,8 +1,10 @@
 """`Cluster`, the simulated cluster that notebooks and programs drive.
 
 Its methods are grouped by topic into independent mixins in `kubedev.lab.run`. Their shared base class is in
-`kubedev.lab.run.branches`, which also explains how a cluster's history can be rewound and forked.
-A cluster's live diagram is an interactive widget that updates whenever the cluster changes.
+`kubedev.lab.run.branches`.
+
+A cluster records its history as numbered steps. You can rewind it to an earlier step and perform an action there, which
+forks the history. A cluster's live diagram is an interactive widget that updates whenever the cluster changes.
 """
 
 from collections.abc import Sequence
@@ -55,7 +57,7 @@ if TYPE_CHECKING:
 __all__ = ["Cluster"]
 
 MAX_REAL_NODES, MAX_NODES = 4, 5000
-"""The node limits over gRPC, where each node has real sockets, and in memory."""
+"""The maximum number of nodes in a cluster with real sockets (gRPC), and in one that runs in memory."""
 
 
 class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAActions, Queries, PanelState):

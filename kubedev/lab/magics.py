@@ -55,7 +55,7 @@ def load(ipython: Any) -> None:
 
 
 def _warn_if_rewound(cluster: Cluster, name: str) -> None:
-    """Print a warning if the cluster is rewound to an earlier step, or is on a branch that started from one."""
+    """Print a warning if the cluster has been rewound to an earlier step, or has continued from an earlier step."""
     if cluster.mode != "live":
         note = ui_text(f"lab.kubectl.{cluster.mode}", step=cluster.position, name=name)
         print(note, file=sys.stderr, flush=True)

@@ -10,7 +10,7 @@ __all__ = ["NeedsWireError"]
 
 
 class NeedsWireError(Exception):
-    """An error for a feature that needs real sockets or processes, in a cluster that runs in memory.
+    """Raised when a feature needs real sockets or processes, but the cluster runs in memory.
 
     `what` names the feature. In a notebook, the cell prints the message without a traceback and doesn't count as
     failed.

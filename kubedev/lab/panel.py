@@ -1,7 +1,9 @@
 """The interactive diagram that `Cluster.show` returns.
 
-It draws steps of the cluster's history as frames, which it sends to the browser page. It also turns the user's
-clicks into actions on the cluster. `kubedev.lab.run.branches` explains steps, replays, forks and the live run.
+It draws steps of the cluster's history, and sends each drawing (a frame) to the browser page. It also turns the user's
+clicks into actions on the cluster. An action on an earlier frame forks the cluster's history at that step, while the
+original simulation (the live run) continues. See `kubedev.lab.run.branches`.
+
 In this module, `lab` is always the cluster.
 """
 
@@ -157,7 +159,7 @@ class Panel(Stage):
     def without_kernel(self, start: int | None = None) -> dict[str, str]:
         """Return the frames as HTML that works without a kernel.
 
-        `start` is the index of the frame to open at. The default is the frame at which this diagram started.
+        `start` is the index of the frame to show first. The default is the frame at which this diagram started.
         """
         steps = self._steps()
         if not self._player.stopped:
@@ -179,7 +181,7 @@ class Panel(Stage):
     def _steps(self) -> list[int]:
         """Return the history steps to draw, one for each message between components.
 
-        The last message is drawn with the newest state.
+        The last message is drawn with the newest state, so that any changes after that message are visible too.
         """
         steps, history = self.lab.message_steps(), self.lab.history
         if len(steps) > 1 and len(history[steps[-1]].state.messages) == len(
@@ -209,7 +211,7 @@ class Panel(Stage):
         return ("fork" if self.lab.forked_at is not None else "live") if mode == "replay" else mode
 
     def _send_new_frames(self, all_frames: bool = True) -> None:
-        """Send the new frames to the page. To send only the newest frame, pass False."""
+        """Send the new frames to the page. If `all_frames` is false, send only the newest one."""
         with self._lock:
             while not self._try_add_frames(all_frames):
                 pass  # The cluster switched to another history meanwhile.
@@ -262,7 +264,7 @@ class Panel(Stage):
         return "\n".join(line_of_code(done.action, self.lab._variable) for done in self.lab.actions)
 
     def _fork_marker(self, steps: list[int]) -> dict[str, int] | None:
-        """Return the frame at which a fork branched off, and the number of messages in the live run since then."""
+        """Return the frame at which the fork began, and how many messages the live run has had since then."""
         if self.lab.forked_at is None or (later_messages := self.lab._messages_since_fork) is None:
             return None
         return {"from": sum(s <= self.lab.forked_at for s in steps) - 1, "count": later_messages}
@@ -332,9 +334,9 @@ class Panel(Stage):
             perform_action(self.lab, action)
 
     def _fork_note(self, forked_at: int | None, history: History) -> str:
-        """Return a note if the last action started a fork.
+        """Return a note for the user if the last action started a fork, or else an empty string.
 
-        The arguments are the cluster's values before that action.
+        The arguments are the values that the cluster's `forked_at` and `history` had before that action.
         """
         lab = self.lab
         if lab.forked_at is None or (lab.forked_at == forked_at and lab.history is history):
@@ -396,6 +398,6 @@ class Panel(Stage):
 
 
 def _common_prefix_length(states: Sequence[ClusterState], before: Sequence[ClusterState]) -> int:
-    """Return the number of leading states that two runs share."""
+    """Return how many states are identical at the start of both sequences."""
     pairs = enumerate(zip(states, before, strict=False))
     return next((i for i, (a, b) in pairs if a is not b), min(len(states), len(before)))

@@ -18,7 +18,8 @@ __all__ = ["FILE", "answers", "cell", "save_answer", "save_check", "save_predict
 FILE = Path(".kubedev-answers.json")
 """The file's path, relative to the notebook's folder.
 
-The file is a JSON object with one entry for each answered question. Its `progress` entry holds the results.
+The file is a JSON object with one entry for each answered question. An extra entry, `progress`, records which questions
+were answered correctly and which exercises have passed.
 """
 
 PROGRESS = "progress"
@@ -39,16 +40,15 @@ def save_answer(question: str, chosen: Mapping[str, Any]) -> None:
 
 
 def save_prediction(question: str, right: bool) -> None:
-    """Save whether the answer to a question was correct, unless the question was answered before."""
+    """Save whether the answer to a question was correct. Only the first answer to each question counts."""
     saved = _load()
     _save({**saved, PROGRESS: {question: right, **saved.get(PROGRESS, {})}})
 
 
 def save_check(cell: str, good: bool) -> None:
-    """Save whether an exercise check passed.
+    """Save whether an exercise check passed. Once a check has passed, later failures are ignored.
 
-    `cell` identifies the check, and `good` is true if it passed. A pass is never overwritten. If `cell` is empty,
-    nothing is saved.
+    `cell` is the check's key in the file. If it is empty, nothing is saved.
     """
     saved = _load()
     progress = saved.get(PROGRESS, {})
@@ -72,8 +72,9 @@ def cell() -> str:
 def _find_notebook(cell_id: str, code: str) -> str:
     """Return the file name of the lab that contains a cell, for kernels that aren't told their notebook's name.
 
-    This is the case in the browser-only version of the course. There we must search the original labs and not the
-    student's copies, because JupyterLite writes back every file that is read, and the notebook then can't be saved.
+    That is the case in the browser-only version of the course. There we must search the original labs instead of the
+    student's copies. JupyterLite rewrites every file that we read, and the student could then no longer save that
+    notebook.
     """
     folder = SHIPPED if SHIPPED.is_dir() else Path()
     for path in sorted(folder.glob("[0-9][0-9]-*.ipynb")) if cell_id else ():

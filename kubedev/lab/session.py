@@ -22,7 +22,8 @@ _open: dict[str, "Lab"] = {}
 class Lab(OldLabMembers):
     """A `Cluster` that is identified by its name, and that also has the method names of earlier releases.
 
-    Creating a lab closes the open lab of the same name. If four labs are open, it closes the oldest one.
+    Creating a lab closes any open lab with the same name. If there is none and four labs are open, it closes the
+    oldest one.
     """
 
     def __init__(

@@ -3,8 +3,8 @@
 This module runs in the kernel that executes the lab. It gives each diagram, tour and question an extra output format,
 `VISUAL_MIME`, with a snapshot of its contents.
 
-The widgets of earlier releases keep changing after their cell has run, so `hand_over` collects them after the
-last cell.
+Notebooks from earlier releases have widgets that keep changing after their cell has run. `hand_over` collects those
+after the last cell.
 """
 
 import os
@@ -38,10 +38,14 @@ VISUAL_MIME = "application/vnd.kubedev.visual+json"
 KUBECTL_MIME = "application/vnd.kubedev.kubectl+json"
 
 _MAX_KEY_STEPS = 4
+"""The maximum number of a live diagram's steps that are marked as worth showing on slides."""
 
 
 def begin() -> None:
-    """Set up the kernel for making slides. It then ignores saved answers, reveals correct answers and hides buttons."""
+    """Set up the kernel for making slides. From then on, saved answers are ignored, and correct answers are revealed.
+
+    Diagrams are also drawn without their buttons.
+    """
     shell: Any = get_ipython()
     shell.display_formatter.mimebundle_formatter.for_type(AskedQuestion, _with_answer)
     visuals: Any = JSONFormatter(parent=shell.display_formatter)
@@ -96,8 +100,8 @@ def _question(asked: AskedQuestion) -> dict[str, Any]:
 def _panel_data(panel: Panel) -> dict[str, Any]:
     """Return the slide data for a diagram from `Cluster.show`.
 
-    The data has a figure for each step so far. `key` lists the indexes of the last few steps at which something
-    visible changed.
+    `steps` has a figure for each step so far. `key` lists the indexes of the key steps, which are the last few at which
+    something visible changed. `replay` is the HTML of a player that steps through the whole history.
     """
     steps = [step for step in panel._steps() if step >= panel._first_step] or [panel.lab.position]
     pictures = [panel._frame(step).picture for step in steps]
@@ -113,7 +117,7 @@ def _panel_data(panel: Panel) -> dict[str, Any]:
         for picture in pictures
     ]
     history = [panel._frame(step).picture for step in panel._steps()] or pictures
-    replay = frames_html(history, len(history) - 1)  # for the website's articles
+    replay = frames_html(history, len(history) - 1)  # The website's articles use this.
     # The last step already shows the last change.
     return {"steps": figures, "key": [*changes[:-1], len(steps) - 1][-_MAX_KEY_STEPS:], "replay": replay}
 

@@ -217,7 +217,7 @@ class KubeletWire:
         connection.client.list_and_watch(put, end)
 
     def handled(self, event: KubeletEvent) -> None:
-        """Record that the kubelet has applied an event. If it was a device list, the stream can deliver the next one."""
+        """Record that the kubelet has applied an event. Applying a device list lets its stream deliver the next one."""
         if isinstance(event, Answered):
             self._pending_calls.pop(event.call_id, None)
         if isinstance(event, ListReceived):

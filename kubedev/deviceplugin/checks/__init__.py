@@ -59,9 +59,15 @@ def observe(
 ) -> Observations:
     """Call an in-memory plugin, and return the observations.
 
-    `error` is the kubelet's reply to the Register `request`, or None if it accepted the plugin. `listed` holds the
-    device lists that the plugin sent, and `ended` is the error that closed ListAndWatch, if any. `answer` returns the
-    plugin's response to a call. The checks that need sockets, processes or a clock will be reported as not tested.
+    Checks that need sockets, processes or a clock have nothing to examine, so they will be reported as not tested.
+
+    Args:
+        request: The plugin's Register request.
+        error: The error with which the kubelet rejected that request, or None if it accepted the plugin.
+        options: The plugin's response to GetDevicePluginOptions.
+        listed: The device lists that the plugin sent.
+        answer: A function that returns the plugin's response to a call.
+        ended: The error that ended the ListAndWatch stream, if any.
     """
     asked: tuple[Asked, ...] = ()
     if error is None and listed:

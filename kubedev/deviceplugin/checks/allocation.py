@@ -1,7 +1,8 @@
 """Checks of Allocate: every healthy device can be allocated, and the response is usable.
 
-`DUTIES`, at the end of the file, lists the checks. Each one has a function that examines the recorded calls. It finds
-them by their label, such as `one` or `together` (see `calls.Ask`).
+`DUTIES`, at the end of the file, lists the checks. Each check has a function that examines the calls that were made to
+the plugin. Every call has a label that says what it tested, such as `one` for allocating a single device, or `together`
+for concurrent calls. `calls.Ask` lists the labels.
 """
 
 import re
@@ -24,7 +25,7 @@ __all__ = ["DUTIES", "NO_DEVICE", "check_calls_succeeded"]
 
 NOT_ALLOCATED = "no Allocate call succeeded"
 NO_DEVICE = "there is no healthy device to test with"
-SLOW_CALL_SECONDS = 5.0  # seconds
+SLOW_CALL_SECONDS = 5.0
 
 _CDI = re.compile(
     r"(?P<vendor>[A-Za-z](?:[\w.-]*[A-Za-z0-9])?)/(?P<cls>[A-Za-z](?:[\w.-]*[A-Za-z0-9])?)"
@@ -34,7 +35,7 @@ _CDI = re.compile(
 
 
 def check_calls_succeeded(asked: tuple[Asked, ...], seen: Observations) -> Finding:
-    """Check that the calls in `asked` succeeded in time. Report the first that failed, or else the slowest."""
+    """Check that some calls succeeded in time. Report the first call that failed, or the slowest if none failed."""
     if not asked:
         return not_tested("an earlier check failed" if seen.calls_labeled("one") else NO_DEVICE)
     for result in asked:
@@ -182,9 +183,10 @@ def _check_no_duplicates(observed: Observations) -> Finding:
 
 
 def _sources_by_target(response: ContainerAllocateResponse) -> Iterator[tuple[str, str, list[str]]]:
-    """Yield the kind and container path of each device and mount, with all the host paths that are mapped to it.
+    """Yield (kind, container path, host paths) for the devices and mounts in a response.
 
-    For a CDI device, its name serves as both paths.
+    More than one host path means that the container path appears more than once. A CDI device has no paths, so its name
+    is used for both.
     """
     kinds = (
         ("the device", [(device.container_path, device.host_path) for device in response.devices]),

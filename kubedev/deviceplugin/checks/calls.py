@@ -1,7 +1,7 @@
 """The calls that the conformance checks make to a plugin.
 
-They are written as generators, so they need no sockets, clock or threads. A generator yields a batch of calls. Its
-caller makes those calls concurrently and sends the results back into the generator.
+The sequences of calls are written as generators, so they need no sockets, clock or threads. A generator yields a batch
+of calls. Its caller makes those calls concurrently and sends the results back into the generator.
 """
 
 from collections.abc import Callable, Generator, Iterable, Sequence
@@ -33,8 +33,9 @@ __all__ = [
 ]
 
 NEVER_LISTED = "kubedev-never-listed"
-CONCURRENT_CALLS = 8  # the number of concurrent Allocate calls
-MAX_SINGLE_DEVICE_CALLS = 16  # the number of devices that get an Allocate call of their own
+"""A device ID that no plugin has."""
+CONCURRENT_CALLS = 8
+MAX_SINGLE_DEVICE_CALLS = 16  # At most this many devices are each allocated in a separate call.
 
 TIMEOUT_CODE = "DeadlineExceeded"
 """The status code of a call that timed out."""
@@ -105,9 +106,9 @@ def any_timed_out(answers: Iterable[Asked]) -> bool:
 
 
 def _preferences(ids: tuple[str, ...]) -> list[ContainerPreferredAllocationRequest]:
-    """Return GetPreferredAllocation requests that are as valid as a real kubelet's.
+    """Return GetPreferredAllocation requests that a real kubelet could send.
 
-    Each offers enough devices, and the devices that must be included are among those offered.
+    Each request offers enough devices, and the devices that must be included are among those offered.
     """
     requests = [ContainerPreferredAllocationRequest(ids, (), 1)]
     if len(ids) > 1:
@@ -117,7 +118,7 @@ def _preferences(ids: tuple[str, ...]) -> list[ContainerPreferredAllocationReque
 
 
 def odd_questions(resource: str, socket: str, limits: Limits = LIMITS) -> Questions:
-    """Yield invalid requests. A real kubelet never sends them, so mishandling one is only a warning."""
+    """Yield invalid requests. A real kubelet never sends them, so a plugin that mishandles one only gets a warning."""
     for label, containers in (("unknown", ((NEVER_LISTED,),)), ("empty", ((),)), ("empty", ())):
         yield (Ask(label, Call(resource, socket, "Allocate", AllocateRequest(containers), limits.call / 4)),)
 

@@ -20,7 +20,7 @@ __all__ = [
 ]
 
 Outcome = Literal["ok", "warning", "broken", "not applicable", "not tested"]
-"""The results of a check, as they appear in JSON reports. "ok" means passed, and "broken" means failed."""
+"""The possible results of a check, as they appear in JSON reports. "ok" means passed, and "broken" means failed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +59,7 @@ class Verdict:
     """The result of one check for one plugin.
 
     `duty` is the check, and `seen` describes what the plugin did. `allowed` is true if the check failed, but the user
-    chose to treat that as a warning.
+    chose to treat the failure as a warning.
     """
 
     duty: Duty
@@ -69,7 +69,10 @@ class Verdict:
 
 
 def judged(duties: tuple[Duty, ...], seen: Observations, stage: str | None = None) -> tuple[Verdict, ...]:
-    """Run the checks in `duties` on the observations in `seen`. If `stage` is given, run only that stage's checks."""
+    """Run checks on a plugin's observations, and return a verdict for each check.
+
+    `duties` are the checks, and `seen` holds the observations. If `stage` is given, only that stage's checks run.
+    """
     findings = ((duty, duty.judge(seen)) for duty in duties if stage in (None, duty.stage))
     return tuple(Verdict(duty, finding.outcome, finding.seen) for duty, finding in findings)
 

@@ -22,7 +22,10 @@ def find_invalid_text(call: str, message: object) -> str:
 
 
 def _find_invalid_string(value: object) -> tuple[str, str] | None:
-    """Return the path and the value of the first invalid string. Invalid bytes are decoded as lone surrogates."""
+    r"""Return the field path and the value of the first invalid string, such as `(".devices[0].id", "gpu-\udcff")`.
+
+    Invalid bytes have already been decoded as lone surrogates, so those are what we search for.
+    """
     if isinstance(value, str):
         return ("", value) if SURROGATES.search(value) else None
     if isinstance(value, tuple):
@@ -40,7 +43,7 @@ def _check_utf8(observed: Observations) -> Finding:
     messages = (
         *(("GetInfo" if record.watcher else "Register", record.request) for record in observed.registered),
         *(("ListAndWatch", ListAndWatchResponse(record.devices)) for record in observed.listed),
-        # gRPC replaces invalid bytes in the text of an error, so errors can't do any harm.
+        # Skip failed calls, because gRPC replaces any invalid bytes in an error message.
         *((record.call.method, record.answer) for record in observed.asked if not call_error(record)),
     )
     problems = (find_invalid_text(call, message) for call, message in messages)

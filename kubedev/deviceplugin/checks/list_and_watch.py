@@ -18,12 +18,13 @@ __all__ = ["DUTIES", "NO_CHANGE", "NO_LIST", "TOO_LARGE", "format_ids"]
 NO_LIST = "no device list arrived"
 NO_CHANGE = "no device changed its health. Use --health-command to make one fail"
 TOO_LARGE = "received message larger than max"
+"""Part of gRPC's error for a message that exceeds its size limit."""
 MAX_ID_LENGTH = 63
-SLOW_LIST_SECONDS = 3.0  # seconds
+SLOW_LIST_SECONDS = 3.0
 
 
 def format_ids(ids: list[str]) -> str:
-    """Format the first few IDs, and count the rest."""
+    """Format a list of IDs. A long list is shortened, as in `'d0', 'd1', 'd2', 'd3' and 4 more`."""
     more = f" and {len(ids) - 4} more" if len(ids) > 5 else ""
     return ", ".join(map(repr, ids[:4] if more else ids)) + more
 
@@ -126,7 +127,7 @@ def _check_health(observed: Observations) -> Finding:
 
 
 def _unreported_change(observed: Observations) -> Finding | None:
-    """Report a health or recovery command that had no effect on the device list."""
+    """Return a failure if the user's --health-command or --recover-command had no effect on the device list."""
     for change in observed.health_changes:
         if not change.changed and not change.removed:
             health, command = ("healthy again", "recovery") if change.recovery else ("unhealthy", "health")
@@ -135,7 +136,7 @@ def _unreported_change(observed: Observations) -> Finding | None:
 
 
 def _reported_change(observed: Observations) -> Finding:
-    """Describe how the device list changed after the health command and the recovery command."""
+    """Describe how the device list changed after the user's --health-command and --recover-command."""
     failure, *recovery = observed.health_changes
     if not failure.changed:
         return warning(
@@ -159,7 +160,7 @@ def _ids_that_became_unhealthy(observed: Observations) -> list[str]:
 
 
 def _unhealthy_after_restart(observed: Observations) -> Finding | None:
-    """Report a plugin that had healthy devices before the kubelet restarted, and has none afterward."""
+    """Return a failure if the plugin had healthy devices before the kubelet restarted, and has none afterward."""
     waited = observed.wait_result("healthy again")
     if waited is None or waited.came:
         return None
@@ -210,7 +211,7 @@ def _content(listed: Listed) -> list[tuple[str, str, tuple[int, ...]]]:
 
 
 def ids_of(devices: tuple[Device, ...]) -> frozenset[str]:
-    """Return the IDs in a list."""
+    """Return the IDs of the devices."""
     return frozenset(device.id for device in devices)
 
 

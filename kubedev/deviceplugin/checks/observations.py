@@ -6,13 +6,14 @@ reported as not tested if its observations are missing.
 A test run is divided into stages, and many observations record the stage in which they were made:
 
 - `start`: the plugin starts, registers and lists its devices.
-- `calls`: it gets valid calls. Then it gets invalid ones, in the stages `unknown` and `empty`.
-- `own socket`: its socket file is deleted.
+- `calls`: the plugin receives valid calls.
+- `unknown` and `empty`: the plugin receives invalid Allocate calls, for an unknown device and for no device.
+- `own socket`: the plugin's socket file is deleted.
 - `restart`: the kubelet restarts.
 - `silent`: the kubelet is replaced by one that never replies to Register, and then by a normal one.
-- `end`: the plugin gets SIGTERM.
-- `again`: it is started again.
-- `health`: the user's command makes a device fail.
+- `end`: the plugin receives SIGTERM.
+- `again`: the plugin is started again.
+- `health`: the user's --health-command makes a device fail.
 """
 
 from collections.abc import Iterator
@@ -88,7 +89,7 @@ class Limits:
     slow_allocate: float = 0.1
 
     def with_timeout(self, seconds: float) -> "Limits":
-        """Return limits that wait `seconds` for each reaction of the plugin.
+        """Return a copy in which every wait for the plugin times out after `seconds`.
 
         The timeouts for PreStartContainer and SIGTERM can only get shorter, because Kubernetes itself enforces them.
         """
@@ -174,7 +175,8 @@ class StreamEnd:
 class Asked:
     """A call that was made to the plugin, with its response and duration.
 
-    `why` is a label for the purpose of the call, such as `one` or `together`. See `calls.Ask` for the labels.
+    `why` is a label that says what the call tested, such as `one` for allocating a single device. `calls.Ask` lists the
+    labels.
     """
 
     why: str
@@ -203,7 +205,7 @@ class Ended:
 
 @dataclass(frozen=True, slots=True)
 class MemorySize:
-    """The resident memory of the plugin's process, in bytes, after this many Allocate calls."""
+    """The resident memory of the plugin's process, in bytes, and the number of Allocate calls made so far."""
 
     allocations: int
     resident: int
@@ -213,7 +215,8 @@ class MemorySize:
 class Waited:
     """The result of waiting for the plugin to react to something.
 
-    `what` names the wait, such as `restart`. `came` is true if the plugin reacted before the timeout.
+    `what` names the wait, such as `restart`, and `seconds` is how long it took. `came` is true if the plugin reacted
+    before the timeout.
     """
 
     what: str
@@ -223,7 +226,7 @@ class Waited:
 
 @dataclass(frozen=True, slots=True)
 class HealthChange:
-    """The result of the user's command that makes devices fail, or recover if `recovery` is true.
+    """The result of the user's --health-command, or of the --recover-command if `recovery` is true.
 
     `changed` holds the IDs of the devices whose health changed. `removed` holds the IDs of healthy devices that the
     plugin removed from its list instead of marking them as unhealthy.
@@ -297,7 +300,7 @@ class Observations:
         return next(healthy, lists[0] if lists else ())
 
     def calls_labeled(self, *why: str) -> tuple[Asked, ...]:
-        """Return the calls that have one of these labels."""
+        """Return the calls that have one of the given labels."""
         return tuple(asked for asked in self.asked if asked.why in why)
 
     def wait_result(self, what: str) -> Waited | None:
@@ -305,7 +308,7 @@ class Observations:
         return next((waited for waited in self.waited if waited.what == what), None)
 
     def answers(self) -> Iterator[tuple[Asked, ContainerAllocateResponse]]:
-        """Yield the response for each container of each successful Allocate call, together with the call."""
+        """Yield (call, container response) for every container in every successful Allocate call."""
         for asked in self.asked:
             if isinstance(asked.answer, AllocateResponse):
                 for response in asked.answer.container_responses:

@@ -30,7 +30,8 @@ USES_PLUGIN_WATCHER = "the plugin registers through plugins_registry, so it does
 NOT_REACHED = "an earlier check failed"
 LEAK_BYTES = 64 << 20  # This much growth would exceed a typical plugin's memory limit.
 MIN_GROWTH_BYTES = 2 << 20
-SLOW_EXIT_SECONDS = 5.0  # seconds
+"""Less growth than this during the second half of the memory check counts as noise."""
+SLOW_EXIT_SECONDS = 5.0
 
 
 def _check_stays_up(observed: Observations) -> Finding:
@@ -209,7 +210,7 @@ def _check_unresponsive_kubelet(observed: Observations) -> Finding:
 
 
 def _check_same_ids(observed: Observations) -> Finding:
-    # Collect every ID of a stage, because some plugins send an empty list first or last.
+    # Combine all of a stage's lists, because some plugins send an empty list at startup or shutdown.
     ids_by_stage: dict[str, frozenset[str]] = {}
     for listed in observed.listed:
         if listed.stage in ("restart", "silent", "again"):

@@ -1,6 +1,8 @@
-"""Two-way links between ipywidgets and actions on a cluster. See `kubedev.lab.run.actions` for what an action is.
+"""Two-way links between ipywidgets and actions on a cluster.
 
-Changing a widget performs its action. Performing that action in any other way updates the widget.
+An action is a dict that describes a method call, such as `{"do": "set_health", "device": "d0", "healthy": False}` (see
+`kubedev.lab.run.actions`). Changing a widget performs its action. Performing that action in any other way updates the
+widget.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -26,7 +28,7 @@ class Links:
         """Link a widget to an action, so that the widget's value becomes one of the action's arguments.
 
         `name` is the name of that argument. You can leave it out if the action is missing exactly one required
-        argument. Raises ValueError if the argument is ambiguous, or if the widget has no value.
+        argument. Raises ValueError if it is unclear which argument is meant, or if the widget has no value.
         """
         if not widget.has_trait("value"):
             raise ValueError(ui_text("link.no-value", kind=type(widget).__name__))

@@ -1,7 +1,7 @@
 """Actions on a cluster as plain data, such as `{"do": "set_health", "device": "d0", "healthy": False}`.
 
-Clicks in a diagram, method calls and recordings all use this format. The `@action` decorator registers a
-method as an action, `perform_action` runs an action, and `line_of_code` formats one as Python.
+A diagram's buttons send actions in this format, and a cluster records its method calls in it. The `@action` decorator
+registers a method as an action, `perform_action` runs an action, and `line_of_code` formats one as Python.
 """
 
 import inspect
@@ -34,7 +34,7 @@ class Actor(Protocol):
     """An object that records the actions performed on it."""
 
     def _begin_action(self) -> Any:
-        """Return a snapshot from before the action, which is later passed to `_record_action`."""
+        """Return a snapshot of the object before an action. The snapshot is later passed to `_record_action`."""
 
     def _record_action(self, action: Action, before: Any) -> None:
         """Record an action that has succeeded."""

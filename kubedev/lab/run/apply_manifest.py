@@ -52,7 +52,7 @@ __all__ = [
 ]
 
 MAX_DEVICES = 10_000
-"""A node that lists more devices than this gets no plugin for them. Only the scheduler counts them."""
+"""A node that lists more devices of one resource than this gets no plugin for them. The scheduler still counts them."""
 
 DEFAULT_CAPACITY = {"cpu": "16", "memory": "64Gi", "ephemeral-storage": "200Gi", "pods": "110"}
 """The capacity of a default node."""
@@ -180,7 +180,7 @@ def requested_resources(pods: Iterable[Pod]) -> set[str]:
 
 
 def read_text(manifest: str | Path, source: str = "") -> tuple[str, str]:
-    """Return a manifest's text and source name. It can be given as text, a path, or the name of a sample."""
+    """Return a manifest's text and source name. `manifest` is YAML text, a path, or the name of a sample manifest."""
     if isinstance(manifest, str):
         if "\n" in manifest or ": " in manifest or manifest.lstrip()[:1] in ("", "{", "["):
             return manifest, source or "pasted text"
@@ -238,7 +238,7 @@ VolumeOrClaim = PersistentVolume | PersistentVolumeClaim | ResourceClaim | Resou
 def is_already_applied(obj: Any, store: Store) -> bool:
     """Return whether an object is a volume, claim or claim template that already exists with the same manifest.
 
-    Such an object isn't applied again, so that it keeps its status.
+    Such an object is skipped, because applying it again would erase its status.
     """
     return isinstance(obj, VolumeOrClaim) and getattr(find(store, obj), "manifest", None) == obj.manifest
 

@@ -195,8 +195,8 @@ class Branches:
     def _seconds_until_retry(self) -> float:
         """Return the seconds until the next backoff expires or a volume is provisioned, or 0 if neither is pending.
 
-        This only counts pods that were unschedulable and that an event has requeued. A pod that failed with a scheduler
-        error would be retried forever, so waiting for it would never end.
+        A backoff only counts if its pod was unschedulable and an event has requeued it. A pod that failed with a
+        scheduler error is retried forever, so waiting for it would never end.
         """
         state = self.simulation.state
         queue = state.scheduler.queue
@@ -224,10 +224,10 @@ class Branches:
         self._notify_listeners()
 
     def history_since(self, since: int = 0) -> Run:
-        """Return a fixed range of the history, which later actions don't change.
+        """Return a snapshot of the history from a step onward. Later actions don't change it.
 
         Args:
-            since: The first step of the range. The range ends at the newest step.
+            since: The first step to include. The snapshot ends at the newest step.
         """
         return Run(self.history, max(since, self.history.first), len(self.history) - 1, self.forked_at)
 

@@ -39,11 +39,13 @@ class DRAActions(Branches):
     ) -> None:
         """Start a DRA driver that publishes the healthy devices of a running plugin.
 
-        Each entry of `attributes` and `capacity` is one value for all devices, or a list with one value for each.
-        The driver for `example.com/gpu` is called `gpu.example.com`. Claims and device counts are tracked separately,
-        so use only one of them for the same devices.
+        Each value in `attributes` and `capacity` is either one value for all devices, or a list with one per device.
+        The driver for `example.com/gpu` is called `gpu.example.com`.
 
-        Raises ValueError if DRA is off, the plugin isn't running, or a name is invalid.
+        Pods should request these devices either through claims or as an extended resource, but not both. The two are
+        tracked separately, so the same device could be allocated twice.
+
+        Raises ValueError if DRA is off, the plugin isn't running, or an attribute's name is invalid.
         """
         where, name = plugin_key(self.state, resource, node)
         if CLAIMS_GATE not in self.state.kubelets[where].config.all_switches:

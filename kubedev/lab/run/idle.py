@@ -28,7 +28,7 @@ class Suspendable(Protocol):
 
 
 class Idle:
-    """A tracker of the latest activity, and of whether a cell is running.
+    """Tracks when the notebook was last active, and whether a cell is running.
 
     `labs` is a function that returns the running clusters.
     """

@@ -46,9 +46,9 @@ def kubelet_config(
 
 
 def kubelet_readers(machine: KubeletConfig) -> dict[tuple[str, str], Reader]:
-    """Return the function that parses KubeletConfiguration documents, keyed by their API version and kind.
+    """Return a dict that maps KubeletConfiguration's (API version, kind) to the function that parses such documents.
 
-    `machine` supplies the facts about the hardware, such as its NUMA nodes, which such a document doesn't contain.
+    A document doesn't describe the hardware, such as the NUMA nodes, so those facts come from `machine`.
     """
     return {API_VERSION_AND_KIND: kubelet_configuration_reader(machine)}
 

@@ -1,4 +1,4 @@
-"""A device plugin that takes one step at a time, when you tell it to."""
+"""A device plugin that you operate by hand, one step at a time."""
 
 import threading
 from collections.abc import Collection, Iterator, Mapping
@@ -27,6 +27,7 @@ Devices = int | Mapping[str, str]
 """A number of healthy devices, or each device's health by ID, such as `{"d0": "Healthy"}`."""
 
 _REPLY_TIMEOUT = 60
+"""The seconds to wait for the kubelet's response to Register."""
 
 
 class ManualPlugin:
@@ -166,8 +167,8 @@ class ManualPlugin:
     def _release(self, sockets: Collection[str]) -> None:
         """Stop the server after the cluster has been suspended or closed.
 
-        `sockets` lists the socket files that existed just before that. If this plugin's is among them, `_restore`
-        serves it again.
+        `sockets` lists the socket files that existed just before the cluster stopped. If this plugin's socket is one of
+        them, `_restore` will start the server again.
         """
         if self._server is not None:
             self._server.stop()
@@ -215,7 +216,7 @@ class ManualPlugin:
         return self._server
 
     def _streams(self, state: ClusterState) -> set[int]:
-        """Return the numbers of the kubelet's connections to this plugin that have an open stream."""
+        """Return the kubelet's IDs for its connections to this plugin that have an open stream."""
         return {
             client
             for client, endpoint in state.kubelets[self.node].devices.connections.items()

@@ -1,6 +1,7 @@
-"""Facts about a cluster that the diagram from `Cluster.show` needs, and that aren't part of `Cluster`'s public API.
+"""Private details of a cluster that its live diagram (`Cluster.show`) needs.
 
-`kubedev.lab.run.branches` explains the terms "live run" and "fork".
+The live run is the cluster's main simulation, and a fork is a branch that starts at an earlier step of its history. See
+`kubedev.lab.run.branches`.
 """
 
 from collections.abc import Iterable

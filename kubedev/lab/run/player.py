@@ -10,24 +10,26 @@ from kubedev.lab.run.branches import Branches
 __all__ = ["Player"]
 
 SETTLE_TIMEOUT = 0.05
-"""The maximum number of seconds to wait for an event's effects, so that they reach the page in one update."""
+"""How long to wait for the cluster to become idle, in seconds, so that an event and its effects are drawn together."""
 QUIET_SECONDS = 0.1
-"""The number of seconds without a change after which the skipped frames are drawn."""
+"""Once the cluster hasn't changed for this long, the frames that were skipped are drawn."""
 
 
 class Player:
-    """A watcher that calls `show` after each change to the cluster `lab`.
+    """Calls `show` after each change to the cluster `lab`.
 
-    `show(True)` should draw all new frames of the diagram, and `show(False)` only the newest one. If `paced` is true,
-    the page plays every frame in order, so the argument is always true. Otherwise the newest frame is drawn first, and
-    the skipped frames follow once the cluster stops changing.
+    A diagram has one frame for each message in the cluster's history. `show(True)` should draw all new frames, and
+    `show(False)` only the newest one.
+
+    If `paced` is true, the page plays every frame in order, so all frames are always drawn. Otherwise, the newest frame
+    is drawn first, and the skipped frames follow once the cluster stops changing.
     """
 
     def __init__(self, lab: Branches, show: Callable[[bool], None], paced: bool) -> None:
         self.lab = lab
         self._show, self._paced = show, paced
         self._stopped, self._has_changed = threading.Event(), threading.Event()
-        self._update_queued = False  # Whether an update is already queued.
+        self._update_queued = False
         self._loop: Loop[None] = Loop(self._update, "kubedev player")
 
     def start(self) -> None:

@@ -1,7 +1,7 @@
 """Limit how many clusters run at once, by suspending the ones that were used least recently.
 
-A cluster that uses gRPC has real processes, and hosted notebooks such as Binder have little memory, so only a few
-such clusters may run. A cluster that runs in memory only costs a thread, so its limit is higher.
+A real cluster (one that uses gRPC) runs processes. Hosted notebooks such as Binder have little memory, so only a few
+real clusters may run. A cluster that runs in memory only costs a thread, so its limit is higher.
 
 This module holds references only to running clusters, so an unused suspended cluster can be garbage collected.
 """
@@ -72,8 +72,8 @@ def _close_all() -> None:
 
 
 def _clean_up_at_exit() -> None:
-    # Jupyter gives a kernel 2.5 s to exit. Processes die with the kernel but folders would stay, so remove the
-    # folders first. Exit handlers run in reverse order of registration.
+    # Jupyter gives a kernel only 2.5 s to exit. If time runs out, the processes die with the kernel, but the socket
+    # directories would stay. So register their removal last, which makes it run first.
     for handler in (_close_all, remove_private_directories):
         atexit.unregister(handler)
         atexit.register(handler)

@@ -33,15 +33,15 @@ class SchedulerConfig:
 
     @property
     def readers(self) -> dict[tuple[str, str], Reader]:
-        """The function that parses KubeSchedulerConfiguration documents, keyed by their API version and kind."""
+        """Maps KubeSchedulerConfiguration's (API version, kind) to the function that parses such documents."""
         return {CONFIGURATION: configuration_reader(self._registry, self._gates)}
 
     def beginning(self, file: str | Path | None) -> list[e.Event]:
-        """Return the events that configure a new cluster's scheduler from a path or YAML text.
+        """Return the events that configure a new cluster's scheduler. `file` is a path or YAML text.
 
-        Without a file, the custom plugins and any feature-gated plugins are added to the default profile, at all
-        of their extension points. Raises ConfigurationError for an invalid configuration, and ManifestError if
-        the file can't be read.
+        If `file` is None, the default profile is used, with the custom plugins and any feature-gated plugins enabled at
+        all of their extension points. Raises ConfigurationError for an invalid configuration, and ManifestError if the
+        file can't be read.
         """
         if file is not None:
             text, _ = read_text(file)

@@ -33,10 +33,10 @@ class EndlessLoopError(BaseException):
 
 @dataclass(frozen=True)
 class Call:
-    """The outcome of one call.
+    """The outcome of one call of the student's function.
 
-    `arguments` includes any changes that the function made to them. If the call failed, `line` quotes the line of code
-    that raised the error.
+    `arguments` holds the arguments as they were after the call, so it shows whether the function changed them. If the
+    call failed, `line` quotes the line of code that raised the error.
     """
 
     value: Any
@@ -56,7 +56,7 @@ class _Output(io.StringIO):
 
 @lru_cache(256)
 def _jumps_to_itself(code: CodeType) -> bool:
-    """Return whether the code has a loop like `while True: pass`, for which Python 3.11 reports no lines."""
+    """Return whether the code has a loop like `while True: pass`, for which Python 3.11 sends no line trace events."""
     return any(
         "JUMP" in instruction.opname and instruction.argval == instruction.offset
         for instruction in dis.get_instructions(code)
@@ -64,7 +64,7 @@ def _jumps_to_itself(code: CodeType) -> bool:
 
 
 def _step_counter() -> Callable[[FrameType, str, object], Any]:
-    """Return a trace function that raises EndlessLoopError once the code has run for too long."""
+    """Return a trace function that raises EndlessLoopError once the code has run more than `MAX_STEPS` lines."""
     steps = 0
     positions: dict[FrameType, int] = {}
 
@@ -90,7 +90,7 @@ def _step_counter() -> Callable[[FrameType, str, object], Any]:
 
 
 def call(function: Callable[..., Any], arguments: Sequence[Any]) -> Call:
-    """Call a function on a copy of the arguments."""
+    """Call a function with a copy of the arguments. Capture its output and errors, and stop it if it loops forever."""
     copies, output = deepcopy(list(arguments)), _Output()
     previous = sys.gettrace()
     try:

@@ -18,7 +18,7 @@ _PACKAGE = Path(kubedev.__file__).parent
 
 @dataclass(frozen=True)
 class Requirement:
-    """One line of a checklist, whose text is `sentence`.
+    """One item of a checklist. `sentence` is the text that the student sees.
 
     `test` is called with the student's class or function. It returns None if the requirement is met, and otherwise a
     sentence that says what is wrong.
@@ -60,7 +60,7 @@ class Checklist:
 
 
 def _problem(requirement: Requirement, answer: Callable[..., Any]) -> list[Fact]:
-    """Return what went wrong, or an empty list if the requirement is met."""
+    """Return the rows that describe what went wrong, or an empty list if the requirement is met."""
     result = call(requirement.test, [answer])
     if isinstance(result.error, EndlessLoopError):
         fact = Fact("Stopped", _student_line(result.error), "Your code seems to loop forever.", good=False)

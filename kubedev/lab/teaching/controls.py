@@ -14,7 +14,7 @@ __all__ = ["Control", "Options", "Selection", "Slider", "Stepper", "Toggle"]
 
 _FIRST: Any = object()
 """A default value that stands for the first option."""
-_MAX_SEGMENTS_WIDTH = 520  # options that need more room than this become a drop-down list
+_MAX_SEGMENTS_WIDTH = 520  # In pixels. A row of buttons that would be wider becomes a drop-down list.
 
 
 class Control(ABC):
@@ -54,6 +54,7 @@ def _button(name: str, picked: str, text: str, attributes: str) -> str:
 
 
 def _segments(name: str, pressed: Mapping[str, bool]) -> str:
+    """Return a row of joined buttons. `pressed` maps each button's label to whether it is selected."""
     buttons = (
         _button(name, label, label, f'aria-pressed="{str(on).lower()}"') for label, on in pressed.items()
     )
@@ -185,7 +186,7 @@ class Toggle(Options):
 
 
 class Selection(_OptionsControl):
-    """Any number of the options, as a frozenset. Picking an option adds or removes it."""
+    """Any number of the options, as a frozenset. Clicking an option adds or removes it."""
 
     def __init__(
         self, label: str, options: Iterable[Any], value: Collection[Any] = (), *, more: bool = False

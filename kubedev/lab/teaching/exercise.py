@@ -17,6 +17,7 @@ Case = Mapping[str, Any]
 """The arguments of one call, by parameter name."""
 
 _TRIES_PER_CASE = 20
+"""Random cases can repeat, so we generate up to this many for each distinct case that we need."""
 
 
 @dataclass(frozen=True)
@@ -31,8 +32,24 @@ class Mistake:
 class Exercise:
     """A function for the student to write.
 
-    Its results are compared with those of `reference`, a function that gets the correct answer from the simulator.
-    `solution` is the answer that students can reveal. `labs/docs/writing-a-lab.md` describes the other fields.
+    `labs/docs/writing-a-lab.md` has examples. A case is a dict with the arguments of one call.
+
+    Attributes:
+        solution: The answer that students can reveal.
+        reference: A function with the same parameters that gets the correct result from the simulator.
+        hints: The hints, in the order in which they are offered.
+        mistakes: Likely wrong answers, each with its own hint.
+        random_case: Generates a case.
+        examples: Cases that are always tested.
+        count: The number of cases to test.
+        ordered: Whether the order of the items in a result matters.
+        judge: For exercises with several correct results. `judge(case, result)` returns None to accept a result, or a
+            sentence that says what is wrong with it.
+        judge_note: The sentence that follows the expected result if there is a judge.
+        describe: `describe(case, result)` explains a result in a sentence.
+        diagram: `diagram(case, expected, actual)` draws a failing case.
+        size: The sort key that puts simpler cases first. The default is the length of a case's repr.
+        may_mutate: Whether the student's function may change its arguments.
     """
 
     solution: Callable[..., Any]

@@ -20,9 +20,9 @@ __all__ = ["grade"]
 class _Trial:
     """One case and its outcome.
 
-    `problem` is None if the case passed. Otherwise it is a sentence that says what is wrong, or an empty string
-    if there is nothing to add to the wrong value or the exception. `comparable` is true if the function returned
-    a value of the right type and made no forbidden changes to its arguments.
+    `problem` is None if the case passed. Otherwise, it is a sentence that says what is wrong, or an empty string if the
+    wrong value or the exception speaks for itself. `comparable` is true if the function returned a value of the right
+    type and made no forbidden changes to its arguments.
     """
 
     case: Case
@@ -77,7 +77,7 @@ def _accepts(function: Callable[..., Any], parameters: tuple[str, ...]) -> bool:
     try:
         signature = inspect.signature(function)
         bound = signature.bind(*parameters)
-    except ValueError:  # some built-in functions have no signature
+    except ValueError:  # Some built-in functions have no signature.
         return True
     except TypeError:
         return False
@@ -116,7 +116,7 @@ def _verdict(exercise: Exercise, case: Case, expected: Any, actual: Any) -> str 
             verdict = exercise.judge(deepcopy(case), actual)
         else:
             verdict = None if exercise.same(expected, actual) else ""
-    except Exception:  # the outer type is right, but what is inside can be anything
+    except Exception:  # The result has the right type, but its contents could be anything.
         return "The result doesn't have the same structure as the expected one."
     if not isinstance(verdict, str | None):
         raise TypeError(f"a judge must return None or a sentence, got {verdict!r}")
@@ -124,10 +124,11 @@ def _verdict(exercise: Exercise, case: Case, expected: Any, actual: Any) -> str 
 
 
 def _is_unfinished(function: Callable[..., Any], trials: list[_Trial]) -> bool:
-    """Return whether the function is still a stub.
+    """Return whether the function is still a stub, which is the case if any of these is true:
 
-    A stub either always raises NotImplementedError, or always returns the same value. In the second case, that value
-    must be None or empty, or the function must still contain `...`.
+    - It raises NotImplementedError for every case.
+    - It returns None, or the same empty value, for every case.
+    - It returns the same value for every case, and its code still contains `...`.
     """
     if all(isinstance(trial.call.error, NotImplementedError) for trial in trials):
         return True
@@ -210,6 +211,7 @@ def _hint_for_mistake(exercise: Exercise, trials: list[_Trial], shown: _Trial) -
 
 
 def _width(exercise: Exercise) -> int:
+    """Return the line width for formatted values, in characters. They get less room next to a diagram."""
     return 40 if exercise.diagram else 90
 
 

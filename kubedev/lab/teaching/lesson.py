@@ -35,7 +35,7 @@ __all__ = ["STUDENT_MARKER", "STUDENT_VARIABLE", "Lesson"]
 STUDENT_MARKER = Path(".kubedev-student")
 """If the notebook's folder has this file, checks offer hints but no solutions."""
 STUDENT_VARIABLE = "KUBEDEV_STUDENT"
-"""Setting this environment variable has the same effect."""
+"""If this environment variable is set, checks offer hints but no solutions."""
 
 T = TypeVar("T")
 Draw = TypeVar("Draw", bound=Callable[..., Any])
@@ -102,7 +102,7 @@ class Lesson:
         return self._asked.setdefault(name, AskedQuestion(f"{self.number}:ask:{name}", question))
 
     def explore(self, name: str, /, **values: Any) -> Any:
-        """Show an interactive diagram or a static chart. If `name` refers to a cluster, return a new copy of it.
+        """Show an interactive diagram or a static chart, or start a new cluster that has a problem for you to fix.
 
         Keyword arguments set the starting values of the diagram's controls.
         """
@@ -122,7 +122,7 @@ class Lesson:
     def check(self, answer: Any, name: str | None = None) -> CheckResult:
         """Check a function or class that you wrote, or a cluster that you got from `explore`.
 
-        A function is matched to its exercise by name. Pass `name` if you called yours something else.
+        A function is matched to its exercise by name. If you renamed yours, pass the exercise's name as `name`.
         """
         started = next((found for cluster, found in self._started.items() if cluster is answer), None)
         if started is not None and name in (None, started[0]):
@@ -142,7 +142,7 @@ class Lesson:
 
     def _finish(self, name: str, result: CheckResult, solution: Callable[[], str]) -> CheckResult:
         """Save a check's result, and add the solution to it unless solutions are turned off."""
-        if result.status != "unfinished":  # Run All on an untouched notebook doesn't count as an attempt
+        if result.status != "unfinished":  # Run All on an untouched notebook doesn't count as an attempt.
             progress_file.save_check(f"{self.number}:{name}-check", result.passed)
         hide_solution = STUDENT_MARKER.exists() or os.environ.get(STUDENT_VARIABLE)
         return result if hide_solution else replace(result, solution=solution())

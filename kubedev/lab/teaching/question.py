@@ -18,7 +18,7 @@ __all__ = ["AskedQuestion", "Choice", "Question"]
 
 Data = Diagram | str | Sequence[Diagram | str]
 
-_MAX_WIDTH_BESIDE = 520  # wider data goes above the choices instead of next to them
+_MAX_WIDTH_BESIDE = 520  # In pixels. Wider diagrams and text go above the choices instead of next to them.
 _CHOICE_PADDING = 72
 
 
@@ -36,10 +36,10 @@ class Choice:
 
 @dataclass(frozen=True)
 class Question:
-    """A multiple-choice question. `answer` is the value that the simulator gave.
+    """A multiple-choice question. `answer` is the correct value, as computed by the simulator.
 
-    `data` holds diagrams or text to show with the question. If `after` is given, it replaces them once the student has
-    answered.
+    `data` holds the diagrams or text to show with the question. `after` optionally holds other diagrams or text, which
+    replace `data` once the student has answered.
     """
 
     prompt: str
@@ -139,7 +139,7 @@ class AskedQuestion:
 
 @dataclass(frozen=True)
 class _Card:
-    """A question's HTML. It holds the parts for every state, and question.js decides which ones are visible."""
+    """A question's HTML. It includes the views before and after answering, and question.js switches between them."""
 
     question: Question
     answered: bool
@@ -163,8 +163,8 @@ class _Card:
     def _when(self, moment: str | int, content: str, classes: str = "") -> str:
         """Wrap HTML that is only visible at a certain moment.
 
-        `moment` is "before" or "after" for before or after answering. It can also be the index of a choice, for
-        HTML that appears if the student picked that choice.
+        `moment` is "before" for HTML that is visible until the student answers, and "after" for HTML that appears then.
+        It can also be the index of a choice, for HTML that only appears if the student picked that choice.
         """
         visible = moment in (("after", self.chosen) if self.answered else ("before",))
         # JupyterLab removes `hidden` from an untrusted notebook, but it keeps this style.

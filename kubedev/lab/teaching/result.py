@@ -13,7 +13,12 @@ from kubedev.views.lesson.page import lesson_card
 __all__ = ["CheckResult", "Fact", "Status"]
 
 Status = Literal["passed", "failed", "unfinished", "error", "refused"]
-"""An "error" is an exception, an endless loop or a wrong signature. "refused" means that nothing was checked."""
+"""The status of a check.
+
+"unfinished" means that the student hasn't attempted the exercise yet. "error" means that their function raised an
+exception, looped forever or has the wrong parameters. "refused" means that `lab.check` got something that it can't
+check.
+"""
 
 _MAX_CODE_LENGTH = 3000
 
@@ -65,9 +70,9 @@ class CheckResult:
 
     @property
     def _shows_first_hint(self) -> bool:
-        """Whether the first hint starts out unfolded.
+        """Whether the first hint is visible without a click.
 
-        That takes a real attempt, so Run All doesn't spoil the exercise.
+        It is only visible after a real attempt has failed, so that Run All doesn't spoil the exercise.
         """
         return self.status == "failed" and bool(self.hints)
 

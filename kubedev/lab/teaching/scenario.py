@@ -11,9 +11,9 @@ __all__ = ["Goal", "Scenario"]
 
 @dataclass(frozen=True)
 class Goal:
-    """A condition that the fixed cluster must meet, described by `sentence`.
+    """A condition that the fixed cluster must meet. `sentence` describes it, and `test` checks it.
 
-    If this is the first unmet goal that has a `hint`, that hint is shown before the scenario's general hints.
+    The student sees the `hint` of the first unmet goal that has one, followed by the scenario's general hints.
     """
 
     sentence: str
@@ -49,7 +49,8 @@ class Scenario:
     def grade(self, cluster: Any, at_start: Sequence[bool]) -> CheckResult:
         """Check a cluster against the goals. The result doesn't include the solution.
 
-        `at_start` is what `progress` returned for the new cluster. It tells an untouched cluster from a failed attempt.
+        `at_start` is what `progress` returned when the cluster was created. If that hasn't changed, the exercise counts
+        as unfinished instead of failed.
         """
         met = self.progress(cluster)
         goals = [(goal.sentence, done) for goal, done in zip(self.goals, met, strict=True)]

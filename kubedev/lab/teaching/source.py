@@ -16,8 +16,8 @@ def _source(function: Callable[..., Any]) -> str:
 
 
 def _without_annotations(source: str) -> str:
-    """Remove type annotations, which the student's own function doesn't have either. Comments stay."""
-    lines = source.encode().split(b"\n")  # the columns in a syntax tree count bytes
+    """Remove type annotations, so that a solution looks like the student's own code. Comments are kept."""
+    lines = source.encode().split(b"\n")  # Column offsets in a syntax tree count bytes.
     nodes = (
         node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.FunctionDef | ast.AnnAssign)
     )
@@ -77,7 +77,8 @@ def body_source(function: Callable[..., Any]) -> str:
     """Return the statements inside a function, as the student would type them into a cell."""
     lines = inspect.getsource(function).splitlines()
     indent = lines[0][: len(lines[0]) - len(lines[0].lstrip())]
-    # A block keeps the indentation valid even if a multi-line string starts at the left margin.
+    # Indented code can't be parsed by itself, and `dedent` fails if a multi-line string starts at the left margin.
+    # So wrap the code in an `if` block.
     tree = ast.parse("\n".join(["if True:" if indent else "", *lines]))
     definition = next(node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef))
     first = definition.body[0]
@@ -89,7 +90,7 @@ def body_source(function: Callable[..., Any]) -> str:
         if isinstance(node, ast.Constant | ast.JoinedStr):
             inside = range(node.lineno - 1, (node.end_lineno or 0) - 1)
             if any(lines[index].strip() and not lines[index].startswith(prefix) for index in inside):
-                verbatim.update(inside)  # a string that starts at the left margin, such as YAML
+                verbatim.update(inside)  # Don't dedent a string that starts at the left margin, such as YAML.
     return "\n".join(
         line if index in verbatim else line.removeprefix(prefix)
         for index, line in enumerate(lines[start:], start)

@@ -1,6 +1,6 @@
 """Build every part of a lesson, and report the problems that a student would run into.
 
-`kubedev.lab.teaching.lesson` describes the kinds of part.
+A part is a tour, question, explorer, exercise or scenario. `kubedev.lab.teaching.lesson` describes each kind.
 """
 
 from collections.abc import Callable, Iterator
@@ -39,8 +39,8 @@ def find_problems(lesson: Lesson, part: str | None = None) -> list[str]:
 def explorer_settings(lesson: Lesson, name: str) -> list[dict[str, Any]]:
     """Return the combinations of control values with which to test an explorer.
 
-    They are the defaults, each control alone at each of its extremes, all controls at their lowest, and all at
-    their highest.
+    The first combination uses the defaults. The next ones each set a single control to one of its extreme values. The
+    last two set all controls to their lowest and to their highest values.
     """
     controls = lesson.explorers[name].controls
     settings: list[dict[str, Any]] = [{}]
@@ -117,7 +117,8 @@ def _exercise_problems(lesson: Lesson, name: str) -> Iterator[str]:
     if not exercise.hints or len(exercise.mistakes) < 2:
         yield "an exercise needs hints and at least two likely mistakes"
     namespace: dict[str, Any] = {}
-    exec(solution_source(exercise.solution), namespace)  # the student may paste exactly this text into a cell
+    # The student may paste exactly this text into a cell.
+    exec(solution_source(exercise.solution), namespace)
     if not (result := grade(name, exercise, namespace[name])).passed:
         yield f"the solution fails its own check:\n{result!r}"
     for case, expected in exercise.cases:
