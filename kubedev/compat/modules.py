@@ -60,7 +60,7 @@ MOVED: dict[str, str] = {
     "kubedev.deviceplugin.duties.lists": "kubedev.deviceplugin.checks.list_and_watch",
     "kubedev.deviceplugin.duties.registration": "kubedev.deviceplugin.checks.registration",
     "kubedev.deviceplugin.duties.seen": "kubedev.deviceplugin.checks.observations",
-    "kubedev.deviceplugin.custom": "kubedev.core.custom_plugin",
+    "kubedev.deviceplugin.own": "kubedev.core.custom_plugin",
     "kubedev.deviceplugin.own_source": "kubedev.deviceplugin.custom_plugin_source",
     "kubedev.deviceplugin.plugin": "kubedev.core.plugin",
     "kubedev.deviceplugin.preference": "kubedev.core.preferred_allocation",
