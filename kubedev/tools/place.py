@@ -14,14 +14,14 @@ from kubedev.console import Parser, escape_control_chars, is_terminal, json_line
 from kubedev.scheduler.preemption.preemption import Preemption
 from kubedev.tools.dump.select_pods import pods_in_manifests
 from kubedev.tools.dump.sources import DumpError, Progress
-from kubedev.tools.why.amounts import amount
+from kubedev.tools.why.amounts import format_amount
 from kubedev.tools.why.certainty import caveat_lines, warning_lines
 from kubedev.tools.why.options import DUMP_HELP, NO_NODES, add_shared_options, exit_status, load_cluster
 from kubedev.tools.why.placement import MAX_ROWS, Placement, place_with_caveats
-from kubedev.tools.why.report import victims_of
-from kubedev.tools.why.wording import abbreviate, counted, describe_eviction
+from kubedev.tools.why.report import victims_to_json
+from kubedev.tools.why.wording import abbreviate, describe_eviction, format_count
 
-__all__ = ["as_json", "main", "table"]
+__all__ = ["as_json", "format_placement", "main"]
 
 NAME = "kubedev place"
 VERSION = "kubedev.place/v1"
@@ -67,7 +67,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     print(
         json_line(as_json(placement), indent=2)
         if options.json
-        else escape_control_chars("\n".join(table(placement)))
+        else escape_control_chars("\n".join(format_placement(placement)))
     )
     gc.freeze()
     return exit_status(placement.certain, not placement.left, options.strict)
@@ -103,20 +103,23 @@ def as_json(placement: Placement) -> dict[str, Any]:
 
 
 def preemption_as_json(preemption: Preemption) -> dict[str, Any]:
-    return {"node": preemption.node_name, "evicts": victims_of(preemption.victims)}
+    return {"node": preemption.node_name, "evicts": victims_to_json(preemption.victims)}
 
 
-def table(placement: Placement) -> list[str]:
+def format_placement(placement: Placement) -> list[str]:
     """Format the placement as lines of text: a summary, a table of nodes, and the pods that don't fit."""
     total = len(placement.placed) + len(placement.left)
     caveats = placement.caveats.as_json()
-    lines = [*warning_lines(caveats), f"{len(placement.placed)} of {counted(total, 'pod')} can be scheduled."]
+    lines = [
+        *warning_lines(caveats),
+        f"{len(placement.placed)} of {format_count(total, 'pod')} can be scheduled.",
+    ]
     rows = [("node", "new pods", *placement.resources)]
     nodes = placement.nodes or tuple((info, info, 0) for info in placement.others)
     for before, after, count in nodes[:MAX_ROWS]:
         numbers = (
-            f"{amount(name, before.requested.get(name))} -> {amount(name, after.requested.get(name))} of "
-            f"{amount(name, after.allocatable.get(name))}"
+            f"{format_amount(name, before.requested.get(name))} -> {format_amount(name, after.requested.get(name))} of "
+            f"{format_amount(name, after.allocatable.get(name))}"
             for name in placement.resources
         )
         rows.append((after.name, str(count), *numbers))
@@ -129,12 +132,12 @@ def table(placement: Placement) -> list[str]:
         ]
     if len(nodes) > MAX_ROWS:
         lines.append(
-            f"... and {counted(len(nodes) - MAX_ROWS, 'more node')} (--json lists every node that gets a pod)"
+            f"... and {format_count(len(nodes) - MAX_ROWS, 'more node')} (--json lists every node that gets a pod)"
         )
     for message, pods in placement.reasons.items():
         lines += [
             "",
-            f"{counted(len(pods), 'pod')} can't be scheduled: {abbreviate(pods, 4)}",
+            f"{format_count(len(pods), 'pod')} can't be scheduled: {abbreviate(pods, 4)}",
             f"  {message}",
         ]
         possible_preemption = next(

@@ -17,15 +17,15 @@ from kubedev.tools.anonymize.public_names import API_VERSIONS, words
 from kubedev.tools.anonymize.rules import WrongValueError
 from kubedev.tools.dump.sources import DumpError
 
-__all__ = ["Anonymizer", "anonymized", "is_known"]
+__all__ = ["Anonymizer", "anonymized", "is_on_allow_list"]
 
 Values = Mapping[str, Any]
-NOTES = {"apiVersion": "kubedev/v1", "kind": "AnonymizerNotes", "metadata": {"name": "notes"}}
+NOTES_HEADER = {"apiVersion": "kubedev/v1", "kind": "AnonymizerNotes", "metadata": {"name": "notes"}}
 """The start of the extra object that carries the doubts in the anonymized dump."""
 SCHEDULING_GROUPS = ("resource.k8s.io", "scheduling.", "kueue.", "volcano.sh", "topology.node.k8s.io")
 """If an object's API group contains one of these strings, leaving the object out might change a verdict."""
 CONFIGURATIONS = words("KubeSchedulerConfiguration KubeletConfiguration")
-MAX_ORDINALS = 1000
+MAX_STATEFUL_SET_REPLICAS = 1000
 """The number of a StatefulSet's replicas for which the names of volume claims are tracked."""
 
 
@@ -39,7 +39,7 @@ def _json_encoder() -> Callable[[Any], str]:
     return lambda value: encode(value).decode()
 
 
-def is_known(obj: Values) -> bool:
+def is_on_allow_list(obj: Values) -> bool:
     """Return whether the allow-list covers this object."""
     version, kind = str(obj.get("apiVersion") or "v1"), str(obj.get("kind"))
     has_metadata = isinstance(obj.get("metadata"), Mapping) or kind in CONFIGURATIONS
@@ -52,8 +52,8 @@ def _can_affect_scheduling(version: str, kind: str, obj: Values) -> bool:
     metadata = metadata if isinstance(metadata, Mapping) else {}
     is_manifest = "spec" in obj and not metadata.get("resourceVersion")
     configures_scheduler = kind == "ConfigMap" and "sched" in str(metadata.get("name"))
-    has_rules = kind in ADMISSION_KINDS or any(group in version for group in SCHEDULING_GROUPS)
-    return kind in KINDS or is_manifest or configures_scheduler or has_rules
+    has_scheduling_rules = kind in ADMISSION_KINDS or any(group in version for group in SCHEDULING_GROUPS)
+    return kind in KINDS or is_manifest or configures_scheduler or has_scheduling_rules
 
 
 class Anonymizer:
@@ -73,9 +73,11 @@ class Anonymizer:
     def add(self, obj: Values) -> bool:
         """Add an object, and return whether it is kept. Raises DumpError if it is malformed."""
         version, kind = str(obj.get("apiVersion") or "v1"), str(obj.get("kind"))
-        if not is_known(obj):
-            if kind == NOTES["kind"]:
-                self._doubts.append("The dump had been anonymized before, and something was lost then.")
+        if not is_on_allow_list(obj):
+            if kind == NOTES_HEADER["kind"]:
+                self._doubts.append(
+                    "The input had already been anonymized, and that earlier run left something out."
+                )
             elif _can_affect_scheduling(version, kind, obj):
                 self._doubts.append("Objects of a kind that can affect scheduling were left out.")
             return False
@@ -103,14 +105,16 @@ class Anonymizer:
         if kind not in ("Pod", "StatefulSet") or not isinstance(spec, dict):
             return
         owner = str(obj["metadata"].get("name") or "")
-        for volume in _objects(spec.get("volumes")):
+        for volume in _objects_in_list(spec.get("volumes")):
             if "ephemeral" in volume and owner and volume.get("name"):
-                self._names.derive(owner, str(volume["name"]))
-        for template in _objects(spec.get("volumeClaimTemplates")):
+                self._names.register_derived_name(owner, str(volume["name"]))
+        for template in _objects_in_list(spec.get("volumeClaimTemplates")):
             metadata, replicas = template.get("metadata"), spec.get("replicas")
             if owner and isinstance(metadata, dict) and metadata.get("name"):
-                for ordinal in range(min(replicas if isinstance(replicas, int) else 1, MAX_ORDINALS)):
-                    self._names.derive(str(metadata["name"]), owner, f"-{ordinal}")
+                for ordinal in range(
+                    min(replicas if isinstance(replicas, int) else 1, MAX_STATEFUL_SET_REPLICAS)
+                ):
+                    self._names.register_derived_name(str(metadata["name"]), owner, f"-{ordinal}")
 
     def add_doubt(self, sentence: str) -> None:
         """Record a reason why the verdict might change. It goes into the output, so it must contain nothing private."""
@@ -134,17 +138,17 @@ class Anonymizer:
             sentences = [
                 f"This dump was anonymized, which may have changed the verdict. {one}" for one in doubts
             ]
-            yield self._encode({**NOTES, "doubts": sentences})
+            yield self._encode({**NOTES_HEADER, "doubts": sentences})
 
     @property
     def unknown_fields(self) -> Counter[str]:
         """The unknown fields that were left out, as `Type.field`. Their names may be private."""
-        return self._copier.unknown
+        return self._copier.unknown_fields
 
     @property
     def precomputed_selectors(self) -> int:
         """The number of CEL selectors that were replaced by their precomputed result for each device."""
-        return self._copier.selectors.precomputed
+        return self._copier.selectors.precomputed_count
 
     @property
     def doubts(self) -> list[str]:
@@ -157,12 +161,16 @@ class Anonymizer:
         """Return the replacement for a name, key or value, or the string itself if it has none."""
         if self._replacements is None:
             self._replacements = self._copier.replacements("value", "key", "resource", "replica_set", "pod")
-        if text in self._names.chosen and "/" not in text and not self._replacements.get(text, "").count("-"):
-            return self._names.chosen[text]
+        if (
+            text in self._names.replacements
+            and "/" not in text
+            and not self._replacements.get(text, "").count("-")
+        ):
+            return self._names.replacements[text]
         return self._replacements.get(text) or self._names.name(text)
 
 
-def _objects(value: Any) -> list[dict[str, Any]]:
+def _objects_in_list(value: Any) -> list[dict[str, Any]]:
     """Return the items of a list that are objects, or an empty list if the value isn't a list."""
     return [one for one in value if isinstance(one, dict)] if isinstance(value, list) else []
 

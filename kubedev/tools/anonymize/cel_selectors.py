@@ -13,18 +13,18 @@ from kubedev.api.cel import CompileError, EvaluationError, compile_selector, vie
 from kubedev.api.cel.lexer import Token, UInt, tokens
 from kubedev.api.field_reader import FieldError, Fields
 from kubedev.api.types.resource_slices import BasicDevice
-from kubedev.tools.anonymize.rules import AMOUNT, LARGE, Rules
+from kubedev.tools.anonymize.rules import AMOUNT, LARGE_ATTRIBUTE, Rules
 
 __all__ = ["Selectors"]
 
 Values = dict[str, Any]
-DOMAIN = "anonymized.example"
+PRECOMPUTED_DOMAIN = "anonymized.example"
 """The domain of the attributes that hold precomputed results."""
 MAX_ATTRIBUTES = 32
 """The most attributes and capacities, combined, that Kubernetes allows on one device."""
 WHOLE_MAP_OPERATIONS = frozenset({"all", "exists", "exists_one", "existsOne", "filter", "map", "size", "+"})
 """A selector that uses one of these operations can depend on attributes that it doesn't name."""
-UNCHECKED = "A CEL selector couldn't be evaluated, so its renamed form may select different devices."
+UNCHECKED_WARNING = "A CEL selector couldn't be evaluated, so its renamed form may select different devices."
 
 
 class Selectors:
@@ -34,8 +34,9 @@ class Selectors:
         self._rules = rules
         self._renamed: dict[str, str] = {}
         self._placeholders: dict[str, str] = {}
+        # Each entry has the original driver and device, followed by the anonymized driver and device.
         self._devices: list[tuple[str, Values, str, Values]] = []
-        self.precomputed = 0
+        self.precomputed_count = 0
         self.problems: list[str] = []
 
     def add_expression(self, text: str) -> str:
@@ -55,13 +56,15 @@ class Selectors:
                 yield " "
             if token.kind == "literal":
                 is_argument = index > 1 and all_tokens[index - 1].kind == "("
-                yield self._literal(token.value, str(all_tokens[index - 2].value) if is_argument else "")
+                yield self._rename_literal(
+                    token.value, str(all_tokens[index - 2].value) if is_argument else ""
+                )
             elif token.kind.isalpha():
                 yield self._rules.device_word(str(token.value), "attribute")
             else:
                 yield token.kind
 
-    def _literal(self, value: Any, function: str) -> str:
+    def _rename_literal(self, value: Any, function: str) -> str:
         """Anonymize a literal. If it directly follows a function's opening parenthesis, `function` is that name."""
         rules = self._rules
         if isinstance(value, str):
@@ -72,10 +75,10 @@ class Selectors:
         if isinstance(value, bytes):
             return f"b'{rules.device_word(value.decode(errors='replace'))}'"
         if isinstance(value, float):
-            return repr(round(value, 3) if value < LARGE else float(LARGE))
+            return repr(round(value, 3) if value < LARGE_ATTRIBUTE else float(LARGE_ATTRIBUTE))
         if value is None or isinstance(value, bool):
             return json.dumps(value)
-        return f"{rules.small_number(value)}{'u' if isinstance(value, UInt) else ''}"
+        return f"{rules.mask_large_number(value)}{'u' if isinstance(value, UInt) else ''}"
 
     def add_slice(self, original: Mapping[str, Any], copy: Values) -> None:
         """Register the devices of a ResourceSlice and of its anonymized copy, which `finish` may modify."""
@@ -97,42 +100,45 @@ class Selectors:
         """Check each selector against each device. Call this after the names have been chosen."""
         names = self._rules.names
         for text, placeholder in self._placeholders.items():
-            names.resolve(placeholder, self._checked(text, names.fill(self._renamed[text])))
+            names.resolve(placeholder, self._verify_or_precompute(text, names.fill(self._renamed[text])))
 
-    def _checked(self, text: str, renamed: str) -> str:
+    def _verify_or_precompute(self, text: str, renamed: str) -> str:
         """Return the renamed selector if it selects the same devices as the original, or else a precomputed one."""
-        before, after = _evaluator(text), _evaluator(renamed)
-        if before is None:
-            self.problems.append(UNCHECKED)
-            return renamed if after is None else "'unreadable"
+        evaluate_original, evaluate_renamed = _compile_evaluator(text), _compile_evaluator(renamed)
+        if evaluate_original is None:
+            self.problems.append(UNCHECKED_WARNING)
+            return renamed if evaluate_renamed is None else "'unreadable"
         fill = self._rules.names.fill
-        mentioned = _mentioned(list(tokens(text)))
+        mentioned = _mentioned_names(list(tokens(text)))
         cache: dict[str, tuple[bool | None, bool | None]] = {}
         results = []
         for driver, device, new_driver, new in self._devices:
-            key = repr((driver, _visible(device, mentioned)))
+            key = repr((driver, _relevant_parts(device, mentioned)))
             if key not in cache:
                 filled = json.loads(fill(json.dumps(new)))
-                cache[key] = before(driver, device), after(fill(new_driver), filled) if after else None
+                cache[key] = (
+                    evaluate_original(driver, device),
+                    evaluate_renamed(fill(new_driver), filled) if evaluate_renamed else None,
+                )
             results.append(cache[key])
-        if after is not None and all(old == new for old, new in results):
+        if evaluate_renamed is not None and all(old == new for old, new in results):
             return renamed
         return self._precompute([old for old, _ in results])
 
     def _precompute(self, results: Sequence[bool | None]) -> str:
         """Store each device's result in a new attribute, and return a selector that reads that attribute."""
-        self.precomputed += 1
-        name = f"selector{self.precomputed}"
+        self.precomputed_count += 1
+        name = f"selector{self.precomputed_count}"
         for (*_, new), result in zip(self._devices, results, strict=True):
             # If the original selector raised an error, leave the attribute out so that the new one raises an error too.
             if result is not None and isinstance(new.setdefault("attributes", {}), dict):
-                new["attributes"][f"{DOMAIN}/{name}"] = {"bool": result}
+                new["attributes"][f"{PRECOMPUTED_DOMAIN}/{name}"] = {"bool": result}
                 if len(new["attributes"]) + len(new.get("capacity") or ()) > MAX_ATTRIBUTES:
                     self.problems.append("A device now has more attributes than Kubernetes allows.")
-        return f"device.attributes['{DOMAIN}'].{name}"
+        return f"device.attributes['{PRECOMPUTED_DOMAIN}'].{name}"
 
 
-def _evaluator(text: str) -> Callable[[str, Values], bool | None] | None:
+def _compile_evaluator(text: str) -> Callable[[str, Values], bool | None] | None:
     """Compile a selector into a function of a driver and a device, or return None if it doesn't compile.
 
     The function returns whether the device matches. If evaluation raises an error, it returns None.
@@ -151,26 +157,24 @@ def _evaluator(text: str) -> Callable[[str, Values], bool | None] | None:
     return evaluate
 
 
-def _mentioned(all_tokens: Sequence[Token]) -> frozenset[Any] | None:
+def _mentioned_names(all_tokens: Sequence[Token]) -> frozenset[Any] | None:
     """Return the names and literals in a selector, or None if it can read attributes that it doesn't name."""
     mentioned = frozenset(token.value for token in all_tokens)
-    computed_index = any(
+    has_computed_index = any(
         token.kind == "["
         and all_tokens[index - 1].kind in ("]", "name")
         and all_tokens[index + 2].kind != "]"
         for index, token in enumerate(all_tokens[:-2])
         if index and all_tokens[index - 1].value != "in"
     )
-    return None if computed_index or mentioned & WHOLE_MAP_OPERATIONS else mentioned
+    return None if has_computed_index or mentioned & WHOLE_MAP_OPERATIONS else mentioned
 
 
-def _visible(device: Values, mentioned: frozenset[Any] | None) -> list[Any]:
+def _relevant_parts(device: Values, mentioned: frozenset[Any] | None) -> list[Any]:
     """Return the parts of a device that a selector can depend on. Devices with equal parts are evaluated only once."""
-    visible: list[Any] = [device.get("allowMultipleAllocations")]
+    parts: list[Any] = [device.get("allowMultipleAllocations")]
     for field in ("attributes", "capacity"):
         for name, value in (device.get(field) or {}).items():
             domain, _, short = name.rpartition("/")
-            visible.append(
-                (field, name, value) if mentioned is None or short in mentioned else (domain, short)
-            )
-    return visible
+            parts.append((field, name, value) if mentioned is None or short in mentioned else (domain, short))
+    return parts

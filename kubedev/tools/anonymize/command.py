@@ -67,15 +67,15 @@ def _run(dumps: Sequence[str]) -> int:
 
 def _notes(anonymizer: Anonymizer, left_out: Mapping[str, Counter[str]]) -> Iterator[str]:
     for source, kinds in left_out.items():
-        yield f"{source}: left out objects that aren't on the allow-list: {_listed(kinds)}"
+        yield f"{source}: left out objects that aren't on the allow-list: {_format_counts(kinds)}"
     if anonymizer.unknown_fields:
-        yield f"left out unknown fields: {_listed(anonymizer.unknown_fields)}"
+        yield f"left out unknown fields: {_format_counts(anonymizer.unknown_fields)}"
     if count := anonymizer.precomputed_selectors:
-        yield f"replaced CEL selectors that depend on private text with their result for each device ({count})"
+        yield f"some CEL selectors ({count}) depend on private text, so they were replaced with precomputed results"
     if doubts := anonymizer.doubts:
         yield f"the verdict may have changed, and `kubedev why` will say so. {' '.join(doubts)}"
 
 
-def _listed(counts: Counter[str]) -> str:
+def _format_counts(counts: Counter[str]) -> str:
     listed = ", ".join(f"{name} ({count})" for name, count in sorted(counts.most_common(MAX_LISTED)))
     return f"{listed} and {len(counts) - MAX_LISTED} more" if len(counts) > MAX_LISTED else listed

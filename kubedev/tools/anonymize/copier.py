@@ -8,6 +8,7 @@ placeholder, such as `~17~`, in place of each private string.
 from collections import Counter
 from collections.abc import Callable, Mapping
 from functools import partial
+from math import isfinite
 from typing import Any
 
 from kubedev.tools.anonymize.allow_list import ANNOTATIONS, CONDITIONS, KINDS, TYPES, fields_of
@@ -20,9 +21,9 @@ __all__ = ["Copier"]
 
 Copy = Callable[[Any], Any]
 Values = dict[str, Any]
-ACCEPT_NUMBERS = ("amount", "setting")
+RULES_THAT_ACCEPT_NUMBERS = ("amount", "setting")
 """The string rules whose fields may also hold a number, as in `cpu: 2`."""
-MAPS = {
+MAP_RULES = {
     "amounts": ("resource", "amount"),
     "attributes": ("attribute", "Attribute"),
     "capacities": ("attribute", "Capacity"),
@@ -33,7 +34,7 @@ MAPS = {
 """For each kind of map, the names of the rules for its keys and its values."""
 
 
-class Cache(dict[Any, Any]):
+class CachedRule(dict[Any, Any]):
     """Applies a string rule and remembers its results. A dump repeats most strings, so this saves most of the work."""
 
     def __init__(self, rule: Callable[[str], str], accepts_numbers: bool) -> None:
@@ -51,7 +52,7 @@ class Cache(dict[Any, Any]):
 
 def copy_number(value: Any) -> Any:
     """Return a finite number, a boolean, or None unchanged. Raises WrongValueError for anything else."""
-    if value is None or isinstance(value, int) or (isinstance(value, float) and value - value == 0):
+    if value is None or isinstance(value, int) or (isinstance(value, float) and isfinite(value)):
         return value
     raise WrongValueError("a number or a boolean")
 
@@ -62,10 +63,10 @@ class Copier:
     def __init__(self, names: Names) -> None:
         self.rules = Rules(names)
         self.selectors = Selectors(self.rules)
-        self.unknown: Counter[str] = Counter()
+        self.unknown_fields: Counter[str] = Counter()
         self._names = names
-        self._caches: dict[str, Cache] = {}
-        self._labels: dict[str, tuple[str, Cache]] = {}
+        self._caches: dict[str, CachedRule] = {}
+        self._labels: dict[str, tuple[str, CachedRule]] = {}
         self._messages: dict[str, str] = {}
         self._compiled: dict[str, Copy] = {
             "number": copy_number,
@@ -74,8 +75,8 @@ class Copier:
             "requirement": self._copy_requirement,
             "attribute_number": self._copy_attribute_number,
             "gates": self._copy_gates,
-            "expression": Cache(self.selectors.add_expression, False).__getitem__,
-            "message": Cache(self._add_message, False).__getitem__,
+            "expression": CachedRule(self.selectors.add_expression, False).__getitem__,
+            "message": CachedRule(self._add_message, False).__getitem__,
         }
 
     def rule(self, name: str) -> Copy:
@@ -85,17 +86,17 @@ class Copier:
         is a method of `Rules`, a key of `MAP_RULES`, or one of the special rules in `__init__`.
         """
         if name not in self._compiled:
-            if name in MAPS:
-                self._compiled[name] = partial(_copy_map, *map(self.rule, MAPS[name]))
+            if name in MAP_RULES:
+                self._compiled[name] = partial(_copy_map, *map(self.rule, MAP_RULES[name]))
             elif name[0].isupper():
                 self._compile(name)
             else:
-                self._compiled[name] = self._cache(name).__getitem__
+                self._compiled[name] = self._cached_rule(name).__getitem__
         return self._compiled[name]
 
-    def _cache(self, name: str) -> Cache:
+    def _cached_rule(self, name: str) -> CachedRule:
         if name not in self._caches:
-            self._caches[name] = Cache(getattr(self.rules, name), name in ACCEPT_NUMBERS)
+            self._caches[name] = CachedRule(getattr(self.rules, name), name in RULES_THAT_ACCEPT_NUMBERS)
         return self._caches[name]
 
     def _compile(self, name: str) -> None:
@@ -103,7 +104,7 @@ class Copier:
         kept, dropped = fields_of(TYPES.get(name) or KINDS[name])
         rules: dict[str, Copy] = {}
         known = {*kept, *dropped, *(("apiVersion", "kind", "metadata") if name in KINDS else ())}
-        is_closed, find_rule = "*" not in dropped, rules.get
+        reports_unknown_fields, find_rule = "*" not in dropped, rules.get
 
         def copy(value: Any) -> Values | None:
             if not isinstance(value, dict):
@@ -121,11 +122,11 @@ class Copier:
                 raise
             # the cache can't hash a list or a dict, so one was found where a string belongs
             except TypeError:
-                wrong = WrongValueError("a string")
-                wrong.path.append(field)
-                raise wrong from None
-            if is_closed and not known.issuperset(value):
-                self.unknown.update(f"{name}.{field}" for field in value if field not in known)
+                wrong_type = WrongValueError("a string")
+                wrong_type.path.append(field)
+                raise wrong_type from None
+            if reports_unknown_fields and not known.issuperset(value):
+                self.unknown_fields.update(f"{name}.{field}" for field in value if field not in known)
             return result
 
         def copy_owner(value: Any) -> Values | None:
@@ -136,25 +137,27 @@ class Copier:
 
         def copy_status(value: Any) -> Values | None:
             if isinstance(value, dict) and isinstance(conditions := value.get("conditions"), list):
-                wanted = [one for one in conditions if _object(one).get("type") in CONDITIONS[name]]
-                value = {**value, "conditions": wanted or None}
+                kept_conditions = [
+                    one for one in conditions if _require_object(one).get("type") in CONDITIONS[name]
+                ]
+                value = {**value, "conditions": kept_conditions or None}
             return copy(value)
 
         special = {"Owner": copy_owner, "PodStatus": copy_status, "NodeStatus": copy_status}
         self._compiled[name] = special.get(name, copy)
         rules.update({field: self.rule(rule) for field, rule in kept.items()})
 
-    def _label(self, key: Any) -> tuple[str, Cache]:
+    def _label_rule(self, key: Any) -> tuple[str, CachedRule]:
         """Return a label's new key, and the rule for its values."""
         if not isinstance(key, str):
             raise WrongValueError("strings as keys")
-        self._labels[key] = self.rule("key")(key), self._cache(self.rules.rule_for_label(key))
+        self._labels[key] = self.rule("key")(key), self._cached_rule(self.rules.rule_for_label(key))
         return self._labels[key]
 
     def _copy_labels(self, labels: Any) -> Values:
         result = {}
-        for key, value in _object(labels).items():
-            new_key, values = self._labels.get(key) or self._label(key)
+        for key, value in _require_object(labels).items():
+            new_key, values = self._labels.get(key) or self._label_rule(key)
             result[new_key] = values[value]
         return result
 
@@ -162,26 +165,27 @@ class Copier:
         """Copy an entry of `matchExpressions`. Its values are renamed like those of the label that it tests."""
         result = self.rule("Requirement")(requirement)
         if result and isinstance(result.get("values"), list) and isinstance(requirement.get("key"), str):
-            _, values = self._label(requirement["key"])
+            _, values = self._label_rule(requirement["key"])
             result["values"] = [values[value] for value in requirement["values"]]
         return result
 
     def _copy_annotations(self, annotations: Any) -> Values:
-        found = _object(annotations).items()
-        return {key: self.rule(ANNOTATIONS[key])(value) for key, value in found if key in ANNOTATIONS}
+        entries = _require_object(annotations).items()
+        return {key: self.rule(ANNOTATIONS[key])(value) for key, value in entries if key in ANNOTATIONS}
 
     def _copy_attribute_number(self, value: Any) -> int:
         if not isinstance(value, int):
             raise WrongValueError("an integer")
-        return self.rules.small_number(value)
+        return self.rules.mask_large_number(value)
 
     def _copy_gates(self, gates: Any) -> Values:
-        from kubedev.kubelet.config_file import (
-            DIRECTLY_READ_GATES,
-        )  # the kubelet package is slow to import, and is seldom needed
+        # The kubelet package is slow to import, and is seldom needed.
+        from kubedev.kubelet.config_file import DIRECTLY_READ_GATES
 
         return {
-            name: copy_number(value) for name, value in _object(gates).items() if name in DIRECTLY_READ_GATES
+            name: copy_number(value)
+            for name, value in _require_object(gates).items()
+            if name in DIRECTLY_READ_GATES
         }
 
     def _add_message(self, text: str) -> str:
@@ -197,18 +201,23 @@ class Copier:
         if self._messages:
             keys, values = self.replacements("key", "resource"), self.replacements("value")
             for text, placeholder in self._messages.items():
-                names.resolve(placeholder, anonymize_message(text, names.chosen, keys, values))
+                names.resolve(placeholder, anonymize_message(text, names.replacements, keys, values))
 
     def replacements(self, *rules: str) -> Mapping[str, str]:
         """Return the final replacement for each string that these rules have seen."""
-        return {old: self._names.fill(new) for rule in rules for old, new in self._cache(rule).items() if old}
+        return {
+            old: self._names.fill(new)
+            for rule in rules
+            for old, new in self._cached_rule(rule).items()
+            if old
+        }
 
 
-def _object(value: Any) -> dict[Any, Any]:
+def _require_object(value: Any) -> dict[Any, Any]:
     if not isinstance(value, dict):
         raise WrongValueError("an object")
     return value
 
 
 def _copy_map(copy_key: Copy, copy_value: Copy, value: Any) -> Values:
-    return {copy_key(key): copy_value(item) for key, item in _object(value).items()}
+    return {copy_key(key): copy_value(item) for key, item in _require_object(value).items()}

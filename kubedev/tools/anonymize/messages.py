@@ -8,11 +8,11 @@ from kubedev.tools.anonymize import public_names as public
 __all__ = ["REDACTED", "anonymize_message"]
 
 REDACTED = "redacted"
-PART = re.compile(
+MESSAGE_PIECE = re.compile(
     r"""\{(?P<key>[^\s{}]+):\ (?P<value>[^\s{}]*)\}
     |"(?P<quoted>[^"\s]*)"
     |(?P<amount>\b(?:requested|used|capacity):\ [0-9]+\b(?![.:][0-9]))
-    |(?P<lead>\b(?:request|class|Insufficient|resourceclaim)\ )?(?P<word>[^\s"(){}\[\],;]*[^\s"(){}\[\],;.:])
+    |(?P<prefix>\b(?:request|class|Insufficient|resourceclaim)\ )?(?P<word>[^\s"(){}\[\],;]*[^\s"(){}\[\],;.:])
     |(?P<other>[^ (){}\[\],;.:])""",
     re.VERBOSE,
 )
@@ -38,7 +38,7 @@ def anonymize_message(
     has taint values, and `names` has all the other strings.
     """
 
-    def name(text: str) -> str:
+    def rename(text: str) -> str:
         if text in keys or text in names:
             return keys.get(text) or names[text]
         if text in PUBLIC or not text:
@@ -48,17 +48,17 @@ def anonymize_message(
 
     def replace(match: re.Match[str]) -> str:
         if match["key"]:
-            return f"{{{name(match['key'])}: {values.get(match['value']) or name(match['value'])}}}"
+            return f"{{{rename(match['key'])}: {values.get(match['value']) or rename(match['value'])}}}"
         if match["quoted"] is not None:
-            return f'\\"{name(match["quoted"])}\\"'  # the result goes straight into a JSON string
+            return f'\\"{rename(match["quoted"])}\\"'  # the result goes straight into a JSON string
         if match["amount"]:
             return match[0]
         if match["other"]:
             return " "
-        lead, word = match["lead"] or "", match["word"]
-        is_name = bool(lead) and (word in keys or word in names)
+        prefix, word = match["prefix"] or "", match["word"]
+        is_name = bool(prefix) and (word in keys or word in names)
         if not is_name and (word in public.MESSAGE_WORDS or word in public.ENUMS or COUNT.fullmatch(word)):
-            return lead + word
-        return lead + name(word)
+            return prefix + word
+        return prefix + rename(word)
 
-    return PART.sub(replace, message)
+    return MESSAGE_PIECE.sub(replace, message)

@@ -12,9 +12,9 @@ from itertools import groupby, pairwise
 
 from kubedev.tools.anonymize.public_names import DOMAINS
 
-__all__ = ["MARK", "Names", "Numbers"]
+__all__ = ["PLACEHOLDER_DELIMITER", "Names", "NumberRanks"]
 
-MARK = "~"
+PLACEHOLDER_DELIMITER = "~"
 """The character on both sides of a placeholder. It never appears in a string that is kept."""
 ORDERED_ROLES = ("node", "volume", "driver", "pool", "slice")
 """The scheduler breaks ties by these names, so changing their order could change its decision."""
@@ -34,12 +34,12 @@ class Names:
     """
 
     def __init__(self) -> None:
-        self.chosen: dict[str, str] = {}
+        self.replacements: dict[str, str] = {}
         self.has_regional_disks = False
         self.problems: list[str] = []
         self._roles: dict[str, set[str]] = {role: set() for role in ROLES}
         self._derived: dict[str, tuple[str, str, str]] = {}
-        self._pending: list[str | Callable[[], str]] = []
+        self._unresolved: list[str | Callable[[], str]] = []
         self._resolved: dict[str, str] = {}
 
     def placeholder(self, role: str, text: str) -> str:
@@ -52,10 +52,10 @@ class Names:
 
         `source` is either a registered string, whose replacement is used, or a function that returns the text.
         """
-        self._pending.append(source)
-        return f"{MARK}{len(self._pending) - 1}{MARK}"
+        self._unresolved.append(source)
+        return f"{PLACEHOLDER_DELIMITER}{len(self._unresolved) - 1}{PLACEHOLDER_DELIMITER}"
 
-    def derive(self, first: str, second: str, suffix: str = "") -> None:
+    def register_derived_name(self, first: str, second: str, suffix: str = "") -> None:
         """Record that Kubernetes builds a name as `f"{first}-{second}{suffix}"`.
 
         The name's replacement is then built in the same way, from the replacements for `first` and `second`.
@@ -71,33 +71,35 @@ class Names:
         groups: dict[str, set[str]] = {}
         for role, texts in self._roles.items():
             # Ordered roles that overlap, such as nodes and their pools, must be numbered together.
-            shared = (other for other in groups if role in ORDERED_ROLES and groups[other] & texts)
-            groups.setdefault(next(shared, role), set()).update(texts)
+            overlapping = (other for other in groups if role in ORDERED_ROLES and groups[other] & texts)
+            groups.setdefault(next(overlapping, role), set()).update(texts)
         for role, texts in groups.items():
-            ordered = sorted(texts - self.chosen.keys() - (DOMAINS if role == "driver" else set()))
+            ordered = sorted(texts - self.replacements.keys() - (DOMAINS if role == "driver" else set()))
             width = len(str(len(ordered)))
-            self.chosen.update({text: f"{role}{number:0{width}}" for number, text in enumerate(ordered, 1)})
-        self._place_drivers()
+            self.replacements.update(
+                {text: f"{role}{number:0{width}}" for number, text in enumerate(ordered, 1)}
+            )
+        self._keep_driver_order()
         if self.has_regional_disks:
             self._group_zones()
         for text, (first, second, suffix) in sorted(self._derived.items(), key=lambda item: len(item[0])):
-            self.chosen[text] = f"{self.name(first)}-{self.name(second)}{suffix}"
+            self.replacements[text] = f"{self.name(first)}-{self.name(second)}{suffix}"
         for role in ORDERED_ROLES:
             if any(one >= other for one, other in pairwise(map(self.name, sorted(self._roles[role])))):
                 self.problems.append(
                     f"The order of the {role} names changed, so ties may be broken differently."
                 )
         self._resolved = {
-            str(index): self.chosen[source] if isinstance(source, str) else source()
-            for index, source in enumerate(self._pending)
+            str(index): self.replacements[source] if isinstance(source, str) else source()
+            for index, source in enumerate(self._unresolved)
         }
-        self._pending.clear()
+        self._unresolved.clear()
 
     def add_public_driver(self, text: str) -> None:
         """Register a driver that keeps its name, so that the private drivers stay in order with it."""
         self._roles["driver"].add(text)
 
-    def _place_drivers(self) -> None:
+    def _keep_driver_order(self) -> None:
         """Add prefixes so that renamed drivers still sort in the same order relative to the public drivers.
 
         The order matters because the allocator tries drivers by name.
@@ -108,7 +110,7 @@ class Names:
                 if text in DOMAINS:
                     prefix = f"{text}.then."
                 else:
-                    self.chosen[text] = prefix + self.chosen[text]
+                    self.replacements[text] = prefix + self.replacements[text]
 
     def _group_zones(self) -> None:
         """Give zones in the same region a common prefix, as in `region-1-zone2`.
@@ -118,24 +120,24 @@ class Names:
         zones = sorted(zone for zone in self._roles["zone"] if zone.count("-") == 2)
         for number, (_, members) in enumerate(groupby(zones, lambda zone: zone.rpartition("-")[0]), 1):
             for zone in members:
-                self.chosen[zone] = f"region-{number}-{self.chosen[zone]}"
+                self.replacements[zone] = f"region-{number}-{self.replacements[zone]}"
 
     def resolve(self, placeholder: str, text: str) -> None:
         """Set what a placeholder stands for, after the names have been chosen."""
-        self._resolved[placeholder.strip(MARK)] = text
+        self._resolved[placeholder.strip(PLACEHOLDER_DELIMITER)] = text
 
     def name(self, text: str) -> str:
         """Return the replacement for a string, or the string itself if it has none."""
-        return self.chosen.get(text, text)
+        return self.replacements.get(text, text)
 
     def fill(self, text: str) -> str:
         """Replace the placeholders in a string. The string may be JSON, because no replacement needs escaping."""
-        parts = text.split(MARK)
+        parts = text.split(PLACEHOLDER_DELIMITER)
         parts[1::2] = map(self._resolved.__getitem__, parts[1::2])
         return "".join(parts)
 
 
-class Numbers:
+class NumberRanks:
     """Replaces integers with their rank, so 500 and 9000 become 1 and 2.
 
     This hides values such as account numbers, but keeps the selector operators `Gt` and `Lt` working.
@@ -143,7 +145,7 @@ class Numbers:
 
     def __init__(self) -> None:
         self._texts: set[str] = set()
-        self.chosen: dict[str, str] = {}
+        self.replacements: dict[str, str] = {}
 
     def add(self, text: str) -> None:
         """Register an integer, written as a string."""
@@ -152,4 +154,4 @@ class Numbers:
     def choose(self) -> None:
         """Choose the replacements. `7` and `07` stay equal as numbers and different as strings."""
         for rank, (_, spellings) in enumerate(groupby(sorted(sorted(self._texts), key=int), int), 1):
-            self.chosen.update({text: "0" * zeros + str(rank) for zeros, text in enumerate(spellings)})
+            self.replacements.update({text: "0" * zeros + str(rank) for zeros, text in enumerate(spellings)})

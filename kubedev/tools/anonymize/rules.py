@@ -13,7 +13,7 @@ from kubedev.api.gocompat.int64 import fits_int64
 from kubedev.api.names import label_value_problems, qualified_name_problems
 from kubedev.scheduler.plugins.image_locality import normalized_image_name
 from kubedev.tools.anonymize import public_names as public
-from kubedev.tools.anonymize.names import Names, Numbers
+from kubedev.tools.anonymize.names import Names, NumberRanks
 
 __all__ = ["INTEGER", "Rules", "WrongValueError"]
 
@@ -29,12 +29,12 @@ VERSION = re.compile(r"v?\d{1,5}\.\d{1,5}\.\d{1,5}(?!\d)", re.ASCII)
 EBS_VOLUME = re.compile(r"aws://[^/]*/+(vol-[^/]*)/*")
 CONTROL_PLANE = "kube-(?:scheduler|apiserver)"
 ZONE_KEYS = ("/zone", "/region")
-INVALID = "!"
+INVALID_SUFFIX = "!"
 """Appended to the replacement for an invalid key or value, so that Kubernetes would still reject it."""
 DEVICE_WORDS = public.VALUES | public.KEY_NAMES | public.CEL_WORDS
 LARGE_LABEL = 10_000_000
 """A number in a hardware label is replaced if it is at least this large, because it might be an identifier."""
-LARGE = 100_000
+LARGE_ATTRIBUTE = 100_000
 """An integer device attribute is replaced if it is at least this large, because it might be a serial number."""
 
 
@@ -57,9 +57,9 @@ class Rules:
 
     def __init__(self, names: Names) -> None:
         self.names = names
-        self.label_numbers = Numbers()
-        self._large: dict[int, int] = {}
-        self._addresses = 0
+        self.label_numbers = NumberRanks()
+        self._masked_numbers: dict[int, int] = {}
+        self._address_count = 0
 
     def _rename(self, role: str, text: str, kept: frozenset[str] = public.OBJECT_NAMES) -> str:
         """Return a placeholder for the string, unless it is empty or is one of the public strings in `kept`."""
@@ -152,8 +152,8 @@ class Rules:
         """Replace a host port's IP address with one from a range that is reserved for tests."""
         if text == "0.0.0.0":
             return text
-        self._addresses += 1
-        return f"198.18.{self._addresses // 256 % 256}.{self._addresses % 256}"
+        self._address_count += 1
+        return f"198.18.{self._address_count // 256 % 256}.{self._address_count % 256}"
 
     # Keys and values
 
@@ -162,7 +162,7 @@ class Rules:
         suffix = ".kubernetes.io" if text.endswith("kubernetes.io") and text not in public.DOMAINS else ""
         return self._rename("domain", text, public.DOMAINS) + suffix
 
-    def _qualified(self, role: str, text: str) -> str:
+    def _rename_qualified(self, role: str, text: str) -> str:
         """Rename a `domain/name` string, but keep the prefixes and suffixes that affect scheduling."""
         domain, slash, name = text.rpartition("/")
         prefix = "attachable-volumes-" if name.startswith("attachable-volumes-") else ""
@@ -170,16 +170,16 @@ class Rules:
         name = name.removeprefix(prefix).removesuffix(suffix)
         if not HARDWARE.fullmatch(name):
             name = self._rename(role, name, public.KEY_NAMES)
-        invalid = INVALID if qualified_name_problems(text) else ""
+        invalid = INVALID_SUFFIX if qualified_name_problems(text) else ""
         return f"{self.domain(domain)}{slash}{prefix}{name}{suffix}{invalid}"
 
     def key(self, text: str) -> str:
         """Rename the key of a label or taint. Its domain and its name are kept or renamed separately."""
-        return self._qualified("key", text)
+        return self._rename_qualified("key", text)
 
     def resource(self, text: str) -> str:
         """Rename a resource."""
-        return self._qualified("resource", text)
+        return self._rename_qualified("resource", text)
 
     def finalizer(self, text: str) -> str:
         """Rename a finalizer, unless it is the one that the scheduler adds to claims."""
@@ -195,10 +195,10 @@ class Rules:
 
     def value(self, text: str, role: str = "value") -> str:
         """Rename the value of a label or taint."""
-        invalid = INVALID if label_value_problems(text) else ""
+        invalid = INVALID_SUFFIX if label_value_problems(text) else ""
         if INTEGER.fullmatch(text) and fits_int64(int(text)):
             self.label_numbers.add(text)
-            return self.names.deferred_placeholder(lambda: self.label_numbers.chosen[text]) + invalid
+            return self.names.deferred_placeholder(lambda: self.label_numbers.replacements[text]) + invalid
         return self._rename(role, text, public.VALUES) + invalid
 
     def zone(self, text: str) -> str:
@@ -214,7 +214,7 @@ class Rules:
             return text
         self.label_numbers.add(text)
         return self.names.deferred_placeholder(
-            lambda: str(LARGE_LABEL + int(self.label_numbers.chosen[text]))
+            lambda: str(LARGE_LABEL + int(self.label_numbers.replacements[text]))
         )
 
     def rule_for_label(self, key: str) -> str:
@@ -242,9 +242,13 @@ class Rules:
             return match[0] + rest[:1] + (self.names.placeholder("value", rest) if rest else "")
         return self.names.placeholder("value", text)
 
-    def small_number(self, number: int) -> int:
+    def mask_large_number(self, number: int) -> int:
         """Return a small integer unchanged. Replace a large one, which might be a serial number, consistently."""
-        return number if abs(number) < LARGE else self._large.setdefault(number, LARGE + len(self._large))
+        return (
+            number
+            if abs(number) < LARGE_ATTRIBUTE
+            else self._masked_numbers.setdefault(number, LARGE_ATTRIBUTE + len(self._masked_numbers))
+        )
 
     # Strings that Kubernetes defines
 
@@ -269,11 +273,11 @@ class Rules:
 
     def time(self, text: str) -> str:
         """Keep a timestamp."""
-        return _checked(TIME.fullmatch, text, "a timestamp")
+        return _require_format(TIME.fullmatch, text, "a timestamp")
 
     def amount(self, text: str) -> str:
         """Keep a quantity."""
-        return _checked(AMOUNT.fullmatch, text.strip(), "a quantity such as 500m or 2Gi")
+        return _require_format(AMOUNT.fullmatch, text.strip(), "a quantity such as 500m or 2Gi")
 
     def digits(self, text: str) -> str:
         """Keep a revision number."""
@@ -284,7 +288,7 @@ class Rules:
         return text if SETTING.fullmatch(text) else self.enum(text)
 
 
-def _checked(matches: Callable[[str], Any], text: str, expected: str) -> str:
+def _require_format(matches: Callable[[str], Any], text: str, expected: str) -> str:
     """Return the text if it has the expected format, and raise WrongValueError otherwise."""
     if not matches(text):
         raise WrongValueError(expected)

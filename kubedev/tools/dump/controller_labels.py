@@ -14,15 +14,15 @@ from kubedev.api.selectors import LabelSelector
 
 __all__ = ["with_controller_labels"]
 
-JOB_NAMES = ("job-name", "batch.kubernetes.io/job-name")
-JOB_UIDS = ("controller-uid", "batch.kubernetes.io/controller-uid")
-JOB_INDEX, REVISION = "batch.kubernetes.io/job-completion-index", "controller-revision-hash"
-POD_NAME, POD_INDEX = "statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index"
-OPERATOR_LABELS = {
-    "Job": (JOB_INDEX,),
-    "CronJob": (JOB_INDEX,),
-    "JobSet": (f"{JOBSET}/", *JOB_NAMES, *JOB_UIDS),
-    "LeaderWorkerSet": (f"{LWS}/", POD_NAME, POD_INDEX, REVISION),
+JOB_NAME_LABELS = ("job-name", "batch.kubernetes.io/job-name")
+JOB_UID_LABELS = ("controller-uid", "batch.kubernetes.io/controller-uid")
+JOB_INDEX_LABEL, REVISION_LABEL = "batch.kubernetes.io/job-completion-index", "controller-revision-hash"
+POD_NAME_LABEL, POD_INDEX_LABEL = "statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index"
+UNSIMULATED_LABELS = {
+    "Job": (JOB_INDEX_LABEL,),
+    "CronJob": (JOB_INDEX_LABEL,),
+    "JobSet": (f"{JOBSET}/", *JOB_NAME_LABELS, *JOB_UID_LABELS),
+    "LeaderWorkerSet": (f"{LWS}/", POD_NAME_LABEL, POD_INDEX_LABEL, REVISION_LABEL),
     "PyTorchJob": (f"{KUBEFLOW}/",),
     "TFJob": (f"{KUBEFLOW}/",),
     "MPIJob": (f"{KUBEFLOW}/",),
@@ -44,7 +44,7 @@ def with_controller_labels(pods: Sequence[Pod], remarks: Remarks) -> list[Pod]:
     present_keys = {key for pod in labeled for key in pod.labels}
     for kind in dict.fromkeys(owner.kind for pod in pods for owner in pod.owner_references):
         for key in sorted(selected_keys - present_keys):
-            if key.startswith(OPERATOR_LABELS.get(kind, ())):
+            if key.startswith(UNSIMULATED_LABELS.get(kind, ())):
                 remarks.doubt(
                     f"A scheduling rule uses the label {key}. The {kind} controller may add that label to its "
                     "pods, but kubedev doesn't."
@@ -61,15 +61,15 @@ def _labels_for(pod: Pod, selected_keys: set[str]) -> dict[str, str]:
     unique_value = f"{crc32(f'{owner.kind}/{pod.namespace}/{owner.name}'.encode()):08x}"
     if owner.kind in ("Job", "CronJob"):
         name = owner.name if owner.kind == "Job" else f"{owner.name}-{unique_value}"
-        return {**dict.fromkeys(JOB_NAMES, name), **dict.fromkeys(JOB_UIDS, unique_value)}
+        return {**dict.fromkeys(JOB_NAME_LABELS, name), **dict.fromkeys(JOB_UID_LABELS, unique_value)}
     if owner.kind == "StatefulSet":
         # The report groups replicas only if their labels are equal, so add per-pod labels only if a rule needs them.
-        per_pod_labels = {POD_NAME: pod.name, POD_INDEX: pod.name.rpartition("-")[2]}
+        per_pod_labels = {POD_NAME_LABEL: pod.name, POD_INDEX_LABEL: pod.name.rpartition("-")[2]}
         return {
-            REVISION: unique_value,
+            REVISION_LABEL: unique_value,
             **{key: value for key, value in per_pod_labels.items() if key in selected_keys},
         }
-    key = {"Deployment": "pod-template-hash", "DaemonSet": REVISION}.get(owner.kind)
+    key = {"Deployment": "pod-template-hash", "DaemonSet": REVISION_LABEL}.get(owner.kind)
     return {key: unique_value} if key else {}
 
 

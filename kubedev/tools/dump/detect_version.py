@@ -16,12 +16,12 @@ from kubedev.api.versions import (
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.kinds import DRA_GROUP, KINDS
 
-__all__ = ["Rules", "choose_rules"]
+__all__ = ["VersionRules", "choose_rules"]
 
 DRA_KINDS = tuple(name for name, kind in KINDS.items() if kind.group == DRA_GROUP)
 DRA_MESSAGES = ("no new claims to deallocate", "still not schedulable")
 """Phrases that appear in a FailedScheduling message only if Dynamic Resource Allocation (DRA) is turned on."""
-SOURCES = {
+VERSION_SOURCES = {
     "server": "the API server",
     "control-plane": "the image of a control plane pod",
     "api-versions": f"the version of its {DRA_GROUP} objects",
@@ -31,7 +31,7 @@ SOURCES = {
 
 
 @dataclass(frozen=True, slots=True)
-class Rules:
+class VersionRules:
     """The Kubernetes version whose rules kubedev uses, and how it was chosen.
 
     Attributes:
@@ -45,17 +45,17 @@ class Rules:
     version: Version = DEFAULT_VERSION
     source: str = "default"
     detected: str = ""
-    dra: bool = False
+    dra_enabled: bool = False
 
     @property
     def gates(self) -> frozenset[str]:
         """The feature gates to simulate."""
-        return self.version.gates | {DYNAMIC_RESOURCE_ALLOCATION} if self.dra else self.version.gates
+        return self.version.gates | {DYNAMIC_RESOURCE_ALLOCATION} if self.dra_enabled else self.version.gates
 
     @property
-    def is_newer(self) -> bool:
+    def cluster_is_newer(self) -> bool:
         """Whether the cluster is newer than every modeled version. If so, its objects may have unknown fields."""
-        return bool(self.mismatch()) and numbers(self.detected) > numbers(self.version.name)
+        return bool(self.describe_mismatch()) and major_minor(self.detected) > major_minor(self.version.name)
 
     def describe(self) -> str:
         """Say which rules were used, and why."""
@@ -64,35 +64,41 @@ class Rules:
             return f"{used}, as you asked."
         if self.source == "default":
             return f"{used}, because the cluster's version is unknown. To change that, pass --kubernetes-version."
-        runs = f"{self.detected} or newer" if self.source == "api-versions" else self.detected
-        return f"{used}. The cluster runs {runs}, according to {SOURCES[self.source]}."
+        cluster_version = f"{self.detected} or newer" if self.source == "api-versions" else self.detected
+        return f"{used}. The cluster runs {cluster_version}, according to {VERSION_SOURCES[self.source]}."
 
-    def mismatch(self) -> str:
+    def describe_mismatch(self) -> str:
         """Return a warning if the cluster is newer or older than every modeled version, and "" otherwise."""
         if not self.detected or is_modeled(self.detected):
             return ""
-        end = "newest" if numbers(self.detected) > numbers(self.version.name) else "oldest"
+        limit = "newest" if major_minor(self.detected) > major_minor(self.version.name) else "oldest"
         return (
-            f"Your cluster runs {self.detected}, and the {end} version that kubedev models is {self.version}, "
+            f"Your cluster runs {self.detected}, and the {limit} version that kubedev models is {self.version}, "
             "so some details may differ."
         )
 
 
-def choose_rules(dump: Dump, override: Version | None = None, server: str = "", dra: bool = False) -> Rules:
+def choose_rules(
+    dump: Dump, override: Version | None = None, server: str = "", dra_enabled: bool = False
+) -> VersionRules:
     """Choose the version whose rules to use for a cluster.
 
     `override` is the user's choice, if any. With --live, `server` is the version that the API server reported, and
     `dra_enabled` says whether it serves the DRA API.
     """
-    dra = dra or shows_dra(dump)
+    dra_enabled = dra_enabled or uses_dra(dump)
     if override is not None:
-        return Rules(override, "option", dra=dra)
+        return VersionRules(override, "option", dra_enabled=dra_enabled)
     source, detected = detect_version(dump, server)
     version = closest_version(detected)
-    return Rules(dra=dra) if version is None else Rules(version, source, detected, dra)
+    return (
+        VersionRules(dra_enabled=dra_enabled)
+        if version is None
+        else VersionRules(version, source, detected, dra_enabled)
+    )
 
 
-def shows_dra(dump: Dump) -> bool:
+def uses_dra(dump: Dump) -> bool:
     """Return whether the dump has objects or messages that only a cluster with DRA has."""
     if any(dump.objects.get(kind) for kind in DRA_KINDS):
         return True
@@ -109,8 +115,8 @@ def detect_version(dump: Dump, server: str) -> tuple[str, str]:
     if image := control_plane_version(dump):
         return "control-plane", image
     # Both of these are lower bounds, so use the higher one. A kubelet is never newer than the control plane.
-    kubelet, api = newest(dump.versions), newest(versions_required_by_apis(dump))
-    return ("api-versions", api) if numbers(api) > numbers(kubelet) else ("kubelets", kubelet)
+    kubelet, api = newest_version(dump.kubelet_versions), newest_version(versions_required_by_apis(dump))
+    return ("api-versions", api) if major_minor(api) > major_minor(kubelet) else ("kubelets", kubelet)
 
 
 def control_plane_version(dump: Dump) -> str:
@@ -118,13 +124,15 @@ def control_plane_version(dump: Dump) -> str:
 
     The result is empty if the dump has no such pods, which is normal for a managed cluster.
     """
-    system = [pod for pod in dump.pods.values() if pod.namespace == "kube-system"]
+    system_pods = [pod for pod in dump.pods.values() if pod.namespace == "kube-system"]
     for component in ("kube-scheduler", "kube-apiserver"):
         # Add-ons such as GPU schedulers run their own copy of kube-scheduler, so the pod's name must match too.
-        images = [one.image for pod in system if pod.name.startswith(component) for one in pod.containers]
+        images = [
+            one.image for pod in system_pods if pod.name.startswith(component) for one in pod.containers
+        ]
         names = (image.partition("@")[0].rpartition("/")[2].partition(":") for image in images)
         tags = (tag.replace("_", "+") for name, _, tag in names if name.startswith(component))
-        if version := newest(tag for tag in tags if numbers(tag)[0] == 1):
+        if version := newest_version(tag for tag in tags if major_minor(tag)[0] == 1):
             return version
     return ""
 
@@ -139,11 +147,11 @@ def versions_required_by_apis(dump: Dump) -> Iterable[str]:
         seen -= served
 
 
-def newest(versions: Iterable[str]) -> str:
+def newest_version(versions: Iterable[str]) -> str:
     """Return the highest version, or an empty string if none of the strings is a version."""
-    return max(filter(parse_version, versions), key=numbers, default="")
+    return max(filter(parse_version, versions), key=major_minor, default="")
 
 
-def numbers(version: str) -> tuple[int, int]:
+def major_minor(version: str) -> tuple[int, int]:
     """Return a version as (major, minor), or (0, 0) if the string isn't a version."""
     return parse_version(version) or (0, 0)

@@ -21,21 +21,21 @@ from kubedev.api.parsing.kinds import Values, is_list
 from kubedev.api.parsing.limits import MAX_YAML_BYTES, InputError, check_size
 from kubedev.api.parsing.pasted_text import Remarks, Segment, split_segments
 from kubedev.api.parsing.reader import objects_in, report_next_page
-from kubedev.tools.dump.sources import Source, is_json, read_sources, reading
+from kubedev.tools.dump.sources import Source, is_json, read_sources, wrap_read_errors
 
 try:
     from kubedev.tools.dump import fast_json
 except ImportError:  # msgspec isn't installed
     fast_json = None  # type: ignore[assignment]
 
-__all__ = ["Entry", "entries", "fast_json", "read_entries"]
+__all__ = ["Entry", "fast_json", "parse_entries", "read_entries"]
 
-TRAILING = re.compile(r"trailing characters \(byte (\d+)\)")
+TRAILING_DATA_ERROR = re.compile(r"trailing characters \(byte (\d+)\)")
 """Matches msgspec's error when one JSON document is followed by another."""
 NOT_SPACE = re.compile(rb"\S")
 STRICT_JSON = re.compile(r'\s*(?:\[\s*)?\{\s*"')
 """Matches the start of a JSON object or a list of objects. Unlike YAML's flow style, it has a quoted key."""
-SLOW_YAML = 1 << 20
+SLOW_YAML_BYTES = 1 << 20
 """The size in bytes above which YAML takes a noticeable time to read."""
 TRUNCATED = "the JSON ends in the middle of an object. The command may have been interrupted, so run it again"
 
@@ -47,12 +47,12 @@ class Entry(NamedTuple):
     the fields that scheduling uses. On the general path, it is None.
     """
 
-    version: str
+    api_version: str
     kind: str
     namespace: str
     name: str
     resource_version: str
-    item: Any
+    decoded: Any
     values: Callable[[], Values]
 
 
@@ -65,14 +65,14 @@ def read_entries(
     """
     remarks = Remarks([], [] if skipped is None else skipped)
     for name, data in read_sources(inputs, remarks):
-        for entry in entries(data, name, remarks):
+        for entry in parse_entries(data, name, remarks):
             yield name, entry
 
 
-def entries(data: Any, source: str, remarks: Remarks | None = None) -> Iterator[Entry]:
+def parse_entries(data: Any, source: str, remarks: Remarks | None = None) -> Iterator[Entry]:
     """Yield the objects in one file's UTF-8 bytes, including the items of lists. Raises DumpError."""
     remarks = remarks or Remarks()
-    with reading(source):
+    with wrap_read_errors(source):
         if json_documents := _json_documents(data):
             yield from _fast_entries(json_documents, source, remarks)
             return
@@ -80,7 +80,7 @@ def entries(data: Any, source: str, remarks: Remarks | None = None) -> Iterator[
             if json_documents := _json_documents(segment.text.encode(errors="replace")):
                 yield from _fast_entries(json_documents, source, remarks)
             else:
-                for document in _parse(segment, source, remarks):
+                for document in _parse_segment(segment, source, remarks):
                     yield from _plain_entries(document, source, remarks)
 
 
@@ -94,73 +94,70 @@ def _json_documents(data: Any) -> list[tuple[Any, Any]]:
     """
     if fast_json is None or not is_json(data):
         return []
-    found, rest = [], memoryview(data)
+    json_documents, rest = [], memoryview(data)
     try:
         while NOT_SPACE.search(rest):
             try:
-                found.append((fast_json.top(rest), rest))
+                json_documents.append((fast_json.decode_top_level(rest), rest))
                 break
-            except fast_json.Malformed as error:
-                if not (trailing := TRAILING.search(str(error))):
+            except fast_json.DecodeError as error:
+                if not (trailing := TRAILING_DATA_ERROR.search(str(error))):
                     raise
                 length = int(trailing[1]) - 1  # msgspec counts the first character of the next document
-                found.append((fast_json.top(rest[:length]), rest[:length]))
+                json_documents.append((fast_json.decode_top_level(rest[:length]), rest[:length]))
                 rest = rest[length:]
-    except (fast_json.Malformed, UnicodeDecodeError) as error:
+    except (fast_json.DecodeError, UnicodeDecodeError) as error:
         if "truncated" in str(error) and STRICT_JSON.match(bytes(rest[:4096]).decode(errors="replace")):
             raise InputError(TRUNCATED) from None
         return []
     # If a top level couldn't be decoded, msgspec stopped before it had checked all the syntax. Use the general path.
-    return found if all(top is not None for top, _ in found) else []
+    return json_documents if all(top_level is not None for top_level, _ in json_documents) else []
 
 
 def _fast_entries(documents: Iterable[tuple[Any, Any]], source: str, remarks: Remarks) -> Iterator[Entry]:
     try:
-        for top, raw in documents:
-            if top.items is not None and is_list(top.kind, True):
-                yield from _items(top, source, remarks)
-            elif top.kind and not top.kind.endswith("List"):
-                yield from _item(raw, ("", ""), source, remarks)
+        for top_level, raw in documents:
+            if top_level.items is not None and is_list(top_level.kind, True):
+                yield from _list_entries(top_level, source, remarks)
+            elif top_level.kind and not top_level.kind.endswith("List"):
+                yield from _item_entries(raw, ("", ""), source, remarks)
             else:
-                yield from _plain_entries(fast_json.values(raw), source, remarks)
-    except (fast_json.Malformed, UnicodeDecodeError) as error:
+                yield from _plain_entries(fast_json.decode_values(raw), source, remarks)
+    except (fast_json.DecodeError, UnicodeDecodeError) as error:
         raise InputError(f"this is not valid JSON in UTF-8: {error}") from None
 
 
-def _items(top: Any, source: str, remarks: Remarks) -> Iterator[Entry]:
+def _list_entries(top_level: Any, source: str, remarks: Remarks) -> Iterator[Entry]:
     """Yield the items of a list, such as a `List` or a `PodList`."""
-    if top.metadata:
-        report_next_page(fast_json.values(top.metadata), source, remarks)
-    kind = top.kind.removesuffix("List")
-    header = (top.apiVersion or "v1", kind) if kind else ("", "")
-    for raw in top.items:
-        yield from _item(raw, header, source, remarks)
+    if top_level.metadata:
+        report_next_page(fast_json.decode_values(top_level.metadata), source, remarks)
+    kind = top_level.kind.removesuffix("List")
+    default_type = (top_level.apiVersion or "v1", kind) if kind else ("", "")
+    for raw in top_level.items:
+        yield from _item_entries(raw, default_type, source, remarks)
 
 
-def _item(raw: Any, header: tuple[str, str], source: str, remarks: Remarks) -> Iterator[Entry]:
+def _item_entries(raw: Any, default_type: tuple[str, str], source: str, remarks: Remarks) -> Iterator[Entry]:
     """Yield the entry for one object, or the entries of a nested list.
 
     `default_type` is the (apiVersion, kind) to assume if the object has none, like the items of a PodList.
     """
-    decoded = fast_json.item(raw)
-    if decoded is None or not (
-        decoded.kind or header[1]
-    ):  # its fields aren't shaped like those of a pod or a node
-        values = fast_json.values(raw)
-        if header[1] and isinstance(values, dict):
-            values = {"apiVersion": header[0], "kind": header[1], **values}
+    decoded = fast_json.decode_item(raw)
+    # Decode everything if the object isn't shaped like a pod or a node, or if its kind is unknown.
+    if decoded is None or not (decoded.kind or default_type[1]):
+        values = fast_json.decode_values(raw)
+        if default_type[1] and isinstance(values, dict):
+            values = {"apiVersion": default_type[0], "kind": default_type[1], **values}
         yield from _plain_entries(values, source, remarks)
     elif (
         decoded.kind.endswith("List")
-        and (inner := fast_json.top(raw)) is not None
+        and (inner := fast_json.decode_top_level(raw)) is not None
         and inner.items is not None
     ):
-        yield from _items(inner, source, remarks)
+        yield from _list_entries(inner, source, remarks)
     else:
-        meta, version_and_kind = (
-            decoded.metadata,
-            (decoded.apiVersion or header[0], decoded.kind or header[1]),
-        )
+        meta = decoded.metadata
+        version_and_kind = decoded.apiVersion or default_type[0], decoded.kind or default_type[1]
         yield Entry(
             *version_and_kind,
             meta.namespace,
@@ -171,24 +168,24 @@ def _item(raw: Any, header: tuple[str, str], source: str, remarks: Remarks) -> I
         )
 
 
-def _decode(raw: Any, header: tuple[str, str]) -> Any:
+def _decode(raw: Any, default_type: tuple[str, str]) -> Any:
     try:
-        return fast_json.values(raw, header)
-    except (fast_json.Malformed, UnicodeDecodeError, RecursionError) as error:
+        return fast_json.decode_values(raw, default_type)
+    except (fast_json.DecodeError, UnicodeDecodeError, RecursionError) as error:
         raise FieldError("(the document)", f"can't be decoded: {error}") from None
 
 
 # The general path
 
 
-def _parse(segment: Segment, source: str, remarks: Remarks) -> list[Any]:
+def _parse_segment(segment: Segment, source: str, remarks: Remarks) -> list[Any]:
     """Parse a segment's documents. Raises InputError."""
     from kubedev.api.parsing.yaml_reader import YAMLError, documents
 
     looks_like_json = STRICT_JSON.match(segment.text)
-    if len(segment.text) > SLOW_YAML and looks_like_json:
+    if len(segment.text) > SLOW_YAML_BYTES and looks_like_json:
         _check_json(segment)  # otherwise the YAML parser would find the same error, but slowly
-    elif len(segment.text) > SLOW_YAML:
+    elif len(segment.text) > SLOW_YAML_BYTES:
         check_size(len(segment.text), MAX_YAML_BYTES, "the YAML", "Create the dump with -o json")
         remarks.note(f"{source} is YAML. kubedev reads JSON (-o json) much faster.")
     try:
@@ -224,7 +221,7 @@ def _plain_entries(document: Any, source: str, remarks: Remarks) -> Iterator[Ent
         metadata = values.get("metadata")
         metadata = metadata if isinstance(metadata, dict) else {}
         version, kind = (str(values.get(key) or "") for key in ("apiVersion", "kind"))
-        namespace, name, revision = (
+        namespace, name, resource_version = (
             str(metadata.get(k) or "") for k in ("namespace", "name", "resourceVersion")
         )
-        yield Entry(version, kind, namespace, name, revision, None, partial(dict, values))
+        yield Entry(version, kind, namespace, name, resource_version, None, partial(dict, values))

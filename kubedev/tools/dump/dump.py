@@ -18,11 +18,18 @@ from kubedev.api.parsing.pasted_text import Remarks
 from kubedev.api.types.admission_policies import AdmissionPolicy
 from kubedev.api.versions import DRA_ADMIN_ACCESS, NEWEST_VERSION
 from kubedev.tools.dump import documents
-from kubedev.tools.dump.documents import Entry, entries
+from kubedev.tools.dump.documents import Entry, parse_entries
 from kubedev.tools.dump.negative_amounts import checked_node, checked_pod
-from kubedev.tools.dump.node_files import NodeFile, node_file
+from kubedev.tools.dump.node_files import NodeFile, read_node_file
 from kubedev.tools.dump.skipped_objects import CREATES_PODS, SkippedObjects
-from kubedev.tools.dump.sources import STANDARD_INPUT, DumpError, Progress, Source, read_sources, reading
+from kubedev.tools.dump.sources import (
+    STANDARD_INPUT,
+    DumpError,
+    Progress,
+    Source,
+    read_sources,
+    wrap_read_errors,
+)
 
 __all__ = ["Dump", "add_configuration", "read_dump", "was_rejected"]
 
@@ -77,7 +84,7 @@ class Dump:
     scheduler: Any = None
     kubelet: Any = None
     node_files: list[NodeFile] = field(default_factory=list)
-    versions: Counter[str] = field(default_factory=Counter)
+    kubelet_versions: Counter[str] = field(default_factory=Counter)
     object_builder: Any = None
     uncertain: list[str] = field(default_factory=list)
     scheduler_document: Values | None = None
@@ -123,7 +130,7 @@ class Dump:
     @property
     def version(self) -> str:
         """The kubelet version that most nodes run, or an empty string if the nodes don't report one."""
-        return next((version for version, _ in self.versions.most_common(1)), "")
+        return next((version for version, _ in self.kubelet_versions.most_common(1)), "")
 
     @property
     def remarks(self) -> Remarks:
@@ -148,11 +155,11 @@ def read_dump(names: Iterable[str | Source], progress: Progress | None = None) -
     builder = _Builder(dump)
     for name, data in read_sources(inputs, dump.remarks):
         show_progress(f"reading {name}")
-        with reading(name):
-            if (device_file := node_file(data, name)) is not None:
+        with wrap_read_errors(name):
+            if (device_file := read_node_file(data, name)) is not None:
                 dump.node_files.append(device_file)
                 continue
-            for number, entry in enumerate(entries(data, name, dump.remarks), 1):
+            for number, entry in enumerate(parse_entries(data, name, dump.remarks), 1):
                 if number % 5000 == 0:
                     show_progress(f"reading {name}: {number} objects")
                 try:
@@ -177,18 +184,18 @@ class _Builder:
     def __init__(self, dump: Dump) -> None:
         self._dump = dump
         self._skipped = SkippedObjects(dump.remarks, dump.skipped, dump.admission_rules)
-        self._revisions: dict[tuple[str, str], str] = {}
-        self._duplicates = 0
-        self._handwritten: set[str] = set()
+        self._resource_versions: dict[tuple[str, str], str] = {}
+        self._duplicate_count = 0
+        self._handwritten_pods: set[str] = set()
 
     def add(self, entry: Entry, source: str) -> None:
         """Add one object. Raises FieldError or DumpError."""
         dump, kind = self._dump, entry.kind
-        dump.api_versions.add(entry.version)
+        dump.api_versions.add(entry.api_version)
         if kind in ("KubeSchedulerConfiguration", "KubeletConfiguration"):
             add_configuration(dump, entry.values(), source)
             return
-        object_type = TYPES.get((entry.version or "v1", kind))
+        object_type = TYPES.get((entry.api_version or "v1", kind))
         if object_type is None or kind in CREATES_PODS or not entry.name:
             self._skipped.add(entry, source)
             return
@@ -197,28 +204,28 @@ class _Builder:
         if not self._is_newest(kind, key, entry.resource_version, source):
             return
         stored = bool(
-            entry.resource_version or (entry.item.metadata.uid if entry.item else is_stored(entry.values()))
+            entry.resource_version
+            or (entry.decoded.metadata.uid if entry.decoded else is_stored(entry.values()))
         )
         obj: Any
         if object_type is Pod:
-            obj = _pod_of(entry, dump.object_builder)
+            obj = _parse_pod(entry, dump.object_builder)
             dump.pod_documents[key] = entry.values
-            (self._handwritten.discard if stored else self._handwritten.add)(key)
+            (self._handwritten_pods.discard if stored else self._handwritten_pods.add)(key)
         elif object_type is Node:
-            fast = entry.item is not None and entry.item.status.allocatable
+            use_fast_path = entry.decoded is not None and entry.decoded.status.allocatable
             obj = (
-                dump.object_builder.node(entry.item)
-                if fast
+                dump.object_builder.build_node(entry.decoded)
+                if use_fast_path
                 else default_node(checked_node(Node.parse(entry.values())))
             )
             dump.node_documents[entry.name] = entry.values
-            dump.versions[_kubelet_version(obj)] += 1
+            dump.kubelet_versions[_kubelet_version(obj)] += 1
         else:
             obj = object_type.parse(entry.values())
             if not stored:
-                from kubedev.api.parsing.decode_object import (
-                    with_defaults,
-                )  # most dumps don't need the validators
+                # Import this only when needed, because most dumps don't need the validators.
+                from kubedev.api.parsing.decode_object import with_defaults
 
                 obj = with_defaults(obj, {DRA_ADMIN_ACCESS})  # the cluster's version isn't known yet
                 if kind in ("ReplicaSet", "StatefulSet", "ReplicationController"):
@@ -231,55 +238,61 @@ class _Builder:
         A handwritten pod is one that no API server has stored. It can't be admitted until all the policies are read.
         """
         dump = self._dump
-        if self._duplicates > MAX_DUPLICATES:
+        if self._duplicate_count > MAX_DUPLICATES:
             dump.notes.append(
-                f"{self._duplicates} objects appear twice. kubedev used the newer version of each."
+                f"{self._duplicate_count} objects appear twice. kubedev used the newer version of each."
             )
-        if self._handwritten:
+        if self._handwritten_pods:
             from kubedev.tools.dump.admit import admit_pods
 
             pods = dump.objects["Pod"]
-            keys = [key for key in pods if key in self._handwritten]
+            keys = [key for key in pods if key in self._handwritten_pods]
             pods.update({key: default_pod(pods[key]) for key in keys})
             # Admission always sets a priority, so a pod that already has one is treated as admitted.
-            new = {key: dump.pod(key) for key in keys if pods[key].priority is None}
+            to_admit = {key: dump.pod(key) for key in keys if pods[key].priority is None}
             pods.update(
-                zip(new, admit_pods(new.values(), dump.admission_policies, dump.remarks), strict=True)
+                zip(
+                    to_admit,
+                    admit_pods(to_admit.values(), dump.admission_policies, dump.remarks),
+                    strict=True,
+                )
             )
         self._skipped.report(dump.pods.keys())
 
-    def _is_newest(self, kind: str, key: str, revision: str, source: str) -> bool:
+    def _is_newest(self, kind: str, key: str, resource_version: str, source: str) -> bool:
         """Return whether this is the newest copy of an object so far. If it is a duplicate, also add a note."""
-        before = self._revisions.get((kind, key))
-        if before is None:
-            self._revisions[kind, key] = revision
+        previous = self._resource_versions.get((kind, key))
+        if previous is None:
+            self._resource_versions[kind, key] = resource_version
             return True
-        comparable = before != revision and all(
-            one.isdecimal() and len(one) < 30 for one in (before, revision)
+        comparable = previous != resource_version and all(
+            one.isdecimal() and len(one) < 30 for one in (previous, resource_version)
         )
-        newer = not comparable or int(revision) > int(before)
+        newer = not comparable or int(resource_version) > int(previous)
         if newer:
-            self._revisions[kind, key] = revision
-        self._duplicates += 1
-        if self._duplicates <= MAX_DUPLICATES:
-            used = f"resourceVersion {self._revisions[kind, key]}" if comparable else "the later one"
+            self._resource_versions[kind, key] = resource_version
+        self._duplicate_count += 1
+        if self._duplicate_count <= MAX_DUPLICATES:
+            used = f"resourceVersion {self._resource_versions[kind, key]}" if comparable else "the later one"
             self._dump.notes.append(
                 f"{kind} {key.removeprefix('/')} appears twice ({source}). kubedev used {used}."
             )
         return newer
 
 
-def _pod_of(entry: Entry, object_builder: Any) -> Pod:
+def _parse_pod(entry: Entry, object_builder: Any) -> Pod:
     """Parse a pod. A pod that is waiting, terminating, or rejected gets all its fields, because users ask about it.
 
     Other pods get only the fields that scheduling uses, which is much faster.
     """
-    item = entry.item
+    item = entry.decoded
     if object_builder is None or item is None:
         return checked_pod(Pod.parse(entry.values()))
     status, meta = item.status, item.metadata
-    pending = not item.spec.nodeName or meta.deletionTimestamp or was_rejected(status.phase, status.reason)
-    return checked_pod(Pod.parse(entry.values())) if pending else object_builder.pod(item)
+    needs_all_fields = (
+        not item.spec.nodeName or meta.deletionTimestamp or was_rejected(status.phase, status.reason)
+    )
+    return checked_pod(Pod.parse(entry.values())) if needs_all_fields else object_builder.build_pod(item)
 
 
 def was_rejected(phase: str, reason: str) -> bool:

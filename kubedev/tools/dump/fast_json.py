@@ -17,15 +17,15 @@ from kubedev.api.types.pod_resources import Resize, is_resize_infeasible
 from kubedev.api.types.pod_volumes import SETTINGS, Volume
 from kubedev.tools.dump.negative_amounts import checked_node, checked_pod, checked_resize
 
-__all__ = ["Malformed", "ObjectBuilder", "item", "top", "values"]
+__all__ = ["DecodeError", "ObjectBuilder", "decode_item", "decode_top_level", "decode_values"]
 
-Malformed = msgspec.DecodeError
+DecodeError = msgspec.DecodeError
 Raw = msgspec.Raw
 ABSENT = Raw()
 """The value of a `Raw` field that isn't in the JSON."""
 
 
-class Top(msgspec.Struct, frozen=True, gc=False):
+class TopLevel(msgspec.Struct, frozen=True, gc=False):
     """The top-level fields of a JSON document. If the document is a list, `items` has its undecoded items."""
 
     kind: str = ""
@@ -88,7 +88,7 @@ class Spec(msgspec.Struct, frozen=True, gc=False):
     unschedulable: bool = False
 
 
-class NodeFacts(msgspec.Struct, frozen=True, gc=False):
+class NodeSystemInfo(msgspec.Struct, frozen=True, gc=False):
     """A node's `status.nodeInfo`."""
 
     kubeletVersion: str = ""  # noqa: N815
@@ -115,7 +115,7 @@ class Status(msgspec.Struct, frozen=True, gc=False):
     images: Raw = ABSENT
     containerStatuses: tuple[ContainerStatus, ...] | None = None  # noqa: N815
     initContainerStatuses: tuple[ContainerStatus, ...] | None = None  # noqa: N815
-    nodeInfo: NodeFacts = NodeFacts()  # noqa: N815
+    nodeInfo: NodeSystemInfo = NodeSystemInfo()  # noqa: N815
 
 
 class Item(msgspec.Struct, frozen=True, gc=False):
@@ -128,35 +128,35 @@ class Item(msgspec.Struct, frozen=True, gc=False):
     status: Status = Status()
 
 
-_top = msgspec.json.Decoder(Top).decode
-_item = msgspec.json.Decoder(Item).decode
-_values = msgspec.json.Decoder().decode
+_decode_top_level = msgspec.json.Decoder(TopLevel).decode
+_decode_item = msgspec.json.Decoder(Item).decode
+_decode = msgspec.json.Decoder().decode
 
 
-def top(data: Any) -> Top | None:
+def decode_top_level(data: Any) -> TopLevel | None:
     """Decode a document's top level, or return None if its fields have unexpected types. Raises DecodeError."""
     try:
-        return _top(data)
+        return _decode_top_level(data)
     except msgspec.ValidationError:
         return None
 
 
-def item(raw: Any) -> Item | None:
+def decode_item(raw: Any) -> Item | None:
     """Decode an object's scheduling fields, or return None if it isn't shaped like a pod or a node.
 
     Raises DecodeError if the JSON is invalid.
     """
     try:
-        return _item(raw)
+        return _decode_item(raw)
     except msgspec.ValidationError:
         return None
 
 
-def values(raw: Any, header: tuple[str, str] = ("", "")) -> Any:
+def decode_values(raw: Any, default_type: tuple[str, str] = ("", "")) -> Any:
     """Decode a whole object into dicts and lists. `default_type` is the (apiVersion, kind) to fill in, if any."""
-    found = _values(raw)
-    if header[1] and isinstance(found, dict):
-        return {"apiVersion": header[0], **found, "kind": header[1]}
+    found = _decode(raw)
+    if default_type[1] and isinstance(found, dict):
+        return {"apiVersion": default_type[0], **found, "kind": default_type[1]}
     return found
 
 
@@ -171,8 +171,8 @@ RAW_SPEC_FIELDS = (
     "resourceClaims",
 )
 
-_parts = attrgetter(*RAW_SPEC_FIELDS)
-_container = attrgetter("name", "image", "resources", "ports", "restartPolicy")
+_raw_spec_fields = attrgetter(*RAW_SPEC_FIELDS)
+_container_fields = attrgetter("name", "image", "resources", "ports", "restartPolicy")
 
 
 class ObjectBuilder:
@@ -186,11 +186,14 @@ class ObjectBuilder:
         self._times: dict[str | None, float | None] = {}
         self.images: dict[str, Raw] = {}
 
-    def pod(self, decoded: Item) -> Pod:
+    def build_pod(self, decoded: Item) -> Pod:
         """Build a pod that matches `Pod.parse` in every field that scheduling uses. Raises FieldError."""
         meta, spec, status = decoded.metadata, decoded.spec, decoded.status
-        parts = [bytes(raw) if raw is not ABSENT else b"" for raw in _parts(spec)]
-        containers = tuple(map(_key, spec.containers)), tuple(map(_key, spec.initContainers))
+        parts = [bytes(raw) if raw is not ABSENT else b"" for raw in _raw_spec_fields(spec)]
+        containers = (
+            tuple(map(_container_key, spec.containers)),
+            tuple(map(_container_key, spec.initContainers)),
+        )
         scalars = (
             spec.priority,
             spec.priorityClassName,
@@ -202,22 +205,22 @@ class ObjectBuilder:
         key = (*parts, *containers, *scalars, owners)
         template = self._pods.get(key)
         if template is None:
-            template = self._pods[key] = _template(spec, parts, owners)
+            template = self._pods[key] = _parse_template(spec, parts, owners)
         namespace = meta.namespace or template.namespace
         return replace(
             template,
             name=meta.name,
             namespace=namespace,
             uid=meta.uid or f"{namespace}/{meta.name}",
-            labels=self.labels(meta.labels),
+            labels=self._parse_labels(meta.labels),
             resource_version=meta.resourceVersion,
-            creation_timestamp=self.time(meta.creationTimestamp),
-            deletion_timestamp=self.time(meta.deletionTimestamp),
+            creation_timestamp=self._parse_time(meta.creationTimestamp),
+            deletion_timestamp=self._parse_time(meta.deletionTimestamp),
             node_name=spec.nodeName,
-            volumes=_volumes(spec.volumes),
+            volumes=_parse_volumes(spec.volumes),
             phase=status.phase,
             reason=status.reason,
-            start_time=self.time(status.startTime),
+            start_time=self._parse_time(status.startTime),
             nominated_node_name=status.nominatedNodeName,
             resize=self._resize(template, status),
         )
@@ -236,8 +239,8 @@ class ObjectBuilder:
             statuses = [
                 {
                     "name": name,
-                    "resources": _values(resources),
-                    "allocatedResources": _values(allocated or b"null"),
+                    "resources": _decode(resources),
+                    "allocatedResources": _decode(allocated or b"null"),
                 }
                 for name, resources, allocated in reported
             ]
@@ -247,15 +250,15 @@ class ObjectBuilder:
         resize = self._resizes[key]
         if resize is None:
             return None
-        conditions = Fields.of({"conditions": _values(bytes(status.conditions) or b"null")}, "status")
+        conditions = Fields.of({"conditions": _decode(bytes(status.conditions) or b"null")}, "status")
         return replace(resize, infeasible=is_resize_infeasible(conditions))
 
-    def node(self, decoded: Item) -> Node:
+    def build_node(self, decoded: Item) -> Node:
         """Build a node that matches `Node.parse` in every field that filters use. Raises FieldError."""
         meta, spec, status = decoded.metadata, decoded.spec, decoded.status
         parts = tuple(map(bytes, (spec.taints, status.capacity, status.allocatable)))
         if parts not in self._nodes:
-            taints, capacity, allocatable = (_values(part) if part else None for part in parts)
+            taints, capacity, allocatable = (_decode(part) if part else None for part in parts)
             amounts = {"capacity": capacity, "allocatable": allocatable}
             self._nodes[parts] = checked_node(Node.parse({"spec": {"taints": taints}, "status": amounts}))
         self.images[meta.name] = status.images
@@ -263,7 +266,7 @@ class ObjectBuilder:
         return replace(
             self._nodes[parts],
             name=meta.name,
-            labels=self.labels(meta.labels),
+            labels=self._parse_labels(meta.labels),
             unschedulable=spec.unschedulable,
             manifest=manifest,
         )
@@ -276,35 +279,35 @@ class ObjectBuilder:
         raw = bytes(self.images.get(node.name, ABSENT))
         if not any(name in raw for name in wanted):
             return node
-        images = Fields.of({"images": _values(raw)}, "status").children("images")
+        images = Fields.of({"images": _decode(raw)}, "status").children("images")
         return replace(node, images=tuple(map(ContainerImage.read, images)))
 
-    def labels(self, raw: Raw) -> Mapping[str, str]:
+    def _parse_labels(self, raw: Raw) -> Mapping[str, str]:
         """Parse labels, sharing the result between objects that have the same ones."""
         key = bytes(raw)
         if key not in self._labels:
-            self._labels[key] = Fields.of({"labels": _values(key) if key else None}, "metadata").text_map(
+            self._labels[key] = Fields.of({"labels": _decode(key) if key else None}, "metadata").text_map(
                 "labels"
             )
         return self._labels[key]
 
-    def time(self, text: str | None) -> float | None:
+    def _parse_time(self, text: str | None) -> float | None:
         """Parse a timestamp, with a cache."""
         if text not in self._times:
             self._times[text] = Fields.of({"time": text}).time("time")
         return self._times[text]
 
 
-def _key(container: Container) -> tuple[Any, ...]:
+def _container_key(container: Container) -> tuple[Any, ...]:
     """Return a key that is equal for containers whose scheduling fields are equal."""
-    name, image, *raws = _container(container)
+    name, image, *raws = _container_fields(container)
     return (name, image, *[bytes(raw) for raw in raws])
 
 
-def _template(spec: Spec, parts: list[bytes], owners: bytes) -> Pod:
+def _parse_template(spec: Spec, parts: list[bytes], owners: bytes) -> Pod:
     """Parse a spec into a nameless template pod. `parts` has the bytes of each field in `RAW_SPEC_FIELDS`."""
     spec_values: dict[str, Any] = {
-        name: _values(part) for name, part in zip(RAW_SPEC_FIELDS, parts, strict=True) if part
+        name: _decode(part) for name, part in zip(RAW_SPEC_FIELDS, parts, strict=True) if part
     }
     for name in ("containers", "initContainers"):
         spec_values[name] = [
@@ -312,7 +315,7 @@ def _template(spec: Spec, parts: list[bytes], owners: bytes) -> Pod:
                 "name": one.name,
                 "image": one.image,
                 **{
-                    part: _values(raw)
+                    part: _decode(raw)
                     for part in ("resources", "ports", "restartPolicy")
                     if (raw := bytes(getattr(one, part)))
                 },
@@ -321,11 +324,11 @@ def _template(spec: Spec, parts: list[bytes], owners: bytes) -> Pod:
         ]
     for name in ("priority", "priorityClassName", "preemptionPolicy", "schedulerName", "hostNetwork"):
         spec_values[name] = getattr(spec, name)
-    metadata = {"ownerReferences": _values(owners) if owners else None}
+    metadata = {"ownerReferences": _decode(owners) if owners else None}
     return checked_pod(Pod.parse({"metadata": metadata, "spec": spec_values}))
 
 
-def _volumes(volumes: tuple[Any, ...]) -> tuple[Volume, ...]:
+def _parse_volumes(volumes: tuple[Any, ...]) -> tuple[Volume, ...]:
     """Parse the volumes that affect scheduling, and drop the others."""
     relevant = [msgspec.structs.asdict(one) for one in volumes if one != PodVolume(one.name)]
     return (

@@ -4,10 +4,10 @@ from typing import NamedTuple
 
 from kubedev.api.parsing.dump_kinds import DRA_GROUP, DRA_RESOURCES, DUMP_COMMAND, KINDS, Kind
 
-__all__ = ["DRA_GROUP", "DRA_RESOURCES", "DUMP_COMMAND", "KINDS", "Kind", "Listing"]
+__all__ = ["DRA_GROUP", "DRA_RESOURCES", "DUMP_COMMAND", "KINDS", "Kind", "KubectlResult"]
 
 
-class Listing(NamedTuple):
+class KubectlResult(NamedTuple):
     """The result of running `kubectl get` for one kind.
 
     Attributes:

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
-from kubedev.tools.dump.kinds import DRA_GROUP, KINDS, Kind, Listing
+from kubedev.tools.dump.kinds import DRA_GROUP, KINDS, Kind, KubectlResult
 from kubedev.tools.dump.sources import DumpError
 
 __all__ = ["Kubectl", "LiveCluster", "fetch_cluster"]
@@ -28,11 +28,11 @@ class KubectlError(DumpError):
     """A kubectl command failed. The message is usually kubectl's own."""
 
     @property
-    def forbidden(self) -> bool:
+    def is_forbidden(self) -> bool:
         return "Error from server (Forbidden)" in str(self)  # a proxy's "Forbidden" isn't about permissions
 
     @property
-    def unknown_kind(self) -> bool:
+    def is_unknown_kind(self) -> bool:
         return "doesn't have a resource type" in str(self)
 
 
@@ -78,7 +78,7 @@ class LiveCluster:
 
     version: str
     namespace: str
-    listings: Mapping[str, Listing]
+    kubectl_results: Mapping[str, KubectlResult]
 
 
 def fetch_cluster(kubectl: Kubectl, namespace: str = "") -> LiveCluster:
@@ -86,23 +86,23 @@ def fetch_cluster(kubectl: Kubectl, namespace: str = "") -> LiveCluster:
     version = server_version(kubectl)
     namespace = namespace or current_namespace(kubectl)
 
-    def fetch(kind: Kind) -> Listing:
+    def fetch(kind: Kind) -> KubectlResult:
         return list_kind(kubectl, kind, namespace)
 
     # These two come first, so that an expired login fails once instead of once for every kind.
-    listings = {}
+    kubectl_results = {}
     for name in ("Node", "Pod"):
-        listing = listings[name] = fetch(KINDS[name])
-        if not listing.data:
+        kubectl_result = kubectl_results[name] = fetch(KINDS[name])
+        if not kubectl_result.data:
             raise DumpError(
-                f"can't list {KINDS[name].plural}, which kubedev needs to run the scheduler: {listing.problem}. "
+                f"can't list {KINDS[name].plural}, which kubedev needs to run the scheduler: {kubectl_result.problem}. "
                 "Ask an administrator for access or for a dump. "
                 "Until then, `kubectl describe pod` shows the scheduler's own message."
             )
-    others = {name: kind for name, kind in KINDS.items() if name not in listings}
+    others = {name: kind for name, kind in KINDS.items() if name not in kubectl_results}
     with ThreadPoolExecutor(PARALLEL_REQUESTS) as pool:
-        listings.update(zip(others, pool.map(fetch, others.values()), strict=True))
-    return LiveCluster(version, namespace, listings)
+        kubectl_results.update(zip(others, pool.map(fetch, others.values()), strict=True))
+    return LiveCluster(version, namespace, kubectl_results)
 
 
 def server_version(kubectl: Kubectl) -> str:
@@ -114,7 +114,7 @@ def server_version(kubectl: Kubectl) -> str:
             ]
         )
     except KubectlError as error:
-        if error.forbidden:
+        if error.is_forbidden:
             return ""
         raise DumpError(
             f"kubectl can't connect to the cluster. Check --context, --kubeconfig and your login. It says: {error}"
@@ -133,7 +133,7 @@ def current_namespace(kubectl: Kubectl) -> str:
     return output.decode(errors="replace").strip() or "default"
 
 
-def list_kind(kubectl: Kubectl, kind: Kind, namespace: str) -> Listing:
+def list_kind(kubectl: Kubectl, kind: Kind, namespace: str) -> KubectlResult:
     """List one kind in the whole cluster or, if that is forbidden, in one namespace."""
 
     def get(scope: str) -> bytes:
@@ -142,18 +142,18 @@ def list_kind(kubectl: Kubectl, kind: Kind, namespace: str) -> Listing:
         return data
 
     try:
-        return Listing(get("--all-namespaces"))
+        return KubectlResult(get("--all-namespaces"))
     except KubectlError as error:
-        if error.unknown_kind and kind.group == DRA_GROUP:
-            return Listing(served=False)
-        if not error.forbidden:
-            return Listing(problem=str(error).rstrip("."))
+        if error.is_unknown_kind and kind.group == DRA_GROUP:
+            return KubectlResult(served=False)
+        if not error.is_forbidden:
+            return KubectlResult(problem=str(error).rstrip("."))
     if kind.namespaced:
         try:
-            return Listing(
+            return KubectlResult(
                 get(f"--namespace={namespace}"), f"forbidden outside namespace {namespace}", namespace
             )
         except KubectlError as error:
-            if not error.forbidden:
-                return Listing(problem=str(error).rstrip("."))
-    return Listing(problem="forbidden")
+            if not error.is_forbidden:
+                return KubectlResult(problem=str(error).rstrip("."))
+    return KubectlResult(problem="forbidden")

@@ -14,7 +14,7 @@ from kubedev.api.types.storage import PersistentVolumeClaim
 from kubedev.scheduler.event_handlers import FINISHED_PHASES
 from kubedev.scheduler.plugins.volumes.pod_claims import pod_claims
 from kubedev.tools.dump.dump import Dump
-from kubedev.tools.dump.kinds import KINDS, Listing
+from kubedev.tools.dump.kinds import KINDS, KubectlResult
 
 __all__ = ["Gap", "Inventory", "missing_kinds"]
 
@@ -26,7 +26,7 @@ class Gap(NamedTuple):
     """
 
     sentence: str
-    decisive: bool
+    can_change_verdict: bool
 
 
 class Inventory:
@@ -35,16 +35,18 @@ class Inventory:
     With --live, `kubectl_results` says exactly which lists are incomplete, so an empty list doesn't count as missing.
     """
 
-    def __init__(self, dump: Dump, listings: Mapping[str, Listing] | None = None) -> None:
-        self._dump, self._listings = dump, listings or {}
+    def __init__(self, dump: Dump, kubectl_results: Mapping[str, KubectlResult] | None = None) -> None:
+        self._dump, self._kubectl_results = dump, kubectl_results or {}
 
     def lacks(self, kind: str, namespace: str | None = None) -> bool:
         """Return whether objects of a kind may be missing. Pass a `namespace` if only that namespace matters."""
-        if (listing := self._listings.get(kind)) is not None:
-            return bool(listing.problem) and listing.namespace != namespace
+        if (kubectl_result := self._kubectl_results.get(kind)) is not None:
+            return bool(kubectl_result.problem) and kubectl_result.namespace != namespace
         return not self._dump.objects.get(kind)
 
-    def gaps(self, kinds: str, task: str, namespace: str | None = None, decisive: bool = True) -> list[Gap]:
+    def find_gaps(
+        self, kinds: str, task: str, namespace: str | None = None, can_change_verdict: bool = True
+    ) -> list[Gap]:
         """Return one `Gap` that names the missing kinds among `kinds`, or an empty list if none is missing.
 
         `kinds` is a space-separated list. `task` completes the sentence "kubedev can't ...".
@@ -52,25 +54,33 @@ class Inventory:
         missing = [kind for kind in kinds.split() if self.lacks(kind, namespace)]
         if not missing:
             return []
-        if self._listings:
-            names = ", ".join(f"{KINDS[kind].plural} ({self._listings[kind].problem})" for kind in missing)
-            return [Gap(f"kubectl couldn't list {names}, so kubedev can't {task}.", decisive)]
+        if self._kubectl_results:
+            names = ", ".join(
+                f"{KINDS[kind].plural} ({self._kubectl_results[kind].problem})" for kind in missing
+            )
+            return [Gap(f"kubectl couldn't list {names}, so kubedev can't {task}.", can_change_verdict)]
         *others, last = missing
         names = f"{', '.join(others)} or {last}" if others else last
         resources = ",".join(KINDS[kind].short for kind in missing)
         advice = f"If your cluster has any, add `{resources}` to the kubectl command that creates the dump."
-        return [Gap(f"The dump has no {names} objects, so kubedev can't {task}. {advice}", decisive)]
+        return [
+            Gap(f"The dump has no {names} objects, so kubedev can't {task}. {advice}", can_change_verdict)
+        ]
 
     def for_pod(self, pod: Pod, fits: bool, is_new: bool = False) -> Iterator[Gap]:
         """Yield the gaps that matter for a pod that has no node.
 
         `fits` is kubedev's result for the pod. `is_new` means that the pod comes from a manifest, not from the dump.
         """
-        if self._listings:
-            yield from self.gaps("Pod", "count what the other pods use")
+        if self._kubectl_results:
+            yield from self.find_gaps("Pod", "count what the other pods use")
             if is_new:
-                yield from self.gaps("LimitRange", "apply the namespace's default requests", pod.namespace)
-                yield from self.gaps("ResourceQuota", "tell whether a quota applies", pod.namespace, False)
+                yield from self.find_gaps(
+                    "LimitRange", "apply the namespace's default requests", pod.namespace
+                )
+                yield from self.find_gaps(
+                    "ResourceQuota", "tell whether a quota applies", pod.namespace, False
+                )
         elif self._omits_system_pods:
             yield Gap(
                 "The nodes have the kube-proxy image, but the dump has no pods in kube-system, so it seems to "
@@ -80,76 +90,80 @@ class Inventory:
         elif self._dump.nodes and not self._dump.pod_documents:
             yield Gap("The dump has no pods, so kubedev assumed that every node is empty.", False)
         for claim in pod_claims(pod):
-            found = self._dump.objects.get("PersistentVolumeClaim", {}).get(f"{pod.namespace}/{claim.name}")
-            if found is None:
+            volume_claim = self._dump.objects.get("PersistentVolumeClaim", {}).get(
+                f"{pod.namespace}/{claim.name}"
+            )
+            if volume_claim is None:
                 if self.lacks("PersistentVolumeClaim", pod.namespace):
                     kinds = "PersistentVolumeClaim PersistentVolume StorageClass CSINode"
-                    yield from self.gaps(kinds, "check the pod's volumes", pod.namespace)
+                    yield from self.find_gaps(kinds, "check the pod's volumes", pod.namespace)
             else:
-                yield from self._for_volume(found, fits)
+                yield from self._for_volume(volume_claim, fits)
         if pod.resource_claims:
             yield from self._for_devices(pod, fits)
         if selects_namespaces(pod) or (fits and self.lacks("Namespace") and self._others_select_namespaces):
-            yield from self.gaps("Namespace", "evaluate the namespaceSelector of a pod affinity rule")
-        replicated = any(owner.kind == "ReplicaSet" for owner in pod.owner_references)
-        if fits and replicated and not pod.topology_spread_constraints:  # default spreading affects the score
+            yield from self.find_gaps("Namespace", "evaluate the namespaceSelector of a pod affinity rule")
+        has_replica_set = any(owner.kind == "ReplicaSet" for owner in pod.owner_references)
+        # Default topology spreading uses these kinds to score the nodes.
+        if fits and has_replica_set and not pod.topology_spread_constraints:
             task = "predict which of the feasible nodes wins"
-            yield from self.gaps("Service ReplicaSet", task, pod.namespace, decisive=False)
+            yield from self.find_gaps("Service ReplicaSet", task, pod.namespace, can_change_verdict=False)
 
     def for_preemption(self) -> list[Gap]:
         """Return the gaps that matter for predicting which pods a preemption evicts."""
-        return self.gaps("PodDisruptionBudget", "check PodDisruptionBudgets", decisive=False)
+        return self.find_gaps("PodDisruptionBudget", "check PodDisruptionBudgets", can_change_verdict=False)
 
     def _for_volume(self, claim: PersistentVolumeClaim, fits: bool) -> Iterator[Gap]:
         if claim.volume_name:
-            volume = self._named("PersistentVolume", claim.volume_name)
+            volume = self._find_cluster_scoped("PersistentVolume", claim.volume_name)
             if volume is None:
-                yield from self.gaps("PersistentVolume", "check where the pod's volumes can be used")
+                yield from self.find_gaps("PersistentVolume", "check where the pod's volumes can be used")
             elif fits and "csi" in volume.sources:
                 yield from self._for_attach_limit(volume.sources["csi"].get("driver", ""))
             return
-        storage_class = self._named("StorageClass", claim.storage_class_name or "")
+        storage_class = self._find_cluster_scoped("StorageClass", claim.storage_class_name or "")
         if storage_class is None:
             if claim.storage_class_name:
-                yield from self.gaps("StorageClass", "tell when the pod's volumes are bound")
+                yield from self.find_gaps("StorageClass", "tell when the pod's volumes are bound")
             return
         if storage_class.volume_binding_mode != "WaitForFirstConsumer":
             return  # the pod has to wait until the claim is bound, so no other kind matters
         driver = storage_class.provisioner
         if not fits and driver == "kubernetes.io/no-provisioner":
-            yield from self.gaps("PersistentVolume", "look for a volume that the pod could use")
+            yield from self.find_gaps("PersistentVolume", "look for a volume that the pod could use")
         if "/" in driver:  # not the name of a CSI driver
             return
-        found, task = self._named("CSIDriver", driver), "check whether there is room for a new volume"
-        if found is None and fits and self.lacks("CSIDriver"):
-            yield from self.gaps("CSIDriver CSIStorageCapacity", task)
-        elif found is not None and found.storage_capacity and not fits:
-            yield from self.gaps("CSIStorageCapacity", task)
+        csi_driver = self._find_cluster_scoped("CSIDriver", driver)
+        task = "check whether there is room for a new volume"
+        if csi_driver is None and fits and self.lacks("CSIDriver"):
+            yield from self.find_gaps("CSIDriver CSIStorageCapacity", task)
+        elif csi_driver is not None and csi_driver.storage_capacity and not fits:
+            yield from self.find_gaps("CSIStorageCapacity", task)
         if fits:
             yield from self._for_attach_limit(driver, new_volumes=1)
 
     def _for_attach_limit(self, driver: str, new_volumes: int = 0) -> Iterator[Gap]:
         task = "check volume attach limits"
-        yield from self.gaps("CSINode", task)
+        yield from self.find_gaps("CSINode", task)
         limit = self._attach_limits.get(driver)
         if limit is None:
             return
         # The limit can only be exceeded if the driver has more volumes than that in the whole cluster.
         if self._volume_counts.get(driver, 0) + new_volumes > limit:
-            yield from self.gaps("VolumeAttachment PersistentVolumeClaim", task)
-        elif self._listings:
-            yield from self.gaps("PersistentVolume", task)
+            yield from self.find_gaps("VolumeAttachment PersistentVolumeClaim", task)
+        elif self._kubectl_results:
+            yield from self.find_gaps("PersistentVolume", task)
 
     def _for_devices(self, pod: Pod, fits: bool) -> Iterator[Gap]:
         task = "check the pod's ResourceClaims"
         if not fits:
-            templates = any(claim.resource_claim_template_name for claim in pod.resource_claims)
+            uses_templates = any(claim.resource_claim_template_name for claim in pod.resource_claims)
             kinds = "ResourceClaim ResourceSlice DeviceClass"
-            if templates and self.lacks("ResourceClaim", pod.namespace):
+            if uses_templates and self.lacks("ResourceClaim", pod.namespace):
                 kinds += " ResourceClaimTemplate"
-            yield from self.gaps(kinds, task, pod.namespace)
-        elif self._listings:
-            yield from self.gaps("ResourceClaim", "tell which devices are already allocated")
+            yield from self.find_gaps(kinds, task, pod.namespace)
+        elif self._kubectl_results:
+            yield from self.find_gaps("ResourceClaim", "tell which devices are already allocated")
         elif self._allocations_are_missing:
             yield Gap(
                 "Running pods use ResourceClaims that aren't in the dump, so kubedev can't tell which devices "
@@ -157,11 +171,11 @@ class Inventory:
                 True,
             )
 
-    def _named(self, kind: str, name: str) -> Any:
+    def _find_cluster_scoped(self, kind: str, name: str) -> Any:
         return self._dump.objects.get(kind, {}).get(f"/{name}")
 
     @cached_property
-    def _running(self) -> list[Pod]:
+    def _running_pods(self) -> list[Pod]:
         return [pod for pod in self._dump.pods.values() if pod.node_name and pod.phase not in FINISHED_PHASES]
 
     @cached_property
@@ -179,13 +193,15 @@ class Inventory:
     @cached_property
     def _others_select_namespaces(self) -> bool:
         """Whether the required anti-affinity of a running pod depends on the labels of namespaces."""
-        return any(selects_namespaces(pod, only_anti=True) for pod in self._running if pod.affinity)
+        return any(
+            selects_namespaces(pod, anti_affinity_only=True) for pod in self._running_pods if pod.affinity
+        )
 
     @cached_property
     def _allocations_are_missing(self) -> bool:
         """Whether running pods use ResourceClaims although the dump has no allocated claim."""
         allocated = any(claim.allocation is not None for claim in self._dump.of("ResourceClaim"))
-        return not allocated and any(pod.resource_claims for pod in self._running)
+        return not allocated and any(pod.resource_claims for pod in self._running_pods)
 
     @cached_property
     def _attach_limits(self) -> dict[str, int]:
@@ -200,11 +216,11 @@ class Inventory:
         return Counter(volume.sources.get("csi", {}).get("driver", "") for volume in volumes)
 
 
-def selects_namespaces(pod: Pod, only_anti: bool = False) -> bool:
+def selects_namespaces(pod: Pod, anti_affinity_only: bool = False) -> bool:
     """Return whether a required pod affinity or anti-affinity term depends on the labels of namespaces."""
     if pod.affinity is None:
         return False
-    parts = (pod.affinity.pod_anti_affinity, None if only_anti else pod.affinity.pod_affinity)
+    parts = (pod.affinity.pod_anti_affinity, None if anti_affinity_only else pod.affinity.pod_affinity)
     selectors = (term.namespace_selector for part in parts if part for term in part.required)
     return any(one is not None and (one.match_labels or one.match_expressions) for one in selectors)
 

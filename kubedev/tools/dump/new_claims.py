@@ -55,18 +55,22 @@ def _create_volume_claims(dump: Dump, pods: Sequence[Pod]) -> list[PersistentVol
 
     These are unbound claims from the manifests, and newly created claims for ephemeral volumes.
     """
-    known = dump.objects.get("PersistentVolumeClaim", {})
-    new: dict[str, PersistentVolumeClaim] = {}
+    existing_claims = dump.objects.get("PersistentVolumeClaim", {})
+    new_claims: dict[str, PersistentVolumeClaim] = {}
     mounts = [(pod, volume) for pod in pods for volume in pod.volumes]
     for pod, volume in mounts:
         if (claimed := claim_name_of(pod, volume)) is None:
             continue
         key = f"{pod.namespace}/{claimed.name}"
-        if key not in known and claimed.is_ephemeral:
-            new[key] = volumes.ephemeral_claim(pod, volume, claimed.name)
-        elif key in known and not is_stored(known[key].manifest) and not is_fully_bound(known[key]):
-            new[key] = known[key]
-    return list(new.values())
+        if key not in existing_claims and claimed.is_ephemeral:
+            new_claims[key] = volumes.ephemeral_claim(pod, volume, claimed.name)
+        elif (
+            key in existing_claims
+            and not is_stored(existing_claims[key].manifest)
+            and not is_fully_bound(existing_claims[key])
+        ):
+            new_claims[key] = existing_claims[key]
+    return list(new_claims.values())
 
 
 def _bind_new_claims(dump: Dump, claims: Sequence[PersistentVolumeClaim]) -> None:
@@ -75,13 +79,13 @@ def _bind_new_claims(dump: Dump, claims: Sequence[PersistentVolumeClaim]) -> Non
     A claim without a StorageClass gets the default one. It is then bound to a volume if possible, unless its class
     waits for the scheduler (WaitForFirstConsumer).
     """
-    free: dict[str, PersistentVolume] = {
+    free_volumes: dict[str, PersistentVolume] = {
         one.name: replace(one, phase=volumes.phase_of(one, Storage()) if one.claim_ref is None else one.phase)
         for one in dump.of("PersistentVolume")
     }
-    for volume in free.values():
+    for volume in free_volumes.values():
         dump.put(volume)
-    storage = Storage(volumes=free, classes={one.name: one for one in dump.of("StorageClass")})
+    storage = Storage(volumes=free_volumes, classes={one.name: one for one in dump.of("StorageClass")})
     for claim in claims:
         claim = volumes.with_default_class(storage, claim)
         chosen_volume = volumes.volume_for(storage, claim)
@@ -94,6 +98,6 @@ def _bind_new_claims(dump: Dump, claims: Sequence[PersistentVolumeClaim]) -> Non
                 "provisioner may pick a zone in which a pod doesn't fit."
             )
         if chosen_volume is not None:
-            free.pop(chosen_volume.name, None)
+            free_volumes.pop(chosen_volume.name, None)
         for changed in (claim,) if chosen_volume is None else volumes.bind(chosen_volume, claim):
             dump.put(changed)

@@ -11,13 +11,13 @@ from typing import Any
 
 from kubedev.tools.dump.sources import DumpError
 
-__all__ = ["Holding", "NodeFile", "node_file"]
+__all__ = ["DeviceAssignment", "NodeFile", "read_node_file"]
 
 MAX_FILE_BYTES = 8 << 20
 
 
 @dataclass(frozen=True, slots=True)
-class Holding:
+class DeviceAssignment:
     """The devices of one resource that a container holds.
 
     `pod` is the pod's UID if the file is a checkpoint, and its `namespace/name` otherwise.
@@ -39,12 +39,12 @@ class NodeFile:
     """
 
     source: str
-    holdings: tuple[Holding, ...]
+    assignments: tuple[DeviceAssignment, ...]
     registered: tuple[str, ...] = ()
     problem: str = ""
 
 
-def node_file(data: Any, source: str) -> NodeFile | None:
+def read_node_file(data: Any, source: str) -> NodeFile | None:
     """Read a node file, or return None if the data is some other kind of file. Raises DumpError."""
     if len(data) > MAX_FILE_BYTES or not any(
         mark in bytes(data) for mark in (b"PodDeviceEntries", b"odResources", b"pod_resources", b"numa_nodes")
@@ -59,11 +59,11 @@ def node_file(data: Any, source: str) -> NodeFile | None:
     if not isinstance(values, dict) or "kind" in values:
         return None
     if "Data" in values and "Checksum" in values:
-        return checkpoint(bytes(data).decode(), source)
-    listed = values.get("podResources", values.get("pod_resources"))
+        return read_checkpoint_file(bytes(data).decode(), source)
+    pod_list = values.get("podResources", values.get("pod_resources"))
     try:
-        if isinstance(listed, list):
-            return NodeFile(source, tuple(pod_resources(listed)))
+        if isinstance(pod_list, list):
+            return NodeFile(source, tuple(read_pod_resources(pod_list)))
         if "numa_nodes" in values and "cpus" in values:
             return NodeFile(source, tuple(read_devices_output(values["numa_nodes"])))
     except (KeyError, TypeError, ValueError, OverflowError):
@@ -73,13 +73,13 @@ def node_file(data: Any, source: str) -> NodeFile | None:
     return None
 
 
-def checkpoint(text: str, source: str) -> NodeFile:
+def read_checkpoint_file(text: str, source: str) -> NodeFile:
     """Read a kubelet_internal_checkpoint the way a kubelet does when it starts."""
     from kubedev.core.checkpoint import read_checkpoint  # most dumps come without a checkpoint
 
     pods, registered, problem = read_checkpoint(text)
-    found = tuple(
-        Holding(
+    assignments = tuple(
+        DeviceAssignment(
             uid,
             container,
             resource,
@@ -90,39 +90,39 @@ def checkpoint(text: str, source: str) -> NodeFile:
         for container, resources in containers.items()
         for resource, info in resources.items()
     )
-    return NodeFile(source, found, registered, problem or "")
+    return NodeFile(source, assignments, registered, problem or "")
 
 
-def pod_resources(listed: list[Any]) -> Iterator[Holding]:
+def read_pod_resources(pod_list: list[Any]) -> Iterator[DeviceAssignment]:
     """Read the pods in a PodResources `List` response. Field names can be camelCase (from grpcurl) or snake_case."""
-    for pod in dicts(listed):
-        for container in dicts(get(pod, "containers")):
-            for device in dicts(get(container, "devices")):
-                nodes = dicts(get(device.get("topology") or {}, "nodes"))
+    for pod in objects_in_list(pod_list):
+        for container in objects_in_list(first_field(pod, "containers")):
+            for device in objects_in_list(first_field(container, "devices")):
+                nodes = objects_in_list(first_field(device.get("topology") or {}, "nodes"))
                 numa = tuple(sorted(int(node.get("ID", node.get("id", 0))) for node in nodes))
-                ids = tuple(map(str, get(device, "deviceIds", "device_ids") or ()))
-                resource = str(get(device, "resourceName", "resource_name") or "")
+                ids = tuple(map(str, first_field(device, "deviceIds", "device_ids") or ()))
+                resource = str(first_field(device, "resourceName", "resource_name") or "")
                 name = f"{pod.get('namespace', 'default')}/{pod.get('name', '')}"
-                yield Holding(name, str(container.get("name", "")), resource, ids, numa)
+                yield DeviceAssignment(name, str(container.get("name", "")), resource, ids, numa)
 
 
-def read_devices_output(nodes: list[Any]) -> Iterator[Holding]:
+def read_devices_output(nodes: list[Any]) -> Iterator[DeviceAssignment]:
     """Read the output of `kubedev devices --json`."""
-    for node in dicts(nodes):
+    for node in objects_in_list(nodes):
         numa = () if node.get("id") is None else (int(node["id"]),)
-        for device in dicts(node.get("devices")):
-            for holder in dicts(device.get("holders")):
+        for device in objects_in_list(node.get("devices")):
+            for holder in objects_in_list(device.get("holders")):
                 name = f"{holder['namespace']}/{holder['pod']}"
-                yield Holding(
+                yield DeviceAssignment(
                     name, str(holder["container"]), str(device["resource"]), (str(device["id"]),), numa
                 )
 
 
-def dicts(values: Any) -> list[Mapping[str, Any]]:
+def objects_in_list(values: Any) -> list[Mapping[str, Any]]:
     """Return the items of a list that are objects."""
     return [one for one in values or () if isinstance(one, dict)]
 
 
-def get(values: Mapping[str, Any], *names: str) -> Any:
+def first_field(values: Mapping[str, Any], *names: str) -> Any:
     """Return the value of the first of these fields that is present, or None."""
     return next((values[name] for name in names if name in values), None)

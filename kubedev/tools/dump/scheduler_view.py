@@ -20,14 +20,14 @@ from kubedev.scheduler.preemption.nominator import Nominator
 from kubedev.scheduler.preemption.preemption import DefaultPreemption
 from kubedev.scheduler.queue.queue import SchedulingQueue
 from kubedev.scheduler.scheduler_state import Listers, SchedulerState, snapshot_of
-from kubedev.tools.dump.detect_version import Rules, choose_rules
+from kubedev.tools.dump.detect_version import VersionRules, choose_rules
 from kubedev.tools.dump.dump import Dump
-from kubedev.tools.dump.kinds import Listing
+from kubedev.tools.dump.kinds import KubectlResult
 from kubedev.tools.dump.sources import DumpError
 
 __all__ = ["LoadedCluster", "SchedulerView", "build_view"]
 
-OWNERS = ("ReplicationController", "ReplicaSet", "StatefulSet")
+OWNER_KINDS = ("ReplicationController", "ReplicaSet", "StatefulSet")
 """The workload kinds whose selectors the scheduler uses for default topology spreading."""
 
 
@@ -40,10 +40,10 @@ class SchedulerView:
     """
 
     state: SchedulerState
-    rules: Rules = field(default_factory=Rules)
-    listings: Mapping[str, Listing] = field(default_factory=dict, repr=False)
+    rules: VersionRules = field(default_factory=VersionRules)
+    kubectl_results: Mapping[str, KubectlResult] = field(default_factory=dict, repr=False)
 
-    def adapt(self, pod: Pod) -> Pod:
+    def apply_feature_gates(self, pod: Pod) -> Pod:
         """Return the pod as this Kubernetes version sees it, ignoring the fields whose feature gates are off."""
         return apply_gates(pod, self.rules.gates)
 
@@ -76,11 +76,11 @@ class SchedulerView:
             for plugin in framework.plugins:
                 if isinstance(plugin, DefaultPreemption):
                     framework = framework.without_plugin(plugin.name)
-        return schedule_one(framework, self.adapt(pod), self.snapshot, start)
+        return schedule_one(framework, self.apply_feature_gates(pod), self.snapshot, start)
 
     def with_cache(self, cache: Cache) -> "SchedulerView":
         """Return a copy of this view with different nodes and pods."""
-        return SchedulerView(replace(self.state, cache=cache), self.rules, self.listings)
+        return SchedulerView(replace(self.state, cache=cache), self.rules, self.kubectl_results)
 
     def with_pod(self, pod: Pod) -> "SchedulerView":
         """Return a copy of this view in which the pod runs on the node that `pod.node_name` names."""
@@ -92,9 +92,9 @@ class LoadedCluster:
     """A dump, the Kubernetes version to simulate for it, and the namespace that the user selected, if any."""
 
     dump: Dump
-    rules: Rules
+    rules: VersionRules
     namespace: str = ""
-    listings: Mapping[str, Listing] = field(default_factory=dict, repr=False)
+    kubectl_results: Mapping[str, KubectlResult] = field(default_factory=dict, repr=False)
 
     def __post_init__(self) -> None:
         self.dump.gates = self.rules.gates  # manifests that are loaded later need the gates
@@ -102,10 +102,10 @@ class LoadedCluster:
     def scheduler_view(self, pods: Iterable[Pod] = ()) -> SchedulerView:
         """Build the scheduler's view. `pods` are the pods that will be scheduled, as in `build_view`."""
         view = build_view(self.dump, pods, self.rules)
-        return SchedulerView(view.state, view.rules, self.listings)
+        return SchedulerView(view.state, view.rules, self.kubectl_results)
 
 
-def build_view(dump: Dump, pods: Iterable[Pod] = (), rules: Rules | None = None) -> SchedulerView:
+def build_view(dump: Dump, pods: Iterable[Pod] = (), rules: VersionRules | None = None) -> SchedulerView:
     """Build the scheduler's view of a dump. By default, the Kubernetes version is detected from the dump.
 
     `pods` are the pods that will be scheduled. They aren't added to the view, but they determine which node images
@@ -114,9 +114,9 @@ def build_view(dump: Dump, pods: Iterable[Pod] = (), rules: Rules | None = None)
     pods = tuple(pods)
     rules = rules or choose_rules(dump)
     if any(pod.resource_claims for pod in pods):
-        rules = replace(rules, dra=True)
+        rules = replace(rules, dra_enabled=True)
     gates = rules.gates
-    with_images(dump, pods)
+    load_node_images(dump, pods)
     bound = [
         apply_gates(pod, gates)
         for pod in dump.pods.values()
@@ -131,7 +131,7 @@ def build_view(dump: Dump, pods: Iterable[Pod] = (), rules: Rules | None = None)
     listers = Listers(
         tuple(dump.of("Namespace")),
         tuple(dump.of("Service")),
-        tuple(workload for kind in OWNERS for workload in dump.of(kind)),
+        tuple(workload for kind in OWNER_KINDS for workload in dump.of(kind)),
         tuple(dump.of("PodDisruptionBudget")),
         Storage(**{
             name: {key_of(one): one for one in dump.of(kind.__name__)} for kind, name in STORAGE_KINDS.items()
@@ -160,7 +160,7 @@ def profiles_for(dump: Dump, gates: frozenset[str]) -> tuple[Framework, ...]:
         raise DumpError(f"KubeSchedulerConfiguration: {error}") from None
 
 
-def with_images(dump: Dump, pods: Iterable[Pod]) -> None:
+def load_node_images(dump: Dump, pods: Iterable[Pod]) -> None:
     """Load the image lists of the nodes that have one of these pods' images, for the ImageLocality score."""
     if dump.object_builder is None:
         return

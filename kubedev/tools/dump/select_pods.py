@@ -18,9 +18,9 @@ __all__ = [
     "SelectedPod",
     "all_waiting",
     "asked_in_manifest",
+    "differ_only_in_name",
     "pods_in_manifest",
     "pods_in_manifests",
-    "same_shape",
     "select_by_name",
     "select_in_manifests",
     "similar_pod_names",
@@ -51,9 +51,9 @@ def select_by_name(dump: Dump, name: str) -> SelectedPod:
     if len(names) > 1:
         raise DumpError(f"several pods are named {name}. Choose from {', '.join(sorted(names)[:6])}")
     if not names or names[0] not in dump.pods:
-        close = similar_pod_names(dump, name) if len(dump.pods) < 10_000 else []
+        suggestions = similar_pod_names(dump, name) if len(dump.pods) < 10_000 else []
         count = "1 pod" if len(dump.pods) == 1 else f"{len(dump.pods)} pods"
-        hint = f". Did you mean {' or '.join(close)}?" if close else f". The dump has {count}."
+        hint = f". Did you mean {' or '.join(suggestions)}?" if suggestions else f". The dump has {count}."
         doubts = "".join(f" {sentence}" for sentence in dump.uncertain[:1])
         raise DumpError(f"{name} is neither a file nor a pod in the dump{hint}{doubts}")
     return SelectedPod(dump.pod(names[0]))
@@ -61,12 +61,12 @@ def select_by_name(dump: Dump, name: str) -> SelectedPod:
 
 def similar_pod_names(dump: Dump, name: str) -> list[str]:
     """Return up to three pods that the user may have meant. Pods without a node come first."""
-    short = {key: key if "/" in name else key.partition("/")[2] for key in dump.pods}
-    near = get_close_matches(name, set(short.values()), 12, 0.5)
-    keys = [key for key in short if short[key] in near]
+    comparable_names = {key: key if "/" in name else key.partition("/")[2] for key in dump.pods}
+    matches = get_close_matches(name, set(comparable_names.values()), 12, 0.5)
+    keys = [key for key in comparable_names if comparable_names[key] in matches]
 
     def order(key: str) -> tuple[bool, int]:
-        return bool(dump.pods[key].node_name), near.index(short[key])
+        return bool(dump.pods[key].node_name), matches.index(comparable_names[key])
 
     return sorted(keys, key=order)[:3]
 
@@ -87,7 +87,7 @@ def select_in_manifests(
     dump: Dump, paths: Sequence[str], recursive: bool = False, namespace: str = ""
 ) -> list[SelectedPod]:
     """Like `pods_in_manifests`, but group the pods that differ only in name."""
-    return _group(pods_in_manifests(dump, paths, recursive, namespace))
+    return _group_identical(pods_in_manifests(dump, paths, recursive, namespace))
 
 
 def pods_in_manifest(dump: Dump, path: str) -> list[Pod]:
@@ -107,33 +107,37 @@ def all_waiting(dump: Dump) -> list[SelectedPod]:
         if (not pod.node_name and pod.phase in ("", "Pending")) or was_rejected(pod.phase, pod.reason):
             owners = tuple((owner.kind, owner.name) for owner in pod.owner_references)
             # Only a group's first pod is compared with the real scheduler's result, so group by that result too.
-            failed = any((one.type, one.status) == ("PodScheduled", "False") for one in pod.conditions)
-            key = pod.namespace, owners, pod.reason, pod.message, failed
+            has_recorded_failure = any(
+                (one.type, one.status) == ("PodScheduled", "False") for one in pod.conditions
+            )
+            key = pod.namespace, owners, pod.reason, pod.message, has_recorded_failure
             similar.setdefault(key, []).append(pod)
-    return [selected for pods in similar.values() for selected in _group(pods)]
+    return [selected for pods in similar.values() for selected in _group_identical(pods)]
 
 
-def _group(pods: Iterable[Pod]) -> list[SelectedPod]:
+def _group_identical(pods: Iterable[Pod]) -> list[SelectedPod]:
     groups: list[tuple[object, Pod, list[Pod]]] = []
     for pod in pods:
         # `Pod` equality ignores the fields that kubedev doesn't model, so compare those separately. Pods with the
         # same owner come from one template, so they don't need this.
         unmodeled = () if pod.owner_references else unmodeled_fields({**pod.manifest, "kind": "Pod"})
-        shape = _shape(pod), unmodeled
-        identical = next((members for other, _, members in groups[-RECENT_GROUPS:] if other == shape), None)
+        comparable = _without_identity(pod), unmodeled
+        identical = next(
+            (members for other, _, members in groups[-RECENT_GROUPS:] if other == comparable), None
+        )
         if identical is None:
-            groups.append((shape, pod, []))
+            groups.append((comparable, pod, []))
         else:
             identical.append(pod)
     return [SelectedPod(pod, tuple(map(key_of, others)), tuple(others)) for _, pod, others in groups]
 
 
-def same_shape(one: Pod, other: Pod) -> bool:
+def differ_only_in_name(one: Pod, other: Pod) -> bool:
     """Return whether two pods are the same apart from their names, timestamps, and conditions."""
-    return _shape(one) == _shape(other)
+    return _without_identity(one) == _without_identity(other)
 
 
-def _shape(pod: Pod) -> Pod:
+def _without_identity(pod: Pod) -> Pod:
     # Each new pod gets its own copy of a claim template, so ignore the names of those claims.
     """Return the pod without the fields that differ between replicas, so that it can be compared."""
     statuses = pod.resource_claim_statuses if pod.phase else dict.fromkeys(pod.resource_claim_statuses)

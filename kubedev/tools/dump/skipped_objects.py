@@ -20,7 +20,7 @@ __all__ = ["CREATES_PODS", "SkippedObjects"]
 CREATES_PODS = frozenset({"Deployment", "DaemonSet", "Job", "CronJob"})
 """Workload kinds that the scheduler never reads. It only sees their pods, which a dump lists separately."""
 KINDS_BY_LOWERCASE = {kind.lower(): kind for kind in VERSIONS}
-MAX_NAMED = 20
+MAX_WORKLOADS_REPORTED = 20
 
 
 class SkippedObjects:
@@ -34,11 +34,11 @@ class SkippedObjects:
         self, remarks: Remarks, counts: Counter[str], admission_rules: list[tuple[str, str, str]]
     ) -> None:
         self._remarks, self._counts, self._admission_rules = remarks, counts, admission_rules
-        self._unapplied: list[Entry] = []
+        self._handwritten_workloads: list[Entry] = []
 
     def add(self, entry: Entry, source: str) -> None:
         """Record an object that isn't added to the dump."""
-        kind, version, doubt = entry.kind, entry.version, self._remarks.doubt
+        kind, version, doubt = entry.kind, entry.api_version, self._remarks.doubt
         if (version, kind) == ("kubedev/v1", "AnonymizerNotes"):
             for sentence in Fields.of(entry.values()).texts("doubts"):
                 doubt(sentence)
@@ -87,12 +87,12 @@ class SkippedObjects:
 
     def expect_pods(self, entry: Entry) -> None:
         """Record a handwritten workload. If the dump has none of its pods, `report` suggests passing it with -f."""
-        if len(self._unapplied) < MAX_NAMED:
-            self._unapplied.append(entry)
+        if len(self._handwritten_workloads) < MAX_WORKLOADS_REPORTED:
+            self._handwritten_workloads.append(entry)
 
     def report(self, pods: Collection[str]) -> None:
         """Add the notes and doubts that must wait until the whole dump is read. `pods` has each `namespace/name`."""
-        for entry in self._unapplied:
+        for entry in self._handwritten_workloads:
             spec = entry.values().get("spec")
             has_template = not isinstance(spec, dict) or spec.keys() - {"selector", "replicas"}
             prefix = f"{entry.namespace or 'default'}/{entry.name}-"

@@ -25,13 +25,15 @@ __all__ = [
     "is_json",
     "read_source",
     "read_sources",
-    "reading",
+    "wrap_read_errors",
 ]
 
 STANDARD_INPUT = "-"
 MMAP_THRESHOLD = 1 << 20
 """A JSON file larger than this many bytes is mapped into memory instead of copied."""
-SUFFIXES = tuple(f"{suffix}{packed}" for suffix in (".json", ".yaml", ".yml") for packed in ("", ".gz"))
+SUFFIXES = tuple(
+    f"{suffix}{compression}" for suffix in (".json", ".yaml", ".yml") for compression in ("", ".gz")
+)
 URL = re.compile(r"https?://")
 
 
@@ -49,14 +51,14 @@ class Source(NamedTuple):
 class Progress:
     """A status line on the terminal, which appears once the work has taken more than a second."""
 
-    def __init__(self, shown: bool) -> None:
-        self._enabled, self._start_time, self._is_visible = shown, time.monotonic(), False
+    def __init__(self, enabled: bool) -> None:
+        self._enabled, self._start_time, self._is_visible = enabled, time.monotonic(), False
 
-    def show(self, what: str) -> None:
+    def show(self, step: str) -> None:
         """Show the current step."""
         if self._enabled and time.monotonic() - self._start_time > 1:
             print(
-                f"\r\x1b[K\x1b[2m{escape_control_chars(what)} …\x1b[0m", end="", file=sys.stderr, flush=True
+                f"\r\x1b[K\x1b[2m{escape_control_chars(step)} …\x1b[0m", end="", file=sys.stderr, flush=True
             )
             self._is_visible = True
 
@@ -68,7 +70,7 @@ class Progress:
 
 
 @contextmanager
-def reading(name: str) -> Iterator[None]:
+def wrap_read_errors(name: str) -> Iterator[None]:
     """Catch errors while the source `name` is being read, and raise them as a DumpError that names the source."""
     try:
         yield
@@ -89,7 +91,7 @@ def read_sources(
     seen = set()
     for one in inputs:
         if isinstance(one, Source):
-            with reading(one.name):
+            with wrap_read_errors(one.name):
                 data = to_utf8(one.data, limit)
             yield one.name, data
             continue
@@ -126,7 +128,7 @@ def _is_blank(data: Any) -> bool:
 
 
 def _read(name: str, limit: int) -> Any:
-    with reading(name):
+    with wrap_read_errors(name):
         try:
             if name == STANDARD_INPUT:
                 return to_utf8(read_stream(sys.stdin.buffer, limit, "standard input"), limit)
@@ -158,18 +160,18 @@ def _expand(argument: str) -> list[str]:
 def _files_in(folder: str, recursive: bool, remarks: Remarks) -> list[str]:
     """List a folder's JSON and YAML files, and add a remark about any files or subfolders that are skipped."""
 
-    def unreadable(error: OSError) -> None:
+    def raise_dump_error(error: OSError) -> None:
         raise DumpError(describe_error(error))
 
     found: list[str] = []
-    others: list[str] = []
-    for parent, folders, files in os.walk(folder, onerror=unreadable):
+    skipped_files: list[str] = []
+    for parent, folders, files in os.walk(folder, onerror=raise_dump_error):
         folders[:] = sorted(name for name in folders if not name.startswith("."))
         paths = [str(Path(parent, name)) for name in sorted(files) if not name.startswith("._")]
         wanted = [path for path in paths if path.lower().endswith(SUFFIXES)]
         if recursive or parent == folder:
             found += wanted
-            others += [path for path in paths if not path.lower().endswith(SUFFIXES)]
+            skipped_files += [path for path in paths if not path.lower().endswith(SUFFIXES)]
             for link in filter(os.path.islink, (str(Path(parent, name)) for name in folders)):
                 remarks.doubt(f"kubedev didn't follow the link {link}. To read that folder, pass it too.")
         elif wanted:
@@ -180,9 +182,9 @@ def _files_in(folder: str, recursive: bool, remarks: Remarks) -> list[str]:
     if not found:
         advice = "" if recursive else " To read its subfolders, add -R."
         raise DumpError(f"the folder {folder} has no .json, .yaml, or .yml files.{advice}")
-    if others:
-        more = f" and {len(others) - 1} more" if len(others) > 1 else ""
+    if skipped_files:
+        more = f" and {len(skipped_files) - 1} more" if len(skipped_files) > 1 else ""
         remarks.note(
-            f"In a folder, kubedev reads only .json, .yaml, and .yml files. It skipped {others[0]}{more}."
+            f"In a folder, kubedev reads only .json, .yaml, and .yml files. It skipped {skipped_files[0]}{more}."
         )
     return found

@@ -24,7 +24,7 @@ from kubedev.tools.dump.admit import admit_pods
 from kubedev.tools.dump.controller_labels import with_controller_labels
 from kubedev.tools.dump.dump import Dump, add_configuration
 from kubedev.tools.dump.skipped_objects import CREATES_PODS
-from kubedev.tools.dump.sources import DumpError, read_sources, reading
+from kubedev.tools.dump.sources import DumpError, read_sources, wrap_read_errors
 
 __all__ = ["apply_manifests"]
 
@@ -38,17 +38,17 @@ def apply_manifests(dump: Dump, paths: Sequence[str], recursive: bool, namespace
     The pods have been through admission, but aren't added to the dump.
     """
     label, earlier_doubt_count = ", ".join(paths), len(dump.uncertain)
-    had_namespaces = "/kube-system" in dump.objects.get("Namespace", {})
+    dump_has_namespaces = "/kube-system" in dump.objects.get("Namespace", {})
     loaded = _load(dump, paths, recursive, namespace)
     for obj in loaded.objects:
         if not isinstance(obj, Pod):
             _add(dump, obj)
     _check_admin_access(dump, loaded)
     if (hidden_notes := len(dump.notes) - MAX_NOTES) > 1:
-        dump.notes[MAX_NOTES:] = [f"kubedev left out {hidden_notes} more notes about single objects."]
+        dump.notes[MAX_NOTES:] = [f"kubedev left out {hidden_notes} more notes about individual objects."]
     _report_skipped(dump, loaded)
     pods = list(loaded.pods)
-    with reading(label):
+    with wrap_read_errors(label):
         for daemon_set in (one for one in loaded.of_type(Workload) if one.kind == "DaemonSet"):
             pods += _daemon_pods(dump, daemon_set)
             check_pod_count(len(pods))
@@ -57,12 +57,11 @@ def apply_manifests(dump: Dump, paths: Sequence[str], recursive: bool, namespace
             n for n in dump.notes if n.endswith("creates no pods.")
         ]
         raise DumpError(" ".join((f"{label} has no pods or workloads that create pods.", *reasons[:3])))
-    _report_admission(dump, {pod.namespace for pod in pods}, had_namespaces)
+    _report_admission(dump, {pod.namespace for pod in pods}, dump_has_namespaces)
     pods = admit_pods(with_controller_labels(pods, dump.remarks), dump.admission_policies, dump.remarks)
     if any(pod.resource_claims or pod.volumes for pod in pods):
-        from kubedev.tools.dump.new_claims import (
-            create_claims,
-        )  # it imports the simulated cluster, which is slow
+        # This module is slow to import, because it imports the simulated cluster.
+        from kubedev.tools.dump.new_claims import create_claims
 
         pods = create_claims(dump, pods)
     return pods
@@ -74,7 +73,7 @@ def _load(dump: Dump, paths: Sequence[str], recursive: bool, namespace: str) -> 
     loader = Loader(dump.remarks, readers, dump.gates | {CLAIMS_GATE}, what_if=True, namespace=namespace)
     try:
         for name, data in read_sources(paths, dump.remarks, recursive, MAX_MANIFEST_BYTES):
-            with reading(name):
+            with wrap_read_errors(name):
                 loader.add(decode_text(bytes(data)), name)
         return loader.finish()
     except ManifestError as error:
@@ -88,12 +87,12 @@ def _check_admin_access(dump: Dump, loaded: Manifests) -> None:
     """
     labels = {one.name: one.labels for one in dump.of("Namespace")}
     for obj in loaded.objects:
-        namespace, what = getattr(obj, "namespace", ""), f'The {type(obj).__name__} "{obj.name}"'
+        namespace, description = getattr(obj, "namespace", ""), f'The {type(obj).__name__} "{obj.name}"'
         for problem in admin_access_problems(obj, labels.get(namespace, {})):
             if namespace in labels:
-                raise DumpError(f"{what} is invalid: {problem}. Hint: {problem.advice}")
+                raise DumpError(f"{description} is invalid: {problem}. Hint: {problem.advice}")
             dump.uncertain.append(
-                f"{what} asks for adminAccess, so its namespace needs the label {ADMIN_ACCESS_LABEL}=true. "
+                f"{description} asks for adminAccess, so its namespace needs the label {ADMIN_ACCESS_LABEL}=true. "
                 "Add namespaces to the dump to check that."
             )
 
@@ -109,7 +108,7 @@ def _add(dump: Dump, obj: Object) -> None:
     if old is None:
         dump.put(obj)
     elif isinstance(obj, PersistentVolumeClaim | PersistentVolume | ResourceClaim):
-        dump.remarks.note(f"Some {kind}s of the manifests already exist, so kubedev used those in the dump.")
+        dump.remarks.note(f"Some {kind}s in the manifests already exist, so kubedev used the existing ones.")
     else:
         if isinstance(obj, Node) and not obj.allocatable:
             taints, cordoned = obj.taints or old.taints, obj.unschedulable or old.unschedulable
@@ -143,23 +142,23 @@ def _report_skipped(dump: Dump, loaded: Manifests) -> None:
         dump.remarks.note(
             f"kubedev skipped these kinds, which don't affect scheduling: {', '.join(harmless)}."
         )
-    for (version, kind), found in names.items():
-        what = f"{kind} {_abbreviate(found)}".rstrip()
+    for (version, kind), object_names in names.items():
+        description = f"{kind} {_abbreviate(object_names)}".rstrip()
         if kind == "Kustomization" and version.startswith("kustomize.config"):
             dump.remarks.doubt(
                 "kubedev doesn't apply a Kustomization. Pass the output of `kubectl kustomize`."
             )
         elif kind == "DeviceTaintRule":
-            dump.remarks.doubt(f"kubedev doesn't model device taints, so it ignored {what}.")
+            dump.remarks.doubt(f"kubedev doesn't model device taints, so it ignored {description}.")
         elif kind in ADMISSION_KINDS:
-            dump.remarks.doubt(f"kubedev doesn't model {what}, which can change or reject new pods.")
+            dump.remarks.doubt(f"kubedev doesn't model {description}, which can change or reject new pods.")
         elif not is_harmless(version, kind):
             dump.remarks.doubt(
-                f"kubedev skipped {what} ({version}), so any pods that it creates aren't counted."
+                f"kubedev skipped {description} ({version}), so any pods that it creates aren't counted."
             )
 
 
-def _report_admission(dump: Dump, namespaces: set[str], had_namespaces: bool) -> None:
+def _report_admission(dump: Dump, namespaces: set[str], dump_has_namespaces: bool) -> None:
     """Report the quotas, webhooks, and missing namespaces that could make the API server reject the new pods.
 
     `dump_has_namespaces` says whether the dump lists namespaces. If it doesn't, we can't tell that one is missing.
@@ -168,12 +167,12 @@ def _report_admission(dump: Dump, namespaces: set[str], had_namespaces: bool) ->
     for kind, namespace, name in dump.admission_rules:
         if not namespace or namespace in namespaces:
             rules.setdefault(kind, []).append(name)
-    for kind, found in rules.items():
+    for kind, object_names in rules.items():
         dump.remarks.doubt(
-            f"kubedev doesn't model {kind} {_abbreviate(found)}, which can change or reject new pods."
+            f"kubedev doesn't model {kind} {_abbreviate(object_names)}, which can change or reject new pods."
         )
     missing = namespaces - {one.name for one in dump.of("Namespace")} - set(BUILT_IN_NAMESPACES)
-    for namespace in sorted(missing) if had_namespaces else ():
+    for namespace in sorted(missing) if dump_has_namespaces else ():
         dump.remarks.note(
             f"The namespace {namespace} doesn't exist yet. Create it before you apply the manifests."
         )

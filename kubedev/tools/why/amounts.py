@@ -11,19 +11,26 @@ from kubedev.api.quantity import MILLI, Quantity
 from kubedev.api.requests import Resource
 from kubedev.core.fits import InsufficientResource
 
-__all__ = ["amount", "amounts", "describe_insufficient_resource", "format_shortage", "quantity", "requested"]
+__all__ = [
+    "amounts_by_name",
+    "describe_insufficient_resource",
+    "format_amount",
+    "format_requests",
+    "format_shortage",
+    "to_quantity",
+]
 
-UNITS = ((1 << 40, "Ti"), (1 << 30, "Gi"), (1 << 20, "Mi"), (1 << 10, "Ki"))
-EXACT_UNITS = (*UNITS[:3], (10**9, "G"), (10**6, "M"), *UNITS[3:], (10**3, "k"))
+BINARY_UNITS = ((1 << 40, "Ti"), (1 << 30, "Gi"), (1 << 20, "Mi"), (1 << 10, "Ki"))
+EXACT_UNITS = (*BINARY_UNITS[:3], (10**9, "G"), (10**6, "M"), *BINARY_UNITS[3:], (10**3, "k"))
 """The units for printing an exact amount. The first one that divides the amount evenly is used."""
 
 
-def quantity(name: str, number: int) -> Quantity:
+def to_quantity(name: str, number: int) -> Quantity:
     """Convert an amount of the resource `name` to a Kubernetes quantity. For example, 500 of CPU becomes `500m`."""
     return Quantity(number, MILLI) if name == CPU else Quantity(number)
 
 
-def amount(name: str, number: int, unit: tuple[int, str] | None = None) -> str:
+def format_amount(name: str, number: int, unit: tuple[int, str] | None = None) -> str:
     """Format an amount of the resource `name`, such as `500m` or `2Gi`.
 
     The result is exact unless you pass a `unit`, such as `(1 << 30, "Gi")`. In that case, bytes are rounded to two
@@ -34,19 +41,26 @@ def amount(name: str, number: int, unit: tuple[int, str] | None = None) -> str:
             return f"{number / unit[0]:.2f}".rstrip("0").rstrip(".") + unit[1]
         exact = (f"{number // size}{suffix}" for size, suffix in EXACT_UNITS if number and number % size == 0)
         return next(exact, str(number))
-    return str(quantity(name, number))
+    return str(to_quantity(name, number))
 
 
-def amounts(resource: Resource) -> Mapping[str, int]:
+def amounts_by_name(resource: Resource) -> Mapping[str, int]:
     """Return a `Resource` as a dict of amounts. CPU, memory, and ephemeral storage are left out if they are 0."""
-    known = {CPU: resource.milli_cpu, MEMORY: resource.memory, EPHEMERAL_STORAGE: resource.ephemeral_storage}
-    return {**{name: number for name, number in known.items() if number}, **resource.scalar_resources}
+    built_in = {
+        CPU: resource.milli_cpu,
+        MEMORY: resource.memory,
+        EPHEMERAL_STORAGE: resource.ephemeral_storage,
+    }
+    return {**{name: number for name, number in built_in.items() if number}, **resource.scalar_resources}
 
 
-def requested(resource: Resource) -> str:
+def format_requests(resource: Resource) -> str:
     """Format a pod's requests on one line."""
     return (
-        ", ".join(f"{name} {amount(name, number)}" for name, number in amounts(resource).items()) or "nothing"
+        ", ".join(
+            f"{name} {format_amount(name, number)}" for name, number in amounts_by_name(resource).items()
+        )
+        or "nothing"
     )
 
 
@@ -55,16 +69,15 @@ def describe_insufficient_resource(shortage: InsufficientResource) -> str:
 
     Memory and storage are shown in the largest unit in which the rounded numbers still add up.
     """
-    if (
-        shortage.used < 0
-    ):  # no request is negative, so their sum overflowed and the subtraction would be meaningless
-        needed = amount(shortage.resource_name, shortage.requested)
+    # No request is negative, so a negative sum has overflowed, and subtracting it would be meaningless.
+    if shortage.used < 0:
+        needed = format_amount(shortage.resource_name, shortage.requested)
         return f"{shortage.resource_name}: {needed} needed, but the amount already requested on the node overflows"
     numbers = (shortage.requested, shortage.free, shortage.capacity, shortage.used)
     unit = None
     if shortage.resource_name in (MEMORY, EPHEMERAL_STORAGE):
-        unit = next((one for one in UNITS if adds_up_when_rounded(numbers, one[0])), (1, ""))
-    needed, free, capacity, used = (amount(shortage.resource_name, number, unit) for number in numbers)
+        unit = next((one for one in BINARY_UNITS if adds_up_when_rounded(numbers, one[0])), (1, ""))
+    needed, free, capacity, used = (format_amount(shortage.resource_name, number, unit) for number in numbers)
     return format_shortage(shortage.resource_name, needed, free, capacity, used)
 
 

@@ -13,19 +13,19 @@ from kubedev.api.objects import Pod
 from kubedev.api.requests import compute_pod_resource_request
 from kubedev.api.versions import MESSAGES
 from kubedev.scheduler.queue.queued_pod import key_of
-from kubedev.tools.dump.detect_version import Rules
+from kubedev.tools.dump.detect_version import VersionRules
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.missing_kinds import Inventory
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.why.amounts import amounts
+from kubedev.tools.why.amounts import amounts_by_name
 from kubedev.tools.why.claims_uncertainty import claim_doubts
-from kubedev.tools.why.new_pods import counted_twice
-from kubedev.tools.why.unmodeled_input import unmodeled_input
+from kubedev.tools.why.new_pods import warn_about_double_counting
+from kubedev.tools.why.unmodeled_input import describe_unmodeled_input
 
-__all__ = ["Caveats", "Verdict", "assess", "caveat_lines", "reasons_in", "warning_lines"]
+__all__ = ["Caveats", "Verdict", "caveat_lines", "collect_caveats", "reasons_in", "warning_lines"]
 
 NO_NODES_AVAILABLE = re.compile(r"0/\d+ nodes are available: (.*?)\.(?: |$)")
-MAX_REASONS = 10
+MAX_DOUBTS_SHOWN = 10
 
 
 class Verdict(NamedTuple):
@@ -53,8 +53,8 @@ class Caveats:
         missing: Sentences about the kinds of objects that could matter but aren't in the dump.
     """
 
-    rules: Rules = field(default_factory=Rules)
-    cluster: str = ""
+    rules: VersionRules = field(default_factory=VersionRules)
+    cluster_version: str = ""
     uncertain: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
     missing: tuple[str, ...] = ()
@@ -66,14 +66,14 @@ class Caveats:
             "certain": not self.uncertain,
             "uncertain": list(self.uncertain),
             "kubernetes": rules.version.release,
-            "cluster": self.cluster,
+            "cluster": self.cluster_version,
             "rules": {"source": rules.source, "detected": rules.detected, "text": rules.describe()},
             "notes": list(self.notes),
             "missing": list(self.missing),
         }
 
 
-def assess(
+def collect_caveats(
     dump: Dump, view: SchedulerView, verdicts: Sequence[Verdict], known_doubts: Sequence[str] = ()
 ) -> Caveats:
     """Collect the caveats for these verdicts, by looking for input that is missing or that kubedev doesn't model.
@@ -81,9 +81,9 @@ def assess(
     `known_doubts` are doubts that the caller has already found. In the result, they come right after any sentences
     about verdicts that the real scheduler contradicts.
     """
-    inventory = Inventory(dump, view.listings)
+    inventory = Inventory(dump, view.kubectl_results)
     missing: list[str] = []
-    decisive: list[str] = []
+    missing_doubts: list[str] = []
     for verdict in verdicts:
         pod = verdict.pod
         gaps = list(inventory.for_pod(pod, bool(verdict.node), is_new=not pod.resource_version))
@@ -91,26 +91,26 @@ def assess(
         missing += (gap.sentence for gap in gaps)
         # The real scheduler saw everything, so if it gave the same reasons, the missing kinds made no difference.
         if not is_confirmed(verdict):
-            decisive += (gap.sentence for gap in gaps if gap.decisive)
-    schedulers = list(other_schedulers(view, verdicts))
-    extender_notes = list(extenders(dump, verdicts))
+            missing_doubts += (gap.sentence for gap in gaps if gap.can_change_verdict)
+    scheduler_notes = list(describe_other_schedulers(view, verdicts))
+    extender_notes = list(describe_extenders(dump, verdicts))
     uncertain = (
-        *contradictions(verdicts),
+        *describe_contradictions(verdicts),
         *known_doubts,
         *dump.uncertain,
-        *schedulers,
-        *(sentence for sentence, can_reject in extender_notes if can_reject),
-        *unmodeled_input(dump, view, [(one.pod, one.node) for one in verdicts]),
-        *not_for_the_scheduler(verdicts),
-        *counted_twice(dump, (one.pod for one in verdicts if not one.node)),
+        *scheduler_notes,
+        *(sentence for sentence, can_change_verdict in extender_notes if can_change_verdict),
+        *describe_unmodeled_input(dump, view, [(one.pod, one.node) for one in verdicts]),
+        *describe_scheduler_bypass(verdicts),
+        *warn_about_double_counting(dump, (one.pod for one in verdicts if not one.node)),
         *claim_doubts(view, [(one.pod, one.message) for one in verdicts], dump.skipped),
-        *decisive,
+        *missing_doubts,
     )
     notes = (
         *dump.notes,
-        *schedulers,
+        *scheduler_notes,
         *(sentence for sentence, _ in extender_notes),
-        view.rules.mismatch(),
+        view.rules.describe_mismatch(),
     )
     return Caveats(view.rules, dump.version, unique(uncertain), unique(notes), unique(missing))
 
@@ -137,10 +137,10 @@ def reasons_in(message: str) -> frozenset[str]:
     for old, new in MESSAGES.values():
         message = message.replace(old, new)
     message = re.sub(r"untolerated taint \{.*?\}", "untolerated taint(s)", message)
-    found = NO_NODES_AVAILABLE.match(message)
+    match = NO_NODES_AVAILABLE.match(message)
     return (
-        frozenset(re.sub(r"^\d+ ", "", part) for part in found[1].split(", "))
-        if found
+        frozenset(re.sub(r"^\d+ ", "", part) for part in match[1].split(", "))
+        if match
         else frozenset([message])
     )
 
@@ -151,7 +151,7 @@ def is_confirmed(verdict: Verdict) -> bool:
     return not verdict.node and recorded is not None and reasons_in(recorded) == reasons_in(verdict.message)
 
 
-def contradictions(verdicts: Sequence[Verdict]) -> Iterator[str]:
+def describe_contradictions(verdicts: Sequence[Verdict]) -> Iterator[str]:
     """Yield a doubt for each pod that fits according to kubedev, but that the real scheduler couldn't schedule."""
     for verdict in verdicts:
         if verdict.node and (recorded := recorded_failure(verdict.pod)) is not None:
@@ -162,7 +162,7 @@ def contradictions(verdicts: Sequence[Verdict]) -> Iterator[str]:
             )
 
 
-def not_for_the_scheduler(verdicts: Sequence[Verdict]) -> Iterator[str]:
+def describe_scheduler_bypass(verdicts: Sequence[Verdict]) -> Iterator[str]:
     """Yield a doubt if `place` found no room for a pod that sets `nodeName`.
 
     Such a pod bypasses the scheduler, so most of the rules that kubedev checked don't apply to it.
@@ -174,7 +174,7 @@ def not_for_the_scheduler(verdicts: Sequence[Verdict]) -> Iterator[str]:
         )
 
 
-def other_schedulers(view: SchedulerView, verdicts: Sequence[Verdict]) -> Iterator[str]:
+def describe_other_schedulers(view: SchedulerView, verdicts: Sequence[Verdict]) -> Iterator[str]:
     """Yield a doubt for each `schedulerName` that the pods use and that kubedev has no profile for."""
     for name, pod in {one.pod.scheduler_name: one.pod for one in verdicts}.items():
         if not view.state.queue.handles(name):
@@ -184,7 +184,7 @@ def other_schedulers(view: SchedulerView, verdicts: Sequence[Verdict]) -> Iterat
             )
 
 
-def extenders(dump: Dump, verdicts: Sequence[Verdict]) -> Iterator[tuple[str, bool]]:
+def describe_extenders(dump: Dump, verdicts: Sequence[Verdict]) -> Iterator[tuple[str, bool]]:
     """Yield a sentence for each extender that the scheduler would call, and whether it could change a verdict.
 
     An extender is a webhook that filters or scores nodes. It can only rule out more nodes, so it can't help a pod
@@ -195,11 +195,11 @@ def extenders(dump: Dump, verdicts: Sequence[Verdict]) -> Iterator[tuple[str, bo
         affected = [
             one
             for one in verdicts
-            if not managed or managed & amounts(compute_pod_resource_request(one.pod)).keys()
+            if not managed or managed & amounts_by_name(compute_pod_resource_request(one.pod)).keys()
         ]
         if affected:
-            acts = any(extender.get(verb) for verb in ("filterVerb", "preemptVerb", "bindVerb"))
-            only_scores = bool(extender.get("prioritizeVerb")) and not acts
+            can_reject = any(extender.get(verb) for verb in ("filterVerb", "preemptVerb", "bindVerb"))
+            only_scores = bool(extender.get("prioritizeVerb")) and not can_reject
             name = f"the extender at {extender['urlPrefix']}" if extender.get("urlPrefix") else "an extender"
             yield (
                 f"The scheduler also consults {name}, which kubedev doesn't call.",
@@ -213,9 +213,9 @@ def warning_lines(values: Mapping[str, Any]) -> list[str]:
         return []
     first, *others = values["uncertain"]
     lines = [f"kubedev can't be sure of this result. {first}"]
-    lines += (f"  Also: {reason}" for reason in others[:MAX_REASONS])
-    if len(others) > MAX_REASONS:
-        lines.append(f"  --json lists {len(others) - MAX_REASONS} more.")
+    lines += (f"  Also: {reason}" for reason in others[:MAX_DOUBTS_SHOWN])
+    if len(others) > MAX_DOUBTS_SHOWN:
+        lines.append(f"  --json lists {len(others) - MAX_DOUBTS_SHOWN} more.")
     return [*lines, ""]
 
 

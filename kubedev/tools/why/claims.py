@@ -17,9 +17,9 @@ from kubedev.scheduler.dra.tracker import Claims, pod_resource_claims
 from kubedev.scheduler.plugins.dynamic_resources import DynamicResources, UnavailableClaims
 from kubedev.scheduler.status import Status
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.why.wording import abbreviate, counted
+from kubedev.tools.why.wording import abbreviate, format_count
 
-__all__ = ["FailedRequest", "claim_details", "claims_in_view", "failed_requests"]
+__all__ = ["FailedRequest", "claims_in_view", "describe_claim_failure", "failed_requests"]
 
 MAX_NAMES = 4
 
@@ -63,34 +63,36 @@ class FailedRequest:
 
 def claims_in_view(view: SchedulerView, pod: Pod) -> Claims:
     """Return the ResourceClaims, DeviceClasses, and ResourceSlices that the pod's scheduler profile sees."""
-    plugin = _plugin(view, pod)
+    plugin = _dra_plugin(view, pod)
     return plugin.claims if plugin else Claims()
 
 
 def failed_requests(
-    view: SchedulerView, pod: Pod, members: Sequence[tuple[Node, Status]]
+    view: SchedulerView, pod: Pod, node_statuses: Sequence[tuple[Node, Status]]
 ) -> tuple[FailedRequest, ...]:
     """Find the node that comes closest to satisfying the pod's claims, and return the request that fails there.
 
     Only nodes on which device allocation failed are considered. If the request lists alternatives
     (`firstAvailable`), the result has one entry for each.
     """
-    nodes = [node for node, status in members if any(isinstance(why, Allocation) for why in status.why)]
-    plugin = _plugin(view, pod)
+    nodes = [node for node, status in node_statuses if any(isinstance(why, Allocation) for why in status.why)]
+    plugin = _dra_plugin(view, pod)
     allocator = plugin.pre_filter(pod, (), view.snapshot.context)[0].allocator if plugin and nodes else None
     if plugin is None or allocator is None:
         return ()
-    order = [(claim.key, request.name) for claim in allocator.claims for request in claim.spec.requests]
+    request_order = [
+        (claim.key, request.name) for claim in allocator.claims for request in claim.spec.requests
+    ]
     shortfalls_by_node: dict[str, tuple[Shortfall, ...]] = {}
     for node in nodes:
         with suppress(AllocationError):
             shortfalls_by_node[node.name] = find_shortfalls(allocator, node)
 
-    def progress(name: str) -> tuple[int, ...]:
+    def closeness(name: str) -> tuple[int, ...]:
         """Rank a node by how many requests succeeded before one failed, and then by its matching devices."""
         return max(
             (
-                order.index((one.claim, one.request.partition("/")[0])),
+                request_order.index((one.claim, one.request.partition("/")[0])),
                 one.usable + len(one.in_use),
                 one.usable,
                 one.devices,
@@ -99,16 +101,17 @@ def failed_requests(
         )
 
     closest = max(
-        (name for name in shortfalls_by_node if shortfalls_by_node[name]), key=progress, default=None
+        (name for name in shortfalls_by_node if shortfalls_by_node[name]), key=closeness, default=None
     )
     if closest is None:
         return ()
     return tuple(
-        FailedRequest(closest, one, _holders(plugin.claims, one)) for one in shortfalls_by_node[closest]
+        FailedRequest(closest, one, _claims_holding_devices(plugin.claims, one))
+        for one in shortfalls_by_node[closest]
     )
 
 
-def claim_details(
+def describe_claim_failure(
     view: SchedulerView, pod: Pod, status: Status, failed: Sequence[FailedRequest] = ()
 ) -> Iterator[str]:
     """Yield the lines that explain a rejection by the DynamicResources plugin."""
@@ -118,7 +121,7 @@ def claim_details(
         devices = abbreviate([str(one.id) for one in allocation.devices] if allocation else [], MAX_NAMES)
         yield f"The ResourceClaim {key} already has devices that can't be reached from here: {devices}."
     if "does not exist" in status.message:
-        yield from _missing_classes(claims, pod)
+        yield from _describe_missing_classes(claims, pod)
     if not failed:
         return
     first = failed[0]
@@ -129,28 +132,28 @@ def claim_details(
     if request == first.counts.request:
         yield from _request_lines(subject, first, "  ")
         return
-    yield f"{subject} has {counted(len(failed), 'alternative')}, and none works on node {first.node}."
+    yield f"{subject} has {format_count(len(failed), 'alternative')}, and none works on node {first.node}."
     for one in failed:
         yield from _request_lines(f"  {one.counts.request}", one, "    ")
 
 
-def _plugin(view: SchedulerView, pod: Pod) -> DynamicResources | None:
+def _dra_plugin(view: SchedulerView, pod: Pod) -> DynamicResources | None:
     return next((one for one in view.framework(pod).plugins if isinstance(one, DynamicResources)), None)
 
 
-def _holders(claims: Claims, counts: Shortfall) -> tuple[str, ...]:
+def _claims_holding_devices(claims: Claims, counts: Shortfall) -> tuple[str, ...]:
     """Return the claims that hold the devices that this request found in use."""
-    wanted = set(counts.in_use)
-    holding = (
+    devices_in_use = set(counts.in_use)
+    claim_keys = (
         claim.key
         for claim in {**claims.claims, **claims.assumed, **claims.in_flight}.values()
         if claim.allocation
-        and any(one.id in wanted and not one.admin_access for one in claim.allocation.devices)
+        and any(one.id in devices_in_use and not one.admin_access for one in claim.allocation.devices)
     )
-    return tuple(sorted(set(holding)))
+    return tuple(sorted(set(claim_keys)))
 
 
-def _missing_classes(claims: Claims, pod: Pod) -> Iterator[str]:
+def _describe_missing_classes(claims: Claims, pod: Pod) -> Iterator[str]:
     requests = (request for claim in pod_resource_claims(pod, claims) for request in claim.spec.requests)
     names = {one.device_class_name for request in requests for _, one in request.alternatives}
     existing = abbreviate(sorted(claims.classes), MAX_NAMES) or "none"
@@ -160,18 +163,20 @@ def _missing_classes(claims: Claims, pod: Pod) -> Iterator[str]:
 
 def _request_lines(subject: str, failed: FailedRequest, indent: str) -> Iterator[str]:
     counts = failed.counts
-    need = "all matching devices (at least one)" if counts.wants_all else counted(counts.needed, "device")
+    need = (
+        "all matching devices (at least one)" if counts.wants_all else format_count(counts.needed, "device")
+    )
     yield (
         f"{subject} needs {need} of class {counts.device_class}. "
-        f"On node {failed.node}, it can use {counts.usable} of {counted(counts.devices, 'device')}."
+        f"On node {failed.node}, it can use {counts.usable} of {format_count(counts.devices, 'device')}."
     )
     for obstacle, count in counts.ruled_out:
-        yield f"{indent}{counted(count, 'device')} {_describe(obstacle, failed)}"
+        yield f"{indent}{format_count(count, 'device')} {_describe_obstacle(obstacle, failed)}"
     if counts.usable >= counts.needed:
         yield f"{indent}That would give the claim more than its limit of 32 devices."
 
 
-def _describe(obstacle: Obstacle, failed: FailedRequest) -> str:
+def _describe_obstacle(obstacle: Obstacle, failed: FailedRequest) -> str:
     """Return the phrase that follows a number of devices, such as "in use by default/trainer-gpu"."""
     rule = " ".join(obstacle.text.split())  # an expression often spans several lines
     return {

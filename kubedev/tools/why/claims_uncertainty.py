@@ -26,7 +26,7 @@ from kubedev.tools.why.wording import abbreviate
 
 __all__ = ["claim_doubts"]
 
-IMPLICIT_RESOURCE = "deviceclass.resource.kubernetes.io/"
+IMPLICIT_RESOURCE_PREFIX = "deviceclass.resource.kubernetes.io/"
 """The prefix of the extended resource that each DeviceClass has while the DRAExtendedResource gate is on."""
 EXTENDED_RESOURCES = Feature("extended resources backed by DRA", "extendedResourceName")
 
@@ -67,29 +67,29 @@ class _FeatureFinder:
     def __init__(self, claims: Claims, has_taint_rules: bool) -> None:
         self.claims, self.has_taint_rules = claims, has_taint_rules
         self.unmodeled_devices: dict[DeviceID, tuple[PoolDevice, tuple[Feature, ...]]] = {}
-        self.candidates_by_request: dict[tuple[str, tuple[str | None, ...]], list[DeviceID]] = {}
+        self.devices_by_request: dict[tuple[str, tuple[str | None, ...]], list[DeviceID]] = {}
         for one in claims.slices.values():
             # Shared counters only affect the devices that consume them, and `device_features` reports those.
-            shared = [feature for feature in slice_features(one) if feature.field != "sharedCounters"]
+            inherited = [feature for feature in slice_features(one) if feature.field != "sharedCounters"]
             for device in one.devices:
-                if features := (*shared, *device_features(device)):
+                if features := (*inherited, *device_features(device)):
                     id = DeviceID(one.driver, one.pool.name, device.name)
                     self.unmodeled_devices[id] = PoolDevice(id, device, one), features
 
     def features_for(self, pod: Pod) -> Iterator[tuple[str, Feature]]:
         """Yield each unmodeled feature that can affect the pod, as (the object that uses it, the feature)."""
-        yield from self._of_extended_resources(pod)
+        yield from self._extended_resource_features(pod)
         for claim in self._claims_of(pod):
             if self.has_taint_rules:
                 yield "a DeviceTaintRule", Feature("device taints and tolerations", "taint")
             if claim.allocation is not None:
-                yield from self._of_devices(one.id for one in claim.allocation.devices)
+                yield from self._features_of_devices(one.id for one in claim.allocation.devices)
                 continue
             yield from ((f"ResourceClaim {claim.key}", one) for one in unmodeled_features(claim))
             for request, device_class in self._requests_of(claim):
                 features = (one for one in unmodeled_features(device_class) if one != EXTENDED_RESOURCES)
                 yield from ((f"DeviceClass {device_class.name}", one) for one in features)
-                yield from self._of_devices(self._candidates(claim, request, device_class))
+                yield from self._features_of_devices(self._matching_devices(claim, request, device_class))
 
     def has_stored_invalid_selector(self, pod: Pod) -> bool:
         """Return whether one of the pod's selectors was accepted by a real API server, but kubedev can't compile it."""
@@ -113,35 +113,39 @@ class _FeatureFinder:
             if request.device_class_name in self.claims.classes:
                 yield request, self.claims.classes[request.device_class_name]
 
-    def _candidates(
+    def _matching_devices(
         self, claim: ResourceClaim, request: DeviceRequest, device_class: DeviceClass
     ) -> list[DeviceID]:
         """Return the devices that use an unmodeled feature and might match the request."""
         key = device_class.name, request.selectors
-        if key not in self.candidates_by_request:
-            wanted = RequestData(claim, request, device_class, "")
-            self.candidates_by_request[key] = [
-                id for id, (found, _) in self.unmodeled_devices.items() if _may_match(wanted, found)
+        if key not in self.devices_by_request:
+            request_data = RequestData(claim, request, device_class, "")
+            self.devices_by_request[key] = [
+                id
+                for id, (pool_device, _) in self.unmodeled_devices.items()
+                if _may_match(request_data, pool_device)
             ]
-        return self.candidates_by_request[key]
+        return self.devices_by_request[key]
 
-    def _of_devices(self, ids: Iterable[DeviceID]) -> Iterator[tuple[str, Feature]]:
-        for found, features in (self.unmodeled_devices[id] for id in ids if id in self.unmodeled_devices):
-            yield from ((f"ResourceSlice {found.slice.name}", one) for one in features)
+    def _features_of_devices(self, ids: Iterable[DeviceID]) -> Iterator[tuple[str, Feature]]:
+        for pool_device, features in (
+            self.unmodeled_devices[id] for id in ids if id in self.unmodeled_devices
+        ):
+            yield from ((f"ResourceSlice {pool_device.slice.name}", one) for one in features)
 
-    def _of_extended_resources(self, pod: Pod) -> Iterator[tuple[str, Feature]]:
+    def _extended_resource_features(self, pod: Pod) -> Iterator[tuple[str, Feature]]:
         containers = (*pod.init_containers, *pod.containers)
         names = {name for one in containers for name in (*one.requests, *one.limits)}
-        for name in sorted(name for name in names if name.startswith(IMPLICIT_RESOURCE)):
+        for name in sorted(name for name in names if name.startswith(IMPLICIT_RESOURCE_PREFIX)):
             yield f"pod {key_of(pod)}", Feature(EXTENDED_RESOURCES.name, name)
         for device_class in self.claims.classes.values():
             if str(device_class.unmodeled.get(EXTENDED_RESOURCES.field)) in names:
                 yield f"DeviceClass {device_class.name}", EXTENDED_RESOURCES
 
 
-def _may_match(wanted: RequestData, found: PoolDevice) -> bool:
+def _may_match(request_data: RequestData, pool_device: PoolDevice) -> bool:
     try:
-        return found.device.basic is None or find_selector_mismatch(wanted, found) is None
+        return pool_device.device.basic is None or find_selector_mismatch(request_data, pool_device) is None
     except AllocationError:
         return True  # the selector may have failed because it reads an unmodeled field
 

@@ -85,7 +85,7 @@ def _run(parser: Parser, argv: Sequence[str] | None) -> int:
         return report_error(parser.prog, str(error), 2)
     progress.clear()
     if brief:
-        _add_scope(report, cluster, options.all_namespaces)
+        _note_namespace_scope(report, cluster, options.all_namespaces)
     _print(report, options.json, brief, options.explain)
     gc.freeze()  # skip the final garbage collection at exit
     return exit_status(report["certain"], all(pod["scheduled"] for pod in report["pods"]), options.strict)
@@ -132,16 +132,16 @@ def _split_arguments(options: argparse.Namespace) -> tuple[list[str], str]:
     last = arguments[-1] if arguments else ""
     if options.live and not options.manifests and os.path.isdir(last) and os.sep not in last:
         files.remove(last)
-    others = [one for one in arguments if one not in files]
-    if others and not files and not options.live:
+    non_files = [one for one in arguments if one not in files]
+    if non_files and not files and not options.live:
         raise DumpError(
-            f"file not found: {others[0]}. Pass a dump, or use --live to read the cluster with kubectl."
+            f"file not found: {non_files[0]}. Pass a dump, or use --live to read the cluster with kubectl."
         )
-    if len(others) > 1 or (others and options.manifests):
+    if len(non_files) > 1 or (non_files and options.manifests):
         raise DumpError(
-            f"file not found: {others[0]}. Pass dump files, followed by either one pod name or -f FILE."
+            f"file not found: {non_files[0]}. Pass dump files, followed by either one pod name or -f FILE."
         )
-    return files, others[0] if others else ""
+    return files, non_files[0] if non_files else ""
 
 
 def _select_pods(cluster: LoadedCluster, name: str, options: argparse.Namespace) -> list[SelectedPod]:
@@ -162,15 +162,17 @@ def _select_pods(cluster: LoadedCluster, name: str, options: argparse.Namespace)
         keys = {pod.name: other for other, pod in dump.pods.items()}
         similar = [keys[one] for one in get_close_matches(key.partition("/")[2], keys, 2)]
         hint = f" Did you mean {' or '.join(similar)}?" if similar else ""
-        if (problem := cluster.listings["Pod"].problem) and not key.startswith(f"{cluster.namespace}/"):
+        if (problem := cluster.kubectl_results["Pod"].problem) and not key.startswith(
+            f"{cluster.namespace}/"
+        ):
             hint = f" Listing pods is {problem}, so select the pod's namespace with -n."
         raise DumpError(f"pod {key} not found.{hint}")
     return [select_by_name(dump, key)]
 
 
-def _add_scope(report: dict[str, Any], cluster: LoadedCluster, all_namespaces: bool) -> None:
+def _note_namespace_scope(report: dict[str, Any], cluster: LoadedCluster, all_namespaces: bool) -> None:
     """Add a sentence to a brief report if it doesn't cover every namespace."""
-    pods = cluster.listings.get("Pod")
+    pods = cluster.kubectl_results.get("Pod")
     if cluster.namespace and not all_namespaces:
         report["notes"].append(
             f"This list covers namespace {cluster.namespace}. Add -A to see all namespaces."

@@ -15,16 +15,16 @@ from kubedev.tools.why.rejection_groups import Group
 from kubedev.tools.why.remedies.change import fits_without
 from kubedev.tools.why.remedies.other_resources import describe_sibling, free_siblings
 from kubedev.tools.why.remedies.rolling_update import blocking_old_pod, deployment_of
-from kubedev.tools.why.remedies.safety import kubectl
+from kubedev.tools.why.remedies.safety import kubectl_command
 from kubedev.tools.why.remedies.search import preemption_of
 from kubedev.tools.why.wording import abbreviate
 
-__all__ = ["Finding", "stuck_on_node", "why_unschedulable"]
+__all__ = ["Finding", "explain_stuck_pod", "find_underlying_causes"]
 
 IMAGE_HINT = "Check the image's name and tag, and the pod's imagePullSecrets."
 WAITING_HINTS: Mapping[str, str] = {
     "ContainerCreating": "The kubelet may still be mounting volumes, setting up the network or pulling the image.",
-    "PodInitializing": "It can't start until the init containers before it have done their work.",
+    "PodInitializing": "This container can't start until the init containers before it have finished.",
     "ErrImagePull": IMAGE_HINT,
     "ImagePullBackOff": IMAGE_HINT,
     "InvalidImageName": IMAGE_HINT,
@@ -43,14 +43,16 @@ class Finding:
     lines: tuple[str, ...]
 
 
-def why_unschedulable(view: SchedulerView, decision: Decision, groups: Sequence[Group]) -> Iterator[Finding]:
+def find_underlying_causes(
+    view: SchedulerView, decision: Decision, groups: Sequence[Group]
+) -> Iterator[Finding]:
     """Yield each recognized situation that explains why the pod is unschedulable."""
-    yield from preemption_in_progress(view, decision)
-    yield from rolling_update(view, decision.pod)
-    yield from sibling_resources(view, groups)
+    yield from detect_preemption_in_progress(view, decision)
+    yield from detect_rolling_update(view, decision.pod)
+    yield from detect_sibling_resources(view, groups)
 
 
-def preemption_in_progress(view: SchedulerView, decision: Decision) -> Iterator[Finding]:
+def detect_preemption_in_progress(view: SchedulerView, decision: Decision) -> Iterator[Finding]:
     """Recognize a pod that is waiting for the pods it preempted to exit."""
     pod, preemption = decision.pod, preemption_of(decision)
     info = view.node(pod.nominated_node_name)
@@ -66,7 +68,7 @@ def preemption_in_progress(view: SchedulerView, decision: Decision) -> Iterator[
     if fits_without(view, pod, victims):
         outlook = "The pod will fit once they are gone. If that takes long, check their grace periods and finalizers."
     elif preemption.not_eligible:
-        outlook = "Even when they are gone, the pod won't fit yet, so the scheduler will have to look again."
+        outlook = "Even when they are gone, the pod won't fit yet, so the scheduler will have to try again."
     else:
         return  # the nomination is out of date, and the scheduler is already looking elsewhere
     lines = (
@@ -77,7 +79,7 @@ def preemption_in_progress(view: SchedulerView, decision: Decision) -> Iterator[
     yield Finding("preemption in progress", lines)
 
 
-def rolling_update(view: SchedulerView, pod: Pod) -> Iterator[Finding]:
+def detect_rolling_update(view: SchedulerView, pod: Pod) -> Iterator[Finding]:
     """Recognize a rolling update in which the new pod needs the room that an old pod still occupies."""
     if (old := blocking_old_pod(view, pod)) is not None:
         lines = (
@@ -88,7 +90,7 @@ def rolling_update(view: SchedulerView, pod: Pod) -> Iterator[Finding]:
         yield Finding("rolling update", lines)
 
 
-def sibling_resources(view: SchedulerView, groups: Sequence[Group]) -> Iterator[Finding]:
+def detect_sibling_resources(view: SchedulerView, groups: Sequence[Group]) -> Iterator[Finding]:
     """Recognize free devices that are advertised under a related name, such as `nvidia.com/gpu.shared`."""
     for name in sorted(
         {cause.resource for group in groups for cause in group.causes if "/" in cause.resource}
@@ -98,16 +100,15 @@ def sibling_resources(view: SchedulerView, groups: Sequence[Group]) -> Iterator[
             for other, free in free_siblings(view, name).items()
         ]
         if lines:
-            head = f"The pod requests {name}, so it can't use these related resources, which have different names:"
-            yield Finding("sibling resource", (head, *lines))
+            heading = f"The pod requests {name}, so it can't use these related resources, which have different names:"
+            yield Finding("sibling resource", (heading, *lines))
 
 
-def stuck_on_node(dump: Dump, view: SchedulerView, pod: Pod) -> Iterator[Finding]:
+def explain_stuck_pod(dump: Dump, view: SchedulerView, pod: Pod) -> Iterator[Finding]:
     """Explain a pod that has a node but whose containers aren't running."""
-    read_manifest = dump.pod_documents.get(
-        key_of(pod)
-    )  # the fast reader leaves container statuses out of `pod`
-    waiting = list(waiting_containers(read_manifest())) if read_manifest and pod.phase else []
+    # `pod` doesn't include the containers' statuses, so read them from its manifest.
+    read_manifest = dump.pod_documents.get(key_of(pod))
+    waiting = list(describe_waiting_containers(read_manifest())) if read_manifest and pod.phase else []
     if pod.phase != "Pending" and not waiting:
         return
     lines = ["The scheduler's work is done. Starting the containers is up to the node's kubelet.", *waiting]
@@ -118,11 +119,11 @@ def stuck_on_node(dump: Dump, view: SchedulerView, pod: Pod) -> Iterator[Finding
         lines.append(f"Node {pod.node_name} isn't in the dump. Check that it still exists.")
     elif any(taint.key in NODE_DOWN_TAINTS for taint in info.node.taints):
         lines.append(f"Node {pod.node_name} isn't ready, so its kubelet may not be running.")
-    describe = kubectl("describe pod", [pod.name], f"--namespace={pod.namespace}")
+    describe = kubectl_command("describe pod", [pod.name], f"--namespace={pod.namespace}")
     yield Finding("stuck on node", (*lines, f"To see the pod's events, run: {describe}"))
 
 
-def waiting_containers(manifest: Mapping[str, Any]) -> Iterator[str]:
+def describe_waiting_containers(manifest: Mapping[str, Any]) -> Iterator[str]:
     """Yield the kubelet's reason and message for each waiting container, followed by a hint if there is one."""
     status = Fields.of(manifest).child("status")
     for field, noun in (("initContainerStatuses", "Init container"), ("containerStatuses", "Container")):

@@ -4,13 +4,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from kubedev.api.immutable import replace
-from kubedev.api.names import PODS
+from kubedev.api.names import CPU, PODS
 from kubedev.api.objects import Pod
+from kubedev.api.quantity import MILLI
 from kubedev.api.requests import compute_pod_resource_request
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.why.amounts import amounts
-from kubedev.tools.why.rejection_groups import Holder, count_unhealthy, holders
+from kubedev.tools.why.amounts import amounts_by_name
+from kubedev.tools.why.rejection_groups import Holder, count_unhealthy, find_holders
 
 __all__ = ["REASONS", "Reason", "Rejection", "ResourceUsage", "explain_rejection"]
 
@@ -19,13 +20,13 @@ __all__ = ["REASONS", "Reason", "Rejection", "ResourceUsage", "explain_rejection
 class Reason:
     """The explanation of one `status.reason`: what it means, what to check next, and which lab covers it."""
 
-    means: str
-    next: str
+    meaning: str
+    next_step: str
     lab: str = ""
 
 
-ALLOCATE, MERGE, FITS = "04-allocate", "06-numa-merge", "09-fits"
-QUEUE, PRESSURE, CPUS = "11-queue-and-preemption", "12-pressure", "13-cpus-are-not-devices"
+ALLOCATE_LAB, NUMA_LAB, FITS_LAB = "04-allocate", "06-numa-merge", "09-fits"
+PREEMPTION_LAB, PRESSURE_LAB, CPU_LAB = "11-queue-and-preemption", "12-pressure", "13-cpus-are-not-devices"
 SHUTDOWN = Reason(
     "The pod was stopped because its node shut down.", "Find out when and why the node shut down."
 )
@@ -33,47 +34,47 @@ REASONS: Mapping[str, Reason] = {
     "UnexpectedAdmissionError": Reason(
         "The scheduler counted the pod's resources as free, but the kubelet couldn't allocate them.",
         "Check that the node's device plugin is registered, and which devices it reports as healthy.",
-        ALLOCATE,
+        ALLOCATE_LAB,
     ),
     "TopologyAffinityError": Reason(
         "The free devices, CPUs and memory aren't on NUMA nodes that the Topology Manager's policy accepts. "
         "The scheduler couldn't foresee this, because it doesn't know about NUMA nodes.",
         "Check topologyManagerPolicy, and run `kubedev devices` on the node to see what is in use on each NUMA node.",
-        MERGE,
+        NUMA_LAB,
     ),
     "SMTAlignmentError": Reason(
         "With the full-pcpus-only option, the CPU Manager assigns only whole cores. Either the CPU request "
         "isn't a multiple of the number of threads per core, or too few whole cores are free.",
         "Check cpuManagerPolicyOptions and the container's CPU request.",
-        CPUS,
+        CPU_LAB,
     ),
     "OutOf": Reason(
-        "The kubelet checked the pod's requests again and found too little free. Either another pod arrived "
+        "The kubelet checked the pod's requests again and found that they didn't fit. Either another pod arrived "
         "first, or the node's allocatable amount dropped after the pod was scheduled.",
         "Check whether allocatable changed, and look for pods that bypass the scheduler, such as static pods.",
-        FITS,
+        FITS_LAB,
     ),
     "NodeAffinity": Reason(
         "The node's labels didn't match the pod's nodeSelector or node affinity. Either the labels changed "
         "after the pod was scheduled, or the pod bypassed the scheduler.",
         "Check the node's labels.",
-        FITS,
+        FITS_LAB,
     ),
-    "NodeName": Reason("The pod names a different node.", "Check the pod's spec.nodeName.", FITS),
+    "NodeName": Reason("The pod names a different node.", "Check the pod's spec.nodeName.", FITS_LAB),
     "NodePorts": Reason(
         "Another pod on the node was using one of this pod's host ports.",
         "Check the hostPort and hostNetwork settings of the pods on the node.",
-        FITS,
+        FITS_LAB,
     ),
     "TaintToleration": Reason(
         "The node had a NoExecute taint that the pod doesn't tolerate.",
         "Check the node's taints and conditions.",
-        FITS,
+        FITS_LAB,
     ),
     "PodOSSelectorNodeLabelDoesNotMatch": Reason(
         "The pod's kubernetes.io/os label doesn't match the node's operating system.",
         "Check the pod's labels.",
-        FITS,
+        FITS_LAB,
     ),
     "PodOSNotSupported": Reason(
         "The pod's spec.os doesn't match the node's operating system.", "Check the pod's spec.os."
@@ -81,23 +82,23 @@ REASONS: Mapping[str, Reason] = {
     "Preempting": Reason(
         "The kubelet evicted the pod to make room for a critical pod, such as a static pod.",
         "Find out which critical pod arrived, and why the node was full.",
-        PRESSURE,
+        PRESSURE_LAB,
     ),
     "Preempted": Reason(
         "The scheduler evicted the pod to make room for a pod with a higher priority.",
         "Check the pod's events to see which pod preempted it.",
-        QUEUE,
+        PREEMPTION_LAB,
     ),
     "Evicted": Reason(
         "The kubelet evicted the pod because a resource ran low. The message above says which one.",
         "Check the node's conditions, and whether the pod's containers use more than they request.",
-        PRESSURE,
+        PRESSURE_LAB,
     ),
     "NodeShutdown": SHUTDOWN,
     "Terminated": SHUTDOWN,
 }
 """The explanation for each `status.reason`. The entry "OutOf" covers `OutOfcpu`, `OutOfmemory`, and so on."""
-DETAILS: Mapping[str, str] = {
+DEVICE_ERROR_EXPLANATIONS: Mapping[str, str] = {
     "cannot allocate unregistered device": "No device plugin had registered the resource since the kubelet started.",
     "no healthy devices present": "The device plugin reported no healthy devices.",
     "previously allocated devices are no longer healthy": "Devices already assigned to the container became unhealthy.",
@@ -116,10 +117,10 @@ class ResourceUsage:
     """
 
     resource: str
-    asked: int
+    pod_request: int
     capacity: int | None
     allocatable: int | None
-    requested: int
+    total_requested: int
     unhealthy: int
 
 
@@ -147,14 +148,14 @@ class Rejection:
     reason: str
     message: str
     node: str
-    means: str
+    meaning: str
     detail: str
-    next: str
+    next_step: str
     lab: str
-    figures: tuple[ResourceUsage, ...] = ()
+    usages: tuple[ResourceUsage, ...] = ()
     holders: tuple[Holder, ...] = ()
-    now: str | None = None
-    replacement: str | None = None
+    current_rejection: str | None = None
+    replacement_node: str | None = None
     settings: tuple[str, ...] = ()
 
 
@@ -163,27 +164,30 @@ def explain_rejection(dump: Dump, view: SchedulerView, pod: Pod) -> Rejection:
     reason = REASONS.get(pod.reason) or (REASONS["OutOf"] if pod.reason.startswith("OutOf") else None)
     if reason is None:
         reason = Reason("kubedev doesn't recognize this reason.", "Check the containers' statuses and logs.")
-    detail = next((explanation for phrase, explanation in DETAILS.items() if phrase in pod.message), "")
+    detail = next(
+        (explanation for phrase, explanation in DEVICE_ERROR_EXPLANATIONS.items() if phrase in pod.message),
+        "",
+    )
     rejection = Rejection(
-        pod.reason, pod.message, pod.node_name, reason.means, detail, reason.next, reason.lab
+        pod.reason, pod.message, pod.node_name, reason.meaning, detail, reason.next_step, reason.lab
     )
     info = view.node(pod.node_name)
     if info is None:
         return rejection
     new_pod = replace(
-        pod, uid=f"{pod.uid}/anew", phase="", reason="", message="", node_name="", conditions=()
+        pod, uid=f"{pod.uid}/replacement", phase="", reason="", message="", node_name="", conditions=()
     )
-    replacement = (
+    replacement_node = (
         view.decide(new_pod).node_name if view.framework(new_pod).pre_enqueue(new_pod).is_success else ""
     )
-    rejection = replace(rejection, replacement=replacement)
-    requests = amounts(compute_pod_resource_request(pod))
+    rejection = replace(rejection, replacement_node=replacement_node)
+    requests = amounts_by_name(compute_pod_resource_request(pod))
     if pod.reason.startswith("OutOf") and pod.reason.removeprefix("OutOf") == PODS:
         requests = {**requests, PODS: 1}
     usages = []
     for name, number in requests.items():
         capacity, allocatable = info.node.capacity.get(name), info.node.allocatable.get(name)
-        scale = -3 if name == "cpu" else 0
+        scale = MILLI if name == CPU else 0
         used = len(info.pods) if name == PODS else info.requested.get(name)
         usages.append(
             ResourceUsage(
@@ -212,12 +216,12 @@ def explain_rejection(dump: Dump, view: SchedulerView, pod: Pod) -> Rejection:
             )
         )
     admission = admit_by_predicates(info.node, replace(pod, phase="", node_name=pod.node_name), others)
-    scarce = [name for name in requests if "/" in name or pod.reason == f"OutOf{name}"]
+    resources_to_list = [name for name in requests if "/" in name or pod.reason == f"OutOf{name}"]
     current_rejection = "" if admission.admit else f"{admission.reason}: {admission.message}"
     return replace(
         rejection,
-        figures=tuple(usages),
-        holders=tuple(holders(info, scarce)),
-        now=current_rejection,
+        usages=tuple(usages),
+        holders=tuple(find_holders(info, resources_to_list)),
+        current_rejection=current_rejection,
         settings=settings,
     )

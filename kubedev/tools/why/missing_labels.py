@@ -40,11 +40,7 @@ def missing_for_term(term: NodeSelectorTerm, node: Node) -> Mapping[str, str] | 
                 needed[one.key] = ""
         elif (
             (one.operator == "NotIn" and value in one.values)
-            or one.operator
-            not in (
-                "NotIn",
-                "DoesNotExist",
-            )
+            or one.operator not in ("NotIn", "DoesNotExist")
             or (one.operator == "DoesNotExist" and value is not None)
         ):
             return None

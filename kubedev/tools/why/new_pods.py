@@ -12,25 +12,30 @@ from kubedev.scheduler.event_handlers import FINISHED_PHASES
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.why.wording import counted
+from kubedev.tools.why.wording import format_count
 
-__all__ = ["bypasses_scheduler", "counted_twice", "send_to_kubelets", "waiting_for_each_other"]
+__all__ = [
+    "bypasses_scheduler",
+    "send_to_kubelets",
+    "warn_about_double_counting",
+    "warn_about_pending_affinity",
+]
 
 
-def counted_twice(dump: Dump, unschedulable: Iterable[Pod]) -> Iterator[str]:
+def warn_about_double_counting(dump: Dump, unschedulable: Iterable[Pod]) -> Iterator[str]:
     """Yield a warning for each unschedulable workload from `-f` that is already running in the cluster.
 
     kubedev adds the manifest's pods on top of the running ones. A real `kubectl apply` would keep or replace the
     running pods, so it may need less room.
     """
-    new = [pod for pod in unschedulable if _is_new(dump, pod)]
-    if not new:
+    new_pods = [pod for pod in unschedulable if _is_new(dump, pod)]
+    if not new_pods:
         return
-    existing = {
-        _workload(pod) for pod in dump.pods.values() if pod.node_name and pod.phase not in FINISHED_PHASES
+    running_workloads = {
+        _workload_of(pod) for pod in dump.pods.values() if pod.node_name and pod.phase not in FINISHED_PHASES
     }
-    for namespace, kind, name in dict.fromkeys(map(_workload, new)):
-        if (namespace, kind, name) in existing:
+    for namespace, kind, name in dict.fromkeys(map(_workload_of, new_pods)):
+        if (namespace, kind, name) in running_workloads:
             yield (
                 f"{kind} {namespace}/{name} is already running. kubedev counted the manifest's pods in addition to "
                 "the existing ones, but an update would keep or replace them, so it may need less room."
@@ -43,7 +48,7 @@ def _is_new(dump: Dump, pod: Pod) -> bool:
     return existing is None or (existing.node_name, existing.uid) != (pod.node_name, pod.uid)
 
 
-def _workload(pod: Pod) -> tuple[str, str, str]:
+def _workload_of(pod: Pod) -> tuple[str, str, str]:
     """Return the namespace, kind and name of the object that a user would apply to get this pod."""
     owner = next((one for one in pod.owner_references if one.controller), None)
     if owner is None:
@@ -67,7 +72,7 @@ def send_to_kubelets(view: SchedulerView, pods: Iterable[Pod]) -> tuple[Schedule
     rejected for the same reason share one sentence.
     """
     failures: dict[str, list[str]] = {}
-    for pod in map(view.adapt, pods):
+    for pod in map(view.apply_feature_gates, pods):
         from kubedev.kubelet.predicates import admit_by_predicates  # the kubelet package is slow to import
 
         if (info := view.node(pod.node_name)) is None:
@@ -80,12 +85,12 @@ def send_to_kubelets(view: SchedulerView, pods: Iterable[Pod]) -> tuple[Schedule
         failures.setdefault(problem, []).append(key_of(pod))
     sentences = []
     for problem, (first, *others) in failures.items():
-        more = f" (like {counted(len(others), 'other pod')})" if others else ""
-        sentences.append(f"{first}{more} sets nodeName, so it skips the scheduler. {problem}")
+        replicas_note = f" (like {format_count(len(others), 'other pod')})" if others else ""
+        sentences.append(f"{first}{replicas_note} sets nodeName, so it skips the scheduler. {problem}")
     return view, sentences
 
 
-def waiting_for_each_other(unschedulable: Iterable[Pod], fitting: Sequence[Pod]) -> Iterator[str]:
+def warn_about_pending_affinity(unschedulable: Iterable[Pod], fitting: Sequence[Pod]) -> Iterator[str]:
     """Yield a warning for each unschedulable pod whose pod affinity matches one of the `fitting` pods.
 
     Those pods have no node yet either. `why` checks each pod on its own, so it can't see that scheduling one of them

@@ -46,7 +46,7 @@ def add_shared_options(parser: argparse.ArgumentParser, manifest_help: str, mani
     add("--strict", action="store_true", help="exit with status 2 if kubedev can't be sure of the result")
     add(
         "--kubernetes-version",
-        type=version_option,
+        type=parse_version_option,
         metavar="VERSION",
         help=f"use this version's rules instead of detecting the version ({', '.join(VERSIONS)})",
     )
@@ -55,7 +55,7 @@ def add_shared_options(parser: argparse.ArgumentParser, manifest_help: str, mani
     add("--kubeconfig", metavar="FILE", help="with --live, the kubeconfig file to use")
 
 
-def version_option(text: str) -> Version:
+def parse_version_option(text: str) -> Version:
     """Parse the value of --kubernetes-version for argparse."""
     try:
         return find_version(text)
@@ -82,13 +82,15 @@ def load_cluster(options: argparse.Namespace, files: Sequence[str], progress: Pr
 
     progress.show("running kubectl")
     live = fetch_cluster(Kubectl(options.context, options.kubeconfig), options.namespace)
-    fetched = [Source(f"kubectl's {kind} list", one.data) for kind, one in live.listings.items() if one.data]
+    fetched = [
+        Source(f"kubectl's {kind} list", one.data) for kind, one in live.kubectl_results.items() if one.data
+    ]
     dump = read_dump([*fetched, *files], progress)
     if not dump.nodes and not options.manifests:
         raise DumpError("the cluster has no nodes, so no pod can be scheduled")
-    serves_dra = live.listings["ResourceClaim"].served
+    serves_dra = live.kubectl_results["ResourceClaim"].served
     rules = choose_rules(dump, options.kubernetes_version, live.version, serves_dra)
-    return LoadedCluster(dump, rules, live.namespace, live.listings)
+    return LoadedCluster(dump, rules, live.namespace, live.kubectl_results)
 
 
 def exit_status(certain: bool, all_scheduled: bool, strict: bool) -> int:

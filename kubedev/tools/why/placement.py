@@ -16,9 +16,9 @@ from kubedev.scheduler.preemption.preemption import Preemption
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.dump.select_pods import same_shape
-from kubedev.tools.why.amounts import amounts
-from kubedev.tools.why.certainty import Caveats, Verdict, assess
+from kubedev.tools.dump.select_pods import differ_only_in_name
+from kubedev.tools.why.amounts import amounts_by_name
+from kubedev.tools.why.certainty import Caveats, Verdict, collect_caveats
 from kubedev.tools.why.overflow import describe_overflows
 from kubedev.tools.why.remedies.search import preemption_of
 
@@ -64,32 +64,34 @@ class Placement:
     def nodes(self) -> tuple[tuple[NodeInfo, NodeInfo, int], ...]:
         """Each node that received pods, as (before, after, number of new pods). The node with the most comes first."""
         counts = Counter(self.placed.values())
-        found = []
+        rows = []
         for name, count in sorted(counts.items(), key=lambda one: (-one[1], one[0])):
             before, after = self.before.node(name), self.after.node(name)
             assert before is not None
             assert after is not None
-            found.append((before, after, count))
-        return tuple(found)
+            rows.append((before, after, count))
+        return tuple(rows)
 
     @property
     def others(self) -> tuple[NodeInfo, ...]:
         """The nodes that received no pods, sorted by how much of the requested resources they have free, most first."""
 
-        def free(info: NodeInfo) -> tuple[object, ...]:
+        def most_free_first(info: NodeInfo) -> tuple[object, ...]:
             names = sorted(self.resources, key=lambda name: "/" not in name)  # devices first
             return (*(info.requested.get(name) - info.allocatable.get(name) for name in names), info.name)
 
         used_nodes = set(self.placed.values())
-        return tuple(sorted((info for info in self.after.nodes if info.name not in used_nodes), key=free))
+        return tuple(
+            sorted((info for info in self.after.nodes if info.name not in used_nodes), key=most_free_first)
+        )
 
     @property
     def reasons(self) -> Mapping[str, tuple[str, ...]]:
         """The unscheduled pods, grouped by the scheduler's message."""
-        found: dict[str, list[str]] = {}
+        pods_by_message: dict[str, list[str]] = {}
         for pod, message in self.left.items():
-            found.setdefault(message, []).append(pod)
-        return {message: tuple(pods) for message, pods in found.items()}
+            pods_by_message.setdefault(message, []).append(pod)
+        return {message: tuple(pods) for message, pods in pods_by_message.items()}
 
     def picture(self) -> object:
         """Draw a notebook diagram of the nodes before and after placement, and of the pods that didn't fit."""
@@ -106,28 +108,30 @@ def place_with_caveats(dump: Dump, view: SchedulerView, pods: Sequence[Pod]) -> 
         Verdict(pod, placement.placed.get(key, ""), placement.left.get(key, ""), key in placement.evictions)
         for key, pod in zip(map(key_of, pods), pods, strict=True)
     ]
-    caveats = assess(dump, view, verdicts)
+    caveats = collect_caveats(dump, view, verdicts)
     shown_nodes = [before for before, _, _ in placement.nodes] or placement.others
-    overflows = describe_overflows(map(view.adapt, pods), shown_nodes[:MAX_ROWS])
+    overflows = describe_overflows(map(view.apply_feature_gates, pods), shown_nodes[:MAX_ROWS])
     return replace(placement, caveats=replace(caveats, notes=(*overflows, *caveats.notes)))
 
 
 def _reserve(view: SchedulerView, decision: Decision) -> SchedulerView:
     """Give a scheduled pod its devices and volumes, so that the next pod can't have them. Go: `Reserve`."""
     state, framework = view.state, view.framework(decision.pod)
-    if binding := plan_volume_binding(framework, decision):
+    if volume_binding := plan_volume_binding(framework, decision):
         state = replace(
-            state, listers=replace(state.listers, storage=binding.assumed_in(state.listers.storage))
+            state, listers=replace(state.listers, storage=volume_binding.assumed_in(state.listers.storage))
         )
-    if chosen := plan_claim_binding(framework, decision):
+    if claim_binding := plan_claim_binding(framework, decision):
         allocated = (
-            replace(one.claim, allocation=one.allocation) for one in chosen.reservations if one.allocation
+            replace(one.claim, allocation=one.allocation)
+            for one in claim_binding.reservations
+            if one.allocation
         )
-        state = state.with_claims(chosen.written_in(state.listers.claims, tuple(allocated)))
-    return view if state is view.state else SchedulerView(state, view.rules, view.listings)
+        state = state.with_claims(claim_binding.written_in(state.listers.claims, tuple(allocated)))
+    return view if state is view.state else SchedulerView(state, view.rules, view.kubectl_results)
 
 
-def _attempts(pods: Iterable[Pod], placed: Mapping[str, str]) -> Iterator[Pod]:
+def _in_scheduling_order(pods: Iterable[Pod], placed: Mapping[str, str]) -> Iterator[Pod]:
     """Yield the pods in the order in which the scheduler tries them. The caller updates `placed` after each one.
 
     Scheduling one pod can satisfy another pod's affinity or spread constraint. So unscheduled pods that have such
@@ -135,9 +139,9 @@ def _attempts(pods: Iterable[Pod], placed: Mapping[str, str]) -> Iterator[Pod]:
     """
     queue = sorted(pods, key=lambda pod: -priority_of(pod))
     while queue:
-        count = len(placed)
+        placed_before = len(placed)
         yield from queue
-        if len(placed) == count:
+        if len(placed) == placed_before:
             return
         queue = [
             pod
@@ -149,32 +153,32 @@ def _attempts(pods: Iterable[Pod], placed: Mapping[str, str]) -> Iterator[Pod]:
 
 def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
     """Schedule the pods from highest to lowest priority. Pods with equal priority keep their order."""
-    before, start = view, 0
+    before, next_start_index = view, 0
     placed: dict[str, str] = {}
     unscheduled_messages: dict[str, str] = {}
     evictions: dict[str, tuple[Preemption, int]] = {}
     unschedulable: list[Pod] = []  # until another pod is placed, copies of these fail the same way
     resource_names: dict[str, None] = {}
-    pods = list(map(view.adapt, pods))
+    pods = list(map(view.apply_feature_gates, pods))
     new_keys = set(map(key_of, pods))
     running = ((key_of(one.pod), info.name) for info in view.nodes for one in info.pods)
     existing_with_same_name = {key: node for key, node in running if key in new_keys}
-    for pod in _attempts(pods, placed):
-        resource_names.update(dict.fromkeys(amounts(compute_pod_resource_request(pod))))
+    for pod in _in_scheduling_order(pods, placed):
+        resource_names.update(dict.fromkeys(amounts_by_name(compute_pod_resource_request(pod))))
         key = key_of(pod)
         if any(other is pod for other in unschedulable):
             continue  # nothing has changed since its last attempt
         unscheduled_messages.pop(key, None)
         evictions.pop(key, None)
-        identical = next((key_of(other) for other in unschedulable if same_shape(other, pod)), None)
+        identical = next((key_of(other) for other in unschedulable if differ_only_in_name(other, pod)), None)
         if identical is not None:
             unscheduled_messages[key] = unscheduled_messages[identical]
             evictions.update({key: evictions[identical]} if identical in evictions else {})
             continue
         pre_enqueue_status = view.framework(pod).pre_enqueue(pod)
-        decision = view.decide(pod, start=start) if pre_enqueue_status.is_success else None
+        decision = view.decide(pod, start=next_start_index) if pre_enqueue_status.is_success else None
         if decision is not None and decision.outcome is Outcome.SCHEDULED:
-            start = decision.next_start
+            next_start_index = decision.next_start
             view = _reserve(view, decision).with_pod(replace(pod, node_name=decision.node_name))
             placed[key] = decision.node_name
             unschedulable = []

@@ -15,11 +15,11 @@ from kubedev.tools.dump.detect_version import choose_rules
 from kubedev.tools.dump.dump import Dump, read_dump
 from kubedev.tools.dump.scheduler_view import LoadedCluster, SchedulerView
 from kubedev.tools.dump.select_pods import all_waiting, pods_in_manifests, select_by_name
-from kubedev.tools.place import table
+from kubedev.tools.place import format_placement
 from kubedev.tools.why.placement import Placement, place_with_caveats
 from kubedev.tools.why.report import build_report
 from kubedev.tools.why.text_report import format_report
-from kubedev.tools.why.wording import counted
+from kubedev.tools.why.wording import format_count
 
 __all__ = ["DumpedCluster", "Explanation", "cluster_from"]
 
@@ -35,7 +35,7 @@ class PlacementReport(Placement):
     """A placement that prints as the report of `kubedev place`."""
 
     def __repr__(self) -> str:
-        return escape_control_chars("\n".join(table(self)))
+        return escape_control_chars("\n".join(format_placement(self)))
 
 
 class DumpedCluster:
@@ -48,8 +48,8 @@ class DumpedCluster:
     def __repr__(self) -> str:
         version = f", {self._dump.version}" if self._dump.version else ""
         return (
-            f"<a cluster of {counted(len(self._dump.nodes), 'node')} and "
-            f"{counted(len(self._dump.pods), 'pod')}{version}>"
+            f"<a cluster of {format_count(len(self._dump.nodes), 'node')} and "
+            f"{format_count(len(self._dump.pods), 'pod')}{version}>"
         )
 
     def world(self, pods: Iterable[Pod] = ()) -> SchedulerView:
@@ -85,7 +85,9 @@ class DumpedCluster:
         """
         selected = [select_by_name(self._dump, pod)] if pod else all_waiting(self._dump)
         view = self.world([one.pod for one in selected])
-        return Explanation(build_report(self._dump, view, selected, every_node=False, brief=not pod))
+        return Explanation(
+            build_report(self._dump, view, selected, include_node_results=False, brief=not pod)
+        )
 
     def place(self, pods: Iterable[Pod] | str | os.PathLike[str]) -> Placement:
         """Predict where new pods would be scheduled, as `kubedev place` does. The snapshot doesn't change.

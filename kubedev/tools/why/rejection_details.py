@@ -24,9 +24,15 @@ from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.scheduler.status import Status
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why.missing_labels import missing_labels
-from kubedev.tools.why.wording import abbreviate, counted, format_port, format_taint
+from kubedev.tools.why.wording import abbreviate, format_count, format_port, format_taint
 
-__all__ = ["claims_in", "describe_rejection", "describe_volume_claims", "similar_names", "with_claim"]
+__all__ = [
+    "describe_rejection",
+    "describe_volume_claims",
+    "similar_names",
+    "volume_claim_names",
+    "with_claim",
+]
 
 MAX_NAMES = 4
 
@@ -53,7 +59,7 @@ def describe_rejection(view: SchedulerView, pod: Pod, info: NodeInfo, status: St
         if isinstance(why, Skew):
             yield (
                 f"With this pod, {why.topology_key}={why.value} would have "
-                f"{counted(why.match_num + why.self_match_num, 'matching pod')}, "
+                f"{format_count(why.match_num + why.self_match_num, 'matching pod')}, "
                 f"and the minimum is {why.min_match_num}. "
                 f"That is a skew of {why.skew}, but maxSkew is {why.max_skew}."
             )
@@ -67,7 +73,9 @@ def describe_rejection(view: SchedulerView, pod: Pod, info: NodeInfo, status: St
             yield from describe_affinity_term(view, pod, info.node, why)
         elif status.plugin == "InterPodAffinity" and isinstance(why, tuple):
             key, value = why
-            others = [key_of(one) for one in pods_in_domain(view, key, value) if repels(one, pod)]
+            others = [
+                key_of(one) for one in pods_in_domain(view, key, value) if has_anti_affinity_for(one, pod)
+            ]
             yield (
                 f"The anti-affinity of {abbreviate(others, MAX_NAMES) or 'other pods'} keeps this pod out of "
                 f"{key}={value}."
@@ -134,7 +142,7 @@ def pods_in_domain(view: SchedulerView, key: str, value: str) -> Iterable[Pod]:
     return (one.pod for info in view.nodes if info.node.labels.get(key) == value for one in info.pods)
 
 
-def repels(existing_pod: Pod, pod: Pod) -> bool:
+def has_anti_affinity_for(existing_pod: Pod, pod: Pod) -> bool:
     """Return whether the required anti-affinity of `existing_pod` matches `pod`."""
     return any(term.matches(pod) for term in parse_affinity_terms(existing_pod).required_anti_affinity)
 
@@ -146,7 +154,7 @@ def describe_volume_claims(view: SchedulerView, pod: Pod, node: Node | None = No
     for name in names:
         claim = storage.claim(f"{pod.namespace}/{name}")
         if claim is None:
-            existing = claims_in(view, pod.namespace)
+            existing = volume_claim_names(view, pod.namespace)
             others = f" Existing claims: {abbreviate(existing, MAX_NAMES)}." if existing else ""
             yield f"The dump has no PersistentVolumeClaim {name} in namespace {pod.namespace}.{others}"
             for other in similar_names(name, existing):
@@ -164,7 +172,7 @@ def describe_volume_claims(view: SchedulerView, pod: Pod, node: Node | None = No
             yield f"The claim {name} is bound to the volume {volume.name}, which needs a node that matches: {affinity}"
 
 
-def claims_in(view: SchedulerView, namespace: str) -> list[str]:
+def volume_claim_names(view: SchedulerView, namespace: str) -> list[str]:
     """Return the names of the PersistentVolumeClaims in a namespace."""
     claims = view.state.listers.storage.claims
     return sorted(key.partition("/")[2] for key in claims if key.startswith(f"{namespace}/"))

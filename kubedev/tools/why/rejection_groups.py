@@ -12,12 +12,20 @@ from kubedev.scheduler.cycle import Decision
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.scheduler.status import Status
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.why.claims import FailedRequest, claim_details, failed_requests
+from kubedev.tools.why.claims import FailedRequest, describe_claim_failure, failed_requests
 from kubedev.tools.why.overflow import describe_overflows, overflows
 from kubedev.tools.why.rejection_details import describe_rejection, describe_volume_claims
-from kubedev.tools.why.wording import counted
+from kubedev.tools.why.wording import format_count
 
-__all__ = ["Cause", "Group", "Holder", "cause_of", "count_unhealthy", "groups_of", "statuses_of"]
+__all__ = [
+    "Cause",
+    "Group",
+    "Holder",
+    "cause_of",
+    "count_unhealthy",
+    "filter_statuses",
+    "group_rejected_nodes",
+]
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,14 +78,14 @@ class Group:
     nodes: tuple[str, ...]
     causes: tuple[Cause, ...] = ()
     closest: str = ""
-    sums: tuple[InsufficientResource, ...] = ()
+    shortages: tuple[InsufficientResource, ...] = ()
     holders: tuple[Holder, ...] = ()
     taint: Taint | None = None
     details: tuple[str, ...] = ()
     device_requests: tuple[FailedRequest, ...] = ()
 
 
-def statuses_of(decision: Decision, view: SchedulerView) -> Mapping[str, Status]:
+def filter_statuses(decision: Decision, view: SchedulerView) -> Mapping[str, Status]:
     """Return each node's filter status. The result is empty if PreFilter already rejected the pod."""
     if decision.found is None or not decision.found.pre_filtered.status.is_success:
         return {}
@@ -86,13 +94,16 @@ def statuses_of(decision: Decision, view: SchedulerView) -> Mapping[str, Status]
     return {info.name: explicit.get(info.name, statuses.absent) for info in view.nodes}
 
 
-def groups_of(decision: Decision, view: SchedulerView) -> tuple[Group, ...]:
+def group_rejected_nodes(decision: Decision, view: SchedulerView) -> tuple[Group, ...]:
     """Group the nodes by why they were filtered out, with the largest group first."""
     members: dict[GroupKey, list[tuple[NodeInfo, Status]]] = {}
-    statuses = statuses_of(decision, view)
+    statuses = filter_statuses(decision, view)
     if not statuses and decision.found is not None:  # PreFilter rejected the pod
         status, names = decision.found.pre_filtered.status, tuple(sorted(info.name for info in view.nodes))
-        details = (*describe_volume_claims(view, decision.pod), *claim_details(view, decision.pod, status))
+        details = (
+            *describe_volume_claims(view, decision.pod),
+            *describe_claim_failure(view, decision.pod, status),
+        )
         return (Group(status.plugin, status.reasons, names, details=details),)
     for info in view.nodes if statuses else ():
         status = statuses[info.name]
@@ -116,8 +127,8 @@ def build_group(
     members: list[tuple[NodeInfo, Status]],
 ) -> Group:
     """Build the group for `members`, which are nodes with their filter statuses, and find its closest node."""
-    info, status = min(members, key=lambda member: distance(shortages_in(member[1])))
-    failed = failed_requests(view, pod, [(one.node, its_status) for one, its_status in members])
+    info, status = min(members, key=lambda member: distance_from_fitting(shortages_in(member[1])))
+    failed = failed_requests(view, pod, [(one.node, node_status) for one, node_status in members])
     if failed:
         info, status = next(member for member in members if member[0].name == failed[0].node)
     shortages = shortages_in(status)
@@ -131,11 +142,11 @@ def build_group(
         causes,
         info.name,
         shortages,
-        tuple(holders(info, (shortage.resource_name for shortage in shortages))),
+        tuple(find_holders(info, (shortage.resource_name for shortage in shortages))),
         taint,
         (
             *details,
-            *claim_details(view, pod, status, failed),
+            *describe_claim_failure(view, pod, status, failed),
             *describe_overflows((), [info] if shortages else ()),
         ),
         failed,
@@ -151,7 +162,7 @@ def describe_first_nodes(
         line for info, status in first for line in describe_rejection(view, pod, info, status)
     )
     if len(members) > MAX_DETAILED_NODES:
-        yield f"Details for {counted(len(members) - MAX_DETAILED_NODES, 'more node')} are not shown."
+        yield f"Details for {format_count(len(members) - MAX_DETAILED_NODES, 'more node')} are not shown."
 
 
 def shortages_in(status: Status) -> tuple[InsufficientResource, ...]:
@@ -159,7 +170,7 @@ def shortages_in(status: Status) -> tuple[InsufficientResource, ...]:
     return tuple(why for why in status.why if isinstance(why, InsufficientResource))
 
 
-def distance(shortages: Iterable[InsufficientResource]) -> float:
+def distance_from_fitting(shortages: Iterable[InsufficientResource]) -> float:
     """Measure how far a node is from fitting, by adding up the missing fraction of each request."""
     return sum(
         (shortage.requested - shortage.free) / shortage.requested
@@ -189,7 +200,7 @@ def count_unhealthy(name: str, node: Node) -> int:
     return max(node.capacity[name].value() - node.allocatable[name].value(), 0)
 
 
-def holders(info: NodeInfo, resources: Iterable[str]) -> Iterator[Holder]:
+def find_holders(info: NodeInfo, resources: Iterable[str]) -> Iterator[Holder]:
     """Yield the pods on a node that request each of these resources, largest request first."""
     for name in resources:
         candidates = [

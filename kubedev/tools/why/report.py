@@ -19,24 +19,30 @@ from kubedev.scheduler.status import Status
 from kubedev.tools.dump.dump import Dump, was_rejected
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.dump.select_pods import SelectedPod
-from kubedev.tools.why.amounts import amounts, describe_insufficient_resource
-from kubedev.tools.why.certainty import Verdict, assess
-from kubedev.tools.why.findings import Finding, stuck_on_node, why_unschedulable
-from kubedev.tools.why.kubelet_rejections import Rejection, explain_rejection
+from kubedev.tools.why.amounts import amounts_by_name, describe_insufficient_resource
+from kubedev.tools.why.certainty import Verdict, collect_caveats
+from kubedev.tools.why.findings import Finding, explain_stuck_pod, find_underlying_causes
+from kubedev.tools.why.kubelet_rejections import Rejection, ResourceUsage, explain_rejection
 from kubedev.tools.why.new_pods import (
     bypasses_scheduler,
-    counted_twice,
     send_to_kubelets,
-    waiting_for_each_other,
+    warn_about_double_counting,
+    warn_about_pending_affinity,
 )
 from kubedev.tools.why.overflow import describe_overflows
 from kubedev.tools.why.placement import place
-from kubedev.tools.why.rejection_groups import Group, Holder, groups_of, shortages_in, statuses_of
+from kubedev.tools.why.rejection_groups import (
+    Group,
+    Holder,
+    filter_statuses,
+    group_rejected_nodes,
+    shortages_in,
+)
 from kubedev.tools.why.remedies.search import Remedy, find_remedies, preemption_of
 from kubedev.tools.why.requeue_events import events_waited_for
 from kubedev.tools.why.wording import abbreviate, format_port
 
-__all__ = ["VERSION", "build_report", "explain_pod", "victims_of"]
+__all__ = ["VERSION", "build_report", "explain_pod", "victims_to_json"]
 
 VERSION = "kubedev.why/v1"
 Values = dict[str, Any]
@@ -46,7 +52,7 @@ def build_report(
     dump: Dump,
     view: SchedulerView,
     selected: Sequence[SelectedPod],
-    every_node: bool,
+    include_node_results: bool,
     brief: bool,
     show_progress: Callable[[str], None] = lambda step: None,
 ) -> Values:
@@ -58,7 +64,7 @@ def build_report(
     pods = []
     for number, one in enumerate(selected, 1):
         show_progress(f"running the scheduler for pod {number} of {len(selected)}")
-        pods.append(explain_pod(dump, view, one, every_node, brief))
+        pods.append(explain_pod(dump, view, one, include_node_results, brief))
     verdicts = [
         Verdict(
             one.pod,
@@ -70,18 +76,20 @@ def build_report(
         if awaits_scheduler(one.pod)
     ]
     doubts = [] if brief else check_combined_fit(dump, view, selected, pods)
-    caveats = assess(dump, view, verdicts, doubts).as_json()
-    waiting = [one.pod for one in verdicts if "didn't match pod affinity rules" in one.message]
-    caveats["uncertain"] += waiting_for_each_other(waiting, [one.pod for one in verdicts if one.node])
-    if brief and dump.nodes and not dump.pods and not view.listings:
+    caveats = collect_caveats(dump, view, verdicts, doubts).as_json()
+    blocked_by_affinity = [one.pod for one in verdicts if "didn't match pod affinity rules" in one.message]
+    caveats["uncertain"] += warn_about_pending_affinity(
+        blocked_by_affinity, [one.pod for one in verdicts if one.node]
+    )
+    if brief and dump.nodes and not dump.pods and not view.kubectl_results:
         caveats["missing"].append("The dump has no pods at all. Create it again with `pods` and -A.")
     caveats["certain"] = not caveats["uncertain"]
     nodes = filter(None, map(view.node, dict.fromkeys(pod["node"] for pod in pods)))
     caveats["notes"] += [
-        *dict.fromkeys(describe_overflows((view.adapt(one.pod) for one in selected), nodes)),
-        *broken_node_files(dump),
+        *dict.fromkeys(describe_overflows((view.apply_feature_gates(one.pod) for one in selected), nodes)),
+        *warn_about_broken_checkpoints(dump),
         *warn_about_combined_fit(pods, brief),
-        *(not_started(dump) if brief else ()),
+        *(note_unstarted_pods(dump) if brief else ()),
     ]
     if selected and not dump.nodes:
         caveats["missing"].append("The dump has no nodes, so kubedev can't show their resources.")
@@ -93,18 +101,21 @@ def awaits_scheduler(pod: Pod) -> bool:
     return not pod.node_name and pod.phase not in ("Succeeded", "Failed") and pod.deletion_timestamp is None
 
 
-def broken_node_files(dump: Dump) -> Iterable[str]:
+def warn_about_broken_checkpoints(dump: Dump) -> Iterable[str]:
     """Yield a note for each kubelet checkpoint in the input that a kubelet couldn't load."""
     for file in dump.node_files:
         if file.problem:
             yield f"{file.source}: {file.problem}. A kubelet that starts with this file loses its device assignments."
 
 
-def not_started(dump: Dump) -> Iterable[str]:
+def note_unstarted_pods(dump: Dump) -> Iterable[str]:
     """Yield a note about the Pending pods that already have a node, because a brief report doesn't list them."""
     names = [key for key, pod in dump.pods.items() if pod.node_name and pod.phase == "Pending"]
     if names:
-        yield f"These pods have a node but haven't started: {abbreviate(names, 4)}. Name one to see why."
+        yield (
+            f"These pods have a node but haven't started: {abbreviate(names, 4)}. "
+            "To see why, add one of their names to the command."
+        )
 
 
 def check_combined_fit(
@@ -129,7 +140,7 @@ def check_combined_fit(
     return [
         f"The pods fit one at a time, but they don't all fit together. That leaves {len(unscheduled)} of "
         f"{len(fitting) + len(bypassing)} without a node: {abbreviate(list(unscheduled), 2)}.{advice}",
-        *counted_twice(dump, (pod for pod in fitting if key_of(pod) in unscheduled)),
+        *warn_about_double_counting(dump, (pod for pod in fitting if key_of(pod) in unscheduled)),
         *rejections,
     ]
 
@@ -145,14 +156,14 @@ def warn_about_combined_fit(pods: Iterable[Values], brief: bool) -> Iterable[str
 
 
 def explain_pod(
-    dump: Dump, view: SchedulerView, selected: SelectedPod, every_node: bool, brief: bool
+    dump: Dump, view: SchedulerView, selected: SelectedPod, include_node_results: bool, brief: bool
 ) -> Values:
     """Build the report for one pod."""
-    pod = view.adapt(selected.pod)
+    pod = view.apply_feature_gates(selected.pod)
     report: Values = {
         "pod": key_of(pod),
         "same": list(selected.identical_names),
-        "requests": dict(amounts(compute_pod_resource_request(pod))),
+        "requests": dict(amounts_by_name(compute_pod_resource_request(pod))),
         "host_ports": [format_port(port) for port in host_ports(pod)],
         "priority": pod.priority or 0,
         "scheduled": False,
@@ -162,7 +173,7 @@ def explain_pod(
         "controller": next((f"{one.kind}/{one.name}" for one in pod.owner_references if one.controller), ""),
         "findings": [],
     }
-    if was_rejected(pod.phase, pod.reason):
+    if was_rejected(pod.phase, pod.reason):  # the JSON format calls a kubelet's rejection a "refusal"
         rejection = explain_rejection(dump, view, pod)
         return report | {"state": "refused", "node": pod.node_name, "refusal": rejection_to_json(rejection)}
     if pod.node_name or pod.phase in ("Succeeded", "Failed"):
@@ -170,7 +181,7 @@ def explain_pod(
         if state == "bound" and bypasses_scheduler(dump, pod):
             report["bypasses_scheduler"] = True
         elif state == "bound":
-            report["findings"] = list(map(finding_to_json, stuck_on_node(dump, view, pod)))
+            report["findings"] = list(map(finding_to_json, explain_stuck_pod(dump, view, pod)))
         return report | {"state": state, "scheduled": True, "node": pod.node_name}
     pre_enqueue_status = view.framework(pod).pre_enqueue(pod)
     if not pre_enqueue_status.is_success:
@@ -182,7 +193,7 @@ def explain_pod(
             "condition": None,
         }
     decision = view.decide(pod)
-    return report | decision_report(view, pod, decision, every_node, brief)
+    return report | decision_report(view, pod, decision, include_node_results, brief)
 
 
 def gated_report(view: SchedulerView, pod: Pod, pre_enqueue_status: Status, brief: bool) -> Values:
@@ -217,15 +228,15 @@ def gated_report(view: SchedulerView, pod: Pod, pre_enqueue_status: Status, brie
 
 
 def decision_report(
-    view: SchedulerView, pod: Pod, decision: Decision, every_node: bool, brief: bool
+    view: SchedulerView, pod: Pod, decision: Decision, include_node_results: bool, brief: bool
 ) -> Values:
     """Build the part of a pod's report that describes the scheduler's decision."""
     if decision.outcome is Outcome.SCHEDULED:
         scores = decision.scores
-        best = {"score": scores.totals[decision.node_name]} if scores is not None and not brief else {}
+        best_score = {"score": scores.totals[decision.node_name]} if scores is not None and not brief else {}
         feasible = len(decision.found.feasible) if decision.found else 1
         values = {"scheduled": True, "node": decision.node_name, "feasible": feasible}
-        return values | best | {"condition": differing_condition(pod, "")}
+        return values | best_score | {"condition": differing_condition(pod, "")}
     report: Values = {
         "message": decision.message,
         "reason": decision.outcome.value,
@@ -235,14 +246,14 @@ def decision_report(
     if brief or decision.outcome is Outcome.ERROR:
         return report
     events_by_plugin = events_waited_for(view.framework(pod), decision)
-    groups = groups_of(decision, view)
+    groups = group_rejected_nodes(decision, view)
     return report | {
-        "findings": list(map(finding_to_json, why_unschedulable(view, decision, groups))),
+        "findings": list(map(finding_to_json, find_underlying_causes(view, decision, groups))),
         "groups": list(map(group_to_json, groups)),
         "remedies": list(map(remedy_to_json, find_remedies(view, pod, decision, groups))),
         "preemption": preemption_report(decision),
         "queue": {"events": {plugin: list(events) for plugin, events in events_by_plugin.items()}},
-        **({"nodes": node_results(view, decision)} if every_node else {}),
+        **({"nodes": node_results(view, decision)} if include_node_results else {}),
     }
 
 
@@ -279,7 +290,7 @@ def group_to_json(group: Group) -> Values:
         "causes": [{"resource": cause.resource, "kind": cause.kind} for cause in group.causes],
         "taint": None if taint is None else {"key": taint.key, "value": taint.value, "effect": taint.effect},
         "closest": group.closest,
-        "sums": list(map(shortage_to_json, group.sums)),
+        "sums": list(map(shortage_to_json, group.shortages)),
         "holders": list(map(holder_to_json, group.holders)),
         "details": list(group.details),
         "device_requests": [one.as_json() for one in group.device_requests],
@@ -292,15 +303,18 @@ def holder_to_json(holder: Holder) -> Values:
 
 def remedy_to_json(remedy: Remedy) -> Values:
     return {
-        "moves": [{"kind": move.kind, "what": move.what, "how": move.how} for move in remedy.moves],
+        "moves": [
+            {"kind": change.kind, "what": change.description, "how": change.instructions}
+            for change in remedy.changes
+        ],
         "node": remedy.node,
-        "evicts": victims_of(remedy.victims),
-        "wakes": remedy.wakes,
-        "why": remedy.woken_by,
+        "evicts": victims_to_json(remedy.victims),
+        "wakes": remedy.requeues_pod,
+        "why": remedy.requeue_reason,
     }
 
 
-def victims_of(pods: Iterable[Pod]) -> list[Values]:
+def victims_to_json(pods: Iterable[Pod]) -> list[Values]:
     """List the names and priorities of the pods that would be evicted."""
     return [{"pod": key_of(one), "priority": one.priority or 0} for one in pods]
 
@@ -310,30 +324,34 @@ def preemption_report(decision: Decision) -> Values | None:
     preemption = preemption_of(decision)
     if preemption is None:
         return None
-    chosen = next((one for one in preemption.candidates if one.node_name == preemption.node_name), None)
-    counts: dict[str, int] = {}
+    chosen_candidate = next(
+        (one for one in preemption.candidates if one.node_name == preemption.node_name), None
+    )
+    failure_counts: dict[str, int] = {}
     for trial in preemption.trials:
         if not trial.status.is_success:
-            counts[trial.status.message] = counts.get(trial.status.message, 0) + 1
+            failure_counts[trial.status.message] = failure_counts.get(trial.status.message, 0) + 1
     return {
         "helps": bool(preemption.node_name),
         "priority": decision.pod.priority or 0,
         "not_eligible": preemption.not_eligible,
         "node": preemption.node_name,
-        "victims": victims_of(preemption.victims),
-        "budgets_broken": chosen.num_pdb_violations if chosen else 0,
+        "victims": victims_to_json(preemption.victims),
+        # The number of evictions that would violate a PodDisruptionBudget.
+        "budgets_broken": chosen_candidate.num_pdb_violations if chosen_candidate else 0,
         "candidates": len(preemption.candidates),
+        # The rule that decided between the candidate nodes.
         "chosen_by": preemption.rounds[-1].criterion if preemption.rounds else "",
         "tied": list(preemption.tied),
-        "in_vain": counts,
+        "in_vain": failure_counts,  # for each reason, the number of nodes where preemption wouldn't work
         "not_tried": decision.num_all_nodes - len(preemption.trials),
     }
 
 
 def node_results(view: SchedulerView, decision: Decision) -> list[Values]:
-    """List the filter result for each node."""
+    """List the filter result for each node. `sums` has the node's resource shortages."""
     results = []
-    for name, status in statuses_of(decision, view).items():
+    for name, status in filter_statuses(decision, view).items():
         shortages = list(map(shortage_to_json, shortages_in(status)))
         results.append(
             {"node": name, "plugin": status.plugin, "reasons": list(status.reasons), "sums": shortages}
@@ -345,12 +363,27 @@ def rejection_to_json(rejection: Rejection) -> Values:
     """Convert the explanation of a kubelet's rejection to JSON values."""
     return {
         "settings": list(rejection.settings),
-        **{
-            name: getattr(rejection, name)
-            for name in ("reason", "message", "means", "detail", "next", "lab", "now", "replacement")
-        },
-        "figures": [{name: getattr(usage, name) for name in usage.__slots__} for usage in rejection.figures],
+        "reason": rejection.reason,
+        "message": rejection.message,
+        "means": rejection.meaning,
+        "detail": rejection.detail,
+        "next": rejection.next_step,
+        "lab": rejection.lab,
+        "now": rejection.current_rejection,
+        "replacement": rejection.replacement_node,
+        "figures": list(map(usage_to_json, rejection.usages)),
         "holders": list(map(holder_to_json, rejection.holders)),
+    }
+
+
+def usage_to_json(usage: ResourceUsage) -> Values:
+    return {
+        "resource": usage.resource,
+        "asked": usage.pod_request,
+        "capacity": usage.capacity,
+        "allocatable": usage.allocatable,
+        "requested": usage.total_requested,
+        "unhealthy": usage.unhealthy,
     }
 
 
@@ -359,12 +392,12 @@ def device_assignments(dump: Dump) -> list[Values]:
 
     If an assignment's pod isn't in the dump, `known` is false and `node` is empty.
     """
-    by_uid = {pod.uid: pod for pod in dump.pods.values()}
-    found: list[Values] = []
+    pods_by_uid = {pod.uid: pod for pod in dump.pods.values()}
+    assignments: list[Values] = []
     for file in dump.node_files:
-        for one in file.holdings:
-            pod = by_uid.get(one.pod) or dump.pods.get(one.pod)
-            found.append(
+        for one in file.assignments:
+            pod = pods_by_uid.get(one.pod) or dump.pods.get(one.pod)
+            assignments.append(
                 {
                     "file": file.source,
                     "node": pod.node_name if pod is not None else "",
@@ -376,4 +409,4 @@ def device_assignments(dump: Dump) -> list[Values]:
                     "known": pod is not None,
                 }
             )
-    return found
+    return assignments

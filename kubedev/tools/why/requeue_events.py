@@ -22,11 +22,11 @@ def events_waited_for(framework: Framework, decision: Decision) -> Mapping[str, 
     The events have the same names as in the scheduler's metrics, such as `NodeAdd`.
     """
     rejectors = sorted({*decision.unschedulable_plugins, *decision.pending_plugins})
-    found: dict[str, dict[str, None]] = {name: {} for name in rejectors}
+    labels_by_plugin: dict[str, dict[str, None]] = {name: {} for name in rejectors}
     for plugin, event, _ in framework.hints():
-        if plugin in found:
-            found[plugin].update(dict.fromkeys(metric_labels(event)))
-    return {name: tuple(labels) for name, labels in found.items()}
+        if plugin in labels_by_plugin:
+            labels_by_plugin[plugin].update(dict.fromkeys(metric_labels(event)))
+    return {name: tuple(labels) for name, labels in labels_by_plugin.items()}
 
 
 def metric_labels(event: ClusterEvent) -> list[str]:

@@ -1,6 +1,16 @@
 """Format the report of `kubedev why` as text.
 
-The input is the JSON form of the report, which `report` builds and labs/docs/why-json.md describes.
+The input is the JSON form of the report, which `report` builds and labs/docs/why-json.md describes. Its keys are a
+public format, so they can't be renamed. These are the least obvious:
+
+- `same`: the pods that are identical to this one
+- `sums`: a node's resource shortages
+- `holders`: the pods that request those resources
+- `moves`: the changes that make up a remedy
+- `wakes` and `why`: whether a remedy requeues the pod right away, and the reason
+- `in_vain`: for each reason, the number of nodes where preemption wouldn't work
+- `refusal`: the explanation of a kubelet's rejection. In it, `figures` has the node's resource usage, `asked` is the
+  pod's request, and `now` is the reason why the kubelet would reject the pod now.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -8,22 +18,23 @@ from typing import Any
 
 from kubedev.api.selectors import Taint
 from kubedev.console import escape_control_chars
-from kubedev.tools.why.amounts import amount, format_shortage
+from kubedev.tools.why.amounts import format_amount, format_shortage
 from kubedev.tools.why.certainty import caveat_lines, reasons_in, warning_lines
+from kubedev.tools.why.remedies.change import ADD_NODE_KIND
 from kubedev.tools.why.wording import (
-    CAUSES,
-    PLUGINS,
+    CAUSE_DESCRIPTIONS,
+    PLUGIN_DESCRIPTIONS,
     abbreviate,
-    counted,
     describe_events,
     describe_eviction,
+    format_count,
     format_taint,
 )
 
 __all__ = ["format_report"]
 
 Values = Mapping[str, Any]
-COLORS = {"bold": "1", "good": "32", "bad": "31", "warning": "33", "weak": "2"}
+STYLES = {"bold": "1", "good": "32", "bad": "31", "warning": "33", "dim": "2"}
 """The ANSI code for each text style."""
 MAX_HOLDERS, MAX_NAMES = 4, 4
 NO_PODS = "No pods are waiting for a node, and none were rejected by a kubelet."
@@ -35,11 +46,11 @@ class ReportFormatter:
     def __init__(self, colored: bool, explain: bool) -> None:
         self._colored, self._explain = colored, explain
 
-    def paint(self, text: str, color: str) -> str:
-        """Color the text, if color is enabled."""
-        return f"\x1b[{COLORS[color]}m{text}\x1b[0m" if self._colored and text else text
+    def style(self, text: str, style_name: str) -> str:
+        """Apply one of `STYLES` to the text, if color is enabled."""
+        return f"\x1b[{STYLES[style_name]}m{text}\x1b[0m" if self._colored and text else text
 
-    def full_report(self, report: Values) -> Iterator[str]:
+    def format_full_report(self, report: Values) -> Iterator[str]:
         """Format the full report for each pod."""
         pods = report["pods"]
         if not pods:
@@ -47,17 +58,17 @@ class ReportFormatter:
         for index, pod in enumerate(pods):
             if index:
                 yield ""
-            yield from self.pod(pod, report)
-        yield from self.footer(report)
+            yield from self.format_pod(pod, report)
+        yield from self.format_footer(report)
 
-    def footer(self, report: Values) -> Iterator[str]:
+    def format_footer(self, report: Values) -> Iterator[str]:
         """Format the device assignments and the notes."""
-        yield from self.section(
+        yield from self.format_section(
             "Devices in use, according to the node", map(format_device, report["devices"])
         )
-        yield from (self.paint(line, "weak") for line in caveat_lines(report))
+        yield from (self.style(line, "dim") for line in caveat_lines(report))
 
-    def pod_list(self, report: Values) -> Iterator[str]:
+    def format_brief_report(self, report: Values) -> Iterator[str]:
         """Format a brief report, which lists the pods grouped by their message."""
         groups: dict[tuple[str, str], list[Values]] = {}
         for pod in report["pods"]:
@@ -65,39 +76,39 @@ class ReportFormatter:
             groups.setdefault((source.get("reason", ""), source["message"]), []).append(pod)
         for (reason, message), pods in sorted(groups.items(), key=lambda one: -sum(map(pod_count, one[1]))):
             names = [name for pod in pods for name in (pod["pod"], *pod["same"])]
-            yield self.paint(list_heading(pods[0], len(names), reason), "bold")
+            yield self.style(format_list_heading(pods[0], len(names), reason), "bold")
             if message:
                 yield f"  {message}"
             yield f"  {abbreviate(names, MAX_NAMES)}"
             yield ""
         if groups:
-            yield self.paint("For details about one pod, add its NAMESPACE/NAME to the command.", "weak")
+            yield self.style("For details about one pod, add its NAMESPACE/NAME to the command.", "dim")
         else:
             yield NO_PODS
-        yield from self.footer(report)
+        yield from self.format_footer(report)
 
-    def pod(self, pod: Values, report: Values) -> Iterator[str]:
+    def format_pod(self, pod: Values, report: Values) -> Iterator[str]:
         """Format the report for one pod, starting with whether it can be scheduled."""
-        more = f" (and {counted(len(pod['same']), 'identical pod')})" if pod["same"] else ""
-        name, state = self.paint(pod["pod"], "bold") + more, pod["state"]
+        identical_note = f" (and {format_count(len(pod['same']), 'identical pod')})" if pod["same"] else ""
+        name, state = self.style(pod["pod"], "bold") + identical_note, pod["state"]
         if pod.get("bypasses_scheduler"):
             yield f"{name} sets nodeName, so it would bypass the scheduler and go straight to node {pod['node']}."
             yield "  That node's kubelet decides whether to run the pod."
         elif state == "bound" and pod["findings"]:
-            yield f"{name} is scheduled on {pod['node']}, but {self.paint('it is waiting to run', 'bad')}."
-            yield from findings(pod)
+            yield f"{name} is scheduled on {pod['node']}, but {self.style('it is waiting to run', 'bad')}."
+            yield from format_findings(pod)
         elif state == "bound":
             yield f"{name} is already scheduled on {pod['node']}."
         elif state in ("succeeded", "failed"):
             where = f" on {pod['node']}" if pod["node"] else ""
             yield f"{name} has {state}{where}, so it isn't waiting to be scheduled."
         elif state == "refused":
-            verdict = self.paint("was rejected or terminated", "bad")
+            verdict = self.style("was rejected or terminated", "bad")
             yield f"{name} {verdict} on {pod['node'] or 'its node'}."
-            yield from self.rejection(pod["refusal"])
+            yield from self.format_rejection(pod["refusal"])
         elif pod["scheduled"]:
-            yield f"{name} {self.paint('can be scheduled', 'good')} on {pod['node']}."
-            yield f"  The scheduler found {nodes(pod['feasible'])} where the pod fits."
+            yield f"{name} {self.style('can be scheduled', 'good')} on {pod['node']}."
+            yield f"  The scheduler found {format_node_count(pod['feasible'])} where the pod fits."
             if "score" in pod and self._explain:
                 yield f"  The highest score is {pod['score']}."
         else:
@@ -111,35 +122,37 @@ class ReportFormatter:
                 and reasons_in(recorded["message"]) != reasons_in(pod["message"])
             )
             qualifier = ", but your cluster recorded a different reason than kubedev finds" if differs else ""
-            yield f"{name} {self.paint(verdict, 'bad')}{qualifier}."
-            yield from self.waiting(pod, report)
+            yield f"{name} {self.style(verdict, 'bad')}{qualifier}."
+            yield from self.format_waiting_pod(pod, report)
 
-    def waiting(self, pod: Values, report: Values) -> Iterator[str]:
+    def format_waiting_pod(self, pod: Values, report: Values) -> Iterator[str]:
         """Explain why a pod has no node."""
         yield f"  {pod['message']}"
-        yield from self.condition(pod, report)
-        requests = [f"{key}: {amount(key, number)}" for key, number in pod["requests"].items()]
+        yield from self.format_condition(pod, report)
+        requests = [f"{key}: {format_amount(key, number)}" for key, number in pod["requests"].items()]
         requests += [f"host port {port}" for port in pod["host_ports"]]
         yield f"  The pod requests {', '.join(requests) or 'no resources'}."
-        yield from self.section("What's going on", findings(pod))
+        yield from self.format_section("What's going on", format_findings(pod))
         if "remedies" in pod:
-            reasons = [line for group in pod["groups"] for line in self.group(group)]
-            yield from self.section("Why it doesn't fit", reasons)
-            yield from self.section("What would make it fit", self.remedies(pod))
+            reasons = [line for group in pod["groups"] for line in self.format_group(group)]
+            yield from self.format_section("Why it doesn't fit", reasons)
+            yield from self.format_section("What would make it fit", self.format_remedies(pod))
         if pod.get("preemption"):
-            lines = self.preemption(pod["preemption"], pod)
-            yield from self.section("Would preemption (evicting lower-priority pods) help?", lines)
+            lines = self.format_preemption(pod["preemption"], pod)
+            yield from self.format_section("Would preemption (evicting lower-priority pods) help?", lines)
         if "queue" in pod:
-            yield from self.section("When will the scheduler try again?", self.queue(pod["queue"]))
-        yield from self.section("Result for each node", map(format_node_result, pod.get("nodes", ())))
+            yield from self.format_section(
+                "When will the scheduler try again?", self.format_retries(pod["queue"])
+            )
+        yield from self.format_section("Result for each node", map(format_node_result, pod.get("nodes", ())))
 
-    def section(self, head: str, lines: Iterable[str]) -> Iterator[str]:
+    def format_section(self, heading: str, lines: Iterable[str]) -> Iterator[str]:
         """Format a section with its heading, unless it is empty."""
         body = list(lines)
         if body:
-            yield from ("", self.paint(head, "bold"), *body)
+            yield from ("", self.style(heading, "bold"), *body)
 
-    def condition(self, pod: Values, report: Values) -> Iterator[str]:
+    def format_condition(self, pod: Values, report: Values) -> Iterator[str]:
         """Show the failure that the real scheduler recorded on the pod, if it differs from kubedev's result."""
         recorded = pod.get("condition")
         if recorded:
@@ -147,26 +160,26 @@ class ReportFormatter:
             yield f"  Your cluster{version} reported something different on its last attempt:"
             yield f"    {recorded['reason']}: {recorded['message'] or '(no message)'}"
 
-    def group(self, group: Values) -> Iterator[str]:
+    def format_group(self, group: Values) -> Iterator[str]:
         """Describe nodes that were filtered out for the same reason."""
         count = group["count"]
-        yield f"  {nodes(count)} ({abbreviate(group['nodes'], MAX_NAMES)}): {', '.join(group['reasons'])}"
+        yield f"  {format_node_count(count)} ({abbreviate(group['nodes'], MAX_NAMES)}): {', '.join(group['reasons'])}"
         for cause in group["causes"]:
-            yield f"    {CAUSES[cause['kind']].format(resource=cause['resource'])}"
+            yield f"    {CAUSE_DESCRIPTIONS[cause['kind']].format(resource=cause['resource'])}"
         if taint := group["taint"]:
             name = format_taint(Taint(taint["key"], taint["value"], taint["effect"]))
             yield f"    The pod doesn't tolerate the taint {name}."
-        elif not group["causes"] and group["closest"] and group["plugin"] in PLUGINS:
-            yield f"    {PLUGINS[group['plugin']]}"
+        elif not group["causes"] and group["closest"] and group["plugin"] in PLUGIN_DESCRIPTIONS:
+            yield f"    {PLUGIN_DESCRIPTIONS[group['plugin']]}"
         yield from (f"    {detail}" for detail in group["details"])
         if group["sums"] and count > 1:
             yield f"    The node that comes closest is {group['closest']}:"
         for one in group["sums"]:
             yield f"      {one['text']}"
-            if pods := held_by(group["holders"], one["resource"]):
+            if pods := format_holders(group["holders"], one["resource"]):
                 yield f"        Requested by {pods}"
 
-    def remedies(self, pod: Values) -> Iterator[str]:
+    def format_remedies(self, pod: Values) -> Iterator[str]:
         """List the changes that would make the pod fit."""
         if not pod["remedies"]:
             yield "  kubedev didn't find a safe change, or a combination of up to three, that makes the pod fit."
@@ -175,22 +188,22 @@ class ReportFormatter:
         if pod["controller"]:
             yield f"  {pod['controller']} manages this pod, so make any pod changes in the workload's pod template."
         for number, remedy in enumerate(pod["remedies"], 1):
-            moves = remedy["moves"]
-            adds_node = any(move["kind"] == "node more" for move in moves) and not self._explain
-            where = self.paint(f" -> {'the new node' if adds_node else remedy['node']}", "good")
-            if len(moves) == 1:
-                yield f"  {number}. {moves[0]['what']}{where}"
-                yield f"       {moves[0]['how']}"
+            changes = remedy["moves"]
+            adds_node = any(change["kind"] == ADD_NODE_KIND for change in changes) and not self._explain
+            where = self.style(f" -> {'the new node' if adds_node else remedy['node']}", "good")
+            if len(changes) == 1:
+                yield f"  {number}. {changes[0]['what']}{where}"
+                yield f"       {changes[0]['how']}"
             else:
-                yield f"  {number}. Make these {len(moves)} changes together{where}"
-                for move in moves:
-                    yield from (f"       - {move['what']}", f"           {move['how']}")
+                yield f"  {number}. Make these {len(changes)} changes together{where}"
+                for change in changes:
+                    yield from (f"       - {change['what']}", f"           {change['how']}")
             if remedy["evicts"]:
                 yield f"       The scheduler would then evict {describe_eviction(remedy, pod['priority'])}."
             if not remedy["wakes"] and remedy["why"]:
                 yield "       The scheduler won't notice this right away, so the pod may wait about five more minutes."
 
-    def preemption(self, preemption: Values, pod: Values) -> Iterator[str]:
+    def format_preemption(self, preemption: Values, pod: Values) -> Iterator[str]:
         """Explain whether preemption would help."""
         if preemption["not_eligible"] and any(
             one["kind"] == "preemption in progress" for one in pod["findings"]
@@ -199,7 +212,7 @@ class ReportFormatter:
         elif preemption["not_eligible"]:
             yield f"  The pod isn't allowed to preempt other pods. The scheduler says: {preemption['not_eligible']}"
             for one in pod["remedies"]:
-                if one["evicts"] and [move["kind"] for move in one["moves"]] == ["preemption policy"]:
+                if one["evicts"] and [change["kind"] for change in one["moves"]] == ["preemption policy"]:
                     victims = describe_eviction(one, pod["priority"])
                     yield f"  If it were allowed to, the scheduler would evict {victims}."
         elif preemption["helps"]:
@@ -213,7 +226,7 @@ class ReportFormatter:
                 )
             if preemption["budgets_broken"]:
                 yield (
-                    f"  {counted(preemption['budgets_broken'], 'eviction')} would violate a PodDisruptionBudget. "
+                    f"  {format_count(preemption['budgets_broken'], 'eviction')} would violate a PodDisruptionBudget. "
                     "The scheduler allows that when it finds no better option."
                 )
         else:
@@ -221,13 +234,19 @@ class ReportFormatter:
             yield f"  No. The pod has priority {priority}, and it can only preempt pods with a lower priority."
             for reason, count in sorted(preemption["in_vain"].items(), key=lambda one: -one[1]):
                 if reason.startswith("No preemption"):
-                    yield f"  On {nodes(count)}, there are no such pods ({reason})."
+                    yield f"  On {format_node_count(count)}, there are no such pods ({reason})."
                 else:
-                    yield f"  On {nodes(count)}, the pod wouldn't fit even after evicting all of them ({reason})."
+                    yield (
+                        f"  On {format_node_count(count)}, the pod wouldn't fit "
+                        f"even after evicting all of them ({reason})."
+                    )
             if preemption["not_tried"]:
-                yield f"  On {nodes(preemption['not_tried'])}, the problem isn't one that evicting pods can solve."
+                yield (
+                    f"  On {format_node_count(preemption['not_tried'])}, "
+                    "the problem isn't one that evicting pods can solve."
+                )
 
-    def queue(self, queue: Values) -> Iterator[str]:
+    def format_retries(self, queue: Values) -> Iterator[str]:
         """Explain when the scheduler will try the pod again."""
         if "SchedulingGates" in queue["events"]:
             yield "  The scheduler won't try to schedule the pod until all of its gates are removed."
@@ -238,13 +257,13 @@ class ReportFormatter:
         for plugin, events in queue["events"].items() if self._explain else ():
             yield f"  {plugin} can requeue the pod on these events: {describe_events(events)}"
 
-    def rejection(self, rejection: Values) -> Iterator[str]:
+    def format_rejection(self, rejection: Values) -> Iterator[str]:
         """Explain why a kubelet rejected or terminated a pod."""
         yield f"  {rejection['reason']}: {rejection['message']}"
-        yield from self.section(
+        yield from self.format_section(
             "What this means", (f"  {rejection[key]}" for key in ("means", "detail") if rejection[key])
         )
-        yield from self.section("The node now", self.node_now(rejection))
+        yield from self.format_section("The node now", self.format_node_state(rejection))
         steps = [
             f"  {rejection['next']}",
             "  Kubernetes never restarts this pod. Delete it and, unless a controller replaces it, create it again.",
@@ -255,9 +274,9 @@ class ReportFormatter:
             steps.append("  A replacement would stay Pending.")
         if rejection["lab"]:
             steps.append(f"  To learn more, run: kubedev lab {rejection['lab'].partition('-')[0]}")
-        yield from self.section("What to do", steps)
+        yield from self.format_section("What to do", steps)
 
-    def node_now(self, rejection: Values) -> Iterator[str]:
+    def format_node_state(self, rejection: Values) -> Iterator[str]:
         """Show the node's resources, and whether its kubelet would admit the pod now."""
         lacks_room = False
         for usage in rejection["figures"]:
@@ -267,7 +286,7 @@ class ReportFormatter:
                 yield "    The node doesn't advertise this resource."
             elif usage["unhealthy"]:
                 yield f"    Unhealthy devices: {usage['unhealthy']} of {usage['capacity']}"
-            if pods := held_by(rejection["holders"], usage["resource"]):
+            if pods := format_holders(rejection["holders"], usage["resource"]):
                 yield f"    Requested by {pods}"
         if rejection["settings"]:
             yield f"  The kubelet is configured with {', '.join(rejection['settings'])}."
@@ -282,19 +301,19 @@ class ReportFormatter:
             )
 
 
-def list_heading(pod: Values, count: int, reason: str) -> str:
-    """Format the heading for `count` pods with the same result as `pod`, such as "3 pods can't be scheduled." """
+def format_list_heading(pod: Values, count: int, reason: str) -> str:
+    """Format the heading for a group of `count` pods that have the same result as `pod`."""
     if pod["scheduled"]:
-        return f"{counted(count, 'pod')} can be scheduled now."
+        return f"{format_count(count, 'pod')} can be scheduled now."
     verdict = "failed" if pod["state"] == "refused" else "can't be scheduled"
-    return f"{counted(count, 'pod')} {verdict}" + (f" ({reason})." if reason else ".")
+    return f"{format_count(count, 'pod')} {verdict}" + (f" ({reason})." if reason else ".")
 
 
 def format_free_amount(usage: Values) -> str:
     """Compare a pod's request with what is free on its node."""
     name, allocatable, used = usage["resource"], usage["allocatable"] or 0, usage["requested"]
     numbers = (usage["asked"], max(allocatable - used, 0), allocatable, used)
-    return format_shortage(name, *(amount(name, number) for number in numbers))
+    return format_shortage(name, *(format_amount(name, number) for number in numbers))
 
 
 def format_report(report: Values, colored: bool, brief: bool, explain: bool = False) -> list[str]:
@@ -302,21 +321,21 @@ def format_report(report: Values, colored: bool, brief: bool, explain: bool = Fa
 
     `brief` lists the pods instead of explaining each one. `explain` adds scores and the events that requeue the pod.
     """
-    formatter, safe = ReportFormatter(colored, explain), escaped(report)
-    warning = [formatter.paint(line, "warning") for line in warning_lines(safe)]
-    return [*warning, *(formatter.pod_list(safe) if brief else formatter.full_report(safe))]
+    formatter, safe = ReportFormatter(colored, explain), escape_strings(report)
+    warning = [formatter.style(line, "warning") for line in warning_lines(safe)]
+    return [*warning, *(formatter.format_brief_report(safe) if brief else formatter.format_full_report(safe))]
 
 
-def escaped(value: Any) -> Any:
+def escape_strings(value: Any) -> Any:
     """Escape control characters in every string, so that a dump can't send commands to the terminal."""
     if isinstance(value, Mapping):
-        return {escaped(key): escaped(inner) for key, inner in value.items()}
+        return {escape_strings(key): escape_strings(inner) for key, inner in value.items()}
     if isinstance(value, list):
-        return [escaped(inner) for inner in value]
+        return [escape_strings(inner) for inner in value]
     return escape_control_chars(value) if isinstance(value, str) else value
 
 
-def findings(pod: Values) -> list[str]:
+def format_findings(pod: Values) -> list[str]:
     return [f"  {line}" for finding in pod["findings"] for line in finding["lines"]]
 
 
@@ -331,21 +350,21 @@ def format_device(assignment: Values) -> str:
 
 
 def format_node_result(node: Values) -> str:
-    sums = "; ".join(one["text"] for one in node["sums"])
-    return f"  {node['node']}: {sums or ', '.join(node['reasons'])}"
+    shortages = "; ".join(one["text"] for one in node["sums"])
+    return f"  {node['node']}: {shortages or ', '.join(node['reasons'])}"
 
 
-def held_by(holders: Iterable[Values], resource: str) -> str:
+def format_holders(holders: Iterable[Values], resource: str) -> str:
     """List the first few pods that request a resource, each with its amount."""
     return abbreviate([format_holder(one) for one in holders if one["resource"] == resource], MAX_HOLDERS)
 
 
 def format_holder(holder: Values) -> str:
-    return f"{holder['pod']} ({amount(holder['resource'], holder['amount'])})"
+    return f"{holder['pod']} ({format_amount(holder['resource'], holder['amount'])})"
 
 
-def nodes(count: int) -> str:
-    return counted(count, "node")
+def format_node_count(count: int) -> str:
+    return format_count(count, "node")
 
 
 def pod_count(pod: Values) -> int:

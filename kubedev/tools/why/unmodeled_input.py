@@ -15,7 +15,7 @@ from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why.wording import abbreviate
 
-__all__ = ["unmodeled_input"]
+__all__ = ["describe_unmodeled_input"]
 
 KUEUE_LABEL = "kueue.x-k8s.io/queue-name"
 POD_GROUP_LABELS = ("scheduling.x-k8s.io/pod-group", "pod-group.scheduling.sigs.k8s.io")
@@ -33,40 +33,46 @@ Prediction = tuple[Pod, str]
 """A pod, and the node that it would get. The node is empty if the pod doesn't fit."""
 
 
-def unmodeled_input(dump: Dump, view: SchedulerView, predictions: Sequence[Prediction]) -> Iterator[str]:
+def describe_unmodeled_input(
+    dump: Dump, view: SchedulerView, predictions: Sequence[Prediction]
+) -> Iterator[str]:
     """Yield a sentence for each unmodeled setting in these pods, in their nodes, or in the running pods."""
     if not predictions:
         return
     objects_by_problem: dict[str, list[str]] = {}
-    for name, problem in (*_of_pods(dump, view, predictions), *_of_nodes(dump, view, predictions)):
+    for name, problem in (*_check_pods(dump, view, predictions), *_check_nodes(dump, view, predictions)):
         objects_by_problem.setdefault(problem, []).append(name)
     for problem, names in objects_by_problem.items():
         yield f"In {abbreviate(list(dict.fromkeys(names)), 2)}, {problem}."
 
 
-def _of_pods(dump: Dump, view: SchedulerView, predictions: Sequence[Prediction]) -> Iterator[tuple[str, str]]:
+def _check_pods(
+    dump: Dump, view: SchedulerView, predictions: Sequence[Prediction]
+) -> Iterator[tuple[str, str]]:
     gates = view.rules.gates
-    checked: list[object] = []
+    last_checked: list[object] = []
     fields: tuple[UnmodeledField, ...] = ()
     for pod, node in predictions:
-        parts = [pod.manifest.get("spec"), pod.manifest.get("status")]
-        if parts != checked:  # the replicas of a workload are next to each other, and need only one check
-            checked, fields = parts, unmodeled_fields({**pod.manifest, "kind": "Pod"}, gates)
+        spec_and_status = [pod.manifest.get("spec"), pod.manifest.get("status")]
+        if (
+            spec_and_status != last_checked
+        ):  # the replicas of a workload are next to each other, and need only one check
+            last_checked, fields = spec_and_status, unmodeled_fields({**pod.manifest, "kind": "Pod"}, gates)
         yield from ((key_of(pod), f"the field {one}") for one in fields)
         for label in POD_GROUP_LABELS:
             if node and label in pod.labels:
                 yield key_of(pod), f"the label {label} asks for gang scheduling, which kubedev doesn't model"
         if node and any(volume.claim_name or volume.claim_template for volume in pod.volumes):
-            yield from _of_storage_drivers(dump, node)
+            yield from _check_storage_drivers(dump, node)
         if key_of(pod) not in dump.pods:  # an existing pod has already been through admission
-            yield from _of_admission(dump, pod)
-    for pod in _neighbors(dump, view, {node for _, node in predictions}):
+            yield from _check_admission(dump, pod)
+    for pod in _running_pods_to_check(dump, view, {node for _, node in predictions}):
         for one in unmodeled_fields({**pod.manifest, "kind": "Pod"}, gates):
             if any(part in one.path.lower() for part in ("resources", "claimstatus", "antiaffinity")):
                 yield key_of(pod), f"the field {one}"
 
 
-def _of_storage_drivers(dump: Dump, node: str) -> Iterator[tuple[str, str]]:
+def _check_storage_drivers(dump: Dump, node: str) -> Iterator[tuple[str, str]]:
     """Check for CSI drivers that aren't installed on this node and that keep pods off nodes without the driver."""
     csi_node = dump.objects.get("CSINode", {}).get(f"/{node}")
     installed = {name for name, _ in csi_node.drivers} if csi_node else set()
@@ -79,7 +85,7 @@ def _of_storage_drivers(dump: Dump, node: str) -> Iterator[tuple[str, str]]:
             yield f"CSIDriver {driver.name}", problem
 
 
-def _of_admission(dump: Dump, pod: Pod) -> Iterator[tuple[str, str]]:
+def _check_admission(dump: Dump, pod: Pod) -> Iterator[tuple[str, str]]:
     """Check for labels and annotations that could make admission change, delay, or reject a new pod."""
     if KUEUE_LABEL in pod.labels:
         yield key_of(pod), f"the label {KUEUE_LABEL} names a Kueue queue, which kubedev doesn't model"
@@ -90,13 +96,13 @@ def _of_admission(dump: Dump, pod: Pod) -> Iterator[tuple[str, str]]:
             yield f"namespace {pod.namespace}", problem
 
 
-def _neighbors(dump: Dump, view: SchedulerView, chosen: set[str]) -> Iterator[Pod]:
+def _running_pods_to_check(dump: Dump, view: SchedulerView, chosen_nodes: set[str]) -> Iterator[Pod]:
     """Yield the running pods that might take up more room than kubedev counts.
 
     `chosen_nodes` are the nodes that the new pods would get. This function is selective because fully decoding every
     running pod would be slow.
     """
-    gates, is_newer = view.rules.gates, view.rules.is_newer
+    gates, is_newer = view.rules.gates, view.rules.cluster_is_newer
     if not is_newer and {POD_LEVEL_RESOURCES, IN_PLACE_RESIZE} <= gates:
         return
     templates: set[tuple[int, int]] = set()
@@ -107,20 +113,20 @@ def _neighbors(dump: Dump, view: SchedulerView, chosen: set[str]) -> Iterator[Po
             pod.resize is not None and IN_PLACE_RESIZE not in gates
         ):
             yield dump.pod(key)
-        elif is_newer and pod.node_name in chosen:
+        elif is_newer and pod.node_name in chosen_nodes:
             template = id(pod.containers), id(pod.affinity)  # pods with equal specs share these objects
             if template not in templates or pod.resources is not None or pod.resource_claims:
                 templates.add(template)
                 yield dump.pod(key)
 
 
-def _of_nodes(
+def _check_nodes(
     dump: Dump, view: SchedulerView, predictions: Sequence[Prediction]
 ) -> Iterator[tuple[str, str]]:
     """Check the nodes that the pods would get. If a pod fits nowhere, check the others too, since any might take it."""
     names = [node for _, node in predictions]
     if "" in names:
-        names += list(dump.node_documents)[: None if view.rules.is_newer else MAX_NODES]
+        names += list(dump.node_documents)[: None if view.rules.cluster_is_newer else MAX_NODES]
     for name in dict.fromkeys(names):
         if name in dump.node_documents:
             for one in unmodeled_fields({**dump.node_documents[name](), "kind": "Node"}):

@@ -7,18 +7,18 @@ from kubedev.api.selectors import Taint
 from kubedev.core.node_info import HostPort
 
 __all__ = [
-    "CAUSES",
-    "EVENTS",
-    "PLUGINS",
+    "CAUSE_DESCRIPTIONS",
+    "EVENT_DESCRIPTIONS",
+    "PLUGIN_DESCRIPTIONS",
     "abbreviate",
-    "counted",
     "describe_events",
     "describe_eviction",
+    "format_count",
     "format_port",
     "format_taint",
 ]
 
-CAUSES: Mapping[str, str] = {
+CAUSE_DESCRIPTIONS: Mapping[str, str] = {
     "absent": "The node doesn't advertise {resource} at all.",
     "none": "The node advertises 0 allocatable {resource}.",
     "unhealthy": "The node would have enough {resource} if all of its devices were healthy.",
@@ -27,7 +27,7 @@ CAUSES: Mapping[str, str] = {
     "overflow": "An amount of {resource} on the node is so large that the scheduler miscounts it.",
 }
 """Why a node has too little of a resource, by the `kind` of a `rejection_groups.Cause`."""
-PLUGINS: Mapping[str, str] = {
+PLUGIN_DESCRIPTIONS: Mapping[str, str] = {
     "NodeUnschedulable": "The node is cordoned, so it doesn't accept new pods.",
     "NodeName": "The pod's spec.nodeName names a different node.",
     "TaintToleration": "The node has a taint that the pod doesn't tolerate.",
@@ -42,7 +42,7 @@ PLUGINS: Mapping[str, str] = {
     "DynamicResources": "The pod's ResourceClaims can't be allocated on the node.",
 }
 """What it means when each scheduler plugin filters out a node."""
-EVENTS: Mapping[str, str] = {
+EVENT_DESCRIPTIONS: Mapping[str, str] = {
     "PodDelete": "a pod is deleted",
     "PodAdd": "a pod is assigned to a node",
     "NodeAdd": "a node is added",
@@ -60,15 +60,15 @@ EVENTS: Mapping[str, str] = {
 """Descriptions of cluster events, by the names that the scheduler's metrics use."""
 
 
-def counted(count: int, noun: str) -> str:
+def format_count(count: int, noun: str) -> str:
     """Format a count with its noun, such as `1 node` or `3 nodes`."""
     return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
 
 
 def abbreviate(names: Sequence[str], limit: int) -> str:
     """List the first `limit` names and count the rest, as in `node-1, node-2 and 5 more`."""
-    more = len(names) - limit
-    return ", ".join(names[:limit]) + (f" and {more} more" if more > 0 else "")
+    hidden_count = len(names) - limit
+    return ", ".join(names[:limit]) + (f" and {hidden_count} more" if hidden_count > 0 else "")
 
 
 def format_taint(taint: Taint) -> str:
@@ -93,5 +93,7 @@ def format_port(port: HostPort) -> str:
 
 def describe_events(events: Sequence[str]) -> str:
     """List cluster events, such as `a node is added (NodeAdd)`. An event without a description appears by name."""
-    descriptions = [f"{EVENTS[event]} ({event})" if event in EVENTS else event for event in events]
+    descriptions = [
+        f"{EVENT_DESCRIPTIONS[event]} ({event})" if event in EVENT_DESCRIPTIONS else event for event in events
+    ]
     return ", ".join(descriptions) or "none"

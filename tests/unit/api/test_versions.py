@@ -186,7 +186,7 @@ def test_a_pod_that_is_being_resized_counts_with_what_it_holds(wanted, running, 
 
 
 def test_the_fast_json_reader_finds_the_same_resizes_and_pod_level_resources():
-    maker = fast_json.Maker()
+    builder = fast_json.ObjectBuilder()
     for manifest in (
         resizing(4, 1, 1, "Deferred"),
         resizing(4, 1, 1, "Infeasible"),
@@ -195,7 +195,10 @@ def test_the_fast_json_reader_finds_the_same_resizes_and_pod_level_resources():
         document(requests(cpu="2"), status={}),
         document(requests(cpu="3"), status={"containerStatuses": [{"name": "c0", "resources": None}]}),
     ):
-        fast, plain = maker.pod(fast_json.item(json.dumps(manifest).encode())), Pod.parse(manifest)
+        fast, plain = (
+            builder.build_pod(fast_json.decode_item(json.dumps(manifest).encode())),
+            Pod.parse(manifest),
+        )
         assert (fast.resize, fast.resources) == (plain.resize, plain.resources)
 
 

@@ -12,15 +12,17 @@ from kubedev.api.selectors import Affinity
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why.missing_labels import missing_labels
 from kubedev.tools.why.rejection_groups import Group
-from kubedev.tools.why.remedies.change import Move, node_changed, pod_changed
-from kubedev.tools.why.remedies.safety import can_add_label, is_tied_to_node, kubectl
+from kubedev.tools.why.remedies.change import ProposedChange, edit_node, edit_pod
+from kubedev.tools.why.remedies.safety import can_add_label, is_tied_to_node, kubectl_command
 
 __all__ = ["propose_label_changes"]
 
 MAX_LABELED_NODES = 3
 
 
-def propose_label_changes(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
+def propose_label_changes(
+    view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
+) -> Iterator[ProposedChange]:
     """Propose labeling a node, removing an entry from the pod's nodeSelector, or relaxing its node affinity."""
     names = [name for group in groups if group.plugin == "NodeAffinity" for name in group.nodes]
     if not names or is_tied_to_node(pod):  # a DaemonSet's pod belongs on one particular node
@@ -29,37 +31,39 @@ def propose_label_changes(view: SchedulerView, pod: Pod, groups: tuple[Group, ..
     candidates = sorted(
         (name for name in missing if missing[name]), key=lambda name: (len(missing[name]), name)
     )
-    unconstrained = replace(pod, node_selector=None, affinity=without_required(pod))
+    unconstrained = replace(pod, node_selector=None, affinity=without_required_node_affinity(pod))
     decision = view.decide(unconstrained, preempting=False)
     if missing.get(decision.node_name):  # start with the node that the scheduler would pick
         candidates = [decision.node_name, *(name for name in candidates if name != decision.node_name)]
     for name in candidates[:MAX_LABELED_NODES]:
         added = missing[name]
         labels = [f"{key}={value}" for key, value in added.items()]
-        yield Move(
-            15 + 5 * len(added),
-            "label",
-            f"Label node {name} with {' '.join(labels)}, if it belongs in that group",
-            kubectl("label node", [name, *labels]),
-            node_changed(name, partial(with_labels, added=added)),
+        yield ProposedChange(
+            cost=15 + 5 * len(added),
+            kind="label",
+            description=f"Label node {name} with {' '.join(labels)}, if it belongs in that group",
+            instructions=kubectl_command("label node", [name, *labels]),
+            apply=edit_node(name, partial(with_labels, added=added)),
         )
     for key, value in (pod.node_selector or {}).items():
-        yield Move(
-            25,
-            "selector",
-            f"Remove `{key}: {value}` from the pod's nodeSelector, if it can run on other nodes",
-            "Edit the manifest and recreate the pod, because an existing pod's nodeSelector can't be changed.",
-            pod_changed(partial(without_selector_key, key=key)),
+        yield ProposedChange(
+            cost=25,
+            kind="selector",
+            description=f"Remove `{key}: {value}` from the pod's nodeSelector, if it can run on other nodes",
+            instructions=(
+                "Edit the manifest and recreate the pod, because an existing pod's nodeSelector can't be changed."
+            ),
+            apply=edit_pod(partial(without_selector_key, key=key)),
             recreates_pod=True,
         )
     if pod.affinity and pod.affinity.node_affinity and pod.affinity.node_affinity.required:
-        yield Move(
-            28,
-            "node affinity preferred",
-            "Make the pod's node affinity a preference instead of a requirement",
-            "Recreate the pod with each term under preferredDuringSchedulingIgnoredDuringExecution, "
+        yield ProposedChange(
+            cost=28,
+            kind="node affinity preferred",
+            description="Make the pod's node affinity a preference instead of a requirement",
+            instructions="Recreate the pod with each term under preferredDuringSchedulingIgnoredDuringExecution, "
             "as `{weight: 100, preference: TERM}`.",
-            pod_changed(lambda pod: replace(pod, affinity=without_required(pod))),
+            apply=edit_pod(lambda pod: replace(pod, affinity=without_required_node_affinity(pod))),
             recreates_pod=True,
         )
 
@@ -81,7 +85,7 @@ def without_selector_key(pod: Pod, key: str) -> Pod:
     return replace(pod, node_selector=rest)
 
 
-def without_required(pod: Pod) -> Affinity | None:
+def without_required_node_affinity(pod: Pod) -> Affinity | None:
     """Return the pod's affinity without its required node affinity."""
     affinity = pod.affinity
     if affinity is None or affinity.node_affinity is None:

@@ -14,17 +14,17 @@ from kubedev.api.names import label_value_problems
 from kubedev.api.objects import Container, Node, Pod
 from kubedev.api.selectors import Taint, Toleration
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.why.amounts import amount
-from kubedev.tools.why.rejection_details import claims_in, similar_names, with_claim
+from kubedev.tools.why.amounts import format_amount
+from kubedev.tools.why.rejection_details import similar_names, volume_claim_names, with_claim
 from kubedev.tools.why.rejection_groups import Group, count_unhealthy
 from kubedev.tools.why.remedies.add_labels import propose_label_changes
-from kubedev.tools.why.remedies.change import Move, node_changed, pod_changed
+from kubedev.tools.why.remedies.change import ProposedChange, edit_node, edit_pod
 from kubedev.tools.why.remedies.other_resources import propose_other_resources
 from kubedev.tools.why.remedies.reduce_requests import cap_requests, container_request, pod_level_request
-from kubedev.tools.why.remedies.safety import kubectl
+from kubedev.tools.why.remedies.safety import kubectl_command
 from kubedev.tools.why.wording import format_taint
 
-__all__ = ["propose_moves"]
+__all__ = ["propose_changes"]
 
 SPREAD_RELAXATIONS: tuple[tuple[int, str, str, str, dict[str, Any]], ...] = (
     (
@@ -45,7 +45,7 @@ SPREAD_RELAXATIONS: tuple[tuple[int, str, str, str, dict[str, Any]], ...] = (
 """The ways to relax a topology spread constraint, as (cost, kind, description, YAML setting, changed fields)."""
 
 
-def propose_moves(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
+def propose_changes(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[ProposedChange]:
     """Propose changes to the pod and to existing nodes, based on why the nodes were filtered out."""
     yield from propose_tolerations(view, pod, groups)
     yield from propose_removing_taints(view, pod, groups)
@@ -60,7 +60,7 @@ def propose_moves(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> I
     yield from propose_removing_host_ports(view, pod, groups)
 
 
-def propose_tolerations(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
+def propose_tolerations(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[ProposedChange]:
     """Propose a toleration for each taint that blocks the pod."""
     for taint in dict.fromkeys(group.taint for group in groups if group.taint):
         exact = "" if label_value_problems(taint.value) else taint.value
@@ -69,12 +69,12 @@ def propose_tolerations(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
         fields = {"key": taint.key, "operator": operator, "value": exact, "effect": taint.effect}
         entry = json.dumps({name: value for name, value in fields.items() if value})
         from_condition = taint.key.startswith("node.kubernetes.io/")  # then it's better to fix the node
-        yield Move(
-            60 if from_condition else 10,
-            "toleration",
-            f"Tolerate the taint {format_taint(taint)}",
-            f"Add this to the pod's spec.tolerations: {entry}",
-            pod_changed(partial(with_toleration, added=added)),
+        yield ProposedChange(
+            cost=60 if from_condition else 10,
+            kind="toleration",
+            description=f"Tolerate the taint {format_taint(taint)}",
+            instructions=f"Add this to the pod's spec.tolerations: {entry}",
+            apply=edit_pod(partial(with_toleration, added=added)),
         )
 
 
@@ -83,7 +83,9 @@ def with_toleration(pod: Pod, added: Toleration) -> Pod:
     return replace(pod, tolerations=(*pod.tolerations, added))
 
 
-def propose_removing_taints(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
+def propose_removing_taints(
+    view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
+) -> Iterator[ProposedChange]:
     """Propose removing each blocking taint from one node.
 
     It picks the node that the pod would get if it tolerated the taint. If the group has no such node, it picks the
@@ -96,12 +98,12 @@ def propose_removing_taints(view: SchedulerView, pod: Pod, groups: tuple[Group, 
         added = Toleration(taint.key, "Exists", "", taint.effect)
         name = view.decide(with_toleration(pod, added), preempting=False).node_name
         name = name if name in group.nodes else group.closest
-        yield Move(
-            27,
-            "taint gone",
-            f"Remove the taint {format_taint(taint)} from node {name}",
-            kubectl("taint node", [name, f"{format_taint(taint)}-"]),
-            node_changed(name, partial(without_taint, taint=taint)),
+        yield ProposedChange(
+            cost=27,
+            kind="taint gone",
+            description=f"Remove the taint {format_taint(taint)} from node {name}",
+            instructions=kubectl_command("taint node", [name, f"{format_taint(taint)}-"]),
+            apply=edit_node(name, partial(without_taint, taint=taint)),
         )
 
 
@@ -110,46 +112,50 @@ def without_taint(node: Node, taint: Taint) -> dict[str, object]:
     return {"taints": tuple(one for one in node.taints if one != taint)}
 
 
-def propose_allowing_preemption(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
+def propose_allowing_preemption(
+    view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
+) -> Iterator[ProposedChange]:
     """Propose allowing preemption if the pod's policy forbids it."""
     if pod.preemption_policy == "Never":
-        yield Move(
-            12,
-            "preemption policy",
-            "Allow the pod to preempt lower-priority pods",
-            "Recreate the pod with a PriorityClass that has the same value and `preemptionPolicy: "
+        yield ProposedChange(
+            cost=12,
+            kind="preemption policy",
+            description="Allow the pod to preempt lower-priority pods",
+            instructions="Recreate the pod with a PriorityClass that has the same value and `preemptionPolicy: "
             "PreemptLowerPriority`.",
-            pod_changed(lambda pod: replace(pod, preemption_policy="PreemptLowerPriority")),
+            apply=edit_pod(lambda pod: replace(pod, preemption_policy="PreemptLowerPriority")),
             recreates_pod=True,
         )
 
 
-def propose_similar_claims(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
+def propose_similar_claims(
+    view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
+) -> Iterator[ProposedChange]:
     """Propose replacing a missing PersistentVolumeClaim with an existing one that has a similar name."""
-    existing = claims_in(view, pod.namespace)
+    existing = volume_claim_names(view, pod.namespace)
     for name in [volume.claim_name for volume in pod.volumes if volume.claim_name]:
         for other in similar_names(name, existing) if name not in existing else ():
-            yield Move(
-                15,
-                "claim name",
-                f"Use the claim {other} instead of {name}, which isn't in the dump",
-                f"Recreate the pod with `claimName: {json.dumps(other)}`.",
-                pod_changed(partial(with_claim, name=name, other=other)),
+            yield ProposedChange(
+                cost=15,
+                kind="claim name",
+                description=f"Use the claim {other} instead of {name}, which isn't in the dump",
+                instructions=f"Recreate the pod with `claimName: {json.dumps(other)}`.",
+                apply=edit_pod(partial(with_claim, name=name, other=other)),
                 recreates_pod=True,
             )
 
 
-def propose_uncordoning(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
+def propose_uncordoning(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[ProposedChange]:
     """Propose uncordoning each of the first few cordoned nodes."""
     for group in groups:
         if group.plugin == "NodeUnschedulable":
             for name in group.nodes[:5]:
-                yield Move(
-                    11,
-                    "uncordon",
-                    f"Uncordon node {name}",
-                    kubectl("uncordon", [name]),
-                    node_changed(name, without_cordon),
+                yield ProposedChange(
+                    cost=11,
+                    kind="uncordon",
+                    description=f"Uncordon node {name}",
+                    instructions=kubectl_command("uncordon", [name]),
+                    apply=edit_node(name, without_cordon),
                 )
 
 
@@ -159,7 +165,9 @@ def without_cordon(node: Node) -> dict[str, object]:
     return {"unschedulable": False, "taints": taints}
 
 
-def propose_smaller_requests(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
+def propose_smaller_requests(
+    view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
+) -> Iterator[ProposedChange]:
     """Propose lowering the pod's requests to what is free on each group's closest node.
 
     If nothing is free and the request exceeds the whole node, propose the node's allocatable amount instead.
@@ -167,28 +175,32 @@ def propose_smaller_requests(view: SchedulerView, pod: Pod, groups: tuple[Group,
     seen = set()
     for group in groups:
         too_small = {cause.resource for cause in group.causes if cause.kind == "too small"}
-        max_amounts = {shortage.resource_name: shortage.free or shortage.capacity for shortage in group.sums}
-        if any(shortage.free <= 0 and shortage.resource_name not in too_small for shortage in group.sums):
+        max_amounts = {
+            shortage.resource_name: shortage.free or shortage.capacity for shortage in group.shortages
+        }
+        if any(
+            shortage.free <= 0 and shortage.resource_name not in too_small for shortage in group.shortages
+        ):
             continue
         if (lowered := cap_requests(pod, max_amounts)) is None:
             continue
-        what = " and ".join(
-            f"{shortage.resource_name} to {amount(shortage.resource_name, max_amounts[shortage.resource_name])}"
-            for shortage in group.sums
+        new_totals = " and ".join(
+            f"{shortage.resource_name} to {format_amount(shortage.resource_name, max_amounts[shortage.resource_name])}"
+            for shortage in group.shortages
         )
-        if what not in seen:
-            seen.add(what)
-            yield Move(
-                30,
-                "smaller request",
-                f"Lower the pod's total request for {what}",
-                f"Recreate the pod with {'; '.join(container_settings(lowered, max_amounts))}.",
-                pod_changed(partial(lowered_to, max_amounts=max_amounts)),
+        if new_totals not in seen:
+            seen.add(new_totals)
+            yield ProposedChange(
+                cost=30,
+                kind="smaller request",
+                description=f"Lower the pod's total request for {new_totals}",
+                instructions=f"Recreate the pod with {'; '.join(describe_request_settings(lowered, max_amounts))}.",
+                apply=edit_pod(partial(with_capped_requests, max_amounts=max_amounts)),
                 recreates_pod=True,
             )
 
 
-def container_settings(pod: Pod, names: Iterable[str]) -> Iterator[str]:
+def describe_request_settings(pod: Pod, names: Iterable[str]) -> Iterator[str]:
     """Yield the settings that give the pod its amounts, such as "`cpu: 2` in the requests of container app".
 
     For devices and huge pages, the limit must equal the request, so the text mentions both.
@@ -196,19 +208,21 @@ def container_settings(pod: Pod, names: Iterable[str]) -> Iterator[str]:
     for name in names:
         fields = "requests and limits" if "/" in name or name.startswith("hugepages-") else "requests"
         if number := pod_level_request(pod, name):
-            yield f"`{name}: {amount(name, number)}` in the {fields} of its spec.resources"
+            yield f"`{name}: {format_amount(name, number)}` in the {fields} of its spec.resources"
             continue
         for container in (*pod.init_containers, *pod.containers):
             if number := container_request(container, name):
-                yield f"`{name}: {amount(name, number)}` in the {fields} of container {container.name}"
+                yield f"`{name}: {format_amount(name, number)}` in the {fields} of container {container.name}"
 
 
-def lowered_to(pod: Pod, max_amounts: Mapping[str, int]) -> Pod:
+def with_capped_requests(pod: Pod, max_amounts: Mapping[str, int]) -> Pod:
     """Return the pod with its requests lowered to `max_amounts`, or unchanged if that isn't possible."""
     return cap_requests(pod, max_amounts) or pod
 
 
-def propose_repairing_devices(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
+def propose_repairing_devices(
+    view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
+) -> Iterator[ProposedChange]:
     """Propose repairing a node's unhealthy devices."""
     for group in groups:
         for cause in group.causes:
@@ -217,51 +231,56 @@ def propose_repairing_devices(view: SchedulerView, pod: Pod, groups: tuple[Group
                 continue
             name, node = cause.resource, info.node
             count, capacity = count_unhealthy(name, node), node.capacity[name]
-            yield Move(
-                40,
-                "devices healthy again",
-                f"Repair the unhealthy {name} devices on node {node.name} ({count} of {capacity})",
-                f"Check the device plugin's logs on {node.name}, and then the hardware.",
-                node_changed(node.name, partial(all_healthy, resource=name)),
+            yield ProposedChange(
+                cost=40,
+                kind="devices healthy again",
+                description=f"Repair the unhealthy {name} devices on node {node.name} ({count} of {capacity})",
+                instructions=f"Check the device plugin's logs on {node.name}, and then the hardware.",
+                apply=edit_node(node.name, partial(with_healthy_devices, resource=name)),
             )
 
 
-def all_healthy(node: Node, resource: str) -> dict[str, object]:
+def with_healthy_devices(node: Node, resource: str) -> dict[str, object]:
     """Return the node fields that change when all the devices of a resource are healthy."""
     return {"allocatable": {**node.allocatable, resource: node.capacity[resource]}}
 
 
-def propose_relaxing_rules(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
+def propose_relaxing_rules(
+    view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
+) -> Iterator[ProposedChange]:
     """Propose turning a required topology spread or pod affinity rule into a preference."""
     plugins = {group.plugin for group in groups}
     if "PodTopologySpread" in plugins:
-        for cost, kind, what, how, changes in SPREAD_RELAXATIONS:
-            yield Move(
-                cost,
-                kind,
-                what,
-                f"Recreate the pod with `{how}` in its topologySpreadConstraints.{spread_caveats(pod, changes)}",
-                pod_changed(partial(with_spread_changes, changes=changes)),
+        for cost, kind, description, setting, new_fields in SPREAD_RELAXATIONS:
+            yield ProposedChange(
+                cost=cost,
+                kind=kind,
+                description=description,
+                instructions=(
+                    f"Recreate the pod with `{setting}` in its topologySpreadConstraints."
+                    f"{describe_related_edits(pod, new_fields)}"
+                ),
+                apply=edit_pod(partial(with_spread_changes, new_fields=new_fields)),
                 recreates_pod=True,
             )
     affinity = pod.affinity
-    for what, part in (("affinity", "pod_affinity"), ("anti-affinity", "pod_anti_affinity")):
-        rule = getattr(affinity, part) if affinity else None
+    for rule_name, affinity_field in (("affinity", "pod_affinity"), ("anti-affinity", "pod_anti_affinity")):
+        rule = getattr(affinity, affinity_field) if affinity else None
         if "InterPodAffinity" in plugins and affinity is not None and rule is not None and rule.required:
-            yield Move(
-                35,
-                f"pod {what} preferred",
-                f"Make the pod {what} a preference instead of a requirement",
-                "Recreate the pod with each term under "
+            yield ProposedChange(
+                cost=35,
+                kind=f"pod {rule_name} preferred",
+                description=f"Make the pod {rule_name} a preference instead of a requirement",
+                instructions="Recreate the pod with each term under "
                 "preferredDuringSchedulingIgnoredDuringExecution, as `{weight: 100, podAffinityTerm: TERM}`.",
-                pod_changed(partial(without_rule, part=part)),
+                apply=edit_pod(partial(without_required_terms, affinity_field=affinity_field)),
                 recreates_pod=True,
             )
 
 
-def spread_caveats(pod: Pod, changes: Mapping[str, Any]) -> str:
+def describe_related_edits(pod: Pod, new_fields: Mapping[str, Any]) -> str:
     """Describe the other edits that the API server requires if the change switches to ScheduleAnyway."""
-    if "when_unsatisfiable" not in changes:
+    if "when_unsatisfiable" not in new_fields:
         return ""
     constraints, text = pod.topology_spread_constraints, ""
     if any(one.min_domains is not None for one in constraints):
@@ -271,31 +290,33 @@ def spread_caveats(pod: Pod, changes: Mapping[str, Any]) -> str:
     return text
 
 
-def with_spread_changes(pod: Pod, changes: Mapping[str, Any]) -> Pod:
+def with_spread_changes(pod: Pod, new_fields: Mapping[str, Any]) -> Pod:
     """Return a copy of the pod with these fields changed in every topology spread constraint."""
     spread = pod.topology_spread_constraints
-    return replace(pod, topology_spread_constraints=tuple(replace(one, **changes) for one in spread))
+    return replace(pod, topology_spread_constraints=tuple(replace(one, **new_fields) for one in spread))
 
 
-def without_rule(pod: Pod, part: str) -> Pod:
+def without_required_terms(pod: Pod, affinity_field: str) -> Pod:
     """Return a copy of the pod without the required terms in `affinity_field`.
 
     That field is "pod_affinity" or "pod_anti_affinity".
     """
-    rule = getattr(pod.affinity, part)
-    relaxed = replace(pod.affinity, **{part: replace(rule, required=())})  # type: ignore[type-var]
+    rule = getattr(pod.affinity, affinity_field)
+    relaxed = replace(pod.affinity, **{affinity_field: replace(rule, required=())})  # type: ignore[type-var]
     return replace(pod, affinity=relaxed)
 
 
-def propose_removing_host_ports(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
+def propose_removing_host_ports(
+    view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
+) -> Iterator[ProposedChange]:
     """Propose removing the pod's host ports."""
     if any(group.plugin == "NodePorts" for group in groups):
-        yield Move(
-            35,
-            "no host port",
-            "Remove the pod's host ports, if clients can reach it through a Service",
-            "Recreate the pod without hostPort or hostNetwork.",
-            pod_changed(without_host_ports),
+        yield ProposedChange(
+            cost=35,
+            kind="no host port",
+            description="Remove the pod's host ports, if clients can reach it through a Service",
+            instructions="Recreate the pod without hostPort or hostNetwork.",
+            apply=edit_pod(without_host_ports),
             recreates_pod=True,
         )
 
@@ -303,9 +324,11 @@ def propose_removing_host_ports(view: SchedulerView, pod: Pod, groups: tuple[Gro
 def without_host_ports(pod: Pod) -> Pod:
     """Return a copy of the pod without host ports. That includes sidecars, whose ports count since Kubernetes 1.34."""
 
-    def cleared(containers: tuple[Container, ...]) -> tuple[Container, ...]:
+    def without_ports(containers: tuple[Container, ...]) -> tuple[Container, ...]:
         return tuple(
             replace(one, ports=tuple(replace(port, host_port=0) for port in one.ports)) for one in containers
         )
 
-    return replace(pod, containers=cleared(pod.containers), init_containers=cleared(pod.init_containers))
+    return replace(
+        pod, containers=without_ports(pod.containers), init_containers=without_ports(pod.init_containers)
+    )

@@ -13,15 +13,27 @@ from kubedev.scheduler.queue.cluster_events import (
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why.requeue_events import ObjectEvent
 
-__all__ = ["Change", "Changed", "Move", "fits_without", "node_changed", "pod_changed", "pods_removed"]
+__all__ = [
+    "ADD_NODE_KIND",
+    "ApplyChange",
+    "ChangeResult",
+    "ProposedChange",
+    "edit_node",
+    "edit_pod",
+    "fits_without",
+    "remove_pods",
+]
 
-Changed = tuple[SchedulerView, Pod, tuple[ObjectEvent, ...]]
+ADD_NODE_KIND = "node more"
+"""The `kind` of the change that adds a node."""
+
+ChangeResult = tuple[SchedulerView, Pod, tuple[ObjectEvent, ...]]
 """The cluster and the pod after a change, and the events that the change would send to the scheduling queue."""
-Change = Callable[[SchedulerView, Pod], Changed]
+ApplyChange = Callable[[SchedulerView, Pod], ChangeResult]
 
 
 @dataclass(frozen=True, slots=True)
-class Move:
+class ProposedChange:
     """A change that kubedev might suggest to the user.
 
     Attributes:
@@ -36,48 +48,48 @@ class Move:
 
     cost: int
     kind: str
-    what: str
-    how: str
-    change: Change = field(compare=False, repr=False)
+    description: str
+    instructions: str
+    apply: ApplyChange = field(compare=False, repr=False)
     recreates_pod: bool = False
 
 
-def pod_changed(edit: Callable[[Pod], Pod]) -> Change:
+def edit_pod(edit: Callable[[Pod], Pod]) -> ApplyChange:
     """Return a function that simulates editing the pod. The rest of the cluster stays the same."""
 
-    def change(view: SchedulerView, pod: Pod) -> Changed:
+    def apply(view: SchedulerView, pod: Pod) -> ChangeResult:
         new = edit(pod)
         return view, new, tuple((event, pod, new) for event in pod_scheduling_properties_change(new, pod))
 
-    return change
+    return apply
 
 
-def node_changed(name: str, edit: Callable[[Node], Mapping[str, object]]) -> Change:
+def edit_node(name: str, edit: Callable[[Node], Mapping[str, object]]) -> ApplyChange:
     """Return a function that simulates editing one node. `edit` returns the fields to replace."""
 
-    def change(view: SchedulerView, pod: Pod) -> Changed:
+    def apply(view: SchedulerView, pod: Pod) -> ChangeResult:
         info = view.node(name)
         assert info is not None
         new = replace(info.node, **edit(info.node))  # type: ignore[arg-type]
         events = tuple((event, info.node, new) for event in node_scheduling_properties_change(new, info.node))
         return view.with_cache(view.state.cache.update_node(info.node, new)), pod, events
 
-    return change
+    return apply
 
 
-def pods_removed(pods: Sequence[Pod]) -> Change:
+def remove_pods(pods: Sequence[Pod]) -> ApplyChange:
     """Return a function that simulates removing these pods from their nodes."""
 
-    def change(view: SchedulerView, pod: Pod) -> Changed:
+    def apply(view: SchedulerView, pod: Pod) -> ChangeResult:
         cache = view.state.cache
         for other in pods:
             cache = cache.remove_pod(other)
         return view.with_cache(cache), pod, tuple((ASSIGNED_POD_DELETE, other, None) for other in pods)
 
-    return change
+    return apply
 
 
 def fits_without(view: SchedulerView, pod: Pod, others: Sequence[Pod]) -> bool:
     """Return whether the pod could be scheduled if these other pods were gone."""
-    after, _, _ = pods_removed(others)(view, pod)
+    after, _, _ = remove_pods(others)(view, pod)
     return bool(after.decide(pod, preempting=False).node_name)

@@ -21,100 +21,107 @@ from kubedev.scheduler.queue.cluster_events import NODE_ADD
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why.rejection_groups import Group
-from kubedev.tools.why.remedies.change import Changed, Move, pods_removed
+from kubedev.tools.why.remedies.change import ADD_NODE_KIND, ChangeResult, ProposedChange, remove_pods
 from kubedev.tools.why.remedies.safety import is_tied_to_node
 
 __all__ = ["propose_adding_node", "propose_removing_pods"]
 
-MAX_NODE_KINDS = 12
+MAX_NODE_TYPES = 12
 MIN_PREEMPTION_CANDIDATES = 100
+"""Preemption stops searching once it has found this many nodes that would work."""
 HIGHEST_PRIORITY = 2_147_483_647
 """The largest int32. A pod with this priority can preempt any pod with a lower one, and can't be preempted."""
-NEW_NODE = "one-more-node"
+NEW_NODE_NAME = "one-more-node"
 
 
-def propose_removing_pods(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
-    """Propose removing other pods to make room. It picks them the way preemption does.
+def propose_removing_pods(
+    view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
+) -> Iterator[ProposedChange]:
+    """Propose removing other pods to make room, choosing them the way preemption would.
 
     DaemonSet pods and static pods are never picked, because they would come right back.
     """
-    victims = victims_for(view, pod, groups)
+    victims = find_victims(view, pod, groups)
     if any(map(is_tied_to_node, victims)):
         pods = (one.pod for info in view.nodes for one in info.pods)
         protected = [replace(one, priority=HIGHEST_PRIORITY) if is_tied_to_node(one) else one for one in pods]
         cache = Cache.of([info.node for info in view.nodes], protected)
-        victims = victims_for(view.with_cache(cache), pod, groups)
+        victims = find_victims(view.with_cache(cache), pod, groups)
     if victims:
-        yield Move(
-            50,
-            "pods gone",
-            f"Free up node {victims[0].node_name} by removing {', '.join(map(key_of, victims))}",
-            "Wait for the workload to finish, scale it down, or move it to another node.",
-            pods_removed(victims),
+        yield ProposedChange(
+            cost=50,
+            kind="pods gone",
+            description=f"Free up node {victims[0].node_name} by removing {', '.join(map(key_of, victims))}",
+            instructions="Wait for the workload to finish, scale it down, or move it to another node.",
+            apply=remove_pods(victims),
         )
 
 
-def victims_for(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Sequence[Pod]:
+def find_victims(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Sequence[Pod]:
     """Return the pods that this pod would preempt if it had the highest possible priority."""
     top_priority_pod = replace(pod, priority=HIGHEST_PRIORITY, preemption_policy=None, nominated_node_name="")
     decision = view.decide(top_priority_pod, preempting=False)
     if decision.found is None or decision.outcome is not Outcome.UNSCHEDULABLE:
         return ()
-    crowded = {name for group in groups if not group.causes or only_in_use(group) for name in group.nodes}
+    candidate_nodes = {
+        name for group in groups if not group.causes or would_fit_if_empty(group) for name in group.nodes
+    }
     explicit = decision.found.statuses.explicit
-    statuses = NodeToStatus({name: status for name, status in explicit.items() if name in crowded})
+    statuses = NodeToStatus({name: status for name, status in explicit.items() if name in candidate_nodes})
     state = decision.found.pre_filtered.state
     cycle = FailedCycle(view.framework(pod), top_priority_pod, view.snapshot, state, statuses)
-    found = DefaultPreemption(0, MIN_PREEMPTION_CANDIDATES).post_filter(cycle).why
-    return found.victims if isinstance(found, Preemption) else ()
+    preemption = DefaultPreemption(0, MIN_PREEMPTION_CANDIDATES).post_filter(cycle).why
+    return preemption.victims if isinstance(preemption, Preemption) else ()
 
 
-def only_in_use(group: Group) -> bool:
+def would_fit_if_empty(group: Group) -> bool:
     """Return whether the group's nodes would have enough resources if they were empty."""
     return all(cause.kind == "in use" for cause in group.causes)
 
 
-def propose_adding_node(view: SchedulerView) -> Iterator[Move]:
+def propose_adding_node(view: SchedulerView) -> Iterator[ProposedChange]:
     """Propose adding a node of each type that the cluster has, starting with the most common type.
 
     The new node is a copy of an existing one, and runs only that node's DaemonSet pods.
     """
-    kinds: dict[object, list[NodeInfo]] = {}
+    nodes_by_type: dict[object, list[NodeInfo]] = {}
     for info in view.nodes:
-        kinds.setdefault(kind_of(info), []).append(info)
-    for similar in sorted(kinds.values(), key=lambda infos: -len(infos))[:MAX_NODE_KINDS]:
+        nodes_by_type.setdefault(node_type_key(info), []).append(info)
+    for similar in sorted(nodes_by_type.values(), key=lambda infos: -len(infos))[:MAX_NODE_TYPES]:
         info, node = similar[0], similar[0].node
-        labels = {**node.labels, **({HOSTNAME: NEW_NODE} if HOSTNAME in node.labels else {})}
-        new = replace(
-            node, name=NEW_NODE, labels=labels, unschedulable=False, taints=lasting_taints(node.taints)
+        labels = {**node.labels, **({HOSTNAME: NEW_NODE_NAME} if HOSTNAME in node.labels else {})}
+        new_node = replace(
+            node, name=NEW_NODE_NAME, labels=labels, unschedulable=False, taints=permanent_taints(node.taints)
         )
-        daemons = [
-            replace(one.pod, uid=f"{one.pod.uid}/{NEW_NODE}", node_name=NEW_NODE)
+        daemon_pods = [
+            replace(one.pod, uid=f"{one.pod.uid}/{NEW_NODE_NAME}", node_name=NEW_NODE_NAME)
             for one in info.pods
             if any(owner.kind == "DaemonSet" for owner in one.pod.owner_references)
         ]
 
-        yield Move(
-            70,
-            "node more",
-            f"Add another node like {node.name}",
-            "Give it the same resources, labels and taints.",
-            partial(add_node, new=new, daemons=daemons, like=node.name),
+        yield ProposedChange(
+            cost=70,
+            kind=ADD_NODE_KIND,
+            description=f"Add another node like {node.name}",
+            instructions="Give it the same resources, labels and taints.",
+            apply=partial(add_node, new_node=new_node, daemon_pods=daemon_pods, template_name=node.name),
         )
 
 
-def add_node(view: SchedulerView, pod: Pod, new: Node, daemons: Sequence[Pod], like: str) -> Changed:
+def add_node(
+    view: SchedulerView, pod: Pod, new_node: Node, daemon_pods: Sequence[Pod], template_name: str
+) -> ChangeResult:
     """Simulate adding a node and its DaemonSet pods. Its volume attach limits are copied from `template_name`."""
-    cache, listers = view.state.cache.add_node(new), view.state.listers
-    for daemon in daemons:
+    cache, listers = view.state.cache.add_node(new_node), view.state.listers
+    for daemon in daemon_pods:
         cache = cache.add_pod(daemon)
-    if (limits := listers.storage.csi_nodes.get(like)) is not None:
-        listers = replace(listers, storage=listers.storage.with_object(replace(limits, name=new.name)))
+    if (limits := listers.storage.csi_nodes.get(template_name)) is not None:
+        listers = replace(listers, storage=listers.storage.with_object(replace(limits, name=new_node.name)))
     state = replace(view.state, cache=cache, listers=listers)
-    return SchedulerView(state, view.rules, view.listings), pod, ((NODE_ADD, None, new),)
+    return SchedulerView(state, view.rules, view.kubectl_results), pod, ((NODE_ADD, None, new_node),)
 
 
-def kind_of(info: NodeInfo) -> object:
+def node_type_key(info: NodeInfo) -> object:
     """Return a key that is equal for nodes of the same type.
 
     Such nodes have the same instance type, zone, and permanent taints, and about the same allocatable resources.
@@ -130,10 +137,10 @@ def kind_of(info: NodeInfo) -> object:
         type_label,
         info.node.labels.get("topology.kubernetes.io/zone", ""),
         size,
-        lasting_taints(info.node.taints),
+        permanent_taints(info.node.taints),
     )
 
 
-def lasting_taints(taints: tuple[Taint, ...]) -> tuple[Taint, ...]:
+def permanent_taints(taints: tuple[Taint, ...]) -> tuple[Taint, ...]:
     """Return the taints that don't come from a temporary node condition, such as `node.kubernetes.io/not-ready`."""
     return tuple(taint for taint in taints if not taint.key.startswith("node.kubernetes.io/"))

@@ -13,16 +13,18 @@ from kubedev.api.objects import Pod
 from kubedev.api.requests import compute_pod_resource_request
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why.rejection_groups import Group
-from kubedev.tools.why.remedies.change import Move, pod_changed
+from kubedev.tools.why.remedies.change import ProposedChange, edit_pod
 from kubedev.tools.why.remedies.reduce_requests import rename_resource, without_resource
 
 __all__ = ["describe_sibling", "free_siblings", "propose_other_resources"]
 
-SHARED, MIG = ".shared", "mig-"
-HOW = "Recreate the pod with {} in both its requests and its limits."
+SHARED_SUFFIX, MIG_PREFIX = ".shared", "mig-"
+REPLACE_INSTRUCTIONS = "Recreate the pod with {} in both its requests and its limits."
 
 
-def propose_other_resources(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[Move]:
+def propose_other_resources(
+    view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
+) -> Iterator[ProposedChange]:
     """Propose replacing or removing the request for each extended resource that some nodes have too little of.
 
     The replacement is never a resource that the pod already requests.
@@ -35,26 +37,44 @@ def propose_other_resources(view: SchedulerView, pod: Pod, groups: tuple[Group, 
     for name in sorted(insufficient):
         for other in sorted(advertised - set(requests)) if name not in advertised else ():
             if is_misspelling(name, other):
-                what = f"Request {other} instead of {name}, which no node has"
-                change = pod_changed(partial(rename_resource, name=name, new_name=other))
-                yield Move(15, "resource name", what, HOW.format(other), change, recreates_pod=True)
+                description = f"Request {other} instead of {name}, which no node has"
+                apply = edit_pod(partial(rename_resource, name=name, new_name=other))
+                yield ProposedChange(
+                    cost=15,
+                    kind="resource name",
+                    description=description,
+                    instructions=REPLACE_INSTRUCTIONS.format(other),
+                    apply=apply,
+                    recreates_pod=True,
+                )
         if name not in advertised:
-            what = f"Remove the request for {name}, which no node has, if the workload can run without it"
-            how = "Otherwise, install the device plugin or scheduler that provides this resource."
-            yield Move(
-                75,
-                "request removed",
-                what,
-                how,
-                pod_changed(partial(without_resource, name=name)),
+            description = (
+                f"Remove the request for {name}, which no node has, if the workload can run without it"
+            )
+            instructions = "Otherwise, install the device plugin or scheduler that provides this resource."
+            yield ProposedChange(
+                cost=75,
+                kind="request removed",
+                description=description,
+                instructions=instructions,
+                apply=edit_pod(partial(without_resource, name=name)),
                 recreates_pod=True,
             )
         # Several shares or partitions may all come from one GPU, so they can't replace several devices.
         for other in free_siblings(view, name) if requests[name] == 1 else ():
             if other not in requests:
-                what = f"Request {other} instead of {name}, if {describe_sibling(other)} suits the workload"
-                change = pod_changed(partial(rename_resource, name=name, new_name=other))
-                yield Move(29, "sibling resource", what, HOW.format(other), change, recreates_pod=True)
+                description = (
+                    f"Request {other} instead of {name}, if {describe_sibling(other)} suits the workload"
+                )
+                apply = edit_pod(partial(rename_resource, name=name, new_name=other))
+                yield ProposedChange(
+                    cost=29,
+                    kind="sibling resource",
+                    description=description,
+                    instructions=REPLACE_INSTRUCTIONS.format(other),
+                    apply=apply,
+                    recreates_pod=True,
+                )
 
 
 def is_misspelling(name: str, other: str) -> bool:
@@ -69,26 +89,28 @@ def is_misspelling(name: str, other: str) -> bool:
     return len(name) + len(other) - 2 * matching <= 2 or len(without_suffix) == 1
 
 
-def family_of(name: str) -> str:
+def whole_device_resource(name: str) -> str:
     """Return the whole-device resource that a MIG or time-sliced resource comes from."""
-    domain, slash, kind = name.removesuffix(SHARED).partition("/")
-    return f"{domain}{slash}{'gpu' if kind.startswith(MIG) else kind}"
+    domain, slash, kind = name.removesuffix(SHARED_SUFFIX).partition("/")
+    return f"{domain}{slash}{'gpu' if kind.startswith(MIG_PREFIX) else kind}"
 
 
 def free_siblings(view: SchedulerView, name: str) -> dict[str, dict[str, int]]:
     """Return the free amount of each sibling of a resource, as {sibling: {node: amount}}."""
-    known = {other for info in view.nodes for other in info.allocatable.scalar_resources}
-    found: dict[str, dict[str, int]] = {}
-    for other in sorted(one for one in known - {name} if family_of(one) == family_of(name)):
+    advertised = {other for info in view.nodes for other in info.allocatable.scalar_resources}
+    free_by_sibling: dict[str, dict[str, int]] = {}
+    for other in sorted(
+        one for one in advertised - {name} if whole_device_resource(one) == whole_device_resource(name)
+    ):
         for info in view.nodes:
             if (free := info.allocatable.get(other) - info.requested.get(other)) > 0:
-                found.setdefault(other, {})[info.name] = free
-    return found
+                free_by_sibling.setdefault(other, {})[info.name] = free
+    return free_by_sibling
 
 
 def describe_sibling(name: str) -> str:
     """Say what one unit of the resource is, such as "a whole device" or "a MIG partition of a GPU"."""
-    unit = "MIG partition of a GPU" if f"/{MIG}" in name else "device"
-    if name.endswith(SHARED):
+    unit = "MIG partition of a GPU" if f"/{MIG_PREFIX}" in name else "device"
+    if name.endswith(SHARED_SUFFIX):
         return f"a time-sliced share of a {unit}"
     return "a whole device" if unit == "device" else f"a {unit}"

@@ -6,7 +6,7 @@ from kubedev.api.immutable import replace
 from kubedev.api.names import PODS
 from kubedev.api.objects import Container, Pod
 from kubedev.api.requests import Resource, compute_pod_resource_request, pod_level_resources
-from kubedev.tools.why.amounts import quantity
+from kubedev.tools.why.amounts import to_quantity
 
 __all__ = ["cap_requests", "container_request", "pod_level_request", "rename_resource", "without_resource"]
 
@@ -27,7 +27,7 @@ def cap_requests(pod: Pod, max_amounts: Mapping[str, int]) -> Pod | None:
 def rename_resource(pod: Pod, name: str, new_name: str) -> Pod:
     """Return a copy of the pod that requests the resource `new_name` instead of `name`."""
 
-    def changed(containers: tuple[Container, ...]) -> tuple[Container, ...]:
+    def edit_containers(containers: tuple[Container, ...]) -> tuple[Container, ...]:
         return tuple(
             replace(
                 one, requests={new_name if key == name else key: value for key, value in one.requests.items()}
@@ -35,19 +35,23 @@ def rename_resource(pod: Pod, name: str, new_name: str) -> Pod:
             for one in containers
         )
 
-    return replace(pod, containers=changed(pod.containers), init_containers=changed(pod.init_containers))
+    return replace(
+        pod, containers=edit_containers(pod.containers), init_containers=edit_containers(pod.init_containers)
+    )
 
 
 def without_resource(pod: Pod, name: str) -> Pod:
     """Return the pod without any request for this resource."""
 
-    def changed(containers: tuple[Container, ...]) -> tuple[Container, ...]:
+    def edit_containers(containers: tuple[Container, ...]) -> tuple[Container, ...]:
         return tuple(
             replace(one, requests={key: value for key, value in one.requests.items() if key != name})
             for one in containers
         )
 
-    return replace(pod, containers=changed(pod.containers), init_containers=changed(pod.init_containers))
+    return replace(
+        pod, containers=edit_containers(pod.containers), init_containers=edit_containers(pod.init_containers)
+    )
 
 
 def lower_request(pod: Pod, name: str, reduction: int) -> Pod | None:
@@ -64,7 +68,7 @@ def lower_request(pod: Pod, name: str, reduction: int) -> Pod | None:
             return None
         return replace(
             pod,
-            resources=replace(pod_level, requests={**pod_level.requests, name: quantity(name, remaining)}),
+            resources=replace(pod_level, requests={**pod_level.requests, name: to_quantity(name, remaining)}),
         )
     containers = [*pod.containers, *pod.init_containers]
     largest = max(containers, key=lambda one: container_request(one, name), default=None)
@@ -72,19 +76,21 @@ def lower_request(pod: Pod, name: str, reduction: int) -> Pod | None:
         return None
     reduced = replace(
         largest,
-        requests={**largest.requests, name: quantity(name, container_request(largest, name) - reduction)},
+        requests={**largest.requests, name: to_quantity(name, container_request(largest, name) - reduction)},
     )
 
-    def changed(originals: tuple[Container, ...]) -> tuple[Container, ...]:
+    def edit_containers(originals: tuple[Container, ...]) -> tuple[Container, ...]:
         return tuple(reduced if one is largest else one for one in originals)
 
-    return replace(pod, containers=changed(pod.containers), init_containers=changed(pod.init_containers))
+    return replace(
+        pod, containers=edit_containers(pod.containers), init_containers=edit_containers(pod.init_containers)
+    )
 
 
 def pod_level_request(pod: Pod, name: str) -> int:
     """Return the amount of a resource that the pod requests in `spec.resources`, or 0 if it sets none there."""
-    shared = pod_level_resources(pod)
-    return Resource.of(shared.requests).get(name) if shared else 0
+    pod_level = pod_level_resources(pod)
+    return Resource.of(pod_level.requests).get(name) if pod_level else 0
 
 
 def container_request(container: Container, name: str) -> int:

@@ -8,14 +8,14 @@ from kubedev.api.field_reader import Fields
 from kubedev.api.objects import Pod
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.why.remedies.change import Move, fits_without, pods_removed
-from kubedev.tools.why.remedies.safety import kubectl
+from kubedev.tools.why.remedies.change import ProposedChange, fits_without, remove_pods
+from kubedev.tools.why.remedies.safety import kubectl_command
 
-__all__ = ["blocking_old_pod", "deployment_of", "replace_old_pod_first"]
+__all__ = ["blocking_old_pod", "deployment_of", "propose_stopping_old_pod_first"]
 
-HASH = "pod-template-hash"
-MAX_TRIALS = 5
-STRATEGY = {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}
+TEMPLATE_HASH_LABEL = "pod-template-hash"
+MAX_OLD_PODS_TRIED = 5
+STOP_FIRST_STRATEGY = {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}
 
 
 def replica_set_of(pod: Pod) -> str:
@@ -23,7 +23,7 @@ def replica_set_of(pod: Pod) -> str:
     return next((owner.name for owner in pod.owner_references if owner.kind == "ReplicaSet"), "")
 
 
-def metadata_of(view: SchedulerView, pod: Pod) -> Fields | None:
+def replica_set_metadata(view: SchedulerView, pod: Pod) -> Fields | None:
     """Return the metadata of the pod's ReplicaSet, if it is in the dump."""
     key = ("ReplicaSet", pod.namespace, replica_set_of(pod))
     found = (one for one in view.state.listers.workloads if (one.kind, one.namespace, one.name) == key)
@@ -32,18 +32,21 @@ def metadata_of(view: SchedulerView, pod: Pod) -> Fields | None:
 
 def deployment_of(view: SchedulerView, pod: Pod) -> str:
     """Return the name of the pod's Deployment, or an empty string."""
-    if HASH not in pod.labels:
+    if TEMPLATE_HASH_LABEL not in pod.labels:
         return ""
-    if (metadata := metadata_of(view, pod)) is not None:
+    if (metadata := replica_set_metadata(view, pod)) is not None:
         owners = metadata.children("ownerReferences")
         return next((one.text("name") for one in owners if one.text("kind") == "Deployment"), "")
-    name, suffix = replica_set_of(pod), f"-{pod.labels[HASH]}"  # a Deployment names its ReplicaSets this way
+    name, suffix = (
+        replica_set_of(pod),
+        f"-{pod.labels[TEMPLATE_HASH_LABEL]}",
+    )  # a Deployment names its ReplicaSets this way
     return name.removesuffix(suffix) if name.endswith(suffix) else ""
 
 
 def revision_of(view: SchedulerView, pod: Pod) -> int:
     """Return the Deployment revision that the pod belongs to, or 0 if the dump doesn't say."""
-    metadata = metadata_of(view, pod)
+    metadata = replica_set_metadata(view, pod)
     text = (
         ""
         if metadata is None
@@ -68,18 +71,25 @@ def blocking_old_pod(view: SchedulerView, pod: Pod) -> Pod | None:
         and deployment_of(view, other) == deployment
         and not 0 < revision < revision_of(view, other)
     )
-    return next((other for other in islice(old, MAX_TRIALS) if fits_without(view, pod, [other])), None)
+    return next(
+        (other for other in islice(old, MAX_OLD_PODS_TRIED) if fits_without(view, pod, [other])), None
+    )
 
 
-def replace_old_pod_first(view: SchedulerView, pod: Pod) -> Iterator[Move]:
+def propose_stopping_old_pod_first(view: SchedulerView, pod: Pod) -> Iterator[ProposedChange]:
     """Propose an update strategy that stops an old pod before it starts a new one."""
     old = blocking_old_pod(view, pod)
     if old is not None:
-        deployment, patch = deployment_of(view, pod), json.dumps({"spec": {"strategy": STRATEGY}})
-        yield Move(
-            9,
-            "rolling update",
-            f"Let the Deployment stop an old pod such as {key_of(old)} first, leaving it one replica short for a while",
-            kubectl("patch deployment", [deployment], f"--namespace={pod.namespace}", "--patch", patch),
-            pods_removed([old]),
+        deployment, patch = deployment_of(view, pod), json.dumps({"spec": {"strategy": STOP_FIRST_STRATEGY}})
+        yield ProposedChange(
+            cost=9,
+            kind="rolling update",
+            description=(
+                f"Let the Deployment stop an old pod such as {key_of(old)} first, "
+                "leaving it one replica short for a while"
+            ),
+            instructions=kubectl_command(
+                "patch deployment", [deployment], f"--namespace={pod.namespace}", "--patch", patch
+            ),
+            apply=remove_pods([old]),
         )

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from kubedev.api.names import label_value_problems, qualified_name_problems
 from kubedev.api.objects import Node, Pod
 
-__all__ = ["can_add_label", "is_tied_to_node", "kubectl"]
+__all__ = ["can_add_label", "is_tied_to_node", "kubectl_command"]
 
 GROUPING_KEY = re.compile(
     r"(node[-_.]?)?(app|dedicated|env|environment|group|owner|pool|project|purpose|role|team|tenant|tier|workload)"
@@ -20,7 +20,7 @@ HARDWARE_VALUE = re.compile(
 """Values that name hardware or a location. A letter followed by a digit is often a model, such as `h100`."""
 
 
-def kubectl(command: str, operands: Sequence[str], *flags: str) -> str:
+def kubectl_command(command: str, operands: Sequence[str], *flags: str) -> str:
     """Build a kubectl command line for the user to copy.
 
     Names come from the dump, so they are quoted for the shell. If one starts with a hyphen, the names go after `--`

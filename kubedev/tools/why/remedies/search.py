@@ -15,23 +15,26 @@ from kubedev.scheduler.cache.snapshot import priority_of
 from kubedev.scheduler.cycle import Decision, Outcome
 from kubedev.scheduler.preemption.preemption import Preemption
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.why.rejection_groups import Group, groups_of
-from kubedev.tools.why.remedies.candidates import propose_moves
-from kubedev.tools.why.remedies.change import Move, pod_changed, pods_removed
+from kubedev.tools.why.rejection_groups import Group, group_rejected_nodes
+from kubedev.tools.why.remedies.candidates import propose_changes
+from kubedev.tools.why.remedies.change import ADD_NODE_KIND, ProposedChange, edit_pod, remove_pods
 from kubedev.tools.why.remedies.evict_or_add_node import propose_adding_node, propose_removing_pods
-from kubedev.tools.why.remedies.rolling_update import replace_old_pod_first
+from kubedev.tools.why.remedies.rolling_update import propose_stopping_old_pod_first
 from kubedev.tools.why.remedies.safety import is_tied_to_node
 from kubedev.tools.why.requeue_events import ObjectEvent, would_requeue
 
 __all__ = ["Remedy", "find_remedies", "preemption_of"]
 
 MAX_REMEDIES = 6
-MAX_MOVES = 3
+MAX_CHANGES = 3
 LAST_RESORT_COST = 50
 """A change that costs at least this much is a last resort, so the search never adds another change after it."""
 PREEMPTION_COST = 20
 """The extra cost of a remedy that works only by preempting other pods."""
-MAX_EXTENDED_ATTEMPTS, MAX_CANDIDATES = 6, 24
+MAX_EXTENDED_ATTEMPTS = 6
+"""The number of failed attempts that each round of the search extends with another change."""
+MAX_CANDIDATES = 24
+"""The number of changes from `propose_changes` that are tested for each attempt, cheapest first."""
 
 
 @dataclass(frozen=True)
@@ -42,22 +45,22 @@ class Attempt:
     and `groups` if the caller already has them.
     """
 
-    moves: tuple[Move, ...]
+    changes: tuple[ProposedChange, ...]
     view: SchedulerView
     pod: Pod
-    preempting: bool
+    allow_preemption: bool
     events: tuple[ObjectEvent, ...] = ()
-    known: tuple[Decision, tuple[Group, ...]] | None = None
+    precomputed: tuple[Decision, tuple[Group, ...]] | None = None
 
     @cached_property
     def decision(self) -> Decision:
         """The scheduler's decision after the changes."""
-        return self.known[0] if self.known else self.view.decide(self.pod, self.preempting)
+        return self.precomputed[0] if self.precomputed else self.view.decide(self.pod, self.allow_preemption)
 
     @property
     def groups(self) -> tuple[Group, ...]:
         """The nodes, grouped by why they were filtered out."""
-        return self.known[1] if self.known else groups_of(self.decision, self.view)
+        return self.precomputed[1] if self.precomputed else group_rejected_nodes(self.decision, self.view)
 
     @property
     def scheduled(self) -> bool:
@@ -75,10 +78,10 @@ class Attempt:
         """The node that the pod gets, either directly or after preemption, or "" if there is none."""
         return self.preemption.node_name if self.preemption else self.decision.node_name
 
-    def and_then(self, move: Move) -> "Attempt":
+    def and_then(self, change: ProposedChange) -> "Attempt":
         """Return this attempt with one more change applied."""
-        view, pod, new_events = move.change(self.view, self.pod)
-        return Attempt((*self.moves, move), view, pod, self.preempting, self.events + new_events)
+        view, pod, new_events = change.apply(self.view, self.pod)
+        return Attempt((*self.changes, change), view, pod, self.allow_preemption, self.events + new_events)
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,16 +92,16 @@ class Remedy:
     why or why not.
     """
 
-    moves: tuple[Move, ...]
+    changes: tuple[ProposedChange, ...]
     node: str
-    wakes: bool
-    woken_by: str
+    requeues_pod: bool
+    requeue_reason: str
     victims: tuple[Pod, ...] = ()
 
     @property
     def cost(self) -> int:
         """The total cost of the changes and any preemption."""
-        return sum(move.cost for move in self.moves) + (PREEMPTION_COST if self.victims else 0)
+        return sum(change.cost for change in self.changes) + (PREEMPTION_COST if self.victims else 0)
 
 
 def find_remedies(
@@ -112,35 +115,37 @@ def find_remedies(
     if pod.scheduling_gates:
         return remedies_for_gated_pod(view, pod)
     preemption = preemption_of(decision)
-    preempting = has_lower_priority_pod(view, pod) and not (preemption and preemption.node_name)
-    start = Attempt((), view, pod, preempting, known=(decision, groups))
+    allow_preemption = has_lower_priority_pod(view, pod) and not (preemption and preemption.node_name)
+    start = Attempt((), view, pod, allow_preemption, precomputed=(decision, groups))
     remedies, failed = extend_attempts([start], start, decision)
-    while failed and len(failed[0].moves) < MAX_MOVES:
-        if any(one.cost < LAST_RESORT_COST or len(one.moves) > 1 for one in remedies):
+    while failed and len(failed[0].changes) < MAX_CHANGES:
+        if any(one.cost < LAST_RESORT_COST or len(one.changes) > 1 for one in remedies):
             break
         new_remedies, failed = extend_attempts(failed[:MAX_EXTENDED_ATTEMPTS], start, decision)
         remedies += new_remedies
-    unique = {frozenset(move.what for move in one.moves): one for one in reversed(remedies)}
+    unique = {frozenset(change.description for change in one.changes): one for one in reversed(remedies)}
     return tuple(sorted(unique.values(), key=lambda one: one.cost)[:MAX_REMEDIES])
 
 
 def remedies_for_gated_pod(view: SchedulerView, pod: Pod) -> tuple[Remedy, ...]:
     """Return the remedies for a gated pod, each of which starts by removing its scheduling gates."""
-    what = f"Remove the pod's scheduling gates ({', '.join(pod.scheduling_gates)})"
-    change = pod_changed(lambda pod: replace(pod, scheduling_gates=()))
-    remove_gates = Move(
-        0,
-        "gates",
-        what,
-        "The controller that added a gate normally removes it, so check what that controller is waiting for.",
-        change,
+    description = f"Remove the pod's scheduling gates ({', '.join(pod.scheduling_gates)})"
+    apply = edit_pod(lambda pod: replace(pod, scheduling_gates=()))
+    remove_gates = ProposedChange(
+        cost=0,
+        kind="gates",
+        description=description,
+        instructions=(
+            "The controller that added a gate normally removes it, so check what that controller is waiting for."
+        ),
+        apply=apply,
     )
-    after = Attempt((), view, pod, preempting=True).and_then(remove_gates)
+    after = Attempt((), view, pod, allow_preemption=True).and_then(remove_gates)
     if after.node:
         victims = after.preemption.victims if after.preemption else ()
         return (Remedy((remove_gates,), after.node, True, "Removing the last gate queues the pod.", victims),)
     remedies = find_remedies(view, after.pod, after.decision, after.groups)
-    return tuple(replace(one, moves=(remove_gates, *one.moves)) for one in remedies)
+    return tuple(replace(one, changes=(remove_gates, *one.changes)) for one in remedies)
 
 
 def has_lower_priority_pod(view: SchedulerView, pod: Pod) -> bool:
@@ -157,42 +162,42 @@ def extend_attempts(
     """
     remedies: list[Remedy] = []
     failed: list[Attempt] = []
-    seen: set[frozenset[Move]] = set()
+    seen: set[frozenset[ProposedChange]] = set()
     for attempt in attempts:
         groups = attempt.groups
-        proposed = propose_moves(attempt.view, attempt.pod, groups)
-        cheap = sorted(proposed, key=lambda move: move.cost)[:MAX_CANDIDATES]
+        proposed = propose_changes(attempt.view, attempt.pod, groups)
+        cheap = sorted(proposed, key=lambda change: change.cost)[:MAX_CANDIDATES]
         expensive = [*propose_removing_pods(attempt.view, attempt.pod, groups)]
-        if not attempt.moves:
-            cheap += replace_old_pod_first(attempt.view, attempt.pod)
+        if not attempt.changes:
+            cheap += propose_stopping_old_pod_first(attempt.view, attempt.pod)
             expensive += propose_adding_node(attempt.view)
-        for move in (*cheap, *expensive):
-            combination = frozenset((*attempt.moves, move))
-            if combination in seen or move in attempt.moves:
+        for change in (*cheap, *expensive):
+            combination = frozenset((*attempt.changes, change))
+            if combination in seen or change in attempt.changes:
                 continue
             seen.add(combination)
-            after = attempt.and_then(move)
+            after = attempt.and_then(change)
             if after.node:
-                remedies.append(build_remedy(start, decision, drop_unneeded_moves(start, after)))
-                if after.scheduled and (attempt.moves or move.kind == "node more"):
+                remedies.append(build_remedy(start, decision, drop_unneeded_changes(start, after)))
+                if after.scheduled and (attempt.changes or change.kind == ADD_NODE_KIND):
                     break  # one remedy from this attempt is enough
-            elif move.cost < LAST_RESORT_COST:
+            elif change.cost < LAST_RESORT_COST:
                 failed.append(after)
     return remedies, failed
 
 
-def drop_unneeded_moves(start: Attempt, attempt: Attempt) -> Attempt:
+def drop_unneeded_changes(start: Attempt, attempt: Attempt) -> Attempt:
     """Remove the changes that a successful attempt doesn't need, starting with the most expensive.
 
     A change stays if removing it would force the pod to preempt others. The last change always stays, because the
     attempt failed without it.
     """
-    for move in sorted(attempt.moves[:-1], key=lambda move: -move.cost):
-        without_move = start
-        for other in attempt.moves:
-            without_move = without_move if other is move else without_move.and_then(other)
-        if without_move.scheduled or (without_move.preemption and not attempt.scheduled):
-            attempt = without_move
+    for change in sorted(attempt.changes[:-1], key=lambda change: -change.cost):
+        without_change = start
+        for other in attempt.changes:
+            without_change = without_change if other is change else without_change.and_then(other)
+        if without_change.scheduled or (without_change.preemption and not attempt.scheduled):
+            attempt = without_change
     return attempt
 
 
@@ -200,21 +205,25 @@ def build_remedy(start: Attempt, decision: Decision, attempt: Attempt) -> Remedy
     """Turn a successful attempt into a remedy, and check whether it would requeue the pod."""
     victims = attempt.preemption.victims if attempt.preemption else ()
     if victims:  # a pod that preempts goes back to the queue, and the evictions have to requeue it
-        _, _, deletions = pods_removed(victims)(attempt.view, attempt.pod)
-        requeued, why = would_requeue(
+        _, _, deletions = remove_pods(victims)(attempt.view, attempt.pod)
+        requeued, reason = would_requeue(
             attempt.view.framework(attempt.pod), attempt.decision, attempt.pod, deletions
         )
         if not requeued:
             return Remedy(
-                attempt.moves, attempt.node, False, why or "The evictions don't requeue the pod.", victims
+                attempt.changes,
+                attempt.node,
+                False,
+                reason or "The evictions don't requeue the pod.",
+                victims,
             )
-    if any(move.recreates_pod for move in attempt.moves):
-        return Remedy(attempt.moves, attempt.node, True, "A new pod is queued immediately.", victims)
-    requeued, why = would_requeue(start.view.framework(start.pod), decision, start.pod, attempt.events)
-    return Remedy(attempt.moves, attempt.node, requeued, why, victims)
+    if any(change.recreates_pod for change in attempt.changes):
+        return Remedy(attempt.changes, attempt.node, True, "A new pod is queued immediately.", victims)
+    requeued, reason = would_requeue(start.view.framework(start.pod), decision, start.pod, attempt.events)
+    return Remedy(attempt.changes, attempt.node, requeued, reason, victims)
 
 
 def preemption_of(decision: Decision) -> Preemption | None:
     """Return the DefaultPreemption plugin's result, or None if it didn't run."""
-    accounts = decision.post_filter.accounts if decision.post_filter else ()
-    return next((one for one in accounts if isinstance(one, Preemption)), None)
+    plugin_results = decision.post_filter.accounts if decision.post_filter else ()
+    return next((one for one in plugin_results if isinstance(one, Preemption)), None)

@@ -176,7 +176,7 @@ def test_kubelet_rejection_is_explained_with_the_nodes_numbers(
     refusal = report["refusal"]
     assert (report["state"], report["scheduled"], report["node"]) == ("refused", False, "n")
     assert refusal["message"] == REJECTIONS[reason]
-    assert refusal["means"] == (REASONS.get(reason) or REASONS["OutOf"]).means
+    assert refusal["means"] == (REASONS.get(reason) or REASONS["OutOf"]).meaning
     gpus = next(one for one in refusal["figures"] if one["resource"] == GPU)
     assert (gpus["asked"], gpus["capacity"], gpus["allocatable"], gpus["requested"], gpus["unhealthy"]) == (
         1,
@@ -290,7 +290,7 @@ def test_device_holders_come_from_the_pod_resources_file(
     (tmp_path / "list.json").write_text(json.dumps(listed))
     objects = [node("n", gpu="2"), holder, rejected_pod("TopologyAffinityError", "x", gpu="1")]
     read = read_dump([dump(tmp_path, *objects), str(tmp_path / "list.json")])
-    assert [(one.pod, one.devices, one.numa_nodes) for one in read.node_files[0].holdings] == [
+    assert [(one.pod, one.devices, one.numa_nodes) for one in read.node_files[0].assignments] == [
         ("default/q", ("GPU-1",), (1,)),
         ("default/lost", ("GPU-0",), ()),
     ]

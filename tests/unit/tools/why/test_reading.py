@@ -14,7 +14,7 @@ import yaml
 
 from kubedev.api.objects import Node, Pod
 from kubedev.tools.dump import documents
-from kubedev.tools.dump.documents import entries
+from kubedev.tools.dump.documents import parse_entries
 from kubedev.tools.dump.dump import Dump, read_dump
 from kubedev.tools.dump.sources import DumpError
 from tests.bench import dump as large
@@ -185,13 +185,13 @@ def test_fast_reader_agrees_with_the_reference_parser(tmp_path: Path) -> None:
     objects = [*large.objects(4, 12), *recorded()]
     path = dump(tmp_path, *objects)
     assert documents.fast_json is not None
-    maker = documents.fast_json.Maker()
+    builder = documents.fast_json.ObjectBuilder()
     compared = 0
-    for entry in entries(Path(path).read_bytes(), path):
-        if entry.item is None:
+    for entry in parse_entries(Path(path).read_bytes(), path):
+        if entry.decoded is None:
             continue
         kind = Pod if entry.kind == "Pod" else Node
-        made = maker.pod(entry.item) if kind is Pod else maker.node(entry.item)
+        made = builder.build_pod(entry.decoded) if kind is Pod else builder.build_node(entry.decoded)
         assert comparable(made) == comparable(kind.parse(entry.values()))
         compared += 1
     assert compared > 500

@@ -8,9 +8,9 @@ from kubedev.__main__ import main
 from kubedev.tools.dump.dump import read_dump
 from kubedev.tools.dump.scheduler_view import build_view
 from kubedev.tools.dump.select_pods import select_by_name
-from kubedev.tools.why.rejection_groups import groups_of
-from kubedev.tools.why.remedies.candidates import propose_moves
-from kubedev.tools.why.remedies.search import Attempt, drop_unneeded_moves
+from kubedev.tools.why.rejection_groups import group_rejected_nodes
+from kubedev.tools.why.remedies.candidates import propose_changes
+from kubedev.tools.why.remedies.search import Attempt, drop_unneeded_changes
 from tests.support.why_world import GPU, Values, dump, explain, node, pod
 from tests.unit.tools.why.reports import mentions
 
@@ -68,12 +68,15 @@ def test_unneeded_change_is_dropped(tmp_path: Path) -> None:
     read = read_dump([dump(tmp_path, *cordoned, pod("p"))])
     asked = select_by_name(read, "p").pod
     world = build_view(read, [asked])
-    start = Attempt((), world, asked, preempting=False)
-    moves = {move.how: move for move in propose_moves(world, asked, groups_of(start.decision, world))}
+    start = Attempt((), world, asked, allow_preemption=False)
+    moves = {
+        move.instructions: move
+        for move in propose_changes(world, asked, group_rejected_nodes(start.decision, world))
+    }
     both = start.and_then(moves["kubectl uncordon a"]).and_then(moves["kubectl uncordon b"])
     assert both.scheduled
-    assert len(drop_unneeded_moves(start, both).moves) == 1
-    assert drop_unneeded_moves(start, both).scheduled
+    assert len(drop_unneeded_changes(start, both).changes) == 1
+    assert drop_unneeded_changes(start, both).scheduled
 
 
 def test_uncordon_ranks_above_adding_a_label(tmp_path: Path) -> None:
