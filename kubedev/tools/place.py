@@ -16,9 +16,9 @@ from kubedev.tools.dump.select_pods import pods_in_manifests
 from kubedev.tools.dump.sources import DumpError, Progress
 from kubedev.tools.why.amounts import format_amount
 from kubedev.tools.why.certainty import caveat_lines, warning_lines
+from kubedev.tools.why.json_values import victims_to_json
 from kubedev.tools.why.options import DUMP_HELP, NO_NODES, add_shared_options, exit_status, load_cluster
 from kubedev.tools.why.placement import MAX_ROWS, Placement, place_with_caveats
-from kubedev.tools.why.report import victims_to_json
 from kubedev.tools.why.wording import abbreviate, describe_eviction, format_count
 
 __all__ = ["as_json", "format_placement", "main"]

@@ -11,7 +11,6 @@ from typing import Any
 from kubedev.api.objects import Pod
 from kubedev.api.requests import compute_pod_resource_request
 from kubedev.cluster.handlers.pod_conditions import GATED_MESSAGE
-from kubedev.core.fits import InsufficientResource
 from kubedev.scheduler.cycle import Decision, Outcome
 from kubedev.scheduler.plugins.node_ports import host_ports
 from kubedev.scheduler.queue.queued_pod import key_of
@@ -19,10 +18,18 @@ from kubedev.scheduler.status import Status
 from kubedev.tools.dump.dump import Dump, was_rejected
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.dump.select_pods import SelectedPod
-from kubedev.tools.why.amounts import amounts_by_name, describe_insufficient_resource
+from kubedev.tools.why.amounts import amounts_by_name
 from kubedev.tools.why.certainty import Verdict, collect_caveats
-from kubedev.tools.why.findings import Finding, explain_stuck_pod, find_underlying_causes
-from kubedev.tools.why.kubelet_rejections import Rejection, ResourceUsage, explain_rejection
+from kubedev.tools.why.findings import explain_stuck_pod, find_underlying_causes
+from kubedev.tools.why.json_values import (
+    finding_to_json,
+    group_to_json,
+    rejection_to_json,
+    remedy_to_json,
+    shortage_to_json,
+    victims_to_json,
+)
+from kubedev.tools.why.kubelet_rejections import explain_rejection
 from kubedev.tools.why.new_pods import (
     bypasses_scheduler,
     send_to_kubelets,
@@ -32,17 +39,15 @@ from kubedev.tools.why.new_pods import (
 from kubedev.tools.why.overflow import describe_overflows
 from kubedev.tools.why.placement import place
 from kubedev.tools.why.rejection_groups import (
-    Group,
-    Holder,
     filter_statuses,
     group_rejected_nodes,
     shortages_in,
 )
-from kubedev.tools.why.remedies.search import Remedy, find_remedies, preemption_of
+from kubedev.tools.why.remedies.search import find_remedies, preemption_of
 from kubedev.tools.why.requeue_events import events_waited_for
 from kubedev.tools.why.wording import abbreviate, format_port
 
-__all__ = ["VERSION", "build_report", "explain_pod", "victims_to_json"]
+__all__ = ["VERSION", "build_report", "explain_pod"]
 
 VERSION = "kubedev.why/v1"
 Values = dict[str, Any]
@@ -265,60 +270,6 @@ def differing_condition(pod: Pod, message: str) -> Values | None:
     return {"reason": condition.reason, "message": condition.message}
 
 
-def finding_to_json(finding: Finding) -> Values:
-    return {"kind": finding.kind, "lines": list(finding.lines)}
-
-
-def shortage_to_json(shortage: InsufficientResource) -> Values:
-    return {
-        "resource": shortage.resource_name,
-        "requested": shortage.requested,
-        "free": shortage.free,
-        "allocatable": shortage.capacity,
-        "used": shortage.used,
-        "text": describe_insufficient_resource(shortage),
-    }
-
-
-def group_to_json(group: Group) -> Values:
-    taint = group.taint
-    return {
-        "plugin": group.plugin,
-        "reasons": list(group.reasons),
-        "count": len(group.nodes),
-        "nodes": list(group.nodes),
-        "causes": [{"resource": cause.resource, "kind": cause.kind} for cause in group.causes],
-        "taint": None if taint is None else {"key": taint.key, "value": taint.value, "effect": taint.effect},
-        "closest": group.closest,
-        "sums": list(map(shortage_to_json, group.shortages)),
-        "holders": list(map(holder_to_json, group.holders)),
-        "details": list(group.details),
-        "device_requests": [one.as_json() for one in group.device_requests],
-    }
-
-
-def holder_to_json(holder: Holder) -> Values:
-    return {"pod": holder.pod, "resource": holder.resource, "amount": holder.amount}
-
-
-def remedy_to_json(remedy: Remedy) -> Values:
-    return {
-        "moves": [
-            {"kind": change.kind, "what": change.description, "how": change.instructions}
-            for change in remedy.changes
-        ],
-        "node": remedy.node,
-        "evicts": victims_to_json(remedy.victims),
-        "wakes": remedy.requeues_pod,
-        "why": remedy.requeue_reason,
-    }
-
-
-def victims_to_json(pods: Iterable[Pod]) -> list[Values]:
-    """List the names and priorities of the pods that would be evicted."""
-    return [{"pod": key_of(one), "priority": one.priority or 0} for one in pods]
-
-
 def preemption_report(decision: Decision) -> Values | None:
     """Report whether preemption would help, with the victims if it would and the reasons if it wouldn't."""
     preemption = preemption_of(decision)
@@ -357,34 +308,6 @@ def node_results(view: SchedulerView, decision: Decision) -> list[Values]:
             {"node": name, "plugin": status.plugin, "reasons": list(status.reasons), "sums": shortages}
         )
     return results
-
-
-def rejection_to_json(rejection: Rejection) -> Values:
-    """Convert the explanation of a kubelet's rejection to JSON values."""
-    return {
-        "settings": list(rejection.settings),
-        "reason": rejection.reason,
-        "message": rejection.message,
-        "means": rejection.meaning,
-        "detail": rejection.detail,
-        "next": rejection.next_step,
-        "lab": rejection.lab,
-        "now": rejection.current_rejection,
-        "replacement": rejection.replacement_node,
-        "figures": list(map(usage_to_json, rejection.usages)),
-        "holders": list(map(holder_to_json, rejection.holders)),
-    }
-
-
-def usage_to_json(usage: ResourceUsage) -> Values:
-    return {
-        "resource": usage.resource,
-        "asked": usage.pod_request,
-        "capacity": usage.capacity,
-        "allocatable": usage.allocatable,
-        "requested": usage.total_requested,
-        "unhealthy": usage.unhealthy,
-    }
 
 
 def device_assignments(dump: Dump) -> list[Values]:

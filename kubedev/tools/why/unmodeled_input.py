@@ -54,9 +54,8 @@ def _check_pods(
     fields: tuple[UnmodeledField, ...] = ()
     for pod, node in predictions:
         spec_and_status = [pod.manifest.get("spec"), pod.manifest.get("status")]
-        if (
-            spec_and_status != last_checked
-        ):  # the replicas of a workload are next to each other, and need only one check
+        # The replicas of a workload are next to each other, and need only one check.
+        if spec_and_status != last_checked:
             last_checked, fields = spec_and_status, unmodeled_fields({**pod.manifest, "kind": "Pod"}, gates)
         yield from ((key_of(pod), f"the field {one}") for one in fields)
         for label in POD_GROUP_LABELS:

@@ -37,10 +37,8 @@ def deployment_of(view: SchedulerView, pod: Pod) -> str:
     if (metadata := replica_set_metadata(view, pod)) is not None:
         owners = metadata.children("ownerReferences")
         return next((one.text("name") for one in owners if one.text("kind") == "Deployment"), "")
-    name, suffix = (
-        replica_set_of(pod),
-        f"-{pod.labels[TEMPLATE_HASH_LABEL]}",
-    )  # a Deployment names its ReplicaSets this way
+    # A Deployment names its ReplicaSets NAME-HASH.
+    name, suffix = replica_set_of(pod), f"-{pod.labels[TEMPLATE_HASH_LABEL]}"
     return name.removesuffix(suffix) if name.endswith(suffix) else ""
 
 
