@@ -13,10 +13,7 @@ from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.why.amounts import describe_insufficient_resource
 from kubedev.tools.why.findings import Finding
 from kubedev.tools.why.kubelet_rejections import Rejection, ResourceUsage
-from kubedev.tools.why.rejection_groups import (
-    Group,
-    Holder,
-)
+from kubedev.tools.why.rejection_groups import Group, Holder
 from kubedev.tools.why.remedies.search import Remedy
 
 __all__ = [
