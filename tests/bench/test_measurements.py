@@ -56,10 +56,11 @@ def test_tables_list_every_measurement_and_count_the_goals():
         Measurement("rate", 5000, "Go", 500, "pods/s", at_least=15),
         Measurement("size", 2_500_000, "file", 500, "bytes"),
     ]
-    assert markdown_table(measurements).splitlines()[-3:] == [
+    rows = [line for line in markdown_table(measurements).splitlines() if line.startswith("|")]
+    assert rows[2:4] + rows[6:] == [
         r"| a\|b | 3 ms | loop (2 ms) | 1.5 | at most 2 | met |",
         "| rate | 5,000 pods/s | Go (500 pods/s) | 10 | at least 15 | missed |",
-        "| size | 2.5 MB | file (500 bytes) | 5,000 |  |  |",
+        "| size | 2.5 MB | file (500 bytes) | 5,000 |",
     ]
     lines = text_table(measurements).splitlines()
     assert [line.split() for line in lines[:6:2]] == [["met", "a|b"], ["missed", "rate"], ["size"]]

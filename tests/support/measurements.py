@@ -100,9 +100,20 @@ def text_table(measurements):
 
 
 def markdown_table(measurements):
-    rows = [HEADER, ("---",) * len(HEADER), *(measurement.cells() for measurement in measurements)]
-    lines = ["| " + " | ".join(cell.replace("|", r"\|") for cell in row) + " |" for row in rows]
-    return "\n".join([f"Measured on {describe_machine()}. {count_goals(measurements)}", "", *lines])
+    """Return a table of the measurements that have a goal, followed by a table of the others."""
+    with_goal = [measurement.cells() for measurement in measurements if measurement.status]
+    without_goal = [measurement.cells()[:-2] for measurement in measurements if not measurement.status]
+    parts = [f"Measured on {describe_machine()}. {count_goals(measurements)}"]
+    if with_goal:
+        parts.append(format_markdown(HEADER, with_goal))
+    if without_goal:
+        parts += ["These measurements have no goal:", format_markdown(HEADER[:-2], without_goal)]
+    return "\n\n".join(parts)
+
+
+def format_markdown(header, rows):
+    rows = [header, ("---",) * len(header), *rows]
+    return "\n".join("| " + " | ".join(cell.replace("|", r"\|") for cell in row) + " |" for row in rows)
 
 
 def describe_machine():
