@@ -146,14 +146,14 @@ def test_hints_consider_only_the_pods_own_claims_and_disks() -> None:
     user = pod_with(
         {"name": "a", "persistentVolumeClaim": {"claimName": "c"}}, {"name": "e", "ephemeral": {}}
     )
-    assert queueing_hints.after_own_claim(user, None, claim("c")).queue
-    assert not queueing_hints.after_own_claim(user, None, claim("p-e")).queue
-    assert queueing_hints.after_any_own_claim(user, None, claim("p-e")).queue
+    assert queueing_hints.after_named_claim_change(user, None, claim("c")).queue
+    assert not queueing_hints.after_named_claim_change(user, None, claim("p-e")).queue
+    assert queueing_hints.after_used_claim_change(user, None, claim("p-e")).queue
     other = PersistentVolumeClaim.parse({"metadata": {"name": "c", "namespace": "elsewhere"}})
-    assert not queueing_hints.after_own_claim(user, None, other).queue
+    assert not queueing_hints.after_named_claim_change(user, None, other).queue
     disk = {"name": "d", "gcePersistentDisk": {"pdName": "x"}}
-    assert queueing_hints.after_user_deleted(pod_with(disk), pod_with(disk, name="q"), None).queue
-    assert not queueing_hints.after_user_deleted(user, pod_with(disk, name="q"), None).queue
+    assert queueing_hints.after_conflicting_pod_deleted(pod_with(disk), pod_with(disk, name="q"), None).queue
+    assert not queueing_hints.after_conflicting_pod_deleted(user, pod_with(disk, name="q"), None).queue
 
 
 def test_hints_consider_what_changed_in_a_class_or_capacity() -> None:
