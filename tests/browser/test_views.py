@@ -109,7 +109,7 @@ def test_animations_are_short_and_respect_reduced_motion(chromium: Browser) -> N
 
 
 def test_patches_applied_in_the_browser_match_pythons_drawing(chromium: Browser) -> None:
-    """Stepping through random states by patches ends with the same SVG that `inline` produces."""
+    """Stepping through random states by patches ends with the same SVG that `inline_svg` produces."""
     from hypothesis import HealthCheck, given, settings
     from hypothesis import strategies as st
 

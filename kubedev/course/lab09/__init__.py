@@ -17,8 +17,9 @@ from kubedev.course.lab09.clusters import (
 from kubedev.course.lab09.exercises import fits_exercise, stuck_trainer
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Choice, Cluster, Lesson, Question, Selection, Slider
-from kubedev.views.diagrams.fits import draw_fits, read_node_fits
+from kubedev.views.diagrams.fits import draw_fits
 from kubedev.views.diagrams.node_devices import NodeDevices, draw_node_devices
+from kubedev.views.diagrams.node_fits import read_node_fits
 from kubedev.views.drawing import Canvas, Diagram
 
 __all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]

@@ -236,7 +236,8 @@ class PluginActions(Branches):
         Raises:
             ValueError: If the node doesn't exist, or no plugin has called Register on it yet.
         """
-        from kubedev.views.diagrams.registration import draw_registration, read_handshake
+        from kubedev.views.diagrams.handshake import read_handshake
+        from kubedev.views.diagrams.registration import draw_registration
 
         target_node = node_name(self.state, node)
         sockets = self.sockets(target_node) if self.mode == "live" and not self.closed else ()

@@ -18,7 +18,7 @@ from kubedev.tools.slides.deck import CHART_MIME, script_tag
 from kubedev.tools.slides.handout import run_browser
 from kubedev.tools.slides.visuals import Chart, Figure
 from kubedev.views.drawing.colors import resolve_colors
-from kubedev.views.svg import style_sheet
+from kubedev.views.svg_style import style_sheet
 
 __all__ = ["Format", "bare_svg", "render", "save_figures"]
 

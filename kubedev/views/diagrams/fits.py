@@ -1,132 +1,27 @@
 """Draw whether a pod fits on each node, and how the nodes' rejection reasons form the `FailedScheduling` message."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
-from decimal import Decimal
 from typing import TYPE_CHECKING
 
 from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY, PODS
-from kubedev.api.requests import compute_pod_resource_request
-from kubedev.core.fits import fits, requested_amounts
 from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.cycle import Decision
+from kubedev.views.diagrams.node_fits import NodeFit, ResourceComparison, read_node_fits
 from kubedev.views.drawing import WIDTH, Box, Canvas, Diagram, Point, Table, spread, text_width
 
 if TYPE_CHECKING:
     import networkx as nx
 
-__all__ = ["NodeFit", "ResourceComparison", "draw_fits", "read_node_fits"]
+__all__ = ["draw_fits"]
 
-FITS_PLUGIN = "NodeResourcesFit"
 MAX_CARDS = 3
 
 _LABELS = {CPU: "CPU", MEMORY: "Memory", EPHEMERAL_STORAGE: "Storage", PODS: "Pods", "nvidia.com/gpu": "GPU"}
-_BYTE_UNITS = ((1 << 30, " GiB"), (1 << 20, " MiB"), (1, " B"))
 _ROW_HEIGHT = 56
 _PILL_STEP = 28
 _OVERFLOW_SHARE = 1 / 3  # The fraction of a bar's area that lies beyond the allocatable line.
 _MAX_CHIPS = 5
 _MAX_TICKS = 24
-
-
-@dataclass(frozen=True, slots=True)
-class ResourceComparison:
-    """The comparison for one resource on one node, in the scheduler's units (millicores, bytes or devices).
-
-    `requested` is the total of the pods already on the node, and `request` is the new pod's amount. `insufficient` is
-    true if the scheduler found that the node has too little.
-    """
-
-    resource: str
-    requested: int
-    request: int
-    allocatable: int
-    insufficient: bool
-
-    @property
-    def unit(self) -> tuple[int, str]:
-        """The divisor and the suffix of the largest unit that shows all three amounts exactly."""
-        if self.resource not in (MEMORY, EPHEMERAL_STORAGE):
-            return (1000 if self.resource == CPU else 1), ""
-        amounts = (self.requested, self.request, self.allocatable)
-        return next(unit for unit in _BYTE_UNITS if not any(4 * amount % unit[0] for amount in amounts))
-
-    def format_amount(self, amount: int) -> str:
-        """Format an amount without its unit."""
-        return f"{(Decimal(amount) / self.unit[0]).normalize():f}"
-
-    @property
-    def arithmetic(self) -> str:
-        """The comparison, such as `14 + 4 > 16`."""
-        if self.request <= 0:
-            return "not requested"
-        terms = f"{self.format_amount(self.requested)} + {self.format_amount(self.request)}"
-        return f"{terms} {'>' if self.insufficient else '≤'} {self.format_amount(self.allocatable)}{self.unit[1]}"
-
-    @property
-    def shortfall(self) -> str:
-        """The amount that is missing, with its unit."""
-        return self.format_amount(self.requested + self.request - self.allocatable) + self.unit[1]
-
-
-@dataclass(frozen=True, slots=True)
-class NodeFit:
-    """The scheduler's result for one node. `reasons` says why the node was filtered out, and is empty if it wasn't.
-
-    `checked` is false if the NodeResourcesFit filter never ran, for example because an earlier filter failed.
-    """
-
-    name: str
-    comparisons: tuple[ResourceComparison, ...]
-    reasons: tuple[str, ...]
-    checked: bool
-
-    @property
-    def verdict(self) -> str:
-        """The verdict in a few words."""
-        if not self.checked:
-            return "Fits is skipped."
-        if any(comparison.insufficient for comparison in self.comparisons):
-            return "The pod doesn't fit."
-        return "A later filter fails." if self.reasons else "The pod fits."
-
-
-def read_node_fits(
-    decision: Decision, nodes: Sequence[NodeInfo], resources: Sequence[str] = ()
-) -> list[NodeFit]:
-    """Return each node's result. It covers `resources`, plus every other resource that the pod requests."""
-    request = compute_pod_resource_request(decision.pod)
-    shortages = [{shortage.resource_name for shortage in fits(request, info)} for info in nodes]
-    names = dict.fromkeys([*resources, *(name for name, _ in requested_amounts(request))])
-    results = []
-    for info, insufficient_resources in zip(nodes, shortages, strict=True):
-        comparisons = [
-            ResourceComparison(
-                name,
-                info.requested.get(name),
-                request.get(name),
-                info.allocatable.get(name),
-                name in insufficient_resources,
-            )
-            for name in names
-        ]
-        if not names or any(PODS in node_shortages for node_shortages in shortages):
-            comparisons.append(
-                ResourceComparison(
-                    PODS,
-                    len(info.pods),
-                    1,
-                    info.allocatable.allowed_pod_number,
-                    PODS in insufficient_resources,
-                )
-            )
-        status = decision.status(info.name)
-        answers = decision.answers(info.name)
-        checked = any(answer.plugin == FITS_PLUGIN and answer.status is not None for answer in answers)
-        results.append(
-            NodeFit(info.name, tuple(comparisons), tuple(status.reasons) if status else (), checked)
-        )
-    return results
 
 
 def draw_fits(

@@ -278,7 +278,7 @@ def _draw_stacks(canvas: Canvas, lifetime: Lifetime, edges: list[float], chart: 
         canvas.text(chart.x - 9, y_of(tick), _number(tick), size=13, color="muted", anchor="end")
     for phase, x, end in zip(lifetime.phases, edges, edges[1:], strict=False):
         middle, stacked_amount = (x + end) / 2, 0.0
-        for contribution in (contribution for contribution in phase.contributions if contribution.amount):
+        for contribution in (item for item in phase.contributions if item.amount):
             y, height = y_of(stacked_amount + contribution.amount), chart.height * contribution.amount / top
             stacked_amount += contribution.amount
             label = f"{contribution.name}: {_number(contribution.amount)}"

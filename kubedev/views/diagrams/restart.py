@@ -118,6 +118,7 @@ def _outcomes(states: list[ClusterState], node: str, resource: str) -> tuple[Pod
             for container in (*record.pod.init_containers, *record.pod.containers)
             if resource in container.limits and container.name not in restored.devices.running.get(uid, ())
         ]
+        # `told` is the status that the kubelet last reported. Its first item is the phase.
         phase = after.pods[uid].told[0] if uid in after.pods else "Deleted"
         outcomes.append(
             PodOutcome(

@@ -79,7 +79,7 @@ def _title_and_caption(restart: Restart) -> tuple[str, str]:
         if "no healthy devices present" not in first.error or not first.stopped_containers:
             return (
                 f"{subject} admission after {event}",
-                f"The kubelet says about `{first.name}`: {first.error}",
+                f"The kubelet rejects `{first.name}` with this message: {first.error}",
             )
         return (
             f"{subject} after {event}, because no device is known to be healthy yet",

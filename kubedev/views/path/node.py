@@ -10,22 +10,19 @@ from functools import lru_cache
 from typing import Literal
 
 from kubedev.views.controls import Action, Button, make_action
-from kubedev.views.layout import Card, Column, ControlPart, Grid, Label, NoMinWidth, Part, Row, Space
+from kubedev.views.layout import Card, Column, ControlPart, Label, NoMinWidth, Part, Row, Space
 from kubedev.views.parts.arrows import Arrow, InlineMessage
-from kubedev.views.parts.cells import Device, DeviceCells, Legend
-from kubedev.views.path.device_labels import device_state, device_tooltip, numa_text, short_names
+from kubedev.views.path.resources import resources_part
 from kubedev.views.path.state import (
     ContainerView,
-    DeviceView,
     MessageView,
     NodeView,
     PathControls,
     PathState,
     PluginView,
-    ResourceView,
 )
 from kubedev.views.picture import Look
-from kubedev.views.style import NODE_LEGEND_STATES, SIZE_HEADING, text_width
+from kubedev.views.style import SIZE_HEADING, text_width
 from kubedev.views.texts import ui_text
 
 __all__ = ["node_arrows", "node_card", "with_message"]
@@ -33,7 +30,6 @@ __all__ = ["node_arrows", "node_card", "with_message"]
 _MAX_BOXES = 3  # The maximum number of boxes for plugins, and for containers.
 _FULL_HEIGHT, _PLUGIN_ROW_HEIGHT, _CONTAINER_ROW_HEIGHT = 75.0, 47.0, 30.0
 _NAMES_WIDTH = 92.0  # The width available for a container's name and its pod's name on one line.
-_CELLS_HEIGHT = 60.0
 _GAPS_BY_WIDE = {True: (162.0, 68.0), False: (140.0, 66.0)}
 """The gaps to the left and right of the kubelet, for a wide layout (True) and a narrow one (False)."""
 
@@ -76,7 +72,7 @@ def node_card(state: PathState, node: NodeView | None, message: MessageView | No
         header,
         *_conditions_line(node),
         components,
-        _resources(state, node, status_updated=status_updated),
+        resources_part(state, node, status_updated=status_updated),
         key="node",
         min_height=235,
         name=title.text,
@@ -297,90 +293,6 @@ def _container_card(
         corner=[Label(name, "muted") for name in short_labels[1:]],
         name=container.name,
         tooltip=f"{container.pod}/{container.name} · {state}",
-    )
-
-
-def _resources(state: PathState, node: NodeView, *, status_updated: bool) -> Part:
-    if not node.resources:
-        return Label(ui_text("path.no-devices"), "muted")
-    is_only_one = len(node.resources) == 1
-    clickable = state.controls is not None and state.controls.can_change
-    options = {
-        "status_updated": status_updated,
-        "is_only_one": is_only_one,
-        "clickable": clickable,
-        "show_status": state.show_status,
-    }
-    columns = [_resource(node.name, resource, **options) for resource in node.resources]
-    return Row(Grid(*columns, gap=16), Legend(*NODE_LEGEND_STATES, vertical=True), weights=(1, 0), gap=20)
-
-
-def _resource(
-    node: str,
-    resource: ResourceView,
-    *,
-    status_updated: bool,
-    is_only_one: bool,
-    clickable: bool,
-    show_status: bool,
-) -> Column:
-    """Return a resource's capacity and allocatable, followed by its devices, which are grouped by NUMA node."""
-    if not show_status:
-        status_text = ""
-    elif resource.capacity is None:
-        status_text = ui_text("path.resource.absent")
-    else:
-        status_text = ui_text("path.resource", capacity=resource.capacity, allocatable=resource.allocatable)
-    healthy, used = (
-        sum(d.healthy for d in resource.devices),
-        sum(d.owner != "" for d in resource.devices),
-    )
-    known_count = len(resource.devices)
-    known_note = (
-        ""
-        if known_count == resource.capacity or not show_status
-        else ui_text("path.resource.known", known=known_count)
-    )
-    counts = known_note + ui_text("path.resource.counts", healthy=healthy, used=used) if show_status else ""
-    name = Label(resource.name, bold=True)
-    status_line = Label(
-        status_text, "accent" if status_updated else "ink", bold=status_updated, key=f"status/{resource.name}"
-    )
-    counts_line = Label(
-        counts, "muted", anchor="end" if is_only_one else "start", key=f"counts/{resource.name}"
-    )
-    stacked_header = Column(name, status_line, *[counts_line] * bool(known_note), gap=0)
-    header = Row(name, status_line, counts_line, weights=(0, 0, 1), gap=16) if is_only_one else stacked_header
-    has_deleted_owner = any(device.owner_deleted for device in resource.devices)
-    lines = [Label(ui_text("path.gone"), "muted")] if has_deleted_owner else []
-    cells = [_cells(node, resource.name, resource.devices, clickable=clickable)] if resource.devices else []
-    return Column(header, *cells, *lines, gap=4)
-
-
-@lru_cache(16)  # Most messages don't change any device.
-def _cells(node: str, resource: str, devices: tuple[DeviceView, ...], *, clickable: bool) -> DeviceCells:
-    names = short_names([device.id for device in devices])
-    by_numa = sorted(devices, key=lambda device: device.numa)
-    return DeviceCells(
-        *(_device(node, resource, d, names[d.id], clickable=clickable) for d in by_numa),
-        area_height=_CELLS_HEIGHT,
-    )
-
-
-@lru_cache(4096)  # Most devices don't change from one step to the next.
-def _device(node: str, resource: str, device: DeviceView, name: str, *, clickable: bool) -> Device:
-    set_health = make_action(
-        "set_health", node=node, resource=resource, device=device.id, healthy=not device.healthy
-    )
-    return Device(
-        name,
-        device_state(device),
-        key=f"device/{resource}/{device.id}",
-        group=numa_text(device.numa),
-        owner=f"{device.owner}/{device.container}" if device.container else device.owner,
-        tooltip=device_tooltip(device),
-        shared_with=device.shared_with,
-        action=set_health if clickable else f"device:{resource}:{device.id}",
     )
 
 

@@ -233,6 +233,7 @@ def _condition(state: ClusterState, uid: str) -> tuple[str, str]:
 
 
 def _kubelet_activity(kubelet: KubeletState) -> str:
+    # A conversation is a series of calls to a plugin, and `about` is the event that started it.
     for conversation in kubelet.talks.values():
         if isinstance(conversation.about, PodBound):
             return ui_text("kubelet.admitting", pod=conversation.about.pod.name)

@@ -9,7 +9,7 @@ import ipywidgets
 import traitlets
 
 from kubedev.views.style import FONT
-from kubedev.views.svg import style_sheet, theme_sheet
+from kubedev.views.svg_style import style_sheet, theme_sheet
 
 __all__ = ["SharedAssetsWidget", "frames_script", "loader_script", "page_script", "page_sheet"]
 

@@ -111,7 +111,9 @@ class Card {
     const labelWidth = Math.max(160, ...rows.map(([, label]) => 8 * label.length + 12));
     all.style.setProperty("--names", `${labelWidth}px`);
     const layoutClass = rowClasses(rows, labelWidth);
-    rows.forEach(([name, label, choices], rowIndex) => this.drawRow(all, layoutClass[rowIndex], name, label, choices, answers[name], seen?.[rowIndex]));
+    rows.forEach(([name, label, choices], index) => {
+      this.drawRow(all, layoutClass[index], name, label, choices, answers[name], seen?.[index]);
+    });
     if (seen) {
       element("p", `kd-gap ${seen.every((row) => row.right) ? "right" : "wrong"}`, el, sentence);
       const why = findExplanation(el);

@@ -114,6 +114,7 @@ def read_checks(history: History, position: int, node: str) -> list[EvictionChec
     rounds: dict[float, EvictionRound] = {}
     for index in range(history.first, position + 1):
         kubelet = history[index].state.kubelets.get(node)
+        # `look` is the kubelet's latest eviction check.
         if kubelet is not None and kubelet.look is not None and MEMORY_SIGNAL in kubelet.look.observations:
             rounds[kubelet.look.at] = kubelet.look
     return [EvictionCheck(eviction_round) for eviction_round in rounds.values()]

@@ -166,7 +166,7 @@ def _draw_health(canvas: Canvas, spans: Sequence[_Span], devices: Sequence[str])
             canvas.pill((span.left + span.right) / 2, middle, text, color="unhealthy", filled=False)
     notes = []
     if any(len(row) > 1 for row in rows):
-        notes.append("Devices with the same history share a row, which is labeled with their number.")
+        notes.append("Devices with the same history share a row, and its label says how many there are.")
     if hidden := len(devices) - sum(map(len, rows)):
         notes.append(f"The health rows leave out {hidden} of the {len(devices)} devices.")
     return notes
