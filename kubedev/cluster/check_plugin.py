@@ -1,6 +1,6 @@
 """Run the conformance checks on an in-memory plugin, without sockets or processes.
 
-The checks are defined in `kubedev.deviceplugin.checks`. Each one is a `Duty`, and its result is a `Verdict`.
+The checks are defined in `kubedev.deviceplugin.checks`. Each one is a `Check`, and its result is a `Verdict`.
 """
 
 from functools import cache
@@ -10,7 +10,7 @@ from kubedev.cluster.handlers.kubelets import SOCKET_DIR
 from kubedev.core.device_state import DeviceManagerState
 from kubedev.core.plugin import Plugin, answer, list_error, make_devices
 from kubedev.core.registration import register
-from kubedev.deviceplugin.checks import DUTIES, Duty, Observations, Verdict, judged, observe
+from kubedev.deviceplugin.checks import CHECKS, Check, Observations, Verdict, observe, run_checks
 
 __all__ = ["OPTIONAL_CHECKS", "in_memory_checks", "observe_plugin", "run_in_memory_checks"]
 
@@ -36,14 +36,14 @@ def observe_plugin(plugin: Plugin) -> Observations:
 
 
 @cache
-def in_memory_checks() -> tuple[Duty, ...]:
+def in_memory_checks() -> tuple[Check, ...]:
     """Return the checks that can run in memory."""
     observed = observe_plugin(Plugin("example.com/gpu", make_devices(2, 2)))
     # Keep the checks that a correct plugin passes in memory, plus the optional ones. No device changes its health
     # here, but the health check is still useful because it catches misspelled values.
     return tuple(
         verdict.duty
-        for verdict in judged(DUTIES, observed)
+        for verdict in run_checks(CHECKS, observed)
         if verdict.outcome == "ok" or verdict.duty.key in (*OPTIONAL_CHECKS, "health")
     )
 
@@ -54,4 +54,4 @@ def run_in_memory_checks(plugin: Plugin) -> tuple[tuple[Verdict, ...], bool]:
     Return their results, and whether any call was made to the plugin after it registered and listed its devices.
     """
     observed = observe_plugin(plugin)
-    return judged(in_memory_checks(), observed), bool(observed.asked)
+    return run_checks(in_memory_checks(), observed), bool(observed.asked)

@@ -119,7 +119,8 @@ def _add_old_names(module: ModuleType) -> None:
             and (name == "__all__" or not name.startswith("__"))
             and not _has_submodule(module, name)
         ):
-            return getattr(import_module(MOVED[path]), name)
+            value = getattr(import_module(MOVED[path]), name)
+            return [*value, *RENAMED.get(MOVED[path], ())] if name == "__all__" else value
         raise AttributeError(f"module {path!r} has no attribute {name!r}")
 
     vars(module)["__getattr__"] = getattr_with_old_names

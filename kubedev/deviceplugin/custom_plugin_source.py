@@ -10,22 +10,22 @@ import textwrap
 from collections.abc import Callable, Iterator, Mapping
 from types import CodeType, FunctionType, ModuleType
 
-__all__ = ["program_source", "source"]
+__all__ = ["plugin_source", "program_source"]
 
 
-def source(cls: type) -> str:
+def plugin_source(cls: type) -> str:
     """Return the source of a class and its base classes, as a file that `kubedev plugin FILE` can serve.
 
     The file starts with the imports and constants that the classes use. Raises ValueError if the source isn't
     available, or if a class uses something from the notebook that is neither an import nor a constant.
     """
-    parts = [_source(base) for base in reversed(cls.__mro__[:-1])]
-    global_names = _globals(compile("\n".join(parts), "plugin", "exec"))
+    parts = [_class_source(base) for base in reversed(cls.__mro__[:-1])]
+    global_names = _global_names(compile("\n".join(parts), "plugin", "exec"))
     used = sorted(
         {*global_names} - {base.__name__ for base in cls.__mro__} - {*dir(builtins), "__annotations__"}
     )
     namespace = {
-        name: value for base in cls.__mro__ for f in _functions(base) for name, value in f.__globals__.items()
+        name: value for base in cls.__mro__ for f in _methods(base) for name, value in f.__globals__.items()
     }
     preamble = [_definition(cls.__name__, name, namespace.get(name)) for name in used]
     return "\n\n".join(["\n".join(preamble)] * bool(preamble) + parts) + "\n"
@@ -52,8 +52,10 @@ def program_source(main: Callable[..., object], replacements: Mapping[ModuleType
             raise ValueError(f"{used_by} uses {name}, which isn't defined. Run the cell that defines it")
         value = scope[name]
         if (inspect.isfunction(value) or inspect.isclass(value)) and value.__module__ == main.__module__:
-            code = _source(value) if inspect.isclass(value) else textwrap.dedent(inspect.getsource(value))
-            for used in _globals(compile(code, name, "exec")):
+            code = (
+                _class_source(value) if inspect.isclass(value) else textwrap.dedent(inspect.getsource(value))
+            )
+            for used in _global_names(compile(code, name, "exec")):
                 add(used, name)
             alias = f"\n\n\n{name} = {value.__name__}" if name != value.__name__ else ""
             definitions.append(code.rstrip() + alias)
@@ -72,7 +74,7 @@ def program_source(main: Callable[..., object], replacements: Mapping[ModuleType
     return "\n\n\n".join(filter(None, (header, *values, *definitions, footer)))
 
 
-def _globals(code: CodeType) -> Iterator[str]:
+def _global_names(code: CodeType) -> Iterator[str]:
     """Yield the global names that the code reads."""
     stored = set()
     for instruction in dis.get_instructions(code):
@@ -81,7 +83,7 @@ def _globals(code: CodeType) -> Iterator[str]:
         elif instruction.opname in ("LOAD_GLOBAL", "LOAD_NAME") and instruction.argval not in stored:
             yield instruction.argval
         elif isinstance(instruction.argval, CodeType):
-            yield from _globals(instruction.argval)
+            yield from _global_names(instruction.argval)
 
 
 def _definition(used_by: str, name: str, value: object) -> str:
@@ -105,12 +107,12 @@ def _definition(used_by: str, name: str, value: object) -> str:
     )
 
 
-def _functions(cls: type) -> list[FunctionType]:
+def _methods(cls: type) -> list[FunctionType]:
     return [inspect.unwrap(member) for member in vars(cls).values() if inspect.isfunction(member)]
 
 
-def _source(cls: type) -> str:
-    for file in dict.fromkeys(function.__code__.co_filename for function in _functions(cls)):
+def _class_source(cls: type) -> str:
+    for file in dict.fromkeys(function.__code__.co_filename for function in _methods(cls)):
         text = "".join(linecache.getlines(file))
         definitions = [
             n for n in ast.walk(ast.parse(text)) if isinstance(n, ast.ClassDef) and n.name == cls.__name__

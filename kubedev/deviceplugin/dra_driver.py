@@ -22,7 +22,7 @@ from kubedev.api.types.resource_slices import (
     ResourcePool,
     ResourceSlice,
 )
-from kubedev.api.validators.device_names import attribute_name_problems, label_problems
+from kubedev.api.validators.device_names import attribute_name_problems, dns_label_field_problems
 from kubedev.core.plugin import PluginError, variable_name
 
 __all__ = ["Value", "driver_name", "healthy_devices", "prepare_devices", "resource_slice", "with_attributes"]
@@ -58,8 +58,8 @@ def with_attributes(
             name: Quantity.parse(value_for_device(name, setting, index, len(devices)))
             for name, setting in capacity.items()
         }
-        basic = BasicDevice({name: attribute(value) for name, value in values.items()}, amounts)
-        problems = label_problems(device.id, f"devices[{device.id}]")
+        basic = BasicDevice({name: to_attribute(value) for name, value in values.items()}, amounts)
+        problems = dns_label_field_problems(device.id, f"devices[{device.id}]")
         for problem in (
             *problems,
             *(p for key in (*values, *amounts) for p in attribute_name_problems(key, key)),
@@ -69,21 +69,22 @@ def with_attributes(
     return tuple(result)
 
 
-def value_for_device(name: str, given: object, number: int, count: int) -> Any:
+def value_for_device(name: str, setting: object, index: int, device_count: int) -> Any:
     """Return one device's value of the attribute or capacity `name`.
 
-    `given` is either one value for all devices, or a list with a value for each of the `count` devices. `number` is the
-    index of the device.
+    `setting` is either one value for all devices, or a list with one value per device.
     """
-    if isinstance(given, str | int):
-        return given
-    values = tuple(given) if isinstance(given, Sequence) else ()
-    if len(values) != count:
-        raise PluginError(f"expected one value of {name}, or {count}, one for each device; got {given!r}")
-    return values[number]
+    if isinstance(setting, str | int):
+        return setting
+    values = tuple(setting) if isinstance(setting, Sequence) else ()
+    if len(values) != device_count:
+        raise PluginError(
+            f"{name} must be a single value, or a list of {device_count} values (one per device), got {setting!r}"
+        )
+    return values[index]
 
 
-def attribute(value: Value) -> DeviceAttribute:
+def to_attribute(value: Value) -> DeviceAttribute:
     """Convert a Python value to an attribute."""
     kind = "bool" if isinstance(value, bool) else "int" if isinstance(value, int) else "string"
     return DeviceAttribute(kind, value)

@@ -18,7 +18,7 @@ import psutil
 import pytest
 
 from kubedev.core import registration
-from kubedev.deviceplugin.checks import DUTIES, Limits, Verdict, judged
+from kubedev.deviceplugin.checks import CHECKS, Limits, Verdict, run_checks
 from kubedev.tools.check_plugin.directories import temporary_directories
 from kubedev.tools.check_plugin.stages import PluginCheck
 from kubedev.wire.socket_dir import private_directory
@@ -55,8 +55,8 @@ def observe(plugin, limits=QUICK, directory="sockets", **commands):
     return seen
 
 
-def run_checks(plugin, limits=QUICK, **options):
-    return {verdict.duty.key: verdict for verdict in judged(DUTIES, observe(plugin, limits, **options))}
+def verdicts_for(plugin, limits=QUICK, **options):
+    return {verdict.duty.key: verdict for verdict in run_checks(CHECKS, observe(plugin, limits, **options))}
 
 
 def with_outcome(verdicts: dict[str, Verdict], outcome: str) -> dict[str, str]:
@@ -115,7 +115,7 @@ def test_kubedevs_own_plugin_passes_without_warnings(scratch: Path) -> None:
 
 
 def test_a_correct_plugin_passes_and_only_its_health_is_not_tested() -> None:
-    verdicts = run_checks(fake_plugins.Plugin, replace(QUICK, own_socket=60))
+    verdicts = verdicts_for(fake_plugins.Plugin, replace(QUICK, own_socket=60))
     assert with_outcome(verdicts, "broken") == {}
     assert with_outcome(verdicts, "warning").keys() <= TIMED
     assert with_outcome(verdicts, "not tested").keys() == {"health"}
@@ -129,7 +129,7 @@ def test_a_correct_plugin_passes_and_only_its_health_is_not_tested() -> None:
 
 
 def test_a_sloppy_plugin_that_works_only_gets_warnings() -> None:
-    verdicts = run_checks(fake_plugins.Sample)
+    verdicts = verdicts_for(fake_plugins.Sample)
     assert with_outcome(verdicts, "broken") == {}
     assert with_outcome(verdicts, "warning").keys() - TIMED == {
         "allocate-unknown",
@@ -151,7 +151,7 @@ def test_a_sloppy_plugin_that_works_only_gets_warnings() -> None:
 def test_quirks_of_real_plugins_are_not_failures(
     plugin: type[fake_plugins.Plugin], warnings: set[str]
 ) -> None:
-    verdicts = run_checks(plugin, replace(QUICK, own_socket=4))
+    verdicts = verdicts_for(plugin, replace(QUICK, own_socket=4))
     assert with_outcome(verdicts, "broken") == {}
     assert with_outcome(verdicts, "warning").keys() - TIMED == warnings
 
@@ -209,14 +209,14 @@ CONSEQUENCES = {
 def test_each_bug_fails_its_check(fault: type[fake_plugins.Plugin], monkeypatch: pytest.MonkeyPatch) -> None:
     if fault is not fake_plugins.RegistersFirst:  # That test waits ten seconds, like a real kubelet.
         monkeypatch.setattr(registration, "DIAL_TIMEOUT", 4.0)
-    verdicts = run_checks(fault, SHORTER.get(fault, QUICK))
+    verdicts = verdicts_for(fault, SHORTER.get(fault, QUICK))
     broken = with_outcome(verdicts, "broken")
     assert FAULTS[fault] in broken, verdicts[FAULTS[fault]]
     assert broken.keys() - {FAULTS[fault]} <= CONSEQUENCES.get(fault, set()), broken
 
 
 def test_a_plugin_can_register_through_plugins_registry() -> None:
-    verdicts = run_checks(fake_plugins.UsesWatcher, directory="registry")
+    verdicts = verdicts_for(fake_plugins.UsesWatcher, directory="registry")
     assert with_outcome(verdicts, "broken") == {}
     assert with_outcome(verdicts, "not tested").keys() == {"health"}
     assert with_outcome(verdicts, "ok").keys() >= {
@@ -233,7 +233,7 @@ def test_a_plugin_can_register_through_plugins_registry() -> None:
 
 
 def test_a_rejected_handshake_is_reported_with_the_kubelets_message() -> None:
-    verdicts = run_checks(
+    verdicts = verdicts_for(
         fake_plugins.UsesWatcherWithOldVersion, replace(QUICK, renamed=0.1), directory="registry"
     )
     assert "is not among plugin supported versions [v1alpha]" in with_outcome(verdicts, "broken")["registers"]
@@ -241,7 +241,7 @@ def test_a_rejected_handshake_is_reported_with_the_kubelets_message() -> None:
 
 def test_a_plugin_that_ignores_a_device_failure_fails_the_health_check() -> None:
     limits = replace(QUICK, health=1)
-    verdicts = run_checks(fake_plugins.Plugin, limits, health_command="true")
+    verdicts = verdicts_for(fake_plugins.Plugin, limits, health_command="true")
     assert with_outcome(verdicts, "broken").keys() == {"health"}
 
 
@@ -292,7 +292,7 @@ def test_json_and_junit_report_the_same_failure(scratch: Path, tmp_path: Path) -
     assert report["outcome"] == "broken"
     broken = [duty["key"] for duty in report["duties"] if duty["outcome"] == "broken"]
     assert broken == [case.get("name") for case in suite if case.find("failure") is not None] == ["version"]
-    assert suite.get("tests") == str(len(DUTIES)) == str(len(report["duties"]))
+    assert suite.get("tests") == str(len(CHECKS)) == str(len(report["duties"]))
     assert suite.get("failures") == "1"
     assert any("requested API version" in line for line in report["output"])
 

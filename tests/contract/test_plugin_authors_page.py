@@ -12,7 +12,7 @@ from xml.etree import ElementTree
 import pytest
 import yaml
 
-from kubedev.deviceplugin.checks import DUTIES
+from kubedev.deviceplugin.checks import CHECKS
 from kubedev.tools.check_plugin.options import parse_options
 from tests.conftest import ROOT
 
@@ -26,7 +26,7 @@ SCRIPT = "".join(step.get("run", "") for step in STEPS)
 def test_every_check_is_explained_once():
     section = PAGE.partition("\n## The checks\n")[2].partition("\n## ")[0]
     explained = re.findall(r"(?m)^\| `([\w-]+)` \| .+ \| .+ \|$", section)
-    assert sorted(explained) == sorted(duty.key for duty in DUTIES)
+    assert sorted(explained) == sorted(duty.key for duty in CHECKS)
 
 
 def test_every_option_is_mentioned_and_every_example_parses(capsys):

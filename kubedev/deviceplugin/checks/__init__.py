@@ -1,51 +1,51 @@
 """Conformance checks for device plugins.
 
-Each check is a `Duty`, and `DUTIES` lists them all. Testing a plugin takes three steps:
+`CHECKS` lists all of the checks. Testing a plugin takes three steps:
 
-1. `questions` yields the valid calls to make to the plugin, and `odd_questions` yields the invalid ones.
+1. `valid_calls` and `invalid_calls` yield the calls to make to the plugin.
 2. `observe` makes those calls to an in-memory plugin and returns `Observations`. `kubedev check-plugin` collects the
    same observations from a real plugin process.
-3. `judged` runs the checks on the observations and returns a `Verdict` for each check.
+3. `run_checks` runs the checks on the observations and returns a `Verdict` for each check.
 """
 
 from collections.abc import Callable, Sequence
 
 from kubedev.api.messages import Answer, Call, Device, DevicePluginOptions, RegisterRequest
 from kubedev.deviceplugin.checks import allocation, encoding, list_and_watch, registration, restarts
-from kubedev.deviceplugin.checks.calls import any_timed_out, ask_all, odd_questions, questions
-from kubedev.deviceplugin.checks.check import Duty, Finding, Outcome, Verdict, judged
+from kubedev.deviceplugin.checks.calls import any_timed_out, invalid_calls, make_calls, valid_calls
+from kubedev.deviceplugin.checks.check import Check, Finding, Outcome, Verdict, run_checks
 from kubedev.deviceplugin.checks.observations import (
-    Asked,
+    CallResult,
     Limits,
-    Listed,
     Observations,
-    Registered,
+    ReceivedList,
+    RegistrationAttempt,
     StreamEnd,
 )
 
 __all__ = [
-    "DUTIES",
-    "Asked",
-    "Duty",
+    "CHECKS",
+    "CallResult",
+    "Check",
     "Finding",
     "Limits",
-    "Listed",
     "Observations",
     "Outcome",
-    "Registered",
+    "ReceivedList",
+    "RegistrationAttempt",
     "Verdict",
-    "judged",
+    "invalid_calls",
     "observe",
-    "odd_questions",
-    "questions",
+    "run_checks",
+    "valid_calls",
 ]
 
-DUTIES: tuple[Duty, ...] = (
-    *registration.DUTIES,
-    *list_and_watch.DUTIES,
-    *allocation.DUTIES,
-    *encoding.DUTIES,
-    *restarts.DUTIES,
+CHECKS: tuple[Check, ...] = (
+    *registration.CHECKS,
+    *list_and_watch.CHECKS,
+    *allocation.CHECKS,
+    *encoding.CHECKS,
+    *restarts.CHECKS,
 )
 
 
@@ -69,16 +69,16 @@ def observe(
         answer: A function that returns the plugin's response to a call.
         ended: The error that ended the ListAndWatch stream, if any.
     """
-    asked: tuple[Asked, ...] = ()
+    results: tuple[CallResult, ...] = ()
     if error is None and listed:
         resource, socket, devices = request.resource_name, request.endpoint, listed[0]
-        asked = ask_all(questions(resource, socket, devices, options), answer)
-        if not any_timed_out(asked):
-            asked += ask_all(odd_questions(resource, socket), answer)
+        results = make_calls(valid_calls(resource, socket, devices, options), answer)
+        if not any_timed_out(results):
+            results += make_calls(invalid_calls(resource, socket), answer)
     return Observations(
         request.resource_name,
-        registered=(Registered(request, error, options=None if error else options),),
-        listed=tuple(map(Listed, listed)),
+        registered=(RegistrationAttempt(request, error, options=None if error else options),),
+        listed=tuple(map(ReceivedList, listed)),
         stream_ends=(StreamEnd(ended, "start"),) if ended else (),
-        asked=asked,
+        asked=results,
     )

@@ -1,8 +1,8 @@
 """Checks of Allocate: every healthy device can be allocated, and the response is usable.
 
-`DUTIES`, at the end of the file, lists the checks. Each check has a function that examines the calls that were made to
+`CHECKS`, at the end of the file, lists the checks. Each check has a function that examines the calls that were made to
 the plugin. Every call has a label that says what it tested, such as `one` for allocating a single device, or `together`
-for concurrent calls. `calls.Ask` lists the labels.
+for concurrent calls. `calls.PlannedCall` lists the labels.
 """
 
 import re
@@ -10,52 +10,57 @@ from collections.abc import Iterator
 
 from kubedev.api.messages import AllocateRequest, AllocateResponse, ContainerAllocateResponse
 from kubedev.deviceplugin.checks.check import (
-    Duty,
+    Check,
     Finding,
-    broken,
+    failed,
     not_applicable,
     not_tested,
     passed,
     warning,
 )
 from kubedev.deviceplugin.checks.list_and_watch import TOO_LARGE
-from kubedev.deviceplugin.checks.observations import INVALID_ALLOCATE_LABELS, Asked, Observations, call_error
+from kubedev.deviceplugin.checks.observations import (
+    INVALID_ALLOCATE_LABELS,
+    CallResult,
+    Observations,
+    call_error,
+)
 
-__all__ = ["DUTIES", "NO_DEVICE", "check_calls_succeeded"]
+__all__ = ["CHECKS", "NO_DEVICE", "check_calls_succeeded"]
 
 NOT_ALLOCATED = "no Allocate call succeeded"
 NO_DEVICE = "there is no healthy device to test with"
 SLOW_CALL_SECONDS = 5.0
 
-_CDI = re.compile(
+_CDI_NAME = re.compile(
     r"(?P<vendor>[A-Za-z](?:[\w.-]*[A-Za-z0-9])?)/(?P<cls>[A-Za-z](?:[\w.-]*[A-Za-z0-9])?)"
     r"=(?P<name>[A-Za-z0-9](?:[\w.:-]*[A-Za-z0-9])?)",
     re.ASCII,
 )
 
 
-def check_calls_succeeded(asked: tuple[Asked, ...], seen: Observations) -> Finding:
+def check_calls_succeeded(results: tuple[CallResult, ...], observed: Observations) -> Finding:
     """Check that some calls succeeded in time. Report the first call that failed, or the slowest if none failed."""
-    if not asked:
-        return not_tested("an earlier check failed" if seen.calls_labeled("one") else NO_DEVICE)
-    for result in asked:
+    if not results:
+        return not_tested("an earlier check failed" if observed.calls_labeled("one") else NO_DEVICE)
+    for result in results:
         error = call_error(result)
         if error is not None and TOO_LARGE not in error.message:
             if error.code == "DeadlineExceeded":
-                how = f"within {result.seconds:.0f} s" if result.seconds else f"({error.message})"
-                return broken(f"{_describe_call(result)} didn't return {how}")
-            return broken(f"{_describe_call(result)} failed: {error}")
-    slowest = max(asked, key=lambda result: result.seconds)
+                detail = f"within {result.seconds:.0f} s" if result.seconds else f"({error.message})"
+                return failed(f"{_describe_call(result)} didn't return {detail}")
+            return failed(f"{_describe_call(result)} failed: {error}")
+    slowest = max(results, key=lambda result: result.seconds)
     if slowest.seconds > SLOW_CALL_SECONDS:
         return warning(
             f"{_describe_call(slowest)} took {slowest.seconds:.1f} s, and the kubelet admits no other pod meanwhile"
         )
     return passed(
-        f"{len(asked)} of {len(asked)} calls succeeded, the slowest in {slowest.seconds * 1000:.0f} ms"
+        f"{len(results)} of {len(results)} calls succeeded, the slowest in {slowest.seconds * 1000:.0f} ms"
     )
 
 
-def _describe_call(result: Asked) -> str:
+def _describe_call(result: CallResult) -> str:
     request = result.call.request
     if isinstance(request, AllocateRequest):
         ids = [id_ for container in request.container_requests for id_ in container]
@@ -87,7 +92,7 @@ def _check_several_devices(observed: Observations, label: str) -> Finding:
     return check_calls_succeeded(results, observed)
 
 
-def _invalid_call_results(observed: Observations, label: str) -> tuple[list[Asked], Finding | None]:
+def _invalid_call_results(observed: Observations, label: str) -> tuple[list[CallResult], Finding | None]:
     """Return the invalid Allocate calls with this label, and a finding if the check can stop early.
 
     There is a finding if the plugin exited or hung, or if it doesn't implement Allocate.
@@ -128,30 +133,30 @@ def _check_allocate_unknown(observed: Observations) -> Finding:
 
 
 def _check_response_count(observed: Observations) -> Finding:
-    valid_calls = [result for result in observed.asked if result.why not in INVALID_ALLOCATE_LABELS]
+    valid_results = [result for result in observed.asked if result.why not in INVALID_ALLOCATE_LABELS]
     answered = [
-        (result, result.answer) for result in valid_calls if isinstance(result.answer, AllocateResponse)
+        (result, result.answer) for result in valid_results if isinstance(result.answer, AllocateResponse)
     ]
     finding: Finding | None = None
-    for asked, answer in answered:
-        request = asked.call.request
+    for call_result, answer in answered:
+        request = call_result.call.request
         if not isinstance(request, AllocateRequest):
             continue
         requested, returned = len(request.container_requests), len(answer.container_responses)
         if requested == returned:
             continue
         text = (
-            f"{_describe_call(asked)} for {requested} container{'s' * (requested > 1)} "
+            f"{_describe_call(call_result)} for {requested} container{'s' * (requested > 1)} "
             f"returned {returned} response{'s' * (returned != 1)}"
         )
         if requested > 1:  # A real kubelet asks for one container at a time.
             finding = finding or warning(text)
         elif not returned:
-            return broken(f"{text}, so the kubelet fails with: no containers return in allocation response")
+            return failed(f"{text}, so the kubelet fails with: no containers return in allocation response")
         elif any(
             _adds_anything(answer.container_responses[0], extra) for extra in answer.container_responses[1:]
         ):
-            return broken(f"{text}, but the kubelet uses only the first, so the others are lost")
+            return failed(f"{text}, but the kubelet uses only the first, so the others are lost")
         else:
             finding = finding or warning(text)
     return finding or (passed("one response for each container") if answered else not_tested(NOT_ALLOCATED))
@@ -167,13 +172,13 @@ def _adds_anything(first: ContainerAllocateResponse, extra: ContainerAllocateRes
 
 def _check_no_duplicates(observed: Observations) -> Finding:
     finding: Finding | None = None
-    for asked, response in observed.answers():
+    for result, response in observed.answers():
         for kind, target, sources in _sources_by_target(response):
             if len(sources) < 2:
                 continue
-            text = f"{_describe_call(asked)}: {kind} {target!r} appears {len(sources)} times"
+            text = f"{_describe_call(result)}: {kind} {target!r} appears {len(sources)} times"
             if len(set(sources)) > 1:
-                return broken(
+                return failed(
                     f"{text}, for {' and '.join(map(repr, dict.fromkeys(sources)))}, so one of them is lost"
                 )
             finding = finding or warning(f"{text}, and the kubelet ignores the duplicates")
@@ -208,27 +213,27 @@ def _check_cdi_names(observed: Observations) -> Finding:
             if observed.allocated()
             else not_tested(NOT_ALLOCATED)
         )
-    if invalid := [name for name in names if not _CDI.fullmatch(name)]:
-        return broken(f"{invalid[0]!r} is not VENDOR/CLASS=NAME, so the runtime won't start the container")
+    if invalid := [name for name in names if not _CDI_NAME.fullmatch(name)]:
+        return failed(f"{invalid[0]!r} is not VENDOR/CLASS=NAME, so the runtime won't start the container")
     return passed(", ".join(list(names)[:3]))
 
 
 _MANAGER = "pkg/kubelet/cm/devicemanager/manager.go"
-_OPTIONS = "pkg/kubelet/cm/devicemanager/pod_devices.go: deviceRunContainerOptions"
-_REJECTED = (
+_RUN_OPTIONS = "pkg/kubelet/cm/devicemanager/pod_devices.go: deviceRunContainerOptions"
+_ALLOCATE_ADVICE = (
     "Return a response for every healthy device. An error rejects the pod with UnexpectedAdmissionError."
 )
 
-DUTIES = (
-    Duty(
+CHECKS = (
+    Check(
         "allocate-one",
         "Allocate succeeds for each healthy device by itself.",
         f"{_MANAGER}: allocateContainerResources",
-        _REJECTED,
+        _ALLOCATE_ADVICE,
         "calls",
         _check_allocate_one,
     ),
-    Duty(
+    Check(
         "allocate-again",
         "A device can be allocated again, because a plugin is never told that a pod has released it.",
         f"{_MANAGER}: UpdateAllocatedDevices (no call to the plugin)",
@@ -236,15 +241,15 @@ DUTIES = (
         "calls",
         _check_allocate_again,
     ),
-    Duty(
+    Check(
         "allocate-all",
         "Allocate succeeds for all healthy devices in one container.",
         f"{_MANAGER}: devicesToAllocate, allocateContainerResources",
-        _REJECTED,
+        _ALLOCATE_ADVICE,
         "calls",
         _check_allocate_all,
     ),
-    Duty(
+    Check(
         "allocate-together",
         "Concurrent Allocate calls for different devices all succeed.",
         f"{_MANAGER}: GetDeviceRunContainerOptions (called for several pods at a time)",
@@ -252,7 +257,7 @@ DUTIES = (
         "calls",
         _check_allocate_together,
     ),
-    Duty(
+    Check(
         "one-answer",
         "Allocate returns one response for each container, however many devices it gets.",
         f"{_MANAGER}: allocateContainerResources (ContainerResponses[0])",
@@ -260,15 +265,15 @@ DUTIES = (
         "calls",
         _check_response_count,
     ),
-    Duty(
+    Check(
         "no-duplicates",
         "No device, mount or CDI name appears twice in a container's response.",
-        _OPTIONS,
+        _RUN_OPTIONS,
         "If several devices need the same mount or device file, add it only once.",
         "calls",
         _check_no_duplicates,
     ),
-    Duty(
+    Check(
         "cdi-names",
         "CDI devices are named VENDOR/CLASS=NAME.",
         "tags.cncf.io/container-device-interface/pkg/parser/parser.go: ParseQualifiedName",
@@ -276,7 +281,7 @@ DUTIES = (
         "calls",
         _check_cdi_names,
     ),
-    Duty(
+    Check(
         "allocate-unknown",
         "Allocate returns an error for an ID that was never listed, and the plugin keeps running.",
         "v1beta1 api.proto: Allocate",
@@ -284,7 +289,7 @@ DUTIES = (
         "calls",
         _check_allocate_unknown,
     ),
-    Duty(
+    Check(
         "allocate-empty",
         "An Allocate request without devices or containers doesn't crash the plugin.",
         f"{_MANAGER}: allocateContainerResources (never sends one)",

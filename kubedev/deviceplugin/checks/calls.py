@@ -19,20 +19,20 @@ from kubedev.api.messages import (
     PreStartContainerRequest,
     Request,
 )
-from kubedev.deviceplugin.checks.observations import LIMITS, Asked, Limits
+from kubedev.deviceplugin.checks.observations import DEFAULT_LIMITS, CallResult, Limits
 
 __all__ = [
-    "NEVER_LISTED",
     "TIMEOUT_CODE",
-    "Ask",
-    "Questions",
+    "UNKNOWN_DEVICE_ID",
+    "CallGenerator",
+    "PlannedCall",
     "any_timed_out",
-    "ask_all",
-    "odd_questions",
-    "questions",
+    "invalid_calls",
+    "make_calls",
+    "valid_calls",
 ]
 
-NEVER_LISTED = "kubedev-never-listed"
+UNKNOWN_DEVICE_ID = "kubedev-never-listed"
 """A device ID that no plugin has."""
 CONCURRENT_CALLS = 8
 MAX_SINGLE_DEVICE_CALLS = 16  # At most this many devices are each allocated in a separate call.
@@ -42,8 +42,10 @@ TIMEOUT_CODE = "DeadlineExceeded"
 
 
 @dataclass(frozen=True, slots=True)
-class Ask:
-    """A call to make to the plugin. `why` is a label by which the checks find the call's result:
+class PlannedCall:
+    """A call to make to the plugin.
+
+    `why` is a label that says what the call tests. The checks use it to find the call's result. The labels are:
 
     - `one`: allocate a single device.
     - `again`: allocate a device for the second time.
@@ -59,53 +61,55 @@ class Ask:
     call: Call
 
 
-Questions = Generator[tuple[Ask, ...], tuple[Asked, ...], None]
+CallGenerator = Generator[tuple[PlannedCall, ...], tuple[CallResult, ...], None]
 """A generator that yields batches of calls and is sent the results of each batch."""
 
 
-def questions(
+def valid_calls(
     resource: str,
     socket: str,
     devices: Sequence[Device],
     options: DevicePluginOptions,
-    limits: Limits = LIMITS,
-) -> Questions:
+    limits: Limits = DEFAULT_LIMITS,
+) -> CallGenerator:
     """Yield the calls that a kubelet makes for healthy devices. Stop after a call that times out."""
     ids = tuple(dict.fromkeys(device.id for device in devices if device.health == HEALTHY))
     if not ids:
         return
 
-    def ask(label: str, method: str, request: Request, timeout: float = limits.call) -> Ask:
-        return Ask(label, Call(resource, socket, method, request, timeout))
+    def plan(label: str, method: str, request: Request, timeout: float = limits.call) -> PlannedCall:
+        return PlannedCall(label, Call(resource, socket, method, request, timeout))
 
-    def allocate(label: str, *containers: tuple[str, ...]) -> Ask:
-        return ask(label, "Allocate", AllocateRequest(containers))
+    def allocate(label: str, *containers: tuple[str, ...]) -> PlannedCall:
+        return plan(label, "Allocate", AllocateRequest(containers))
 
-    batches: list[tuple[Ask, ...]] = [(allocate("one", (id_,)),) for id_ in ids[:MAX_SINGLE_DEVICE_CALLS]]
+    batches: list[tuple[PlannedCall, ...]] = [
+        (allocate("one", (id_,)),) for id_ in ids[:MAX_SINGLE_DEVICE_CALLS]
+    ]
     batches.append((allocate("again", ids[:1]),))
     if len(ids) > 1:
         batches.append((allocate("all", ids),))
         batches.append(tuple(allocate("together", (id_,)) for id_ in ids[:CONCURRENT_CALLS]))
         batches.append((allocate("containers", ids[:1], ids[1:2]),))
     if options.get_preferred_allocation_available:
-        for container in _preferences(ids):
+        for container in _preference_requests(ids):
             request = PreferredAllocationRequest((container,))
-            batches.append((ask("preferred", "GetPreferredAllocation", request),))
+            batches.append((plan("preferred", "GetPreferredAllocation", request),))
     if options.pre_start_required:
         pre_start = PreStartContainerRequest(ids[:1])
-        batches.append((ask("pre-start", "PreStartContainer", pre_start, limits.pre_start),))
+        batches.append((plan("pre-start", "PreStartContainer", pre_start, limits.pre_start),))
     for batch in batches:
-        answers = yield batch
-        if any_timed_out(answers):
+        results = yield batch
+        if any_timed_out(results):
             return
 
 
-def any_timed_out(answers: Iterable[Asked]) -> bool:
+def any_timed_out(results: Iterable[CallResult]) -> bool:
     """Return whether any of the calls timed out."""
-    return any(getattr(asked.answer, "code", "") == TIMEOUT_CODE for asked in answers)
+    return any(getattr(result.answer, "code", "") == TIMEOUT_CODE for result in results)
 
 
-def _preferences(ids: tuple[str, ...]) -> list[ContainerPreferredAllocationRequest]:
+def _preference_requests(ids: tuple[str, ...]) -> list[ContainerPreferredAllocationRequest]:
     """Return GetPreferredAllocation requests that a real kubelet could send.
 
     Each request offers enough devices, and the devices that must be included are among those offered.
@@ -117,23 +121,29 @@ def _preferences(ids: tuple[str, ...]) -> list[ContainerPreferredAllocationReque
     return requests
 
 
-def odd_questions(resource: str, socket: str, limits: Limits = LIMITS) -> Questions:
+def invalid_calls(resource: str, socket: str, limits: Limits = DEFAULT_LIMITS) -> CallGenerator:
     """Yield invalid requests. A real kubelet never sends them, so a plugin that mishandles one only gets a warning."""
-    for label, containers in (("unknown", ((NEVER_LISTED,),)), ("empty", ((),)), ("empty", ())):
-        yield (Ask(label, Call(resource, socket, "Allocate", AllocateRequest(containers), limits.call / 4)),)
+    for label, containers in (("unknown", ((UNKNOWN_DEVICE_ID,),)), ("empty", ((),)), ("empty", ())):
+        yield (
+            PlannedCall(
+                label, Call(resource, socket, "Allocate", AllocateRequest(containers), limits.call / 4)
+            ),
+        )
 
 
-def ask_all(conversation: Questions, answer: Callable[[Call], Answer]) -> tuple[Asked, ...]:
-    """Make all the calls that the generator `conversation` yields, and return the results.
+def make_calls(calls: CallGenerator, answer: Callable[[Call], Answer]) -> tuple[CallResult, ...]:
+    """Make all the calls that a generator yields, and return the results.
 
     `answer` returns an in-memory plugin's response to a call.
     """
-    results: list[Asked] = []
+    results: list[CallResult] = []
     try:
-        batch = next(conversation)
+        batch = next(calls)
         while True:
-            answers = tuple(Asked(ask.why, ask.call, answer(ask.call)) for ask in batch)
-            results.extend(answers)
-            batch = conversation.send(answers)
+            batch_results = tuple(
+                CallResult(planned.why, planned.call, answer(planned.call)) for planned in batch
+            )
+            results.extend(batch_results)
+            batch = calls.send(batch_results)
     except StopIteration:
         return tuple(results)

@@ -1,4 +1,4 @@
-"""The types that describe one conformance check of a device plugin (`Duty`) and its result (`Finding`, `Verdict`)."""
+"""The types that describe a conformance check of a device plugin and its result."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -7,15 +7,15 @@ from typing import Literal
 from kubedev.deviceplugin.checks.observations import Observations
 
 __all__ = [
-    "Duty",
+    "Check",
     "Finding",
     "Outcome",
     "Verdict",
-    "broken",
-    "judged",
+    "failed",
     "not_applicable",
     "not_tested",
     "passed",
+    "run_checks",
     "warning",
 ]
 
@@ -32,7 +32,7 @@ class Finding:
 
 
 @dataclass(frozen=True, slots=True)
-class Duty:
+class Check:
     """A check of something that the kubelet or a pod expects from a plugin.
 
     A check fails only if a real kubelet or pod would fail. Behavior that is merely unwise gets a warning.
@@ -62,41 +62,43 @@ class Verdict:
     chose to treat the failure as a warning.
     """
 
-    duty: Duty
+    duty: Check
     outcome: Outcome
     seen: str
     allowed: bool = False
 
 
-def judged(duties: tuple[Duty, ...], seen: Observations, stage: str | None = None) -> tuple[Verdict, ...]:
+def run_checks(
+    duties: tuple[Check, ...], seen: Observations, stage: str | None = None
+) -> tuple[Verdict, ...]:
     """Run checks on a plugin's observations, and return a verdict for each check.
 
     `duties` are the checks, and `seen` holds the observations. If `stage` is given, only that stage's checks run.
     """
-    findings = ((duty, duty.judge(seen)) for duty in duties if stage in (None, duty.stage))
-    return tuple(Verdict(duty, finding.outcome, finding.seen) for duty, finding in findings)
+    findings = ((check, check.judge(seen)) for check in duties if stage in (None, check.stage))
+    return tuple(Verdict(check, finding.outcome, finding.seen) for check, finding in findings)
 
 
-def passed(seen: str) -> Finding:
+def passed(description: str) -> Finding:
     """Return a finding for a check that passed."""
-    return Finding("ok", seen)
+    return Finding("ok", description)
 
 
-def warning(seen: str) -> Finding:
+def warning(description: str) -> Finding:
     """Return a finding for behavior that works but may cause surprises."""
-    return Finding("warning", seen)
+    return Finding("warning", description)
 
 
-def broken(seen: str) -> Finding:
+def failed(description: str) -> Finding:
     """Return a finding for behavior that makes a real kubelet or pod fail."""
-    return Finding("broken", seen)
+    return Finding("broken", description)
 
 
-def not_tested(why: str) -> Finding:
+def not_tested(reason: str) -> Finding:
     """Return a finding for a check that couldn't run, so the plugin may or may not pass it."""
-    return Finding("not tested", why)
+    return Finding("not tested", reason)
 
 
-def not_applicable(why: str) -> Finding:
+def not_applicable(reason: str) -> Finding:
     """Return a finding for a check of a feature that the plugin doesn't use."""
-    return Finding("not applicable", why)
+    return Finding("not applicable", reason)

@@ -8,11 +8,11 @@ from dataclasses import fields, is_dataclass
 from kubedev.api.gocompat.json import SURROGATES
 from kubedev.api.gocompat.text import quote
 from kubedev.api.messages import ListAndWatchResponse
-from kubedev.deviceplugin.checks.check import Duty, Finding, broken, not_tested, passed
+from kubedev.deviceplugin.checks.check import Check, Finding, failed, not_tested, passed
 from kubedev.deviceplugin.checks.list_and_watch import NO_LIST
 from kubedev.deviceplugin.checks.observations import Observations, call_error
 
-__all__ = ["DUTIES", "find_invalid_text"]
+__all__ = ["CHECKS", "find_invalid_text"]
 
 
 def find_invalid_text(call: str, message: object) -> str:
@@ -48,12 +48,12 @@ def _check_utf8(observed: Observations) -> Finding:
     )
     problems = (find_invalid_text(call, message) for call, message in messages)
     if problem := observed.invalid_text or next(filter(None, problems), ""):
-        return broken(f"{problem}, which is not valid UTF-8")
+        return failed(f"{problem}, which is not valid UTF-8")
     return passed("every string was valid UTF-8") if observed.listed else not_tested(NO_LIST)
 
 
-DUTIES = (
-    Duty(
+CHECKS = (
+    Check(
         "utf-8",
         "Every string is valid UTF-8. An invalid device ID corrupts the kubelet's checkpoint for all plugins.",
         "pkg/kubelet/cm/devicemanager/checkpoint/checkpoint.go: MarshalCheckpoint, VerifyChecksum",

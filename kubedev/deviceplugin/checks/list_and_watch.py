@@ -1,19 +1,24 @@
 """Checks of ListAndWatch and of the devices that it lists.
 
-`DUTIES`, at the end of the file, lists the checks. Each one has a function that examines what was observed while the
+`CHECKS`, at the end of the file, lists the checks. Each one has a function that examines what was observed while the
 plugin ran (see `observations.py`).
 """
 
 from collections import Counter
 from itertools import pairwise
 
-from kubedev.api.gocompat.protobuf import list_size
+from kubedev.api.gocompat.protobuf import device_list_size
 from kubedev.api.messages import HEALTHY, UNHEALTHY, Device
-from kubedev.deviceplugin.checks.check import Duty, Finding, broken, not_tested, passed, warning
-from kubedev.deviceplugin.checks.observations import KUBELET_RESTART_STAGES, Listed, Observations, StreamEnd
+from kubedev.deviceplugin.checks.check import Check, Finding, failed, not_tested, passed, warning
+from kubedev.deviceplugin.checks.observations import (
+    KUBELET_RESTART_STAGES,
+    Observations,
+    ReceivedList,
+    StreamEnd,
+)
 from kubedev.deviceplugin.checks.registration import NOT_REGISTERED
 
-__all__ = ["DUTIES", "NO_CHANGE", "NO_LIST", "TOO_LARGE", "format_ids"]
+__all__ = ["CHECKS", "NO_CHANGE", "NO_LIST", "TOO_LARGE", "format_ids"]
 
 NO_LIST = "no device list arrived"
 NO_CHANGE = "no device changed its health. Use --health-command to make one fail"
@@ -25,8 +30,8 @@ SLOW_LIST_SECONDS = 3.0
 
 def format_ids(ids: list[str]) -> str:
     """Format a list of IDs. A long list is shortened, as in `'d0', 'd1', 'd2', 'd3' and 4 more`."""
-    more = f" and {len(ids) - 4} more" if len(ids) > 5 else ""
-    return ", ".join(map(repr, ids[:4] if more else ids)) + more
+    suffix = f" and {len(ids) - 4} more" if len(ids) > 5 else ""
+    return ", ".join(map(repr, ids[:4] if suffix else ids)) + suffix
 
 
 def _check_first_list(observed: Observations) -> Finding:
@@ -36,10 +41,10 @@ def _check_first_list(observed: Observations) -> Finding:
         if _oversized_stream_end(observed):
             return not_tested("the list was too large")
         if observed.stream_ends:
-            return broken(f"ListAndWatch ended without sending a list: {observed.stream_ends[0].error}")
+            return failed(f"ListAndWatch ended without sending a list: {observed.stream_ends[0].error}")
         if observed.ended:
             return not_tested(str(observed.ended[0]))
-        return broken(f"ListAndWatch sent no list within {observed.limits.list:g} s")
+        return failed(f"ListAndWatch sent no list within {observed.limits.list:g} s")
     first = observed.listed[0]
     if not observed.devices():
         return warning("the list is empty, so the checks that need a device can't run")
@@ -60,7 +65,7 @@ def _check_stream_stays_open(observed: Observations) -> Finding:
     ]
     permanent_ends = [end for end in ends if not end.again]
     if permanent_ends:
-        return broken(f"ListAndWatch ended ({permanent_ends[0].error}), and the plugin didn't register again")
+        return failed(f"ListAndWatch ended ({permanent_ends[0].error}), and the plugin didn't register again")
     if ends:
         return warning(f"ListAndWatch ended ({ends[0].error}), but the plugin registered again")
     return passed("the stream stayed open")
@@ -72,14 +77,14 @@ def _oversized_stream_end(observed: Observations) -> StreamEnd | None:
 
 def _check_message_size(observed: Observations) -> Finding:
     if end := _oversized_stream_end(observed):
-        return broken(f"the stream ended with: {end.error}")
-    for asked in observed.asked:
-        if TOO_LARGE in str(asked.answer):
-            return broken(f"{asked.call.method} ended with: {asked.answer}")
+        return failed(f"the stream ended with: {end.error}")
+    for result in observed.asked:
+        if TOO_LARGE in str(result.answer):
+            return failed(f"{result.call.method} ended with: {result.answer}")
     if not observed.listed:
         return not_tested(NO_LIST)
     return passed(
-        f"the largest list was {max(list_size(listed.devices) for listed in observed.listed):,} bytes"
+        f"the largest list was {max(device_list_size(listed.devices) for listed in observed.listed):,} bytes"
     )
 
 
@@ -89,7 +94,7 @@ def _check_device_ids(observed: Observations) -> Finding:
     for listed in observed.listed:
         counts = Counter(device.id for device in listed.devices)
         if duplicates := [id_ for id_, count in counts.items() if count > 1]:
-            return broken(
+            return failed(
                 f"{format_ids(duplicates)} listed more than once, so the kubelet counts {len(counts)} devices "
                 f"instead of {len(listed.devices)}"
             )
@@ -108,16 +113,16 @@ def _check_health(observed: Observations) -> Finding:
     health_values = dict.fromkeys(device.health for listed in observed.listed for device in listed.devices)
     for value in health_values:
         if value != HEALTHY and value.strip().lower() == HEALTHY.lower():
-            return broken(f"health {value!r} counts as unhealthy, so no pod will ever get the device")
+            return failed(f"health {value!r} counts as unhealthy, so no pod will ever get the device")
     if finding := _unhealthy_after_restart(observed) or _unreported_change(observed):
         return finding
     if unknown := [value for value in health_values if value not in (HEALTHY, UNHEALTHY)]:
         return warning(f"health {unknown[0]!r} counts as unhealthy, like every value except {HEALTHY!r}")
     if observed.health_changes:
-        return _reported_change(observed)
-    last = {device.id: device.health for device in observed.listed[-1].devices}
+        return _judge_health_changes(observed)
+    final_health = {device.id: device.health for device in observed.listed[-1].devices}
     failed_ids = _ids_that_became_unhealthy(observed)
-    if still_unhealthy := [id_ for id_ in failed_ids if last.get(id_, HEALTHY) != HEALTHY]:
+    if still_unhealthy := [id_ for id_ in failed_ids if final_health.get(id_, HEALTHY) != HEALTHY]:
         return warning(f"{format_ids(still_unhealthy)} became unhealthy during the test and didn't recover")
     if failed_ids:
         return passed(f"{format_ids(failed_ids)} became unhealthy and recovered")
@@ -131,11 +136,11 @@ def _unreported_change(observed: Observations) -> Finding | None:
     for change in observed.health_changes:
         if not change.changed and not change.removed:
             health, command = ("healthy again", "recovery") if change.recovery else ("unhealthy", "health")
-            return broken(f"no device became {health} within {change.seconds:.0f} s of the {command} command")
+            return failed(f"no device became {health} within {change.seconds:.0f} s of the {command} command")
     return None
 
 
-def _reported_change(observed: Observations) -> Finding:
+def _judge_health_changes(observed: Observations) -> Finding:
     """Describe how the device list changed after the user's --health-command and --recover-command."""
     failure, *recovery = observed.health_changes
     if not failure.changed:
@@ -162,9 +167,9 @@ def _ids_that_became_unhealthy(observed: Observations) -> list[str]:
 def _unhealthy_after_restart(observed: Observations) -> Finding | None:
     """Return a failure if the plugin had healthy devices before the kubelet restarted, and has none afterward."""
     waited = observed.wait_result("healthy again")
-    if waited is None or waited.came:
+    if waited is None or waited.reacted:
         return None
-    return broken(
+    return failed(
         f"no device is healthy {waited.seconds:.0f} s after the kubelet restarted, although some were before"
     )
 
@@ -176,7 +181,7 @@ def _check_topology(observed: Observations) -> Finding:
     with_topology = [device for device in devices if device.numa_nodes]
     for device in with_topology:
         if invalid := [node for node in device.numa_nodes or () if not 0 <= node < 64]:
-            return broken(
+            return failed(
                 f"{device.id!r} is on NUMA node {invalid[0]}, so a kubelet with the policy restricted or "
                 "single-numa-node rejects every pod that asks for it"
             )
@@ -194,7 +199,7 @@ def _check_sent_on_change(observed: Observations) -> Finding:
     if not observed.listed:
         return not_tested(NO_LIST)
     repeats = sum(
-        before.stream == after.stream and _content(before) == _content(after)
+        before.stream == after.stream and _sorted_devices(before) == _sorted_devices(after)
         for before, after in pairwise(observed.listed)
     )
     if repeats:
@@ -205,7 +210,7 @@ def _check_sent_on_change(observed: Observations) -> Finding:
     return passed("no unchanged list was sent")
 
 
-def _content(listed: Listed) -> list[tuple[str, str, tuple[int, ...]]]:
+def _sorted_devices(listed: ReceivedList) -> list[tuple[str, str, tuple[int, ...]]]:
     """Return a list's devices in a form that ignores their order."""
     return sorted((d.id, d.health, tuple(sorted(d.numa_nodes or ()))) for d in listed.devices)
 
@@ -218,8 +223,8 @@ def ids_of(devices: tuple[Device, ...]) -> frozenset[str]:
 _MANAGER = "pkg/kubelet/cm/devicemanager/manager.go"
 _CLIENT = "pkg/kubelet/cm/devicemanager/plugin/v1beta1/client.go"
 
-DUTIES = (
-    Duty(
+CHECKS = (
+    Check(
         "list-at-once",
         "ListAndWatch sends the full device list immediately. Until it does, the node has no devices.",
         f"{_CLIENT}: Run; {_MANAGER}: genericDeviceUpdateCallback",
@@ -227,7 +232,7 @@ DUTIES = (
         "start",
         _check_first_list,
     ),
-    Duty(
+    Check(
         "device-ids",
         "Every device has a unique ID of at most 63 characters.",
         f"{_MANAGER}: genericDeviceUpdateCallback (devices are kept by id); v1beta1 api.proto: Device",
@@ -235,7 +240,7 @@ DUTIES = (
         "start",
         _check_device_ids,
     ),
-    Duty(
+    Check(
         "topology",
         "NUMA node numbers start at 0, and a device without a NUMA node has no topology.",
         "pkg/kubelet/cm/devicemanager/topology_hints.go: generateDeviceTopologyHints",
@@ -243,7 +248,7 @@ DUTIES = (
         "start",
         _check_topology,
     ),
-    Duty(
+    Check(
         "list-stream",
         "ListAndWatch stays open. When it ends, the kubelet marks all devices as unhealthy.",
         f"{_CLIENT}: Run; {_MANAGER}: PluginDisconnected",
@@ -251,7 +256,7 @@ DUTIES = (
         "whole",
         _check_stream_stays_open,
     ),
-    Duty(
+    Check(
         "list-on-change",
         "The list is sent again only when it has changed.",
         f"{_MANAGER}: genericDeviceUpdateCallback, writeCheckpoint",
@@ -259,7 +264,7 @@ DUTIES = (
         "whole",
         _check_sent_on_change,
     ),
-    Duty(
+    Check(
         "health",
         "A device's health is exactly Healthy or Unhealthy, and a device that recovers is Healthy again.",
         f"{_MANAGER}: genericDeviceUpdateCallback; v1beta1 constants.go: Healthy, Unhealthy",
@@ -267,7 +272,7 @@ DUTIES = (
         "whole",
         _check_health,
     ),
-    Duty(
+    Check(
         "message-size",
         "Every message is under 4 MiB. A larger one ends the stream or the call.",
         "google.golang.org/grpc/clientconn.go: defaultClientMaxReceiveMessageSize",

@@ -32,19 +32,19 @@ from kubedev.api.messages import (
 )
 
 __all__ = [
+    "DEFAULT_LIMITS",
     "INVALID_ALLOCATE_LABELS",
     "KUBELET_RESTART_STAGES",
-    "LIMITS",
-    "Asked",
-    "Ended",
+    "CallResult",
     "HealthChange",
     "Limits",
-    "Listed",
     "MemorySize",
     "Observations",
-    "Registered",
+    "PluginExit",
+    "ReceivedList",
+    "RegistrationAttempt",
     "StreamEnd",
-    "Waited",
+    "WaitResult",
     "call_error",
 ]
 
@@ -107,7 +107,7 @@ class Limits:
         )
 
 
-LIMITS = Limits()
+DEFAULT_LIMITS = Limits()
 
 KUBELET_RESTART_STAGES = ("own socket", "restart", "silent")
 """The stages that simulate a kubelet restart. A plugin may exit during these, because its DaemonSet restarts it."""
@@ -120,7 +120,7 @@ An `unknown` call asks for a device that was never listed, and an `empty` call a
 
 
 @dataclass(frozen=True, slots=True)
-class Registered:
+class RegistrationAttempt:
     """One attempt by the plugin to register.
 
     Attributes:
@@ -147,7 +147,7 @@ class Registered:
 
 
 @dataclass(frozen=True, slots=True)
-class Listed:
+class ReceivedList:
     """A device list that the plugin sent.
 
     `stream` is the number of the ListAndWatch call, counting from 1, and `seconds` is the time since that call.
@@ -172,10 +172,10 @@ class StreamEnd:
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
+class CallResult:
     """A call that was made to the plugin, with its response and duration.
 
-    `why` is a label that says what the call tested, such as `one` for allocating a single device. `calls.Ask` lists the
+    `why` is a label that says what the call tested, such as `one` for allocating a single device. `calls.PlannedCall` lists the
     labels.
     """
 
@@ -186,21 +186,21 @@ class Asked:
 
 
 @dataclass(frozen=True, slots=True)
-class Ended:
+class PluginExit:
     """An unexpected exit of the plugin.
 
-    `code` is the exit status, or the negated signal number. `words` holds the last lines that the plugin printed.
+    `code` is the exit status, or the negated signal number. `last_output` holds the last lines that the plugin printed.
     """
 
     stage: str
     code: int
-    words: str = ""
+    last_output: str = ""
 
     def __str__(self) -> str:
-        how = (
+        cause = (
             f"was killed by signal {-self.code}" if self.code < 0 else f"stopped with exit status {self.code}"
         )
-        return f"the plugin {how}" + (f" after printing: {self.words}" if self.words else "")
+        return f"the plugin {cause}" + (f" after printing: {self.last_output}" if self.last_output else "")
 
 
 @dataclass(frozen=True, slots=True)
@@ -212,16 +212,16 @@ class MemorySize:
 
 
 @dataclass(frozen=True, slots=True)
-class Waited:
+class WaitResult:
     """The result of waiting for the plugin to react to something.
 
-    `what` names the wait, such as `restart`, and `seconds` is how long it took. `came` is true if the plugin reacted
-    before the timeout.
+    `name` identifies the wait, such as `restart`, and `seconds` is how long it took. `reacted` is false if the wait
+    timed out.
     """
 
-    what: str
+    name: str
     seconds: float
-    came: bool
+    reacted: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -265,15 +265,15 @@ class Observations:
 
     resource: str
     directory: str = "/var/lib/kubelet/device-plugins"
-    limits: Limits = LIMITS
+    limits: Limits = DEFAULT_LIMITS
     started: bool = False
-    registered: tuple[Registered, ...] = ()
-    listed: tuple[Listed, ...] = ()
+    registered: tuple[RegistrationAttempt, ...] = ()
+    listed: tuple[ReceivedList, ...] = ()
     stream_ends: tuple[StreamEnd, ...] = ()
-    asked: tuple[Asked, ...] = ()
-    ended: tuple[Ended, ...] = ()
+    asked: tuple[CallResult, ...] = ()
+    ended: tuple[PluginExit, ...] = ()
     memory: tuple[MemorySize, ...] = ()
-    waited: tuple[Waited, ...] = ()
+    waited: tuple[WaitResult, ...] = ()
     left: tuple[str, ...] | None = None
     health_changes: tuple[HealthChange, ...] = ()
     watcher_errors: tuple[str, ...] = ()
@@ -281,11 +281,11 @@ class Observations:
     untestable: str = ""
     health_command: bool = False
 
-    def registration_attempts(self) -> tuple[Registered, ...]:
+    def registration_attempts(self) -> tuple[RegistrationAttempt, ...]:
         """Return the attempts to register the resource under test."""
         return tuple(r for r in self.registered if r.request.resource_name == self.resource)
 
-    def accepted_registration(self) -> Registered | None:
+    def accepted_registration(self) -> RegistrationAttempt | None:
         """Return the first registration that the kubelet accepted."""
         return next((r for r in self.registration_attempts() if r.answered and r.error is None), None)
 
@@ -299,24 +299,24 @@ class Observations:
         healthy = (devices for devices in lists if any(device.health == HEALTHY for device in devices))
         return next(healthy, lists[0] if lists else ())
 
-    def calls_labeled(self, *why: str) -> tuple[Asked, ...]:
+    def calls_labeled(self, *why: str) -> tuple[CallResult, ...]:
         """Return the calls that have one of the given labels."""
-        return tuple(asked for asked in self.asked if asked.why in why)
+        return tuple(result for result in self.asked if result.why in why)
 
-    def wait_result(self, what: str) -> Waited | None:
+    def wait_result(self, what: str) -> WaitResult | None:
         """Return the result of the wait with this name, or None if the run didn't get that far."""
-        return next((waited for waited in self.waited if waited.what == what), None)
+        return next((waited for waited in self.waited if waited.name == what), None)
 
-    def answers(self) -> Iterator[tuple[Asked, ContainerAllocateResponse]]:
+    def answers(self) -> Iterator[tuple[CallResult, ContainerAllocateResponse]]:
         """Yield (call, container response) for every container in every successful Allocate call."""
-        for asked in self.asked:
-            if isinstance(asked.answer, AllocateResponse):
-                for response in asked.answer.container_responses:
-                    yield asked, response
+        for result in self.asked:
+            if isinstance(result.answer, AllocateResponse):
+                for response in result.answer.container_responses:
+                    yield result, response
 
     def allocated(self) -> bool:
         """Return whether the plugin allocated at least one of its listed devices."""
-        return any(asked.why not in INVALID_ALLOCATE_LABELS for asked, _ in self.answers())
+        return any(result.why not in INVALID_ALLOCATE_LABELS for result, _ in self.answers())
 
     # The names that these methods had in earlier releases.
     mine = registration_attempts
@@ -325,6 +325,6 @@ class Observations:
     wait = wait_result
 
 
-def call_error(asked: Asked) -> RpcError | None:
+def call_error(result: CallResult) -> RpcError | None:
     """Return the error of a call, or None if it succeeded."""
-    return asked.answer if isinstance(asked.answer, RpcError) else None
+    return result.answer if isinstance(result.answer, RpcError) else None

@@ -1,6 +1,6 @@
 """Checks of a plugin's startup: serving, registering and reporting its options.
 
-`DUTIES`, at the end of the file, lists the checks. Each one has a function that examines what was observed while the
+`CHECKS`, at the end of the file, lists the checks. Each one has a function that examines what was observed while the
 plugin ran (see `observations.py`).
 """
 
@@ -10,17 +10,17 @@ from kubedev.api.gocompat.url import URLError, dial_address
 from kubedev.api.messages import VERSION, DevicePluginOptions
 from kubedev.api.names import is_extended_resource_name
 from kubedev.deviceplugin.checks.check import (
-    Duty,
+    Check,
     Finding,
-    broken,
+    failed,
     not_applicable,
     not_tested,
     passed,
     warning,
 )
-from kubedev.deviceplugin.checks.observations import Observations, Registered
+from kubedev.deviceplugin.checks.observations import Observations, RegistrationAttempt
 
-__all__ = ["DIAL_ERROR", "DUTIES", "NOT_REGISTERED"]
+__all__ = ["CHECKS", "DIAL_ERROR", "NOT_REGISTERED"]
 
 NOT_REGISTERED = "the plugin isn't registered"
 NO_REGISTER_CALL = "the plugin didn't try to register"
@@ -30,19 +30,19 @@ OPTIONS_ERROR = "failed to get device plugin options"
 
 def _check_registers(observed: Observations) -> Finding:
     if attempts := observed.registration_attempts():
-        how = "appeared in plugins_registry" if attempts[0].watcher else "called Register"
-        return passed(f"{how} after {attempts[0].seconds:.1f} s")
+        method = "appeared in plugins_registry" if attempts[0].watcher else "called Register"
+        return passed(f"{method} after {attempts[0].seconds:.1f} s")
     if observed.untestable:
         return not_tested("the plugin doesn't use our socket directory")
     if observed.watcher_errors:
-        return broken(f"the kubelet rejected the socket in plugins_registry: {observed.watcher_errors[-1]}")
+        return failed(f"the kubelet rejected the socket in plugins_registry: {observed.watcher_errors[-1]}")
     if observed.ended:
-        return broken(f"{observed.ended[0]} (it hadn't registered {observed.resource} yet)")
+        return failed(f"{observed.ended[0]} (it hadn't registered {observed.resource} yet)")
     if other_resources := sorted({r.request.resource_name for r in observed.registered}):
-        return broken(
+        return failed(
             f"the plugin registered {', '.join(map(repr, other_resources))} instead of {observed.resource}"
         )
-    return broken(f"the plugin didn't register within {observed.limits.register:g} s")
+    return failed(f"the plugin didn't register within {observed.limits.register:g} s")
 
 
 def _check_plugin_watcher(observed: Observations) -> Finding:
@@ -58,7 +58,7 @@ def _check_plugin_watcher(observed: Observations) -> Finding:
 def _check_version(observed: Observations) -> Finding:
     invalid = [r for r in observed.registered if r.request.version != VERSION]
     if invalid:
-        return broken(f"the kubelet rejected version {invalid[0].request.version!r}: {invalid[0].error}")
+        return failed(f"the kubelet rejected version {invalid[0].request.version!r}: {invalid[0].error}")
     return passed(VERSION) if observed.registered else not_tested(NO_REGISTER_CALL)
 
 
@@ -66,80 +66,80 @@ def _check_resource_name(observed: Observations) -> Finding:
     names = dict.fromkeys(r.request.resource_name for r in observed.registered)
     invalid = [name for name in names if not is_extended_resource_name(name)]
     if invalid:
-        return broken(f"{invalid[0]!r} is not a valid extended resource name")
+        return failed(f"{invalid[0]!r} is not a valid extended resource name")
     return passed(", ".join(names)) if names else not_tested(NO_REGISTER_CALL)
 
 
-def _first_valid_attempt(observed: Observations) -> Registered | None:
+def _first_valid_attempt(observed: Observations) -> RegistrationAttempt | None:
     """Return the first Register call for the resource that has a valid version and name."""
     valid_version = (r for r in observed.registration_attempts() if r.request.version == VERSION)
     return next((r for r in valid_version if is_extended_resource_name(r.request.resource_name)), None)
 
 
 def _check_endpoint(observed: Observations) -> Finding:
-    register = _first_valid_attempt(observed)
-    if register is None:
+    attempt = _first_valid_attempt(observed)
+    if attempt is None:
         return not_tested("an earlier check failed" if observed.registration_attempts() else NO_REGISTER_CALL)
-    endpoint = register.request.endpoint
+    endpoint = attempt.request.endpoint
     path = posixpath.normpath(posixpath.join(observed.directory, endpoint.lstrip("/")))
-    dial_failed = (register.error or "").startswith(DIAL_ERROR)
-    if register.watcher:
+    dial_failed = (attempt.error or "").startswith(DIAL_ERROR)
+    if attempt.watcher:
         if dial_failed:
-            return broken(
-                f"the kubelet couldn't connect to the endpoint that GetInfo returned: {register.error}"
+            return failed(
+                f"the kubelet couldn't connect to the endpoint that GetInfo returned: {attempt.error}"
             )
         return passed(posixpath.basename(endpoint))
     try:
         dialed = dial_address(path)
     except URLError as error:
-        return broken(f"{endpoint!r} is read as part of a URL: {error}")
+        return failed(f"{endpoint!r} is read as part of a URL: {error}")
     if dial_failed and dialed != path:
-        return broken(f"{endpoint!r} is read as part of a URL, so the kubelet dials {dialed!r}")
+        return failed(f"{endpoint!r} is read as part of a URL, so the kubelet dials {dialed!r}")
     if dial_failed and (not endpoint or "/" in endpoint):
-        return broken(f"{endpoint!r} is joined to the socket directory, so the kubelet dials {path!r}")
+        return failed(f"{endpoint!r} is joined to the socket directory, so the kubelet dials {path!r}")
     if posixpath.dirname(path) != posixpath.normpath(observed.directory) and ".." in endpoint.split("/"):
         return warning(f"{endpoint!r} points outside the socket directory")
     return passed(endpoint)
 
 
 def _check_serves_first(observed: Observations) -> Finding:
-    register = _first_valid_attempt(observed)
-    if register is None:
+    attempt = _first_valid_attempt(observed)
+    if attempt is None:
         return not_tested("an earlier check failed" if observed.registration_attempts() else NO_REGISTER_CALL)
     if _check_endpoint(observed).outcome == "broken":
         return not_tested("the endpoint can't be dialed")
-    if register.watcher:
+    if attempt.watcher:
         return not_applicable("the plugin registers through plugins_registry")
-    if (register.error or "").startswith(DIAL_ERROR):
-        text = f"the kubelet couldn't connect to {register.request.endpoint!r}: {register.error}"
+    if (attempt.error or "").startswith(DIAL_ERROR):
+        text = f"the kubelet couldn't connect to {attempt.request.endpoint!r}: {attempt.error}"
         return (
             warning(f"{text} (a later Register call succeeded)")
             if observed.accepted_registration()
-            else broken(text)
+            else failed(text)
         )
-    if register.serving is False:
+    if attempt.serving is False:
         return warning("the socket only started listening after the Register call")
     return passed("the socket was listening before the Register call")
 
 
 def _check_options(observed: Observations) -> Finding:
-    register = _first_valid_attempt(observed)
-    if register is None or (register.error or "").startswith(DIAL_ERROR):
+    attempt = _first_valid_attempt(observed)
+    if attempt is None or (attempt.error or "").startswith(DIAL_ERROR):
         return not_tested("an earlier check failed" if observed.registration_attempts() else NO_REGISTER_CALL)
-    if register.error is not None:
-        return broken(f"registration failed: {register.error}")
-    if register.options is None:
+    if attempt.error is not None:
+        return failed(f"registration failed: {attempt.error}")
+    if attempt.options is None:
         return not_tested("GetDevicePluginOptions wasn't called")
-    requested = register.request.options
-    if requested is not None and requested != register.options:
+    requested = attempt.request.options
+    if requested is not None and requested != attempt.options:
         return warning(
-            f"the kubelet uses GetDevicePluginOptions, which {_describe(register.options)}, "
-            f"but the Register request {_describe(requested)}"
+            f"the kubelet uses GetDevicePluginOptions, which {_describe_options(attempt.options)}, "
+            f"but the Register request {_describe_options(requested)}"
         )
-    return passed(_describe(register.options))
+    return passed(_describe_options(attempt.options))
 
 
-def _describe(options: DevicePluginOptions) -> str:
+def _describe_options(options: DevicePluginOptions) -> str:
     optional_calls = [
         name
         for name, value in (
@@ -153,8 +153,8 @@ def _describe(options: DevicePluginOptions) -> str:
 
 _SERVER = "pkg/kubelet/cm/devicemanager/plugin/v1beta1/server.go"
 
-DUTIES = (
-    Duty(
+CHECKS = (
+    Check(
         "registers",
         "Soon after it starts, the plugin calls Register on kubelet.sock or creates a socket in plugins_registry.",
         "kubernetes.io, Device Plugins: Device plugin registration",
@@ -163,7 +163,7 @@ DUTIES = (
         "start",
         _check_registers,
     ),
-    Duty(
+    Check(
         "version",
         f"The version in the Register request is exactly {VERSION}.",
         f"{_SERVER}: Register, isVersionCompatibleWithPlugin",
@@ -171,7 +171,7 @@ DUTIES = (
         "start",
         _check_version,
     ),
-    Duty(
+    Check(
         "resource-name",
         "The resource name is DOMAIN/NAME, outside kubernetes.io, and NAME has at most 63 characters.",
         "pkg/apis/core/v1/helper/helpers.go: IsExtendedResourceName",
@@ -179,7 +179,7 @@ DUTIES = (
         "start",
         _check_resource_name,
     ),
-    Duty(
+    Check(
         "endpoint",
         "The endpoint is the file name of the plugin's socket in the socket directory.",
         f"{_SERVER}: Register; google.golang.org/grpc/clientconn.go: initParsedTargetAndResolverBuilder",
@@ -187,7 +187,7 @@ DUTIES = (
         "start",
         _check_endpoint,
     ),
-    Duty(
+    Check(
         "serves-first",
         "The plugin is serving before it calls Register, because the kubelet connects back before it replies.",
         "pkg/kubelet/cm/devicemanager/plugin/v1beta1/client.go: Connect, dial",
@@ -195,7 +195,7 @@ DUTIES = (
         "start",
         _check_serves_first,
     ),
-    Duty(
+    Check(
         "options",
         "The plugin implements GetDevicePluginOptions, which lists the optional calls that it supports.",
         "pkg/kubelet/cm/devicemanager/plugin/v1beta1/handler.go: PluginConnected; manager.go: PluginConnected",
@@ -203,7 +203,7 @@ DUTIES = (
         "start",
         _check_options,
     ),
-    Duty(
+    Check(
         "plugin-watcher",
         "A socket in plugins_registry answers both GetInfo and NotifyRegistrationStatus.",
         "pkg/kubelet/pluginmanager/operationexecutor/operation_generator.go: GenerateRegisterPluginFunc",

@@ -1,15 +1,15 @@
 """Checks of the optional calls, of memory use, and of how a plugin handles restarts and shutdown.
 
-`DUTIES`, at the end of the file, lists the checks. Each one has a function that examines what was observed while the
+`CHECKS`, at the end of the file, lists the checks. Each one has a function that examines what was observed while the
 plugin ran. `observations.py` explains the stages of a run, such as `own socket` and `silent`.
 """
 
 from kubedev.api.messages import PreferredAllocationRequest, PreferredAllocationResponse
 from kubedev.deviceplugin.checks.allocation import NO_DEVICE, check_calls_succeeded
 from kubedev.deviceplugin.checks.check import (
-    Duty,
+    Check,
     Finding,
-    broken,
+    failed,
     not_applicable,
     not_tested,
     passed,
@@ -19,12 +19,12 @@ from kubedev.deviceplugin.checks.list_and_watch import format_ids, ids_of
 from kubedev.deviceplugin.checks.observations import (
     INVALID_ALLOCATE_LABELS,
     KUBELET_RESTART_STAGES,
-    Asked,
+    CallResult,
     Observations,
     call_error,
 )
 
-__all__ = ["DUTIES", "INVALID_ALLOCATE_LABELS"]
+__all__ = ["CHECKS", "INVALID_ALLOCATE_LABELS"]
 
 USES_PLUGIN_WATCHER = "the plugin registers through plugins_registry, so it doesn't need kubelet.sock"
 NOT_REACHED = "an earlier check failed"
@@ -41,7 +41,7 @@ def _check_stays_up(observed: Observations) -> Finding:
         end for end in observed.ended if end.stage not in (*INVALID_ALLOCATE_LABELS, *KUBELET_RESTART_STAGES)
     ]
     if unexpected_exits:
-        return broken(f"{unexpected_exits[0]} ({_describe_stage(unexpected_exits[0].stage)})")
+        return failed(f"{unexpected_exits[0]} ({_describe_stage(unexpected_exits[0].stage)})")
     if not observed.started:
         return not_tested("the plugin was already running")
     return passed(
@@ -58,11 +58,11 @@ def _describe_stage(stage: str) -> str:
 def _check_preferred_succeeds(observed: Observations) -> Finding:
     results = observed.calls_labeled("preferred")
     if not results:
-        return _without_preference(observed)
+        return _preference_not_called(observed)
     return check_calls_succeeded(results, observed)
 
 
-def _without_preference(observed: Observations) -> Finding:
+def _preference_not_called(observed: Observations) -> Finding:
     """Return the finding for a run in which GetPreferredAllocation was never called."""
     registration = observed.accepted_registration()
     if (
@@ -83,7 +83,9 @@ def _check_preferred_choice(observed: Observations) -> Finding:
     ]
     if not results:
         return (
-            not_tested(NOT_REACHED) if observed.calls_labeled("preferred") else _without_preference(observed)
+            not_tested(NOT_REACHED)
+            if observed.calls_labeled("preferred")
+            else _preference_not_called(observed)
         )
     for result in results:
         if text := _preference_problem(result):
@@ -91,8 +93,8 @@ def _check_preferred_choice(observed: Observations) -> Finding:
     return passed(f"{len(results)} responses are usable")
 
 
-def _preference_problem(asked: Asked) -> str | None:
-    request, answer = asked.call.request, asked.answer
+def _preference_problem(result: CallResult) -> str | None:
+    request, answer = result.call.request, result.answer
     assert isinstance(request, PreferredAllocationRequest)
     assert isinstance(answer, PreferredAllocationResponse)
     container = request.container_requests[0]
@@ -121,7 +123,7 @@ def _check_pre_start(observed: Observations) -> Finding:
 def _check_memory(observed: Observations) -> Finding:
     errors = [error for result in observed.calls_labeled("many") if (error := call_error(result))]
     if errors:
-        return broken(
+        return failed(
             f"after {observed.memory[-1].allocations if observed.memory else 0} calls Allocate failed: {errors[0]}"
         )
     if len(observed.memory) < 3:
@@ -132,7 +134,7 @@ def _check_memory(observed: Observations) -> Finding:
     if second_half_growth < MIN_GROWTH_BYTES or second_half_growth < 0.6 * (middle.resident - first.resident):
         return passed(f"{text}, with no steady growth")
     text += f", {total_growth / 2**20:.0f} MiB more than after {first.allocations}, and growing steadily"
-    return broken(text) if total_growth >= LEAK_BYTES else warning(text)
+    return failed(text) if total_growth >= LEAK_BYTES else warning(text)
 
 
 def _why_unmeasured(observed: Observations) -> str:
@@ -154,12 +156,12 @@ def _check_own_socket_deleted(observed: Observations) -> Finding:
         return not_tested(NOT_REACHED)
     if exits := [end for end in observed.ended if end.stage == "own socket"]:
         return warning(f"{exits[0]} (in a DaemonSet, it would be restarted)")
-    if waited.came:
+    if waited.reacted:
         return passed(f"noticed that its socket was deleted within {waited.seconds:.1f} s")
     text = f"the plugin didn't notice that its socket was deleted within {waited.seconds:.0f} s"
     restart = observed.wait_result("restart")
-    if restart is not None and not restart.came:
-        return broken(f"{text}, or the new kubelet.sock within {restart.seconds:.0f} s")
+    if restart is not None and not restart.reacted:
+        return failed(f"{text}, or the new kubelet.sock within {restart.seconds:.0f} s")
     return warning(f"{text}. Its existing connection still works, but no new one can be made")
 
 
@@ -167,12 +169,12 @@ def _check_kubelet_restart(observed: Observations) -> Finding:
     waited = observed.wait_result("restart")
     if waited is None:
         return not_tested(NOT_REACHED)
-    if not waited.came:
+    if not waited.reacted:
         text = f"the plugin didn't register with the new kubelet within {waited.seconds:.0f} s"
-        return broken(text)
+        return failed(text)
     calls_after_restart = observed.calls_labeled("after restart")
     if calls_after_restart and (error := call_error(calls_after_restart[-1])):
-        return broken(f"the plugin registered again, but then Allocate failed: {error}")
+        return failed(f"the plugin registered again, but then Allocate failed: {error}")
     text = f"registered with the new kubelet after {waited.seconds:.1f} s"
     exits = [end for end in observed.ended if end.stage == "restart"]
     return warning(f"{exits[0]} (it registered after being restarted)") if exits else passed(text)
@@ -184,7 +186,7 @@ def _check_kubelet_socket_renamed(observed: Observations) -> Finding:
     waited = observed.wait_result("renamed")
     if waited is None:
         return not_tested(NOT_REACHED)
-    if waited.came:
+    if waited.reacted:
         return passed(f"noticed the renamed kubelet.sock within {waited.seconds:.1f} s")
     return warning(
         f"the plugin didn't react within {waited.seconds:.0f} s, but a real kubelet never renames its socket"
@@ -201,9 +203,9 @@ def _check_unresponsive_kubelet(observed: Observations) -> Finding:
             if observed.wait_result("renamed")
             else NOT_REACHED
         )
-    if not waited.came:
+    if not waited.reacted:
         text = f"the plugin didn't register with the next kubelet within {waited.seconds:.0f} s"
-        return broken(text)
+        return failed(text)
     if exits := [end for end in observed.ended if end.stage == "silent"]:
         return warning(f"{exits[0]} (it registered after being restarted)")
     return passed(f"registered with the next kubelet after {waited.seconds:.1f} s")
@@ -220,7 +222,7 @@ def _check_same_ids(observed: Observations) -> Finding:
         return not_tested("no device was listed after a restart")
     for new_ids in ids_by_stage.values():
         if new_ids and not original_ids & new_ids:
-            return broken(
+            return failed(
                 f"the IDs changed from {format_ids(sorted(original_ids))} to {format_ids(sorted(new_ids))} "
                 "after a restart, so pods that hold the old ones can't restart their containers"
             )
@@ -235,9 +237,9 @@ def _check_exits_on_sigterm(observed: Observations) -> Finding:
     waited = observed.wait_result("end")
     if waited is None:
         return not_tested(NOT_REACHED if observed.started else "the plugin was already running")
-    if not waited.came:
+    if not waited.reacted:
         text = f"the plugin was still running {waited.seconds:.0f} s after SIGTERM"
-        return broken(f"{text}, and was killed")
+        return failed(f"{text}, and was killed")
     text = f"exited {waited.seconds:.1f} s after SIGTERM"
     return warning(text) if waited.seconds > SLOW_EXIT_SECONDS else passed(text)
 
@@ -246,7 +248,7 @@ def _check_socket_removed(observed: Observations) -> Finding:
     if observed.left is None:
         return not_tested(NOT_REACHED if observed.started else "the plugin was already running")
     waited = observed.wait_result("end")
-    if observed.left and waited and not waited.came:
+    if observed.left and waited and not waited.reacted:
         return not_tested("the plugin had to be killed")
     return (
         warning(f"the plugin left {format_ids(list(observed.left))} behind")
@@ -259,13 +261,13 @@ def _check_starts_again(observed: Observations) -> Finding:
     waited = observed.wait_result("again")
     if waited is None:
         return not_tested(NOT_REACHED if observed.started else "the plugin was already running")
-    if waited.came:
+    if waited.reacted:
         return passed(f"registered {waited.seconds:.1f} s after being restarted")
     if exits := [end for end in observed.ended if end.stage == "again"]:
-        return broken(str(exits[0]))
+        return failed(str(exits[0]))
     if rejected := [r.error for r in observed.registration_attempts() if r.stage == "again" and r.error]:
-        return broken(f"the kubelet rejected the restarted plugin: {rejected[-1]}")
-    return broken(f"the plugin didn't register within {waited.seconds:.0f} s after it was started again")
+        return failed(f"the kubelet rejected the restarted plugin: {rejected[-1]}")
+    return failed(f"the plugin didn't register within {waited.seconds:.0f} s after it was started again")
 
 
 _MANAGER = "pkg/kubelet/cm/devicemanager/manager.go"
@@ -273,8 +275,8 @@ _ENDPOINT = "pkg/kubelet/cm/devicemanager/endpoint.go"
 _RESTARTS = "kubernetes.io, Device Plugins: Handling kubelet restarts"
 _TERMINATION = "kubernetes.io, Pod Lifecycle: Termination of Pods"
 
-DUTIES = (
-    Duty(
+CHECKS = (
+    Check(
         "preferred-answer",
         "GetPreferredAllocation succeeds in time if the options ask for it. An error rejects the pod.",
         f"{_MANAGER}: callGetPreferredAllocationIfAvailable; {_ENDPOINT}: getPreferredAllocation",
@@ -282,7 +284,7 @@ DUTIES = (
         "calls",
         _check_preferred_succeeds,
     ),
-    Duty(
+    Check(
         "preferred-choice",
         "The preference has the requested size, uses only available devices, and includes the required ones.",
         f"{_MANAGER}: devicesToAllocate (takes what it can of the preference)",
@@ -290,7 +292,7 @@ DUTIES = (
         "calls",
         _check_preferred_choice,
     ),
-    Duty(
+    Check(
         "pre-start",
         "PreStartContainer succeeds within 30 s if the options ask for it.",
         f"{_ENDPOINT}: preStartContainer; v1beta1 constants.go: KubeletPreStartContainerRPCTimeoutInSecs",
@@ -298,7 +300,7 @@ DUTIES = (
         "calls",
         _check_pre_start,
     ),
-    Duty(
+    Check(
         "memory",
         "The plugin's memory use stays flat over 1,000 Allocate calls.",
         "kubernetes.io, Device Plugins: Device plugin implementation (it runs as long as its node)",
@@ -306,7 +308,7 @@ DUTIES = (
         "calls",
         _check_memory,
     ),
-    Duty(
+    Check(
         "own-socket",
         "The plugin notices that its socket was deleted, and then serves and registers again.",
         _RESTARTS,
@@ -314,7 +316,7 @@ DUTIES = (
         "restart",
         _check_own_socket_deleted,
     ),
-    Duty(
+    Check(
         "kubelet-restart",
         "The plugin registers again after a kubelet restart, which deletes its socket and recreates kubelet.sock.",
         f"{_RESTARTS}; {_MANAGER}: CleanupPluginDirectory",
@@ -322,7 +324,7 @@ DUTIES = (
         "restart",
         _check_kubelet_restart,
     ),
-    Duty(
+    Check(
         "kubelet-renamed",
         "The plugin also notices a new kubelet.sock that was moved into place.",
         f"{_RESTARTS} (a new kubelet.sock, however it came)",
@@ -330,7 +332,7 @@ DUTIES = (
         "silent",
         _check_kubelet_socket_renamed,
     ),
-    Duty(
+    Check(
         "kubelet-silent",
         "The plugin survives a kubelet that accepts the Register call and exits without replying.",
         _RESTARTS,
@@ -338,7 +340,7 @@ DUTIES = (
         "silent",
         _check_unresponsive_kubelet,
     ),
-    Duty(
+    Check(
         "ends",
         "The plugin exits soon after SIGTERM. Kubernetes kills it after 30 s.",
         _TERMINATION,
@@ -346,7 +348,7 @@ DUTIES = (
         "end",
         _check_exits_on_sigterm,
     ),
-    Duty(
+    Check(
         "socket-left",
         "The plugin deletes its socket when it exits.",
         _TERMINATION,
@@ -354,7 +356,7 @@ DUTIES = (
         "end",
         _check_socket_removed,
     ),
-    Duty(
+    Check(
         "starts-again",
         "The plugin can start again and register, whatever its last run left behind.",
         "kubernetes.io, DaemonSet: How Daemon Pods are scheduled (a plugin that exits is restarted)",
@@ -362,7 +364,7 @@ DUTIES = (
         "end",
         _check_starts_again,
     ),
-    Duty(
+    Check(
         "same-ids",
         "Devices keep their IDs when the kubelet or the plugin is restarted.",
         f"{_MANAGER}: devicesToAllocate (previously allocated devices are no longer healthy)",
@@ -370,7 +372,7 @@ DUTIES = (
         "whole",
         _check_same_ids,
     ),
-    Duty(
+    Check(
         "stays-up",
         "The plugin doesn't exit by itself.",
         "kubernetes.io, Device Plugins: Device plugin implementation (it runs in serving mode)",

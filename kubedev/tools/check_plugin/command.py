@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from kubedev.console import ShutdownHandler, describe_error, is_terminal, report_error
-from kubedev.deviceplugin.checks import DUTIES, Observations, judged
+from kubedev.deviceplugin.checks import CHECKS, Observations, run_checks
 from kubedev.tools.check_plugin.directories import (
     REAL_REGISTRY_DIR,
     REAL_SOCKET_DIR,
@@ -118,7 +118,7 @@ def _run_checks(
 
     def on_stage(stage: str, observed: Observations) -> None:
         if table:
-            table.add(allow_failures(judged(DUTIES, observed, stage), options.allow))
+            table.add(allow_failures(run_checks(CHECKS, observed, stage), options.allow))
 
     on_progress = table.show_progress if table else lambda _: None
     check = PluginCheck(options.resource, directories, command, limits_from(options), on_stage, on_progress)
@@ -138,7 +138,10 @@ def _write_reports(
     table: ResultTable | None = None,
 ) -> int:
     """Write the reports that the options ask for, and return the exit status."""
-    verdicts, incomplete = allow_failures(judged(DUTIES, observed), options.allow), why_incomplete(observed)
+    verdicts, incomplete = (
+        allow_failures(run_checks(CHECKS, observed), options.allow),
+        why_incomplete(observed),
+    )
     if options.junit:
         Path(options.junit).write_text(as_junit(options.resource, verdicts, incomplete), encoding="utf-8")
     if table:

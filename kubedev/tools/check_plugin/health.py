@@ -15,7 +15,7 @@ class HealthStage(PluginObserver):
         """Run the user's commands, and record how the device list reacts to each."""
         if not self._open_stream or self._has_exited():
             return
-        if not self._wait(lambda: bool(self._healthy_devices()), self._limits.list).came:
+        if not self._wait(lambda: bool(self._healthy_devices()), self._limits.list).reacted:
             return
         self._enter_stage("health")
         healthy_ids = [device.id for device in self._healthy_devices()]
@@ -67,7 +67,7 @@ class HealthStage(PluginObserver):
         shell = Supervisor(["env", variable, "sh", "-c", command], "", on_event)
         try:
             shell.start()
-            finished = self._wait(lambda: bool(results), self._limits.call).came
+            finished = self._wait(lambda: bool(results), self._limits.call).reacted
         finally:
             shell.close()
         if not finished:

@@ -17,15 +17,15 @@ from typing import Any
 from kubedev.api.messages import HEALTHY, Device, DevicePluginOptions, ListAndWatchResponse
 from kubedev.deviceplugin.checks.encoding import find_invalid_text
 from kubedev.deviceplugin.checks.observations import (
+    DEFAULT_LIMITS,
     INVALID_ALLOCATE_LABELS,
-    LIMITS,
-    Ended,
     Limits,
-    Listed,
     Observations,
-    Registered,
+    PluginExit,
+    ReceivedList,
+    RegistrationAttempt,
     StreamEnd,
-    Waited,
+    WaitResult,
 )
 from kubedev.tools.check_plugin.directories import Directories
 from kubedev.tools.check_plugin.fake_kubelet import (
@@ -66,7 +66,7 @@ class PluginObserver:
         resource: str,
         directories: Directories,
         command: Sequence[str] = (),
-        limits: Limits = LIMITS,
+        limits: Limits = DEFAULT_LIMITS,
         on_stage: Callable[[str, Observations], None] = lambda *_: None,
         on_progress: Callable[[str], None] = lambda _: None,
     ) -> None:
@@ -145,7 +145,7 @@ class PluginObserver:
 
     def _wait(
         self, until: Callable[[], bool], seconds: float, restart: bool = False, poll: float = 1.0
-    ) -> Waited:
+    ) -> WaitResult:
         """Handle events until `until()` is true or `seconds` have passed. The result says which, and after how long.
 
         If `restart` is true, a plugin that exits is started again, as it would be in a DaemonSet. `until` is called
@@ -158,7 +158,7 @@ class PluginObserver:
             if remaining <= 0:
                 # If this process was stalled, the plugin's reaction may already be in the queue.
                 self._handle_events(0)
-                return Waited("", time.monotonic() - began, until())
+                return WaitResult("", time.monotonic() - began, until())
             if (
                 restart
                 and self._has_exited()
@@ -168,7 +168,7 @@ class PluginObserver:
                 restarts += 1
                 self._start_plugin()
             self._handle_event(min(remaining, poll))
-        return Waited("", time.monotonic() - began, True)
+        return WaitResult("", time.monotonic() - began, True)
 
     def _handle_events(self, seconds: float) -> None:
         """Handle events for this many seconds, and then those that are still queued."""
@@ -212,7 +212,7 @@ class PluginObserver:
             self.observed = replace(self.observed, listed=self.observed.listed[: MAX_LISTS - 1])
             seconds = event.time - self._stream_opened_at
             self._record(
-                listed=Listed(event.devices, event.stream, seconds, self._stage, self._process_count)
+                listed=ReceivedList(event.devices, event.stream, seconds, self._stage, self._process_count)
             )
         else:
             self._check_utf8("ListAndWatch", ListAndWatchResponse(event.devices))
@@ -225,7 +225,7 @@ class PluginObserver:
 
     def _on_register(self, event: RegisterReceived) -> None:
         self._record(
-            registered=Registered(
+            registered=RegistrationAttempt(
                 event.request,
                 event.error,
                 event.serving,
@@ -265,7 +265,7 @@ class PluginObserver:
         if self._terminating:
             return
         time.sleep(0.05)  # The plugin's last output arrives through another pipe.
-        self._record(ended=Ended(self._stage, code, " / ".join(_explain_exit(self.output()))))
+        self._record(ended=PluginExit(self._stage, code, " / ".join(_explain_exit(self.output()))))
         # The exit also closed the stream, which shouldn't count as a second problem.
         other_ends = tuple(end for end in self.observed.stream_ends if end.again or end.stage != self._stage)
         self.observed = replace(self.observed, stream_ends=other_ends)

@@ -7,15 +7,15 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from kubedev.console import Parser
-from kubedev.deviceplugin.checks import DUTIES
-from kubedev.deviceplugin.checks.observations import LIMITS, Limits
+from kubedev.deviceplugin.checks import CHECKS
+from kubedev.deviceplugin.checks.observations import DEFAULT_LIMITS, Limits
 
 __all__ = ["NAME", "limits_from", "parse_options"]
 
 NAME = "kubedev check-plugin"
 MIN_ALLOCATIONS = 5
 MAX_TIMEOUT = 86_400
-_CHECK_IDS = [duty.key for duty in DUTIES]
+_CHECK_IDS = [duty.key for duty in CHECKS]
 
 _DESCRIPTION = """\
 Test a device plugin, written in any language, without a cluster. This command
@@ -64,7 +64,7 @@ def parse_options(arguments: Sequence[str]) -> argparse.Namespace:
 
 def limits_from(options: argparse.Namespace) -> Limits:
     """Return the timeouts and the settings of the memory check, based on --timeout and --allocations."""
-    limits = LIMITS if options.timeout is None else LIMITS.with_timeout(options.timeout)
+    limits = DEFAULT_LIMITS if options.timeout is None else DEFAULT_LIMITS.with_timeout(options.timeout)
     if options.allocations is None:
         return limits
     return replace(limits, allocations=options.allocations, slow_allocate=math.inf)
@@ -121,7 +121,7 @@ def _parser() -> Parser:
         "--allocations",
         metavar="N",
         type=_parse_allocations,
-        help=f"how many Allocate calls the memory check makes, or 0 to skip it (default: {LIMITS.allocations})",
+        help=f"how many Allocate calls the memory check makes, or 0 to skip it (default: {DEFAULT_LIMITS.allocations})",
     )
     add("--json", action="store_true", help="print a JSON report instead of the table")
     add("--junit", metavar="FILE", help="also write a JUnit XML report")

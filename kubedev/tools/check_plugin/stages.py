@@ -16,13 +16,19 @@ from dataclasses import replace
 
 from kubedev.api.messages import AllocateRequest, Answer, Call, RpcError
 from kubedev.core.registration import DIAL_TIMEOUT
-from kubedev.deviceplugin.checks.calls import Ask, Questions, any_timed_out, odd_questions, questions
+from kubedev.deviceplugin.checks.calls import (
+    CallGenerator,
+    PlannedCall,
+    any_timed_out,
+    invalid_calls,
+    valid_calls,
+)
 from kubedev.deviceplugin.checks.observations import (
     INVALID_ALLOCATE_LABELS,
-    Asked,
+    CallResult,
     MemorySize,
     Observations,
-    Waited,
+    WaitResult,
 )
 from kubedev.deviceplugin.checks.registration import DIAL_ERROR
 from kubedev.tools.check_plugin.health import HealthStage
@@ -123,7 +129,7 @@ class PluginCheck(HealthStage):
     def _test_calls(self) -> bool:
         self._on_progress("allocating devices")
         self._make_calls(
-            questions(
+            valid_calls(
                 self.observed.resource, self._socket, self._healthy_devices(), self._options, self._limits
             )
         )
@@ -143,7 +149,7 @@ class PluginCheck(HealthStage):
             return False
         if not timed_out:
             self._on_progress("sending invalid requests")
-            self._make_calls(odd_questions(self.observed.resource, self._socket, self._limits))
+            self._make_calls(invalid_calls(self.observed.resource, self._socket, self._limits))
             self._handle_events(0.2)
             if self._has_exited():
                 self._wait_for_registration(self._limits.register)
@@ -162,19 +168,19 @@ class PluginCheck(HealthStage):
         self._handle_events(1)
         self._kubelet.start()
         waited = self._wait_for_registration(self._limits.restart)
-        self._record(waited=replace(waited, what="restart"))
-        if waited.came:
+        self._record(waited=replace(waited, name="restart"))
+        if waited.reacted:
             self._allocate_after_restart(had_healthy)
-        return waited.came
+        return waited.reacted
 
     def _allocate_after_restart(self, had_healthy: bool) -> None:
         """Wait for healthy devices if there were any before the restart, and allocate one."""
         if had_healthy and not self._healthy_devices():
             healthy = self._wait(lambda: bool(self._healthy_devices()), self._limits.restart)
-            self._record(waited=replace(healthy, what="healthy again"))
+            self._record(waited=replace(healthy, name="healthy again"))
         if (devices := self._healthy_devices()) and not any_timed_out(self.observed.asked):
             self._call_with_retry((self._allocate_call("after restart", devices[0].id),))
-            if self._has_exited() and self._wait_for_registration(self._limits.restart).came:
+            if self._has_exited() and self._wait_for_registration(self._limits.restart).reacted:
                 self._call_with_retry((self._allocate_call("after restart", devices[0].id),))
 
     def _test_unresponsive_kubelet(self) -> bool:
@@ -192,8 +198,8 @@ class PluginCheck(HealthStage):
             self._limits.renamed,
             restart=True,
         )
-        self._record(waited=replace(waited, what="renamed"))
-        if not waited.came:  # The plugin didn't notice the rename, so create the socket normally.
+        self._record(waited=replace(waited, name="renamed"))
+        if not waited.reacted:  # The plugin didn't notice the rename, so create the socket normally.
             self._crash_kubelet()
             self._kubelet.start(silent=True)
             waited = self._wait(
@@ -201,14 +207,14 @@ class PluginCheck(HealthStage):
                 self._limits.restart,
                 restart=True,
             )
-        if waited.came:
+        if waited.reacted:
             self._handle_events(self._limits.held)
         self._crash_kubelet()
         self._handle_events(0.5)
         self._kubelet.start()
         registration_wait = self._wait_for_registration(self._limits.restart)
-        if waited.came:
-            self._record(waited=replace(registration_wait, what="silent"))
+        if waited.reacted:
+            self._record(waited=replace(registration_wait, name="silent"))
         return True
 
     def _test_shutdown(self) -> bool:
@@ -219,7 +225,7 @@ class PluginCheck(HealthStage):
         self._terminating, self._open_stream = True, 0
         self._supervisor.signal(signal.SIGTERM)
         waited = self._wait(lambda: not self._running, self._limits.end)
-        self._record(waited=replace(waited, what="end"))
+        self._record(waited=replace(waited, name="end"))
         self._supervisor.signal(signal.SIGKILL)
         self._wait(lambda: not self._running, max(self._limits.end, 30))
         self.observed = replace(self.observed, left=tuple(sorted(self._plugin_sockets())))
@@ -239,7 +245,7 @@ class PluginCheck(HealthStage):
                 lambda: self._stream_count > streams_before or self._has_exited(), self._limits.renamed
             )
         accepted = self._stream_count > streams_before
-        self._record(waited=replace(registration_wait, what="again", came=accepted))
+        self._record(waited=replace(registration_wait, name="again", reacted=accepted))
         if accepted:
             self._wait(lambda: self._has_list() or self._has_exited(), self._limits.list)
         return True
@@ -255,7 +261,7 @@ class PluginCheck(HealthStage):
             if isinstance(answer, RpcError):
                 self._handle_events(0.2)
                 if self._client is client and not self._has_exited():
-                    self._record(asked=Asked("many", ask.call, answer))
+                    self._record(asked=CallResult("many", ask.call, answer))
                 return
             self._check_utf8("Allocate", answer)
             if call_count % CALLS_PER_BATCH == 0:
@@ -283,8 +289,8 @@ class PluginCheck(HealthStage):
             return self._stream_count > streams_before or self._has_exited()
 
         waited = self._wait(noticed, self._limits.own_socket, poll=0.1)
-        self._record(waited=replace(waited, what="own socket"))
-        if waited.came:
+        self._record(waited=replace(waited, name="own socket"))
+        if waited.reacted:
             self._wait(
                 lambda: self._stream_count > streams_before and self._has_list(),
                 self._limits.renamed,
@@ -298,11 +304,11 @@ class PluginCheck(HealthStage):
         )
         self._handle_events(0)
 
-    def _wait_for_registration(self, seconds: float) -> Waited:
+    def _wait_for_registration(self, seconds: float) -> WaitResult:
         """Wait until the plugin has registered and sent a list. Restart it if it has exited."""
         streams_before = self._stream_count
         waited = self._wait(lambda: self._stream_count > streams_before, seconds, restart=True)
-        if waited.came:
+        if waited.reacted:
             self._wait(lambda: self._has_list(), self._limits.list)
         return waited
 
@@ -310,11 +316,13 @@ class PluginCheck(HealthStage):
         self._open_stream = 0
         self._kubelet.crash()
 
-    def _allocate_call(self, label: str, id_: str) -> Ask:
+    def _allocate_call(self, label: str, id_: str) -> PlannedCall:
         request = AllocateRequest(((id_,),))
-        return Ask(label, Call(self.observed.resource, self._socket, "Allocate", request, self._limits.call))
+        return PlannedCall(
+            label, Call(self.observed.resource, self._socket, "Allocate", request, self._limits.call)
+        )
 
-    def _make_calls(self, batches: Questions) -> None:
+    def _make_calls(self, batches: CallGenerator) -> None:
         """Make each batch of calls that the generator yields, and send the responses back to it.
 
         Stop if the connection is lost, unless an invalid request caused that. If an invalid request crashes the
@@ -335,7 +343,7 @@ class PluginCheck(HealthStage):
                     return
                 batch = batches.send(answers)
 
-    def _call_with_retry(self, batch: tuple[Ask, ...]) -> tuple[Asked, ...]:
+    def _call_with_retry(self, batch: tuple[PlannedCall, ...]) -> tuple[CallResult, ...]:
         """Make a batch of calls concurrently. Retry once if the plugin drops the connection and registers again."""
         for _ in range(2):
             client, streams_before = self._client, self._stream_count
@@ -354,15 +362,17 @@ class PluginCheck(HealthStage):
             self.observed = replace(self.observed, asked=self.observed.asked + answers)
         return answers
 
-    def _send(self, client: PluginClient | None, batch: tuple[Ask, ...]) -> tuple[Asked, ...]:
-        results: dict[int, Asked] = {}
+    def _send(self, client: PluginClient | None, batch: tuple[PlannedCall, ...]) -> tuple[CallResult, ...]:
+        results: dict[int, CallResult] = {}
         if client is None:
-            return tuple(Asked(ask.why, ask.call, NOT_CONNECTED) for ask in batch)
+            return tuple(CallResult(ask.why, ask.call, NOT_CONNECTED) for ask in batch)
         for number, ask in enumerate(batch):
             began = time.monotonic()
 
-            def on_answer(answer: Answer, number: int = number, ask: Ask = ask, began: float = began) -> None:
-                results[number] = Asked(ask.why, ask.call, answer, time.monotonic() - began)
+            def on_answer(
+                answer: Answer, number: int = number, ask: PlannedCall = ask, began: float = began
+            ) -> None:
+                results[number] = CallResult(ask.why, ask.call, answer, time.monotonic() - began)
                 self._events.put(())
 
             client.ask(ask.call, on_answer)
@@ -380,6 +390,6 @@ class PluginCheck(HealthStage):
         ]
 
 
-def _lost_connection(asked: Asked) -> bool:
+def _lost_connection(asked: CallResult) -> bool:
     """Return whether a call failed because the connection was lost."""
     return isinstance(asked.answer, RpcError) and asked.answer.code in CONNECTION_LOST_CODES

@@ -15,7 +15,7 @@ from kubedev.api.messages import (
     RegisterRequest,
     RpcError,
 )
-from kubedev.deviceplugin.checks import DUTIES, Limits, Listed, Registered, judged
+from kubedev.deviceplugin.checks import CHECKS, Limits, ReceivedList, RegistrationAttempt, run_checks
 from kubedev.deviceplugin.checks.observations import HealthChange
 from kubedev.tools.check_plugin.report import allow_failures, as_junit, exit_status, why_incomplete
 from tests.unit.deviceplugin.test_checks import observed, problems
@@ -48,8 +48,8 @@ def test_invalid_utf8_in_any_other_message_fails():
     seen = observed()
     for changed in (
         with_response(PreferredAllocationResponse(((BAD,),))),
-        replace(seen, listed=(*seen.listed, Listed((Device("d0", BAD),)))),
-        replace(seen, registered=(*seen.registered, Registered(RegisterRequest(endpoint=BAD)))),
+        replace(seen, listed=(*seen.listed, ReceivedList((Device("d0", BAD),)))),
+        replace(seen, registered=(*seen.registered, RegistrationAttempt(RegisterRequest(endpoint=BAD)))),
     ):
         assert problems(changed)["utf-8"] == "broken"
 
@@ -74,7 +74,7 @@ FAILED = HealthChange(False, 1, changed=("d0",))
     ],
 )
 def test_health_is_judged_by_the_reaction_to_the_commands(changes, expected):
-    verdicts = judged(DUTIES, replace(observed(), health_changes=changes))
+    verdicts = run_checks(CHECKS, replace(observed(), health_changes=changes))
     assert [each.outcome for each in verdicts if each.duty.key == "health"] == [expected]
 
 
@@ -85,9 +85,9 @@ def test_a_long_timeout_does_not_extend_the_deadlines_of_kubernetes():
 
 def test_a_failure_exits_with_1_and_allowing_it_without_any_allocation_exits_with_2():
     seen = observed(lambda call: RpcError("Internal", "no driver"))
-    verdicts = judged(DUTIES, seen)
+    verdicts = run_checks(CHECKS, seen)
     assert exit_status(verdicts, why_incomplete(seen)) == 1
-    assert exit_status(allow_failures(verdicts, [duty.key for duty in DUTIES]), why_incomplete(seen)) == 2
+    assert exit_status(allow_failures(verdicts, [duty.key for duty in CHECKS]), why_incomplete(seen)) == 2
 
 
 def test_allocating_a_device_that_was_never_listed_does_not_count():
@@ -97,7 +97,7 @@ def test_allocating_a_device_that_was_never_listed_does_not_count():
 
 
 def test_junit_says_why_each_check_was_skipped():
-    verdicts = allow_failures(judged(DUTIES, replace(observed(), invalid_text="bad")), ["utf-8"])
+    verdicts = allow_failures(run_checks(CHECKS, replace(observed(), invalid_text="bad")), ["utf-8"])
     suite = ElementTree.fromstring(as_junit("example.com/gpu", verdicts))
     reasons = {
         case.get("name"): skip.get("message").split(":")[0] for case in suite for skip in case.iter("skipped")

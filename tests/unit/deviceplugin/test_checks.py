@@ -30,16 +30,16 @@ from kubedev.core.device_state import DeviceManagerState
 from kubedev.core.plugin import Plugin, answer, make_devices
 from kubedev.core.registration import register
 from kubedev.deviceplugin.checks import (
-    DUTIES,
-    Asked,
-    Listed,
+    CHECKS,
+    CallResult,
     Observations,
-    Registered,
-    judged,
+    ReceivedList,
+    RegistrationAttempt,
     observe,
-    questions,
+    run_checks,
+    valid_calls,
 )
-from kubedev.deviceplugin.checks.observations import Ended, MemorySize, StreamEnd, Waited
+from kubedev.deviceplugin.checks.observations import MemorySize, PluginExit, StreamEnd, WaitResult
 from kubedev.tools.check_plugin.report import as_json, as_junit, outcome
 from kubedev.wire.memory import MemoryTransport
 from kubedev.wire.memory_plugin import MemoryPlugin
@@ -71,11 +71,11 @@ def observed(
 
 
 def problems(seen: Observations) -> dict[str, str]:
-    return {v.duty.key: v.outcome for v in judged(DUTIES, seen) if v.outcome in ("warning", "broken")}
+    return {v.duty.key: v.outcome for v in run_checks(CHECKS, seen) if v.outcome in ("warning", "broken")}
 
 
 def message_of(seen: Observations, key: str) -> str:
-    return next(verdict.seen for verdict in judged(DUTIES, seen) if verdict.duty.key == key)
+    return next(verdict.seen for verdict in run_checks(CHECKS, seen) if verdict.duty.key == key)
 
 
 def overriding(kind: type, answers: Callable[..., Answer]) -> Answers:
@@ -91,7 +91,7 @@ def containers(make: Callable[[tuple[str, ...]], ContainerAllocateResponse]) -> 
 
 
 def test_a_correct_plugin_passes_every_check_that_can_run_in_memory() -> None:
-    outcomes = {verdict.duty.key: verdict.outcome for verdict in judged(DUTIES, observed())}
+    outcomes = {verdict.duty.key: verdict.outcome for verdict in run_checks(CHECKS, observed())}
     untested = {"memory", "own-socket", "kubelet-restart", "kubelet-renamed", "kubelet-silent", "same-ids"}
     untested |= {"ends", "socket-left", "starts-again", "stays-up", "health"}
     assert {key: outcome for key, outcome in outcomes.items() if outcome != "ok"} == {
@@ -101,8 +101,8 @@ def test_a_correct_plugin_passes_every_check_that_can_run_in_memory() -> None:
 
 
 def test_each_check_has_a_unique_id_a_rule_a_source_and_advice() -> None:
-    assert len({duty.key for duty in DUTIES}) == len(DUTIES)
-    for duty in DUTIES:
+    assert len({duty.key for duty in CHECKS}) == len(CHECKS)
+    for duty in CHECKS:
         assert all((duty.key, duty.asks, duty.source, duty.advice))
         assert duty.stage in ("start", "calls", "restart", "silent", "end", "whole")
 
@@ -126,7 +126,7 @@ def test_the_checks_work_over_the_memory_transport() -> None:
     assert isinstance(options, DevicePluginOptions)
     seen = observe(requests[0], None, options, lists, client.call)
     assert problems(seen) == {}
-    assert {v.duty.key for v in judged(DUTIES, seen) if v.outcome == "ok"} >= {
+    assert {v.duty.key for v in run_checks(CHECKS, seen) if v.outcome == "ok"} >= {
         "allocate-all",
         "preferred-choice",
         "health",
@@ -135,8 +135,8 @@ def test_the_checks_work_over_the_memory_transport() -> None:
 
 def test_reports_stay_valid_whatever_a_plugin_prints() -> None:
     hostile = '\x1b[31m\x00\udcff\ufffe<&>"\n'
-    seen = replace(Observations(hostile), ended=(Ended("start", 1, hostile),))
-    verdicts = judged(DUTIES, seen)
+    seen = replace(Observations(hostile), ended=(PluginExit("start", 1, hostile),))
+    verdicts = run_checks(CHECKS, seen)
     suite = ElementTree.fromstring(as_junit(hostile, verdicts))
     failures = [case.find("failure") for case in suite]
     assert [failure.get("message") for failure in failures if failure is not None]
@@ -169,7 +169,7 @@ def test_a_rejected_registration_fails_the_matching_check(changed: dict[str, str
 
     _, error = run_to_completion(register(DeviceManagerState(), request, "/plugins", 1), called_back)
     assert error
-    seen = Observations(GPU, "/plugins", registered=(Registered(request, error, serving=False),))
+    seen = Observations(GPU, "/plugins", registered=(RegistrationAttempt(request, error, serving=False),))
     assert problems(seen) == {key: "broken"}
 
 
@@ -230,7 +230,7 @@ def test_a_device_that_never_recovers_is_a_warning() -> None:
 
 
 def test_losing_all_healthy_devices_in_a_kubelet_restart_fails() -> None:
-    seen = replace(observed(), waited=(Waited("healthy again", 30, False),))
+    seen = replace(observed(), waited=(WaitResult("healthy again", 30, False),))
     assert problems(seen) == {"health": "broken"}
 
 
@@ -320,7 +320,7 @@ def test_allocate_may_only_reject_requests_that_no_kubelet_sends() -> None:
 
 def test_crashing_on_an_invalid_request_is_a_warning() -> None:
     for why in ("unknown", "empty"):
-        seen = replace(observed(), started=True, ended=(Ended(why, 2, "panic: index out of range"),))
+        seen = replace(observed(), started=True, ended=(PluginExit(why, 2, "panic: index out of range"),))
         assert problems(seen) == {f"allocate-{why}": "warning"}
         assert "panic" in message_of(seen, f"allocate-{why}")
 
@@ -369,7 +369,7 @@ def test_an_optional_call_must_succeed_only_if_the_options_ask_for_it() -> None:
 
 def test_the_kubelet_never_offers_less_than_it_asks_for() -> None:
     for count in range(1, 6):
-        conversation = questions(GPU, "s", make_devices(count), BOTH)
+        conversation = valid_calls(GPU, "s", make_devices(count), BOTH)
         batch = next(conversation, None)
         while batch:
             for ask in batch:
@@ -379,7 +379,7 @@ def test_the_kubelet_never_offers_less_than_it_asks_for() -> None:
                     assert set(asked.must_include_device_ids) <= set(asked.available_device_ids)
                     assert len(asked.must_include_device_ids) <= asked.allocation_size
             try:
-                batch = conversation.send(tuple(Asked(a.why, a.call, Empty()) for a in batch))
+                batch = conversation.send(tuple(CallResult(a.why, a.call, Empty()) for a in batch))
             except StopIteration:
                 batch = None
 
@@ -404,26 +404,32 @@ def test_only_steady_memory_growth_is_reported(sizes: tuple[int, ...], outcome: 
 
 
 def test_ignoring_a_deleted_socket_fails_only_if_restarts_are_missed_too() -> None:
-    unnoticed = Waited("own socket", 8, False)
-    assert problems(replace(observed(), waited=(unnoticed, Waited("restart", 10, True)))) == {
+    unnoticed = WaitResult("own socket", 8, False)
+    assert problems(replace(observed(), waited=(unnoticed, WaitResult("restart", 10, True)))) == {
         "own-socket": "warning"
     }
-    both = replace(observed(), waited=(unnoticed, Waited("restart", 30, False)))
+    both = replace(observed(), waited=(unnoticed, WaitResult("restart", 30, False)))
     assert problems(both) == {"own-socket": "broken", "kubelet-restart": "broken"}
 
 
 def test_exiting_with_the_kubelet_is_only_a_warning() -> None:
     for stage, key in (("restart", "kubelet-restart"), ("silent", "kubelet-silent")):
-        waits = (Waited("restart", 1, True), Waited("renamed", 1, True), Waited("silent", 1, True))
-        seen = replace(observed(), started=True, waited=waits, ended=(Ended(stage, 1),))
+        waits = (
+            WaitResult("restart", 1, True),
+            WaitResult("renamed", 1, True),
+            WaitResult("silent", 1, True),
+        )
+        seen = replace(observed(), started=True, waited=waits, ended=(PluginExit(stage, 1),))
         assert problems(seen) == {key: "warning"}
-    assert problems(replace(observed(), started=True, ended=(Ended("calls", 1),))) == {"stays-up": "broken"}
+    assert problems(replace(observed(), started=True, ended=(PluginExit("calls", 1),))) == {
+        "stays-up": "broken"
+    }
 
 
 def test_device_ids_must_survive_a_restart() -> None:
     def after(*devices: Device) -> Observations:
         seen = observed()
-        return replace(seen, listed=(*seen.listed, Listed(devices, 2, stage="restart")))
+        return replace(seen, listed=(*seen.listed, ReceivedList(devices, 2, stage="restart")))
 
     assert problems(after(*DEVICES)) == {}
     assert problems(after(*DEVICES, Device("new"))) == {}

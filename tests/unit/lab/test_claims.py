@@ -274,7 +274,7 @@ def test_fork_ignores_allocations_made_after_its_starting_step(lab: Lab) -> None
 
 
 def test_invalid_driver_arguments_are_rejected_with_a_reason(lab: Lab) -> None:
-    with pytest.raises(ValueError, match="expected one value of switch, or 4, one for each device"):
+    with pytest.raises(ValueError, match="switch must be a single value, or a list of 4 values"):
         lab.driver(RESOURCE, "gpu-node-1", attributes={"switch": [0, 1]})
     with pytest.raises(ValueError, match="a valid C identifier must start with"):
         lab.driver(RESOURCE, "gpu-node-1", attributes={"my-switch": 0})

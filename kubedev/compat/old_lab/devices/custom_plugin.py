@@ -15,8 +15,8 @@ from kubedev.compat.old_lab.stepper import Turns
 from kubedev.compat.old_views.devices.plugin_checks import Owed, duties_picture, owed
 from kubedev.core.custom_plugin import METHODS, CustomPlugin
 from kubedev.core.plugin import from_custom_plugin
-from kubedev.deviceplugin.checks import DUTIES, Verdict
-from kubedev.deviceplugin.custom_plugin_source import source
+from kubedev.deviceplugin.checks import CHECKS, Verdict
+from kubedev.deviceplugin.custom_plugin_source import plugin_source as source
 from kubedev.lab.run.lookup import node_name
 from kubedev.lab.run.served_plugin import ServedPlugin
 from kubedev.lab.session import Lab
@@ -78,7 +78,7 @@ def broken(cls: Callable[[], object]) -> list[str]:
 def draw(cls: Callable[[], object], opened: str = "") -> Picture:
     """The duties as a picture."""
     name = getattr(cls, "__name__", str(cls))
-    others = ", ".join(duty.key for duty in DUTIES if duty not in in_memory_checks())
+    others = ", ".join(duty.key for duty in CHECKS if duty not in in_memory_checks())
     return duties_picture(
         ui_text("duties.title", name=name), judge(cls), opened, ui_text("duties.others", keys=others)
     )
