@@ -32,7 +32,7 @@ __all__ = [
     "default_namespace",
     "default_node",
     "default_pod",
-    "is_stored",
+    "is_from_api_server",
     "resolve_priority",
     "without_claims",
 ]
@@ -114,9 +114,8 @@ def merge_label_keys(constraint: TopologySpreadConstraint, labels: Labels) -> To
     selector = constraint.label_selector
     if selector is None:
         return constraint
-    existing_keys = {
-        expression.key for expression in selector.match_expressions
-    }  # An API server may have added these keys already.
+    # An API server may have added these keys already.
+    existing_keys = {expression.key for expression in selector.match_expressions}
     keys = [key for key in constraint.match_label_keys if key in labels and key not in existing_keys]
     expressions = (
         *selector.match_expressions,
@@ -125,20 +124,20 @@ def merge_label_keys(constraint: TopologySpreadConstraint, labels: Labels) -> To
     return replace(constraint, label_selector=replace(selector, match_expressions=expressions))
 
 
-def default_pod_level_resources(pod: Pod, given: PodLevelResources) -> PodLevelResources:
+def default_pod_level_resources(pod: Pod, resources: PodLevelResources) -> PodLevelResources:
     """Fill in `spec.resources`. Go: `defaultHugePagePodLimits`, `defaultPodRequests`.
 
     If the pod has any pod-level limit, each missing request defaults to the total of the containers' requests. If no
     container requests that resource, it defaults to the pod's limit.
     """
-    if not given.requests and not given.limits:
-        return given
+    if not resources.requests and not resources.limits:
+        return resources
     # A container's request for huge pages always equals its limit, so this total serves for both.
     total = pod_requests(replace(pod, overhead={}, gates=frozenset()))
     huge_pages = {name: amount for name, amount in total.items() if is_huge_page_resource_name(name)}
     limits = {
-        **{name: amount for name, amount in huge_pages.items() if name not in given.requests},
-        **given.limits,
+        **{name: amount for name, amount in huge_pages.items() if name not in resources.requests},
+        **resources.limits,
     }
     container_totals = (
         {name: amount for name, amount in total.items() if name not in huge_pages} if limits else {}
@@ -146,7 +145,7 @@ def default_pod_level_resources(pod: Pod, given: PodLevelResources) -> PodLevelR
     defaults = {
         name: amount for name, amount in {**limits, **container_totals}.items() if is_pod_level_resource(name)
     }
-    return PodLevelResources(round_up_list({**defaults, **given.requests}), round_up_list(limits))
+    return PodLevelResources(round_up_list({**defaults, **resources.requests}), round_up_list(limits))
 
 
 @lru_cache(maxsize=256)  # lets pods from the same template keep sharing their containers
@@ -184,7 +183,7 @@ def without_claims(pod: Pod) -> Pod:
     )
 
 
-def is_stored(manifest: Manifest) -> bool:
+def is_from_api_server(manifest: Manifest) -> bool:
     """Return whether an object came from an API server, which gives every object a UID and a resourceVersion."""
     metadata = manifest.get("metadata")
     return isinstance(metadata, Mapping) and bool(metadata.get("uid") or metadata.get("resourceVersion"))

@@ -45,7 +45,7 @@ class Fields:
             raise FieldError(path or "(the document)", expected("an object (key: value lines)", value))
         return cls(value, path)
 
-    def at(self, key: object) -> str:
+    def path_of(self, key: object) -> str:
         """Return the full path of a field."""
         return f"{self.path}.{key}" if self.path else str(key)
 
@@ -57,7 +57,7 @@ class Fields:
         """Read a string. Return `default` if it is missing, null, or empty."""
         value = self.values.get(key)
         if value is not None and not isinstance(value, str):
-            raise FieldError(self.at(key), expected("a string", value) + ": put it in quotes")
+            raise FieldError(self.path_of(key), expected("a string", value) + ": put it in quotes")
         return value or default
 
     def integer(self, key: str, default: int = 0, bits: int = 32) -> int:
@@ -66,11 +66,11 @@ class Fields:
         if value is None:
             return default
         if isinstance(value, bool) or not isinstance(value, int):
-            raise FieldError(self.at(key), expected("a whole number, without quotes", value))
+            raise FieldError(self.path_of(key), expected("a whole number, without quotes", value))
         if not -(1 << bits - 1) <= value < 1 << bits - 1:
             largest = (1 << bits - 1) - 1
             raise FieldError(
-                self.at(key), expected(f"a whole number from {-largest - 1} to {largest}", value)
+                self.path_of(key), expected(f"a whole number from {-largest - 1} to {largest}", value)
             )
         return value
 
@@ -82,7 +82,7 @@ class Fields:
         """Read a boolean. A missing one is false."""
         value = self.values.get(key)
         if value is not None and not isinstance(value, bool):
-            raise FieldError(self.at(key), expected("true or false, without quotes", value))
+            raise FieldError(self.path_of(key), expected("true or false, without quotes", value))
         return bool(value)
 
     def time(self, key: str) -> float | None:
@@ -95,21 +95,21 @@ class Fields:
                 return datetime.fromisoformat(text).timestamp()
         except ValueError:  # an impossible date, such as January 32
             pass
-        raise FieldError(self.at(key), expected("a time such as 2024-01-31T12:00:00Z", text))
+        raise FieldError(self.path_of(key), expected("a time such as 2024-01-31T12:00:00Z", text))
 
     def child(self, key: str) -> "Fields":
         """Read a nested object. A missing one is empty."""
-        return Fields.of(self.values.get(key), self.at(key))
+        return Fields.of(self.values.get(key), self.path_of(key))
 
     def children(self, key: str) -> list["Fields"]:
         """Read a list of objects."""
-        return [Fields.of(item, f"{self.at(key)}[{i}]") for i, item in enumerate(self.items(key))]
+        return [Fields.of(item, f"{self.path_of(key)}[{i}]") for i, item in enumerate(self.items(key))]
 
     def items(self, key: str) -> list[Any]:
         """Read a list without checking its items."""
         value = self.values.get(key)
         if value is not None and not isinstance(value, list | tuple):
-            raise FieldError(self.at(key), expected("a list (lines that start with -)", value))
+            raise FieldError(self.path_of(key), expected("a list (lines that start with -)", value))
         return list(value or ())
 
     def texts(self, key: str) -> tuple[str, ...]:
@@ -117,7 +117,9 @@ class Fields:
         items = self.items(key)
         for i, item in enumerate(items):
             if not isinstance(item, str):
-                raise FieldError(f"{self.at(key)}[{i}]", expected("a string", item) + ": put it in quotes")
+                raise FieldError(
+                    f"{self.path_of(key)}[{i}]", expected("a string", item) + ": put it in quotes"
+                )
         return tuple(items)
 
     def text_map(self, key: str) -> dict[str, str]:
@@ -125,7 +127,9 @@ class Fields:
         child = self.child(key)
         for name in child.values:
             if not isinstance(name, str):
-                raise FieldError(child.at(name), expected("a string as the key", name) + ": put it in quotes")
+                raise FieldError(
+                    child.path_of(name), expected("a string as the key", name) + ": put it in quotes"
+                )
         return {name: child.text(name) for name in child.values}
 
     def quantities(self, key: str) -> dict[str, Quantity]:
@@ -137,7 +141,7 @@ class Fields:
 
     def quantity(self, key: str) -> Quantity:
         """Read a quantity. A missing one is zero."""
-        return read_quantity(self.values.get(key), self.at(key))
+        return read_quantity(self.values.get(key), self.path_of(key))
 
 
 def read_quantity(value: object, path: str) -> Quantity:

@@ -38,7 +38,7 @@ def _replacer_of(cls: type) -> Callable[[type, Any, dict[str, Any]], Any]:
     if any(field.kw_only for field in fields(cls)):
         raise TypeError(f"{cls.__name__} has keyword-only fields, so use dataclasses.replace for it")
     names = [field.name for field in fields(cls) if field.init]
-    parts = {name: f"changes.pop({name!r}) if {name!r} in changes else value.{name}" for name in names}
+    expressions = {name: f"changes.pop({name!r}) if {name!r} in changes else value.{name}" for name in names}
     slots: dict[str, Any] = {f"set_{field.name}": getattr(cls, field.name, None) for field in fields(cls)}
     scope: dict[str, Any]
     if (
@@ -46,11 +46,11 @@ def _replacer_of(cls: type) -> Callable[[type, Any, dict[str, Any]], Any]:
         or len(names) < len(slots)
         or not all(map(ismemberdescriptor, slots.values()))
     ):
-        lines, scope = [f"return cls({', '.join(parts.values())})"], {}
+        lines, scope = [f"return cls({', '.join(expressions.values())})"], {}
     else:
         lines = [
             "made = new(cls)",
-            *(f"set_{name}(made, {part})" for name, part in parts.items()),
+            *(f"set_{name}(made, {part})" for name, part in expressions.items()),
             "return made",
         ]
         scope = {"new": object.__new__} | {name: slot.__set__ for name, slot in slots.items()}

@@ -18,8 +18,14 @@ from kubedev.api.field_reader import FieldError, Fields
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Node, Pod
 from kubedev.api.parsing.custom_workloads import is_custom_workload, is_suspended, unmodeled_placement
-from kubedev.api.parsing.decode_object import GATE_IS_OFF, RefusedError, notes_on, read, read_custom_workload
-from kubedev.api.parsing.kinds import Object, Values, is_of_devices, known_type, name_of
+from kubedev.api.parsing.decode_object import (
+    DRA_IS_OFF,
+    InvalidObjectError,
+    decode_object,
+    object_notes,
+    read_custom_workload,
+)
+from kubedev.api.parsing.kinds import Object, Values, is_dra_api_version, known_type, name_of
 from kubedev.api.parsing.limits import MAX_MANIFEST_BYTES, InputError, check_pod_count, check_size
 from kubedev.api.parsing.pasted_text import Remarks
 from kubedev.api.parsing.reader import objects_in, read_documents
@@ -40,7 +46,7 @@ CONFIGURATIONS = {
     ("kubescheduler.config.k8s.io/v1", "KubeSchedulerConfiguration"): "the scheduler",
 }
 """The kinds that are configuration files rather than API objects, and the component that reads each."""
-TEMPLATE = re.compile(r"\{\{.{0,200}?\}\}")
+HELM_TEMPLATE = re.compile(r"\{\{.{0,200}?\}\}")
 
 
 class ManifestError(ValueError):
@@ -80,8 +86,8 @@ class Manifests:
 
     def __repr__(self) -> str:
         descriptions = [f"{type(obj).__name__} {obj.name}" for obj in self.objects]
-        more = f", and {len(descriptions) - 8} more" if len(descriptions) > 8 else ""
-        return f"<Manifests: {', '.join(descriptions[:8]) or 'nothing'}{more}>"
+        remainder = f", and {len(descriptions) - 8} more" if len(descriptions) > 8 else ""
+        return f"<Manifests: {', '.join(descriptions[:8]) or 'nothing'}{remainder}>"
 
     def of_type(self, wanted: type[T]) -> tuple[T, ...]:
         """Return the objects of one type."""
@@ -156,7 +162,7 @@ class _Location:
             raise
         except InputError as error:
             raise ManifestError(self.source, self.document.number, str(error)) from None
-        except RefusedError as error:
+        except InvalidObjectError as error:
             problem = _list_problems(error, lambda field: line_of(self.document, prefix + field))
         except FieldError as error:
             field = error.field if error.field.startswith(self.path) else prefix + error.field
@@ -213,7 +219,7 @@ class Loader:
             raise ManifestError(source, 0, str(error)) from None
         except YAMLError as error:
             hint = _template_hint(text)
-            if error.syntax and not hint:
+            if error.is_syntax_error and not hint:
                 hint = ". Check whether the file is cut off or indented with tabs."
             raise ManifestError(source, 0, f"error converting YAML to JSON: yaml: {error}{hint}") from None
         except RecursionError:
@@ -258,8 +264,11 @@ class Loader:
         # A prediction is useful even if the cluster doesn't serve this apiVersion, so skip that check.
         object_type = known_type(values, self._dra_enabled, None if self._what_if else self._gates)
         version, kind = values["apiVersion"], values["kind"]
-        where, what = f"{location.source}, document {location.document.number}", f"{kind} {name_of(values)}"
-        gate_is_off = not self._dra_enabled and is_of_devices(version)
+        where, subject = (
+            f"{location.source}, document {location.document.number}",
+            f"{kind} {name_of(values)}",
+        )
+        gate_is_off = not self._dra_enabled and is_dra_api_version(version)
         if (version, kind) in self._readers:
             self._configurations.append(self._readers[version, kind](values))
         elif (object_type is not None and not gate_is_off) or is_custom_workload(version, kind):
@@ -269,7 +278,7 @@ class Loader:
             )
             if not (self._what_if and kind == "DaemonSet"):  # the caller expands it
                 self._remarks.notes.extend(
-                    f"{where}: {n}" for n in notes_on(values, self._dra_enabled, self._gates)
+                    f"{where}: {n}" for n in object_notes(values, self._dra_enabled, self._gates)
                 )
         else:
             self._skipped.append(Skipped(kind, name_of(values), version))
@@ -279,7 +288,7 @@ class Loader:
                     f"{where}: {kind} was skipped, because it is a file for {reader}, not an API object"
                 )
             elif gate_is_off:
-                self._remarks.note(f"{where}: {what} is not loaded: {GATE_IS_OFF}")
+                self._remarks.note(f"{where}: {subject} was skipped, because {DRA_IS_OFF}")
 
     def _with_name_and_namespace(self, values: Values) -> Values:
         metadata = Fields.of(values).child("metadata")
@@ -293,21 +302,21 @@ class Loader:
     def _expand(self, values: Values, object_type: type[Object] | None, where: str) -> list[Object]:
         """Return an object followed by the pods and claims that it creates."""
         if object_type is not None and object_type is not Workload:
-            return read(values, object_type, self._dra_enabled, self._gates)
-        what = f"{values['kind']} {name_of(values)}"
+            return decode_object(values, object_type, self._dra_enabled, self._gates)
+        subject = f"{values['kind']} {name_of(values)}"
         if object_type is None:
             objects: list[Object] = [*read_custom_workload(values, self._dra_enabled, self._gates)]
         else:
-            objects = read(values, object_type, self._dra_enabled, self._gates, resume=self._what_if)
+            objects = decode_object(values, object_type, self._dra_enabled, self._gates, resume=self._what_if)
         for setting in unmodeled_placement(values):
-            self._remarks.doubt(f"{what} uses {setting}, which kubedev doesn't model.")
+            self._remarks.doubt(f"{subject} uses {setting}, which kubedev doesn't model.")
         if is_suspended(values) and self._what_if:
-            self._remarks.note(f"{what} is suspended. kubedev shows what would happen once it is resumed.")
+            self._remarks.note(f"{subject} is suspended. kubedev shows what would happen once it is resumed.")
         elif is_suspended(values):
-            self._remarks.note(f"{where}: {what} is suspended, so it has no pods")
+            self._remarks.note(f"{where}: {subject} is suspended, so it has no pods")
             return objects if object_type else []
         elif values["kind"] != "DaemonSet" and self._what_if and not any(isinstance(o, Pod) for o in objects):
-            self._remarks.note(f"{what} has no replicas, so it creates no pods.")
+            self._remarks.note(f"{subject} has no replicas, so it creates no pods.")
         return objects
 
     def _store(self, source: str, key: Key, objects: list[Object]) -> None:
@@ -343,20 +352,21 @@ def _at_line(line: int) -> str:
     return f" (line {line})" if line else ""
 
 
-def _list_problems(error: RefusedError, line: Callable[[str], int]) -> str:
+def _list_problems(error: InvalidObjectError, line_of_field: Callable[[str], int]) -> str:
     """Describe each invalid field, with its line and a hint."""
     sentences = [
-        f"{problem}{_at_line(line(problem.field))}" + (f". Hint: {problem.advice}" if problem.advice else "")
+        f"{problem}{_at_line(line_of_field(problem.field))}"
+        + (f". Hint: {problem.advice}" if problem.advice else "")
         for problem in error.problems
     ]
     if len(sentences) == 1:
-        return f"{error.label} {sentences[0]}"
-    return "\n  * ".join((error.label, *sentences))
+        return f"{error.heading} {sentences[0]}"
+    return "\n  * ".join((error.heading, *sentences))
 
 
 def _template_hint(text: str) -> str:
     """Return advice for a text that looks like an unrendered Helm template, or "" for any other text."""
-    if match := TEMPLATE.search(text):
+    if match := HELM_TEMPLATE.search(text):
         line = text.count("\n", 0, match.start()) + 1
-        return f"\n  line {line} holds a template, {match[0]}. Render the chart first, with `helm template CHART`."
+        return f"\n  line {line} has the template {match[0]}. Render the chart first, with `helm template CHART`."
     return ""

@@ -138,20 +138,22 @@ def qualified_name_problems(value: str) -> list[str]:
 
 def dns_label_problems(value: str) -> list[str]:
     """List the reasons why a string isn't a DNS label, the format of container names. Go: `IsDNS1123Label`."""
-    return text_problems(value, LABEL, MAX_LABEL, LABEL_ERROR)
+    return length_and_pattern_problems(value, LABEL, MAX_LABEL, LABEL_ERROR)
 
 
 def dns_subdomain_problems(value: str) -> list[str]:
     """List the reasons why a string isn't a DNS subdomain, the format of pod names. Go: `IsDNS1123Subdomain`."""
-    return text_problems(value, SUBDOMAIN, MAX_SUBDOMAIN, SUBDOMAIN_ERROR)
+    return length_and_pattern_problems(value, SUBDOMAIN, MAX_SUBDOMAIN, SUBDOMAIN_ERROR)
 
 
 def label_value_problems(value: str) -> list[str]:
     """List the reasons why a string isn't a valid label value. Go: `IsValidLabelValue`."""
-    return text_problems(value, f"({NAME})?", MAX_NAME, LABEL_VALUE_ERROR)
+    return length_and_pattern_problems(value, f"({NAME})?", MAX_NAME, LABEL_VALUE_ERROR)
 
 
-def text_problems(value: str, pattern: str, max_length: int, mismatch_message: str) -> list[str]:
+def length_and_pattern_problems(
+    value: str, pattern: str, max_length: int, mismatch_message: str
+) -> list[str]:
     """Return a message if a string has more than `max_length` bytes, and another if it doesn't match `pattern`."""
     problems = []
     if len(value.encode()) > max_length:

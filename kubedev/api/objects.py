@@ -31,7 +31,7 @@ __all__ = [
     "Pod",
     "PodResourceClaim",
     "ResourceList",
-    "resizable",
+    "resizable_requests",
 ]
 
 Manifest = Mapping[str, Any]
@@ -249,7 +249,9 @@ class Pod:
             creation_timestamp=metadata.time("creationTimestamp"),
             deletion_timestamp=metadata.time("deletionTimestamp"),
             **spec_fields,
-            resize=Resize.read(status, resizable(spec_fields["containers"], spec_fields["init_containers"])),
+            resize=Resize.read(
+                status, resizable_requests(spec_fields["containers"], spec_fields["init_containers"])
+            ),
             resource_claim_statuses={
                 claim.text("name"): claim.text("resourceClaimName") or None
                 for claim in status.children("resourceClaimStatuses")
@@ -265,7 +267,7 @@ class Pod:
         )
 
 
-def resizable(
+def resizable_requests(
     containers: Iterable[Container], init_containers: Iterable[Container]
 ) -> dict[str, ResourceList]:
     """Return the requests of the containers that can be resized in place: app containers and sidecars."""

@@ -27,11 +27,11 @@ GUARANTEED, BURSTABLE, BEST_EFFORT = "Guaranteed", "Burstable", "BestEffort"
 class QOSRule(StrEnum):
     """The rules that can decide the QoS class, in the order they are checked."""
 
-    STATUS = "the class stands in the pod's status"
+    STATUS = "the pod's status already has a class"
     POD_LEVEL = "the pod-level resources decide"
     NOTHING_SET = "no container requests or limits CPU or memory"
-    LIMIT_MISSING = "not every container limits both CPU and memory"
-    REQUEST_DIFFERS = "requests and limits of the pod are not equal"
+    LIMIT_MISSING = "not every container has both a CPU and a memory limit"
+    REQUEST_DIFFERS = "the pod's requests and limits are not equal"
     ALL_EQUAL = "every container limits CPU and memory, and requests are equal to limits"
 
 
@@ -90,16 +90,16 @@ def _qos(
 
     if not requests and not limits:
         return decide(BEST_EFFORT, QOSRule.NOTHING_SET)
-    if because := missing_limit(containers):
+    if because := describe_missing_limit(containers):
         return decide(BURSTABLE, QOSRule.LIMIT_MISSING, because)
-    if because := difference(requests, limits):
+    if because := describe_mismatch(requests, limits):
         return decide(BURSTABLE, QOSRule.REQUEST_DIFFERS, because)
     return decide(GUARANTEED, QOSRule.ALL_EQUAL)
 
 
 def _pod_level_qos(requests: ResourceList, limits: ResourceList) -> QOSDecision:
     missing = " and ".join(name for name in QOS_RESOURCES if name not in limits)
-    because = f"spec.resources has no limit for {missing}" if missing else difference(requests, limits)
+    because = f"spec.resources has no limit for {missing}" if missing else describe_mismatch(requests, limits)
     qos_class = BEST_EFFORT if not (requests or limits) else BURSTABLE if because else GUARANTEED
     return QOSDecision(qos_class, QOSRule.POD_LEVEL, because, requests, limits)
 
@@ -117,7 +117,7 @@ def sum_lists(lists: Iterable[ResourceList]) -> ResourceList:
     return total
 
 
-def missing_limit(containers: Iterable[Container]) -> str:
+def describe_missing_limit(containers: Iterable[Container]) -> str:
     """Describe the first container that lacks a CPU or memory limit, or return "" if there is none."""
     for container in containers:
         missing = [name for name in QOS_RESOURCES if name not in qos_amounts(container.limits)]
@@ -126,7 +126,7 @@ def missing_limit(containers: Iterable[Container]) -> str:
     return ""
 
 
-def difference(requests: ResourceList, limits: ResourceList) -> str:
+def describe_mismatch(requests: ResourceList, limits: ResourceList) -> str:
     """Describe the first resource whose total request and limit differ, or return "" if there is none."""
     for name in QOS_RESOURCES:
         if name not in requests:

@@ -33,7 +33,7 @@ __all__ = ["MILLI", "NANO", "Format", "Quantity", "QuantityError"]
 NANO, MILLI = -9, -3
 MAX_LENGTH = 10_000
 """The maximum number of digits in a quantity, written out in full. Go has no limit, and just gets very slow."""
-CHECKED_SHIFTS = (1, 2, 3, 6, 9)
+WRAPPING_SHIFTS = (1, 2, 3, 6, 9)
 """The exponents n for which multiplying by 10^n wraps around on overflow.
 
 For others, Go's `positiveScaleInt64` gives 0.
@@ -154,7 +154,7 @@ class Quantity:
             return cls()
         if isinstance(value, bool) or not isinstance(value, str | int | float):
             raise QuantityError(WRONG_FORMAT)
-        return cls.parse(value.strip(GO_SPACES) if isinstance(value, str) else number_text(value))
+        return cls.parse(value.strip(GO_SPACES) if isinstance(value, str) else format_json_number(value))
 
     @classmethod
     def _narrow(
@@ -214,7 +214,7 @@ class Quantity:
         if shift > MAX_DIGITS or (shift and self.mantissa == MIN_INT64):
             return 0
         result = self.mantissa * power_of_ten(shift)
-        return result if fits_int64(result) else wrap_int64(result) if shift in CHECKED_SHIFTS else 0
+        return result if fits_int64(result) else wrap_int64(result) if shift in WRAPPING_SHIFTS else 0
 
     def rounded_up(self, scale: int) -> int:
         """Return the number in units of `10**scale`, rounded away from zero. This never overflows."""
@@ -245,9 +245,8 @@ class Quantity:
             return "0"
         if self.format is Format.BINARY_SI and self._is_binary():
             number = self.rounded_up(0)
-            can_negate = (
-                self.wide or number != MIN_INT64
-            )  # Go negates the number first, which overflows for -2^63
+            # Go negates the number first, which overflows for -2^63.
+            can_negate = self.wide or number != MIN_INT64
             number, times = remove_factors(number, 1024) if can_negate else (number, 0)
             return f"{format_all_digits(number)}{BINARY_NAMES.get(times, '')}"
         number, times = remove_factors(self.mantissa, 10)
@@ -259,9 +258,9 @@ class Quantity:
 
     def _is_binary(self) -> bool:
         """Return whether a binary suffix can be used. That takes a whole number whose magnitude is at least 1024."""
-        small = Quantity(-1024) < self < Quantity(1024)
-        whole = self.exponent >= 0 or self.mantissa % power_of_ten(-self.exponent) == 0
-        return whole and not small
+        is_small = Quantity(-1024) < self < Quantity(1024)
+        is_whole = self.exponent >= 0 or self.mantissa % power_of_ten(-self.exponent) == 0
+        return is_whole and not is_small
 
     def as_dec(self) -> str:
         """Format the quantity as a decimal number without a suffix. Go: `AsDec().String()`."""
@@ -361,7 +360,7 @@ def is_narrow(digits: str, places: int, scale: int, exponent: int, format: Forma
     return len(digits) <= MAX_DIGITS and scale >= NANO
 
 
-def number_text(number: float) -> str:
+def format_json_number(number: float) -> str:
     """Format a number as Go's encoding/json does, which treats anything that isn't an int64 as a float64."""
     if isinstance(number, int) and fits_int64(number):
         return str(number)

@@ -41,13 +41,13 @@ __all__ = [
     "pod_arithmetic",
     "pod_level_resources",
     "pod_requests",
-    "summed",
+    "sum_resources",
 ]
 
 DEFAULT_MILLI_CPU_REQUEST = 100
 DEFAULT_MEMORY_REQUEST = 200 * 1024 * 1024
 ZERO = Quantity()
-NON_MISSING: ResourceList = {
+SCORING_DEFAULTS: ResourceList = {
     CPU: Quantity(DEFAULT_MILLI_CPU_REQUEST, MILLI),
     MEMORY: Quantity(DEFAULT_MEMORY_REQUEST),
 }
@@ -243,7 +243,7 @@ class Resource:
 
     def add(self, quantities: ResourceList) -> Self:
         """Add a resource list, ignoring names that are neither built-in nor scalar resources. Go: `Add`."""
-        other = whole_numbers(quantities)
+        other = to_integer_resource(quantities)
         pods = quantities[PODS].value() if PODS in quantities else 0
         return self.plus(replace(other, allowed_pod_number=pods))
 
@@ -252,7 +252,7 @@ class Resource:
 
         If `plain` is true, huge quantities keep their real value instead of overflowing int64. Go: `SetMaxResource`.
         """
-        other = whole_numbers(quantities, plain)
+        other = to_integer_resource(quantities, plain)
         scalars = dict(self.scalar_resources)
         for name, number in other.scalar_resources.items():
             scalars[name] = max(scalars.get(name, 0), number)
@@ -290,7 +290,7 @@ class Resource:
         return self.allowed_pod_number if name == PODS else self.scalar_resources.get(name, 0)
 
 
-def summed(resources: Sequence[Resource]) -> Resource:
+def sum_resources(resources: Sequence[Resource]) -> Resource:
     """Add up many Resources at once. The result is the same as repeated `plus`, even on int64 overflow."""
     scalars: dict[str, int] = {}
     for resource in resources:
@@ -305,7 +305,7 @@ def summed(resources: Sequence[Resource]) -> Resource:
     )
 
 
-def whole_numbers(quantities: ResourceList, unbounded: bool = False) -> Resource:
+def to_integer_resource(quantities: ResourceList, unbounded: bool = False) -> Resource:
     """Convert a resource list to integers, without the pod count. They overflow int64 unless `unbounded` is true."""
 
     def number(name: str, scale: int = 0) -> int:
@@ -331,9 +331,11 @@ def calculate_resource(pod: Pod) -> tuple[Resource, Resource]:
     if pod.gates:
         arithmetic = pod_arithmetic(pod)
         # With pod-level requests, a default applies only if nothing in the pod requests that resource.
-        missing = {name: amount for name, amount in NON_MISSING.items() if name not in arithmetic.total}
-        non_zero = whole_numbers(pod_arithmetic(pod, missing if arithmetic.pod_level else NON_MISSING).total)
-        return whole_numbers(arithmetic.total), Resource(non_zero.milli_cpu, non_zero.memory)
+        missing = {name: amount for name, amount in SCORING_DEFAULTS.items() if name not in arithmetic.total}
+        non_zero = to_integer_resource(
+            pod_arithmetic(pod, missing if arithmetic.pod_level else SCORING_DEFAULTS).total
+        )
+        return to_integer_resource(arithmetic.total), Resource(non_zero.milli_cpu, non_zero.memory)
     return _requests_and_scoring_defaults(
         IdentityKey(pod.containers), IdentityKey(pod.init_containers), IdentityKey(pod.overhead)
     )
@@ -346,9 +348,9 @@ def _requests_and_scoring_defaults(
     overhead_key: IdentityKey[ResourceList],
 ) -> tuple[Resource, Resource]:
     keys = containers_key, init_containers_key, overhead_key
-    non_zero = whole_numbers(_arithmetic(*keys, IdentityKey(NON_MISSING)).total)
+    non_zero = to_integer_resource(_arithmetic(*keys, IdentityKey(SCORING_DEFAULTS)).total)
     requests = _arithmetic(*keys, IdentityKey(None)).total
-    return whole_numbers(requests), Resource(non_zero.milli_cpu, non_zero.memory)
+    return to_integer_resource(requests), Resource(non_zero.milli_cpu, non_zero.memory)
 
 
 def compute_pod_resource_request(pod: Pod, switches: Collection[str] = ()) -> Resource:
@@ -359,10 +361,10 @@ def compute_pod_resource_request(pod: Pod, switches: Collection[str] = ()) -> Re
     """
     if pod.resize is not None:  # a resize only matters for a pod that is already on a node
         pod = replace(pod, resize=None)
-    return _filter_request(IdentityKey(pod_requests(pod)), FIX_QUANTITY_OVERFLOW in switches)
+    return _request_for_filtering(IdentityKey(pod_requests(pod)), FIX_QUANTITY_OVERFLOW in switches)
 
 
 @lru_cache(maxsize=256)
-def _filter_request(requests: IdentityKey[ResourceList], unbounded: bool) -> Resource:
+def _request_for_filtering(requests: IdentityKey[ResourceList], unbounded: bool) -> Resource:
     request = Resource().set_max(requests.value, unbounded)
     return replace(request, scalar_resources=dict(sorted(request.scalar_resources.items())))

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from kubedev.api.field_reader import FieldError, Fields
-from kubedev.api.objects import read_pod_spec, resizable
+from kubedev.api.objects import read_pod_spec, resizable_requests
 from kubedev.api.parsing.unknown_fields import unknown_fields
 from kubedev.api.types.pod_resources import Resize, is_pod_level_resource
 from kubedev.api.versions import (
@@ -23,11 +23,11 @@ from kubedev.api.versions import (
 
 __all__ = ["UnmodeledField", "unmodeled_fields"]
 
-UNKNOWN = f"is unknown to kubedev, whose newest rules are those of Kubernetes {NEWEST_VERSION}"
+UNKNOWN_REASON = f"is unknown to kubedev, whose newest rules are those of Kubernetes {NEWEST_VERSION}"
 
 # Unknown fields that don't affect scheduling: everything outside spec and status, and a few newer fields. A node's
 # `declaredFeatures` only matter to pods that need such a feature, and `_needs_declared_features` reports those pods.
-HARMLESS = re.compile(
+HARMLESS_FIELDS = re.compile(
     r"(?!spec\.|status\.).*|spec\.hostnameOverride|status\.declaredFeatures|spec\.\w+\[\d+\]\.restartPolicyRules"
 )
 CLAIM_STATUSES = ("extendedResourceClaimStatus", "nodeAllocatableResourceClaimStatuses")
@@ -97,52 +97,56 @@ def unmodeled_fields(document: Mapping[str, Any], gates: Collection[str] = ()) -
     if kind not in ("Pod", "Node"):
         return ()
     found = [
-        UnmodeledField(problem.field, UNKNOWN)
+        UnmodeledField(problem.field, UNKNOWN_REASON)
         for problem in unknown_fields(document, kind)
-        if not HARMLESS.fullmatch(problem.field)
+        if not HARMLESS_FIELDS.fullmatch(problem.field)
     ]
     fields = Fields.of(document)
     try:
         spec, status = fields.child("spec"), fields.child("status")
-        found += _of_pod(spec, status, gates) if kind == "Pod" else _of_node(spec)
+        found += _unmodeled_pod_fields(spec, status, gates) if kind == "Pod" else _unmodeled_node_fields(spec)
     except FieldError as error:
         found.append(UnmodeledField(error.field, "has a value that kubedev can't read"))
     return tuple(found)
 
 
-def _of_node(spec: Fields) -> Iterator[UnmodeledField]:
+def _unmodeled_node_fields(spec: Fields) -> Iterator[UnmodeledField]:
     return _unknown_values(spec, "taints", "effect", TAINT_EFFECTS)
 
 
-def _of_pod(spec: Fields, status: Fields, gates: Collection[str]) -> Iterator[UnmodeledField]:
+def _unmodeled_pod_fields(spec: Fields, status: Fields, gates: Collection[str]) -> Iterator[UnmodeledField]:
     yield from _unknown_values(spec, "tolerations", "operator", TOLERATION_OPERATORS)
     yield from _unknown_values(spec, "topologySpreadConstraints", "whenUnsatisfiable", SPREAD_ACTIONS)
     yield from _unknown_operators(spec.child("affinity").values, "spec.affinity")
     yield from _needs_declared_features(spec)
     yield from _unknown_volume_sources(spec)
     yield from (
-        UnmodeledField(f"status.{name}", UNKNOWN) for name in CLAIM_STATUSES if status.values.get(name)
+        UnmodeledField(f"status.{name}", UNKNOWN_REASON) for name in CLAIM_STATUSES if status.values.get(name)
     )
 
-    read = read_pod_spec(spec)
+    spec_fields = read_pod_spec(spec)
     requests = spec.child("resources").quantities("requests")
-    resize = Resize.read(status, resizable(read["containers"], read["init_containers"]))
+    resize = Resize.read(
+        status, resizable_requests(spec_fields["containers"], spec_fields["init_containers"])
+    )
     for path, gate, is_used in (
         ("spec.resources", POD_LEVEL_RESOURCES, requests or spec.child("resources").quantities("limits")),
-        ("spec.resourceClaims", DYNAMIC_RESOURCE_ALLOCATION, read["resource_claims"]),
+        ("spec.resourceClaims", DYNAMIC_RESOURCE_ALLOCATION, spec_fields["resource_claims"]),
         ("status.containerStatuses[].resources", IN_PLACE_RESIZE, resize),
     ):
         if is_used and gate not in gates:
-            yield UnmodeledField(path, f"is ignored, because the {gate} feature gate is off in these rules")
+            yield UnmodeledField(
+                path, f"is ignored, because the {gate} feature gate is off in the simulated version"
+            )
     if POD_LEVEL_RESOURCES in gates:
         for name in requests:
             if not is_pod_level_resource(name):
-                yield UnmodeledField(f"spec.resources.requests[{name}]", UNKNOWN)
-    for path, held in (
+                yield UnmodeledField(f"spec.resources.requests[{name}]", UNKNOWN_REASON)
+    for path, reported in (
         ("status.resources", status.child("resources").quantities("requests")),
         ("status.allocatedResources", status.quantities("allocatedResources")),
     ):
-        if any(name in held and held[name] != amount for name, amount in requests.items()):
+        if any(name in reported and reported[name] != amount for name, amount in requests.items()):
             yield UnmodeledField(path, "shows a resize of pod-level resources, which kubedev doesn't model")
 
 
@@ -150,7 +154,7 @@ def _unknown_volume_sources(spec: Fields) -> Iterator[UnmodeledField]:
     for i, volume in enumerate(spec.children("volumes")):
         for key in volume.values:
             if key not in VOLUME_FIELDS:
-                yield UnmodeledField(f"spec.volumes[{i}].{key}", UNKNOWN)
+                yield UnmodeledField(f"spec.volumes[{i}].{key}", UNKNOWN_REASON)
 
 
 def _needs_declared_features(spec: Fields) -> Iterator[UnmodeledField]:
@@ -178,9 +182,9 @@ def _unknown_operators(value: Any, path: str) -> Iterator[UnmodeledField]:
     elif isinstance(value, Mapping):
         if "operator" in value and value["operator"] not in SELECTOR_OPERATORS:
             yield _unknown_value(f"{path}.operator", value["operator"])
-        for key, below in value.items():
+        for key, child in value.items():
             if key != "matchLabels":  # a label can be called "operator"
-                yield from _unknown_operators(below, f"{path}.{key}")
+                yield from _unknown_operators(child, f"{path}.{key}")
 
 
 def _unknown_value(path: str, value: object) -> UnmodeledField:

@@ -20,10 +20,10 @@ from typing import Any
 
 from kubedev.api.gocompat.json import (
     JSONError,
+    byte_slice,
     int_key,
     list_of,
     map_of,
-    octets,
     quote,
     struct,
     text,
@@ -227,7 +227,7 @@ _ENTRY = struct(
         "ContainerName": text,
         "ResourceName": text,
         "DeviceIDs": map_of(_IDS, int_key),
-        "AllocResp": octets,
+        "AllocResp": byte_slice,
     }
 )
 _EMPTY_ENTRY = {"PodUID": "", "ContainerName": "", "ResourceName": "", "DeviceIDs": None, "AllocResp": None}

@@ -14,7 +14,7 @@ from typing import Self
 from kubedev.api.immutable import IdentityKey, replace
 from kubedev.api.matching.pod_affinity_terms import NO_TERMS, AffinityTerms, parse_affinity_terms
 from kubedev.api.objects import Container, Node, Pod
-from kubedev.api.requests import Resource, calculate_resource, summed
+from kubedev.api.requests import Resource, calculate_resource, sum_resources
 from kubedev.api.versions import SIDECAR_HOST_PORTS
 
 __all__ = ["HostPort", "NodeInfo", "PodInfo", "host_ports", "pod_host_ports"]
@@ -112,8 +112,8 @@ class NodeInfo:
             pods_with_required_anti_affinity=tuple(
                 [entry for entry in with_affinity if entry.has_required_anti_affinity]
             ),
-            requested=summed([entry.resource for entry in infos]),
-            non_zero_requested=summed([entry.non_zero for entry in infos]),
+            requested=sum_resources([entry.resource for entry in infos]),
+            non_zero_requested=sum_resources([entry.non_zero for entry in infos]),
             used_ports=frozenset().union(*[entry.ports for entry in infos if entry.ports]),
             generation=info.generation + len(infos),
         )

@@ -11,7 +11,7 @@ import posixpath
 from collections.abc import Callable, Collection
 from typing import Protocol
 
-from kubedev.api.gocompat.protobuf import list_size
+from kubedev.api.gocompat.protobuf import device_list_size
 from kubedev.api.messages import Answer, Call, Device, Empty, RpcError
 from kubedev.api.podresources import PodResourcesAnswer, PodResourcesRequest
 from kubedev.core.custom_plugin import unimplemented
@@ -157,7 +157,7 @@ class MemoryClient:
 
     def send(self, devices: tuple[Device, ...]) -> None:
         """Deliver a device list to the kubelet. A list that exceeds gRPC's message size limit ends the stream."""
-        size = list_size(devices)
+        size = device_list_size(devices)
         if size > MAX_MESSAGE:
             self.end(str(RpcError("ResourceExhausted", too_large(size, MAX_MESSAGE))))
         elif self._on_list is not None:

@@ -35,7 +35,7 @@ from kubedev.api.cel.types import (
     TYPE,
     TYPE_NAMES,
     Type,
-    fits,
+    is_assignable,
     join_types,
     list_of,
     map_of,
@@ -128,7 +128,8 @@ def possible_results(overloads: Sequence[Overload], args: Sequence[Type]) -> lis
     for overload in overloads:
         bindings: dict[Type, Type] = {}
         if len(overload.params) == len(args) and all(
-            fits(actual, wanted, bindings) for actual, wanted in zip(args, overload.params, strict=True)
+            is_assignable(actual, wanted, bindings)
+            for actual, wanted in zip(args, overload.params, strict=True)
         ):
             results.append(substitute(overload.result, bindings))
     return results

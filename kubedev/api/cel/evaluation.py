@@ -26,21 +26,21 @@ from kubedev.api.cel.syntax import (
 )
 from kubedev.api.cel.types import TYPE_NAMES, Optional, has_type, type_of
 
-__all__ = ["COST_EXCEEDED", "value_of"]
+__all__ = ["COST_EXCEEDED", "evaluate_expression"]
 
 Scope = Mapping[str, Any]
 NO_SUCH_OVERLOAD = "no such overload"
 COST_EXCEEDED = "operation cancelled: actual cost limit exceeded"
 MAX_STEPS = 50_000
 """The maximum number of evaluation steps per device. Kubernetes allows more, but that would take Python seconds."""
-STEPS = "@steps"
+STEPS_KEY = "@steps"
 """The key under which a scope stores the step counter. It can't clash with a CEL variable, because of the `@`."""
 
 
-def value_of(node: Expression, variables: Scope) -> Any:
+def evaluate_expression(node: Expression, variables: Scope) -> Any:
     """Evaluate a checked expression. Raises EvaluationError, UnmodeledError or LimitError."""
     try:
-        return evaluate(node, {**variables, STEPS: [0]})
+        return evaluate(node, {**variables, STEPS_KEY: [0]})
     except CostError:
         raise EvaluationError(COST_EXCEEDED) from None
 
@@ -48,13 +48,13 @@ def value_of(node: Expression, variables: Scope) -> Any:
 def evaluate(node: Expression, scope: Scope) -> Any:
     """Evaluate a part of an expression."""
     count_steps(scope, 1)
-    return EVALUATIONS[type(node)](node, scope)
+    return EVALUATORS[type(node)](node, scope)
 
 
 def count_steps(scope: Scope, steps: int) -> None:
     """Add to the step counter, and raise LimitError if it exceeds `MAX_STEPS`."""
-    scope[STEPS][0] += steps
-    if scope[STEPS][0] > MAX_STEPS:
+    scope[STEPS_KEY][0] += steps
+    if scope[STEPS_KEY][0] > MAX_STEPS:
         raise LimitError(f"a selector takes more than {MAX_STEPS:,} steps for one device")
 
 
@@ -203,7 +203,7 @@ def evaluate_bind(node: Bind, scope: Scope) -> Any:
     return evaluate(node.body, {**scope, node.name: value})
 
 
-EVALUATIONS: Mapping[type, Callable[[Any, Scope], Any]] = {
+EVALUATORS: Mapping[type, Callable[[Any, Scope], Any]] = {
     Literal: evaluate_literal,
     Ident: evaluate_ident,
     Select: evaluate_select,

@@ -60,10 +60,13 @@ BOOLEANS = {
 
 
 def _overloads(
-    result: Type, call: Callable[..., Any], *params: Type, extra: Type | None = None
+    result: Type, call: Callable[..., Any], *params: Type, optional_param: Type | None = None
 ) -> list[Overload]:
-    """Return the overloads of a function. `extra` is the type of an optional last parameter, if it has one."""
-    return [Overload(params, result, call), *([Overload((*params, extra), result, call)] if extra else [])]
+    """Return the overloads of a function. `optional_param` is the type of an optional last parameter, if it has one."""
+    return [
+        Overload(params, result, call),
+        *([Overload((*params, optional_param), result, call)] if optional_param else []),
+    ]
 
 
 # Strings
@@ -251,21 +254,24 @@ FUNCTIONS: Mapping[str, list[Overload]] = {
 METHODS: Mapping[str, list[Overload]] = {
     **functions.METHODS,
     "charAt": _overloads(STRING, lambda text, i: text[_check_index(text, i) : i + 1], STRING, INT),
-    "indexOf": [*_overloads(INT, _index_of, STRING, STRING, extra=INT), *_overloads(INT, _position, LIST, A)],
+    "indexOf": [
+        *_overloads(INT, _index_of, STRING, STRING, optional_param=INT),
+        *_overloads(INT, _position, LIST, A),
+    ],
     "lastIndexOf": [
-        *_overloads(INT, _last_index_of, STRING, STRING, extra=INT),
+        *_overloads(INT, _last_index_of, STRING, STRING, optional_param=INT),
         *_overloads(INT, partial(_position, last=True), LIST, A),
     ],
     "lowerAscii": _overloads(STRING, lambda text: text.translate(LOWER), STRING),
     "upperAscii": _overloads(STRING, lambda text: text.translate(UPPER), STRING),
     "trim": _overloads(STRING, str.strip, STRING),
-    "replace": _overloads(STRING, _replace, STRING, STRING, STRING, extra=INT),
-    "split": _overloads(STRINGS, _split, STRING, STRING, extra=INT),
-    "substring": _overloads(STRING, _substring, STRING, INT, extra=INT),
-    "join": _overloads(STRING, _join, STRINGS, extra=STRING),
+    "replace": _overloads(STRING, _replace, STRING, STRING, STRING, optional_param=INT),
+    "split": _overloads(STRINGS, _split, STRING, STRING, optional_param=INT),
+    "substring": _overloads(STRING, _substring, STRING, INT, optional_param=INT),
+    "join": _overloads(STRING, _join, STRINGS, optional_param=STRING),
     "matches": FUNCTIONS["matches"],
     "find": _overloads(STRING, lambda text, pattern: "".join(_find_all(text, pattern, 1)), STRING, STRING),
-    "findAll": _overloads(STRINGS, _find_all, STRING, STRING, extra=INT),
+    "findAll": _overloads(STRINGS, _find_all, STRING, STRING, optional_param=INT),
     "isSorted": _overloads(BOOL, _is_sorted, LIST),
     "min": _overloads(A, partial(_min_or_max, min), LIST),
     "max": _overloads(A, partial(_min_or_max, max), LIST),

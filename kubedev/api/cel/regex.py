@@ -55,14 +55,14 @@ def _add_states(node: Node, states: list[State]) -> None:
 
 
 def _add_repeat(node: Repeat, states: list[State]) -> None:
-    for _ in range(node.least):
+    for _ in range(node.min_count):
         _add_states(node.node, states)
     forks: list[list[int]] = []
-    for _ in range(1 if node.most is None else node.most - node.least):
+    for _ in range(1 if node.max_count is None else node.max_count - node.min_count):
         forks.append([len(states) + 1])
         states.append(forks[-1])
         _add_states(node.node, states)
-    if node.most is None:
+    if node.max_count is None:
         states.append(forks[0])
     for fork in forks:
         fork.insert(int(node.greedy), len(states))

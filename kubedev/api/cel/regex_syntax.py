@@ -71,11 +71,11 @@ class Choice:
 
 @dataclass(frozen=True, slots=True)
 class Repeat:
-    """A repeated node. `least` is the minimum count, and `most` is the maximum, or None if there is no limit."""
+    """A repeated node. `max_count` is None if there is no limit."""
 
     node: "Node"
-    least: int
-    most: int | None
+    min_count: int
+    max_count: int | None
     greedy: bool
 
 
@@ -140,11 +140,11 @@ class _Parser:
             raise RegexError("invalid nested repetition operator", found[0] + second_repeat[0])
         sign, low, comma, high, lazy = found.groups()
         if sign:
-            least, most = int(sign == "+"), 1 if sign == "?" else None
+            min_count, max_count = int(sign == "+"), 1 if sign == "?" else None
         else:
-            least, most = int(low), int(high) if high else None if comma else int(low)
-        repeated = Repeat(node, least, most, bool(lazy) == ("U" in self.flags))
-        if _copies(repeated) > MAX_REPEAT or (most is not None and most < least):
+            min_count, max_count = int(low), int(high) if high else None if comma else int(low)
+        repeated = Repeat(node, min_count, max_count, bool(lazy) == ("U" in self.flags))
+        if _total_repeat_count(repeated) > MAX_REPEAT or (max_count is not None and max_count < min_count):
             raise RegexError("invalid repeat count", found[0])
         return repeated
 
@@ -244,10 +244,10 @@ class _Parser:
         return lambda char: any(test(c) for c in (char, char.lower(), char.upper()) if len(c) == 1) != negated
 
 
-def _copies(node: Node) -> int:
+def _total_repeat_count(node: Node) -> int:
     """Return the product of nested repeat counts, such as 6 for `(a{2}){3}`. Go: `repeatIsValid`."""
     if isinstance(node, Repeat):
-        return max(node.least, node.most or 1) * _copies(node.node)
+        return max(node.min_count, node.max_count or 1) * _total_repeat_count(node.node)
     if isinstance(node, Choice):
-        return max((_copies(child) for branch in node.branches for child in branch), default=1)
+        return max((_total_repeat_count(child) for branch in node.branches for child in branch), default=1)
     return 1

@@ -13,7 +13,7 @@ from typing import Any
 
 from kubedev.api.cel.analysis import depth_of, estimate_cost, unmodeled_parts
 from kubedev.api.cel.checker import type_of_expression
-from kubedev.api.cel.evaluation import COST_EXCEEDED, value_of
+from kubedev.api.cel.evaluation import COST_EXCEEDED, evaluate_expression
 from kubedev.api.cel.functions import MAX_COST, EvaluationError
 from kubedev.api.cel.lexer import CompileError, UnmodeledError, tokens
 from kubedev.api.cel.semver import Semver
@@ -21,9 +21,9 @@ from kubedev.api.cel.syntax import RECURSION_LIMIT, Expression, parse
 from kubedev.api.cel.types import ANY, BOOL, DEVICE, type_of
 from kubedev.api.types.resource_slices import BasicDevice, DeviceAttribute
 
-__all__ = ["Selector", "View", "compile_selector", "view_of"]
+__all__ = ["DeviceValue", "Selector", "compile_selector", "view_of"]
 
-View = Mapping[str, Any]
+DeviceValue = Mapping[str, Any]
 """The value of the `device` variable."""
 TOO_DEEP = f"expression recursion limit exceeded: {RECURSION_LIMIT}"
 VERY_DEEP = "a very deeply nested expression"
@@ -53,7 +53,7 @@ class Selector:
         """Whether the API server would certainly reject the expression because of its cost."""
         return self.cost > MAX_COST
 
-    def matches(self, view: View) -> bool:
+    def matches(self, view: DeviceValue) -> bool:
         """Return whether a device matches. Use `view_of` to convert the device first. Go: `DeviceMatches`.
 
         Raises EvaluationError where Kubernetes would fail, and LimitError if the evaluation takes too long. Raises
@@ -64,7 +64,7 @@ class Selector:
         if self.is_too_expensive:
             raise EvaluationError(COST_EXCEEDED)
         try:
-            result = value_of(self.tree, {"device": view})
+            result = evaluate_expression(self.tree, {"device": view})
         except RecursionError:
             raise UnmodeledError(VERY_DEEP) from None
         if not isinstance(result, bool):
@@ -99,13 +99,13 @@ def compile_selector(expression: str) -> Selector:
     return selector
 
 
-def view_of(driver: str, device: BasicDevice) -> View:
+def view_of(driver: str, device: BasicDevice) -> DeviceValue:
     """Return the value of the `device` variable. Raises EvaluationError if an attribute is invalid."""
     attributes = {name: attribute_value(name, attribute) for name, attribute in device.attributes.items()}
     return {
         "driver": driver,
-        "attributes": by_domain(attributes, driver),
-        "capacity": by_domain(device.capacity, driver),
+        "attributes": group_by_domain(attributes, driver),
+        "capacity": group_by_domain(device.capacity, driver),
     }
 
 
@@ -121,7 +121,7 @@ def attribute_value(name: str, attribute: DeviceAttribute) -> Any:
         raise EvaluationError(f"attribute {name}: parse semantic version: {error}") from None
 
 
-def by_domain(values: Mapping[str, Any], driver: str) -> Domains:
+def group_by_domain(values: Mapping[str, Any], driver: str) -> Domains:
     """Group values by the domain in their names. A name without a domain belongs to the driver's."""
     domains = Domains()
     for name, value in values.items():

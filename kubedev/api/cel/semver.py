@@ -34,10 +34,10 @@ class Semver:
 
     def compare(self, other: "Semver") -> int:
         """Return -1, 0 or 1 if this version is older, the same or newer. A pre-release is older than its release."""
-        own_key, other_key = self.order(), other.order()
+        own_key, other_key = self.sort_key(), other.sort_key()
         return (own_key > other_key) - (own_key < other_key)
 
-    def order(self) -> tuple[object, ...]:
+    def sort_key(self) -> tuple[object, ...]:
         """Return a sort key. Numeric pre-release identifiers come before the others, and a release comes last."""
         parts = tuple((0, int(part), "") if part.isdecimal() else (1, 0, part) for part in self.pre)
         return self.major, self.minor, self.patch, not parts, parts

@@ -247,11 +247,11 @@ class Parser:
         """Parse a method call, or the macro with that name."""
         at, args = self.next.at, self.arguments()
         if isinstance(target, Ident) and target.name == "cel" and name == "bind" and len(args) == 3:
-            return Bind(at, variable(args[0], "bind"), args[1], args[2])
+            return Bind(at, variable_name(args[0], "bind"), args[1], args[2])
         if isinstance(target, Ident) and QUALIFIED_FUNCTION.fullmatch(f"{target.name}.{name}"):
             return Call(at, f"{target.name}.{name}", args)
-        if (name, len(args)) in COMPREHENSIONS:
-            return COMPREHENSIONS[name, len(args)](at, name, target, args)
+        if (name, len(args)) in MACROS:
+            return MACROS[name, len(args)](at, name, target, args)
         return Call(at, name, (target, *args), member=True)
 
     def arguments(self) -> tuple[Expression, ...]:
@@ -320,7 +320,7 @@ class Parser:
         return tuple(pairs)
 
 
-def variable(node: Expression, macro: str) -> str:
+def variable_name(node: Expression, macro: str) -> str:
     """Return the name of a macro's variable, or raise CompileError if the argument isn't a name."""
     if not isinstance(node, Ident):
         raise CompileError(f"argument of {macro}() must be a simple name", node.at)
@@ -332,32 +332,34 @@ Args = tuple[Expression, ...]
 
 def expand_predicate_macro(at: int, macro: str, target: Expression, args: Args) -> Expression:
     """Expand a macro with one variable and a condition, such as `list.exists(x, x > 0)`."""
-    return Comprehension(at, macro, target, variable(args[0], macro), args[1])
+    return Comprehension(at, macro, target, variable_name(args[0], macro), args[1])
 
 
 def expand_map_macro(at: int, macro: str, target: Expression, args: Args) -> Expression:
     """Expand `map(x, transform)` or `map(x, condition, transform)`."""
     test = args[1] if len(args) == 3 else None
-    return Comprehension(at, macro, target, variable(args[0], macro), test, args[-1])
+    return Comprehension(at, macro, target, variable_name(args[0], macro), test, args[-1])
 
 
 def expand_two_variable_macro(at: int, macro: str, target: Expression, args: Args) -> Expression:
     """Expand a macro with two variables. They are the index and value for a list, or the key and value for a map."""
-    first, second = variable(args[0], macro), variable(args[1], macro)
+    first, second = variable_name(args[0], macro), variable_name(args[1], macro)
     return Comprehension(at, macro.replace("One", "_one"), target, first, args[2], second_variable=second)
 
 
 def expand_optional_macro(at: int, macro: str, target: Expression, args: Args) -> Expression:
     """Expand `optMap` or `optFlatMap`."""
     optional = (Ident(at, "@optional"),)
-    result: Expression = Bind(at, variable(args[0], macro), Call(at, "value", optional, member=True), args[1])
+    result: Expression = Bind(
+        at, variable_name(args[0], macro), Call(at, "value", optional, member=True), args[1]
+    )
     if macro == "optMap":
         result = Call(at, "optional.of", (result,))
     branches = Call(at, "hasValue", optional, member=True), result, Call(at, "optional.none", ())
     return Bind(at, "@optional", target, Call(at, "_?_:_", branches))
 
 
-COMPREHENSIONS: dict[tuple[str, int], Callable[[int, str, Expression, Args], Expression]] = {
+MACROS: dict[tuple[str, int], Callable[[int, str, Expression, Args], Expression]] = {
     **{(name, 2): expand_predicate_macro for name in ("exists", "all", "exists_one", "filter")},
     **{(name, 3): expand_two_variable_macro for name in ("exists", "all", "exists_one", "existsOne")},
     **{(name, 2): expand_optional_macro for name in ("optMap", "optFlatMap")},

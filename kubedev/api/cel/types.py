@@ -29,8 +29,8 @@ __all__ = [
     "B",
     "Optional",
     "Type",
-    "fits",
     "has_type",
+    "is_assignable",
     "join_types",
     "list_of",
     "map_of",
@@ -138,7 +138,7 @@ def join_types(first: Type, second: Type) -> Type | None:
     return Type(first.name, joined_params) if len(joined_params) == len(params) else None
 
 
-def fits(actual: Type, wanted: Type, bindings: dict[Type, Type]) -> bool:
+def is_assignable(actual: Type, wanted: Type, bindings: dict[Type, Type]) -> bool:
     """Return whether an argument of type `actual` can be passed for a parameter of type `wanted`.
 
     This also updates `bindings`, which maps the type parameters A and B to the types that they stand for.
@@ -151,7 +151,7 @@ def fits(actual: Type, wanted: Type, bindings: dict[Type, Type]) -> bool:
     if actual.is_dynamic or wanted.is_dynamic:
         return True
     return actual.name == wanted.name and all(
-        fits(actual_param, wanted_param, bindings)
+        is_assignable(actual_param, wanted_param, bindings)
         for actual_param, wanted_param in zip(actual.params, wanted.params, strict=True)
     )
 

@@ -9,10 +9,10 @@ __all__ = [
     "MAX_DIGITS",
     "MAX_INT64",
     "MIN_INT64",
+    "divmod_power_of_ten",
     "fits_int64",
     "format_all_digits",
     "power_of_ten",
-    "quotient_and_rest",
     "remove_factors",
     "rescale",
     "wide_scaled_value",
@@ -51,11 +51,11 @@ def rescale(number: int, exponent: int, scale: int) -> int:
     """Return `number * 10**exponent` in units of `10**scale`, rounded away from zero."""
     if exponent >= scale:
         return number * power_of_ten(exponent - scale)
-    rounded = quotient_and_rest(abs(number), scale - exponent)
+    rounded = divmod_power_of_ten(abs(number), scale - exponent)
     return (rounded[0] + (rounded[1] != 0)) * (1 if number >= 0 else -1)
 
 
-def quotient_and_rest(number: int, power: int) -> tuple[int, int]:
+def divmod_power_of_ten(number: int, power: int) -> tuple[int, int]:
     """Return `divmod(number, 10**power)` without computing a huge power of ten.
 
     If the number is negative and the power is huge, the remainder is reported as 1, which only means "not zero".
@@ -72,9 +72,8 @@ def remove_factors(number: int, factor: int) -> tuple[int, int]:
     """
     if not number or number % factor:
         return number, 0
-    number, times = remove_factors(
-        number, factor * factor
-    )  # squaring the factor keeps the number of steps logarithmic
+    # Squaring the factor keeps the number of steps logarithmic.
+    number, times = remove_factors(number, factor * factor)
     return (number // factor, 2 * times + 1) if number % factor == 0 else (number, 2 * times)
 
 
@@ -88,9 +87,9 @@ def wide_scaled_value(number: int, shift: int) -> int:
         return wrap_int64(wrap_int64(number) * power)
     if number < MAX_INT64 and -shift < 19:
         number = wrap_int64(number)
-        quotient, rest = quotient_and_rest(abs(number), -shift)
+        quotient, rest = divmod_power_of_ten(abs(number), -shift)
         return (quotient if number >= 0 else -quotient) + (rest != 0)
-    quotient, rest = quotient_and_rest(number, -shift)
+    quotient, rest = divmod_power_of_ten(number, -shift)
     return wrap_int64(wrap_int64(quotient) + (rest != 0))
 
 

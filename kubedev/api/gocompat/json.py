@@ -21,11 +21,11 @@ from typing import Any, NoReturn
 __all__ = [
     "JSONError",
     "Reader",
+    "byte_slice",
     "int64",
     "int_key",
     "list_of",
     "map_of",
-    "octets",
     "pointer_to",
     "quote",
     "struct",
@@ -175,7 +175,7 @@ def int_key(key: str) -> int:
     return int(key)
 
 
-def octets(value: Any, existing: Any, path: str) -> Any:
+def byte_slice(value: Any, existing: Any, path: str) -> Any:
     """Decode a Go []byte from base64. Return None for nil."""
     if value is None:
         return None

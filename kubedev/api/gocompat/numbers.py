@@ -70,9 +70,9 @@ def round_to_float32(number: Fraction) -> float | None:
     return None if rounded >= Fraction(2) ** 128 else float(rounded)
 
 
-def divide_float32(number: float, by: int) -> float:
+def divide_float32(number: float, divisor: int) -> float:
     """Divide two numbers and round the result to a float32."""
-    result: float = struct.unpack("f", struct.pack("f", number / by))[0]
+    result: float = struct.unpack("f", struct.pack("f", number / divisor))[0]
     return result
 
 

@@ -16,8 +16,8 @@ from kubedev.api.messages import ContainerAllocateResponse, Device, DeviceSpec, 
 __all__ = [
     "ProtobufError",
     "decode_container_allocate_response",
+    "device_list_size",
     "encode_container_allocate_response",
-    "list_size",
 ]
 
 VARINT, FIXED64, BYTES, START_GROUP, END_GROUP, FIXED32 = range(6)
@@ -45,7 +45,7 @@ def encode_container_allocate_response(response: ContainerAllocateResponse) -> b
     )
 
 
-def list_size(devices: Iterable[Device]) -> int:
+def device_list_size(devices: Iterable[Device]) -> int:
     """Return the size in bytes of a ListAndWatchResponse with these devices. Go: `ListAndWatchResponse.Size`."""
     return sum(_field_size(_device_size(device)) for device in devices)
 

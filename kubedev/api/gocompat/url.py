@@ -31,12 +31,12 @@ def dial_address(path: str) -> str:
     location, _, fragment = target.partition("#")
     if _CONTROL.search(location):
         raise URLError(f"parse {quote(location)}: net/url: invalid control character in URL")
-    address = _unescaped(location.partition("?")[0], location)
-    _unescaped(fragment, target)
+    address = _unescape(location.partition("?")[0], location)
+    _unescape(fragment, target)
     return address.removeprefix("passthrough:///")
 
 
-def _unescaped(text: str, url: str) -> str:
+def _unescape(text: str, url: str) -> str:
     """Decode percent escapes byte by byte, because the result may not be valid UTF-8."""
 
     def resolve(escape: re.Match[bytes]) -> bytes:

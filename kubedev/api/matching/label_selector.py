@@ -143,7 +143,7 @@ def new_requirement(key: str, operator: str, values: tuple[str, ...], path: str 
     errors = []
     if problems := qualified_name_problems(key):
         errors.append(f"{prefix}key: Invalid value: {quote(key)}: {'; '.join(problems)}")
-    if not number_of_values_is_right(operator, len(values)):
+    if not has_valid_value_count(operator, len(values)):
         errors.append(
             f"{prefix}values: Invalid value: {go_strings(values)}: {WRONG_NUMBER_OF_VALUES[operator]}"
         )
@@ -162,7 +162,7 @@ def new_requirement(key: str, operator: str, values: tuple[str, ...], path: str 
     return Requirement(key, operator, values)
 
 
-def number_of_values_is_right(operator: str, number: int) -> bool:
+def has_valid_value_count(operator: str, number: int) -> bool:
     if operator in ("In", "NotIn"):
         return number > 0
     return number == (1 if operator in ("Gt", "Lt") else 0)

@@ -49,7 +49,7 @@ class PodGroup:
         """The number of pods."""
         return prod(map(len, self.indexes.values()))
 
-    def first_pod(self, owner: Fields) -> Pod:
+    def template_pod(self, owner: Fields) -> Pod:
         """Return the template as a pod named after the group. `owner` is the custom resource. Raises FieldError."""
         metadata = owner.child("metadata")
         template_metadata = self.template.child("metadata")
@@ -62,11 +62,11 @@ class PodGroup:
         try:
             pod = Pod.parse({**self.template.values, "metadata": pod_metadata})
         except FieldError as error:
-            raise FieldError(self.template.at(error.field), error.problem) from None
+            raise FieldError(self.template.path_of(error.field), error.problem) from None
         reference = OwnerReference(owner.text("kind"), metadata.text("name"), controller=True)
         return replace(pod, owner_references=(reference,))
 
-    def copies(self, pod: Pod) -> Iterator[Pod]:
+    def numbered_pods(self, pod: Pod) -> Iterator[Pod]:
         """Yield the group's pods, each a numbered copy of `pod`."""
         for numbers in product(*self.indexes.values()) if self.count else ():
             name = "-".join((self.name, *map(str, numbers)))
@@ -81,22 +81,22 @@ class PodGroup:
             yield replace(pod, name=name, uid=f"{pod.namespace}/{name}", labels=labels, manifest=manifest)
 
 
-def _count(fields: Fields, key: str, default: int = 1) -> int:
+def _read_count(fields: Fields, key: str, default: int = 1) -> int:
     number = fields.integer(key, default)
     if number < 0:
-        raise FieldError(fields.at(key), expected("0 or more", number))
+        raise FieldError(fields.path_of(key), expected("0 or more", number))
     return number
 
 
 def _job_set(name: str, spec: Fields) -> Iterator[PodGroup]:
     for job in spec.children("replicatedJobs"):
         job_spec = job.child("template").child("spec")
-        parallelism = _count(job_spec, "parallelism")
+        parallelism = _read_count(job_spec, "parallelism")
         labels = {f"{JOBSET}/jobset-name": name, f"{JOBSET}/replicatedjob-name": job.text("name")}
         indexes = {
-            f"{JOBSET}/job-index": range(_count(job, "replicas")),
+            f"{JOBSET}/job-index": range(_read_count(job, "replicas")),
             "batch.kubernetes.io/job-completion-index": range(
-                min(parallelism, _count(job_spec, "completions", parallelism))
+                min(parallelism, _read_count(job_spec, "completions", parallelism))
             ),
         }
         yield PodGroup(f"{name}-{job.text('name')}", job_spec.child("template"), labels, indexes)
@@ -106,9 +106,11 @@ def _leader_worker_set(name: str, spec: Fields) -> Iterator[PodGroup]:
     group = spec.child("leaderWorkerTemplate")
     worker = group.child("workerTemplate")
     leader = group.child("leaderTemplate") if group.has("leaderTemplate") else worker
-    labels, groups = {f"{LWS}/name": name}, {f"{LWS}/group-index": range(_count(spec, "replicas"))}
+    labels, groups = {f"{LWS}/name": name}, {f"{LWS}/group-index": range(_read_count(spec, "replicas"))}
     yield PodGroup(name, leader, {**labels, f"{LWS}/worker-index": "0"}, groups)
-    yield PodGroup(name, worker, labels, {**groups, f"{LWS}/worker-index": range(1, _count(group, "size"))})
+    yield PodGroup(
+        name, worker, labels, {**groups, f"{LWS}/worker-index": range(1, _read_count(group, "size"))}
+    )
 
 
 def _kubeflow_job(key: str) -> Callable[[str, Fields], Iterator[PodGroup]]:
@@ -123,7 +125,7 @@ def _kubeflow_job(key: str) -> Callable[[str, Fields], Iterator[PodGroup]]:
                 labels[f"{KUBEFLOW}/job-role"] = role.lower()
             # `replicas` defaults to 1 everywhere, except for the MPI operator's workers.
             default = 0 if (key, role) == ("mpiReplicaSpecs", "Worker") else 1
-            indexes = {f"{KUBEFLOW}/replica-index": range(_count(replica, "replicas", default))}
+            indexes = {f"{KUBEFLOW}/replica-index": range(_read_count(replica, "replicas", default))}
             yield PodGroup(f"{name}-{role.lower()}", replica.child("template"), labels, indexes)
 
     return groups
@@ -135,9 +137,11 @@ def _ray_cluster(name: str, spec: Fields) -> Iterator[PodGroup]:
 
     yield PodGroup(f"{name}-head", spec.child("headGroupSpec").child("template"), labels("head", "headgroup"))
     for group in spec.children("workerGroupSpecs"):
-        replicas = max(_count(group, "replicas", 0), _count(group, "minReplicas", 0))
-        replicas = 0 if group.boolean("suspend") else min(replicas, _count(group, "maxReplicas", replicas))
-        indexes = {"worker": range(replicas * _count(group, "numOfHosts"))}
+        replicas = max(_read_count(group, "replicas", 0), _read_count(group, "minReplicas", 0))
+        replicas = (
+            0 if group.boolean("suspend") else min(replicas, _read_count(group, "maxReplicas", replicas))
+        )
+        indexes = {"worker": range(replicas * _read_count(group, "numOfHosts"))}
         group_name = group.text("groupName")
         yield PodGroup(
             f"{name}-{group_name}-worker", group.child("template"), labels("worker", group_name), indexes

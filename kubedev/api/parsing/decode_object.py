@@ -4,7 +4,13 @@ from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 
-from kubedev.api.defaults import default_namespace, default_node, default_pod, is_stored, without_claims
+from kubedev.api.defaults import (
+    default_namespace,
+    default_node,
+    default_pod,
+    is_from_api_server,
+    without_claims,
+)
 from kubedev.api.field_errors import Problem
 from kubedev.api.field_reader import FieldError, Fields
 from kubedev.api.objects import Node, Pod
@@ -18,47 +24,55 @@ from kubedev.api.types.resource_claims import DeviceObject
 from kubedev.api.types.storage import StorageObject
 from kubedev.api.types.workloads import pods_of, validate_workload, volume_claims_of
 from kubedev.api.validators.pods_and_nodes import validate_node, validate_pod
-from kubedev.api.validators.resource_admission import device_notes
+from kubedev.api.validators.resource_admission import dra_object_notes
 from kubedev.api.validators.resource_claims import default_device_object, validate_device_object
 from kubedev.api.validators.storage import default_storage, validate_storage
 from kubedev.api.versions import POD_LEVEL_RESOURCES
 
-__all__ = ["GATE_IS_OFF", "RefusedError", "notes_on", "read", "read_custom_workload", "with_defaults"]
+__all__ = [
+    "DRA_IS_OFF",
+    "InvalidObjectError",
+    "decode_object",
+    "object_notes",
+    "read_custom_workload",
+    "with_defaults",
+]
 
-GATE_IS_OFF = f"the feature gate {CLAIMS_GATE} is off, as by default in v1.32"
+DRA_IS_OFF = f"the feature gate {CLAIMS_GATE} is off (the default in v1.32)"
 NAME_REQUIRED = Problem("metadata.name", "Required value: name or generateName is required")
 
 
-class RefusedError(ValueError):
+class InvalidObjectError(ValueError):
     """Raised for an object that the API server would reject.
 
-    `label` is the first line of the message, such as `The Pod "web" is invalid:`. `problems` lists the invalid fields.
+    `heading` is the first line of the message, such as `The Pod "web" is invalid:`. `problems` lists the invalid
+    fields.
     """
 
-    def __init__(self, label: str, problems: tuple[Problem, ...]) -> None:
-        super().__init__(label)
-        self.label = label
+    def __init__(self, heading: str, problems: tuple[Problem, ...]) -> None:
+        super().__init__(heading)
+        self.heading = heading
         self.problems = problems
 
 
-def read(
+def decode_object(
     values: Values,
     object_type: type[Object],
     dra_enabled: bool,
     gates: Collection[str] = (),
     resume: bool = False,
 ) -> list[Object]:
-    """Parse an object, fill in its defaults, and validate it. Raises RefusedError if it is invalid.
+    """Parse an object, fill in its defaults, and validate it. Raises InvalidObjectError if it is invalid.
 
     The result is the object, followed by the PersistentVolumeClaims and pods that it creates. `dra_enabled` says
     whether Dynamic Resource Allocation is on. If `resume` is true, even a suspended Job gets its pods.
     """
-    with _rejecting(values):
+    with _rejecting_wrong_types(values):
         obj = object_type.parse(values)
         if isinstance(obj, Pod) and not dra_enabled:
             obj = without_claims(obj)
         obj = with_defaults(obj, gates)
-        _reject(values, _problems(obj, values, dra_enabled, gates))
+        _reject_if_any(values, _problems(obj, values, dra_enabled, gates))
         if not isinstance(obj, Workload):
             return [obj]
         pods = [
@@ -68,21 +82,25 @@ def read(
 
 
 def read_custom_workload(values: Values, dra_enabled: bool, gates: Collection[str]) -> list[Pod]:
-    """Return the pods that an operator would create for a custom resource. Raises RefusedError or InputError."""
+    """Return the pods that an operator would create for a custom resource. Raises InvalidObjectError or InputError."""
     pods: list[Pod] = []
-    with _rejecting(values):
-        _reject(values, () if name_of(values) else (NAME_REQUIRED,))
+    with _rejecting_wrong_types(values):
+        _reject_if_any(values, () if name_of(values) else (NAME_REQUIRED,))
         groups = pod_groups(values)
         check_pod_count(sum(group.count for group in groups))
         for group in groups:
-            pod, template = group.first_pod(Fields.of(values)), group.template
+            pod, template = group.template_pod(Fields.of(values)), group.template
             pod = default_pod(pod if dra_enabled else without_claims(pod), gates)
-            problems = (replace(problem, field=template.at(problem.field)) for problem in validate_pod(pod))
-            unknown = (
-                () if is_stored(values) else unknown_fields(template.values, "PodTemplate", template.path)
+            problems = (
+                replace(problem, field=template.path_of(problem.field)) for problem in validate_pod(pod)
             )
-            _reject(values, (*unknown, *problems))
-            pods += group.copies(pod)
+            unknown = (
+                ()
+                if is_from_api_server(values)
+                else unknown_fields(template.values, "PodTemplate", template.path)
+            )
+            _reject_if_any(values, (*unknown, *problems))
+            pods += group.numbered_pods(pod)
     return pods
 
 
@@ -101,7 +119,7 @@ def with_defaults(obj: Object, gates: Collection[str] = ()) -> Object:
 
 def _problems(obj: Object, values: Values, dra_enabled: bool, gates: Collection[str]) -> Iterator[Problem]:
     # An object from a real API server may be newer than kubedev, so its unknown fields aren't typos.
-    if values["kind"] in FIELDS and not is_stored(values):
+    if values["kind"] in FIELDS and not is_from_api_server(values):
         yield from unknown_fields(values, values["kind"])
     if isinstance(obj, Pod):
         yield from validate_pod(obj)
@@ -117,40 +135,40 @@ def _problems(obj: Object, values: Values, dra_enabled: bool, gates: Collection[
         yield NAME_REQUIRED
 
 
-def _reject(values: Values, problems: Iterable[Problem]) -> None:
-    """Raise RefusedError if there are any problems."""
+def _reject_if_any(values: Values, problems: Iterable[Problem]) -> None:
+    """Raise InvalidObjectError if there are any problems."""
     if problems := tuple(problems):
-        raise RefusedError(f'The {values["kind"]} "{name_of(values)}" is invalid:', problems) from None
+        raise InvalidObjectError(f'The {values["kind"]} "{name_of(values)}" is invalid:', problems) from None
 
 
 @contextmanager
-def _rejecting(values: Values) -> Iterator[None]:
+def _rejecting_wrong_types(values: Values) -> Iterator[None]:
     """Report a field of the wrong type like any other invalid field."""
     try:
         yield
     except FieldError as error:
-        _reject(values, (Problem(error.field, error.problem),))
+        _reject_if_any(values, (Problem(error.field, error.problem),))
 
 
-def notes_on(values: Values, dra_enabled: bool, gates: Collection[str] = ()) -> Iterator[str]:
+def object_notes(values: Values, dra_enabled: bool, gates: Collection[str] = ()) -> Iterator[str]:
     """Yield a note for each part of an object that was filled in or has no effect."""
     fields = Fields.of(values)
-    what = f"{values['kind']} {name_of(values)}"
+    subject = f"{values['kind']} {name_of(values)}"
     status, spec = fields.child("status"), fields.child("spec")
     if values["kind"] == "Node" and not status.has("allocatable"):
         if status.has("capacity"):
-            yield f"{what} has no status.allocatable, so all of its capacity is allocatable"
+            yield f"{subject} has no status.allocatable, so all of its capacity is allocatable"
         else:
-            yield f"{what} has neither capacity nor allocatable, so no pod fits until its kubelet reports them"
+            yield f"{subject} has neither capacity nor allocatable, so no pod fits until its kubelet reports them"
     if values["kind"] == "Pod" and spec.has("resourceClaims") and not dra_enabled:
-        yield f"{what} has resourceClaims, which are ignored because {GATE_IS_OFF}"
-    yield from device_notes(values, gates)
+        yield f"{subject} has resourceClaims, which are ignored because {DRA_IS_OFF}"
+    yield from dra_object_notes(values, gates)
     account = spec.text("serviceAccountName") or spec.text("serviceAccount")
     if values["kind"] == "Pod" and account not in ("", "default"):
-        yield f"{what} names the service account {account}, which kubedev doesn't check"
+        yield f"{subject} names the service account {account}, which kubedev doesn't check"
     if values["kind"] == "Pod" and spec.has("resources") and POD_LEVEL_RESOURCES not in gates:
-        yield f"{what} has pod-level resources, which don't count before Kubernetes 1.34"
+        yield f"{subject} has pod-level resources, which don't count before Kubernetes 1.34"
     if values["kind"] == "PodDisruptionBudget" and not status.has("disruptionsAllowed"):
-        yield f"{what} has no status.disruptionsAllowed, so kubedev assumes that it allows no disruptions"
+        yield f"{subject} has no status.disruptionsAllowed, so kubedev assumes that it allows no disruptions"
     if values["kind"] == "DaemonSet":
-        yield f"{what} creates one pod on each node that it can run on"
+        yield f"{subject} creates one pod on each node that it can run on"

@@ -21,7 +21,7 @@ class Kind(NamedTuple):
     namespaced: bool = False
 
     @property
-    def short(self) -> str:
+    def short_name(self) -> str:
         """The alias if there is one, or else the plural."""
         return self.alias or self.plural
 
@@ -59,7 +59,7 @@ KINDS: Mapping[str, Kind] = {
 
 # kubectl prints nothing if the server lacks one of the kinds. Dynamic Resource Allocation (DRA) is optional, so its
 # kinds are listed separately.
-DRA_RESOURCES = ",".join(kind.short for kind in KINDS.values() if kind.group == DRA_GROUP)
-_RESOURCES = ",".join(kind.short for kind in KINDS.values() if kind.group != DRA_GROUP)
+DRA_RESOURCES = ",".join(kind.short_name for kind in KINDS.values() if kind.group == DRA_GROUP)
+_RESOURCES = ",".join(kind.short_name for kind in KINDS.values() if kind.group != DRA_GROUP)
 DUMP_COMMAND = f"kubectl get {_RESOURCES} -A -o json > dump.json"
 HOW_TO_DUMP = f"To create a dump, run: {DUMP_COMMAND}"

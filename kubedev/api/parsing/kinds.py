@@ -27,8 +27,8 @@ __all__ = [
     "Object",
     "Values",
     "flatten",
+    "is_dra_api_version",
     "is_list",
-    "is_of_devices",
     "known_type",
     "name_of",
     "served_version",
@@ -49,7 +49,7 @@ Object = (
     | StorageObject
     | DeviceObject
 )
-DEVICE_VERSION = "resource.k8s.io/v1beta1"
+DRA_API_VERSION = "resource.k8s.io/v1beta1"
 TYPES: dict[tuple[str, str], type[Object]] = {
     ("v1", "Pod"): Pod,
     ("v1", "Node"): Node,
@@ -80,7 +80,7 @@ TYPES: dict[tuple[str, str], type[Object]] = {
     },
 }
 VERSIONS = {kind: version for version, kind in TYPES}
-OWN_GROUPS = {version.rpartition("/")[0] for version in VERSIONS.values()} | {"extensions"}
+BUILT_IN_GROUPS = {version.rpartition("/")[0] for version in VERSIONS.values()} | {"extensions"}
 """The built-in API groups. In one of these, a known kind with the wrong apiVersion is an error."""
 
 
@@ -103,21 +103,21 @@ def is_list(kind: str, has_items: bool) -> bool:
     return kind in ("List", "PodList", "NodeList") or (has_items and (not kind or kind.endswith("List")))
 
 
-def is_of_devices(version: str) -> bool:
+def is_dra_api_version(version: str) -> bool:
     """Return whether an apiVersion belongs to Dynamic Resource Allocation."""
-    return version.partition("/")[0] == DEVICE_VERSION.partition("/")[0]
+    return version.partition("/")[0] == DRA_API_VERSION.partition("/")[0]
 
 
 def served_version(kind: str, gates: Collection[str] = ()) -> str:
     """Return the preferred apiVersion for a kind. `gates` selects the Kubernetes version (see `api.versions`)."""
     version = VERSIONS.get(kind, "v1")
-    return f"resource.k8s.io/{resource_api_versions(gates)[0]}" if is_of_devices(version) else version
+    return f"resource.k8s.io/{resource_api_versions(gates)[0]}" if is_dra_api_version(version) else version
 
 
 def version_hint(version: str, kind: str, gates: Collection[str]) -> str:
     """Return advice for an apiVersion that the cluster doesn't serve."""
     hint = f"Write apiVersion: {served_version(kind, gates)}"
-    for newer in KUBERNETES_VERSIONS.values() if is_of_devices(version) else ():
+    for newer in KUBERNETES_VERSIONS.values() if is_dra_api_version(version) else ():
         if version.partition("/")[2] in resource_api_versions(newer.gates):
             return (
                 f'{hint}, or use Kubernetes {newer}: Cluster(version="{newer}") in Python, '
@@ -139,11 +139,11 @@ def known_type(
     if unset:
         raise ValueError(f"error validating data: [{', '.join(unset)}]. {header_hint(values)}")
     version, kind = fields.text("apiVersion"), fields.text("kind")
-    is_built_in_group = version.rpartition("/")[0] in OWN_GROUPS and (
-        dra_enabled or not is_of_devices(version)
+    is_built_in_group = version.rpartition("/")[0] in BUILT_IN_GROUPS and (
+        dra_enabled or not is_dra_api_version(version)
     )
     served = (version, kind) in TYPES
-    if served and gates is not None and is_of_devices(version):
+    if served and gates is not None and is_dra_api_version(version):
         served = version.partition("/")[2] in resource_api_versions(gates)
     if not served and kind in VERSIONS and is_built_in_group:
         hint = version_hint(version, kind, gates or ())

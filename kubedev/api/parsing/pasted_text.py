@@ -189,7 +189,7 @@ def _split_appended_yaml(segment: Segment, source: str, remarks: Remarks) -> Ite
         if key is None:
             keys = {}
             continue
-        if key in keys and keys.keys() >= {"apiVersion", "kind"} and key in _first_keys(keys):
+        if key in keys and keys.keys() >= {"apiVersion", "kind"} and key in _object_start_keys(keys):
             # kubectl sorts keys, so some come before apiVersion, such as a StorageClass's allowVolumeExpansion. Those
             # belong to the new object.
             leading_keys = {
@@ -203,7 +203,7 @@ def _split_appended_yaml(segment: Segment, source: str, remarks: Remarks) -> Ite
     return segment.cut(list(pairwise([*edges, len(segment.text)])))
 
 
-def _first_keys(keys: dict[str, int]) -> set[str]:
+def _object_start_keys(keys: dict[str, int]) -> set[str]:
     """Return the keys that start a new object when they repeat. Any other repeated key is a mistake in the YAML."""
     return {"apiVersion", "kind", next(iter(keys))}
 

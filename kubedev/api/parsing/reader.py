@@ -12,7 +12,7 @@ from kubedev.api.parsing.kinds import Values, flatten
 from kubedev.api.parsing.pasted_text import Remarks, split_segments
 from kubedev.api.parsing.yaml_reader import Document, documents
 
-__all__ = ["objects_in", "read_documents", "report_next_page"]
+__all__ = ["objects_in", "read_documents", "warn_if_paginated"]
 
 CONFIGZ = {
     "kubeletconfig": ("kubelet.config.k8s.io/v1beta1", "KubeletConfiguration"),
@@ -33,9 +33,8 @@ def read_documents(text: str, source: str, remarks: Remarks) -> Iterator[Documen
 
 def objects_in(document: Any, source: str, remarks: Remarks) -> Iterator[tuple[str, Values]]:
     """Yield each object in a document with its path. Raises ValueError for anything that isn't an object."""
-    if isinstance(document, list) and all(
-        isinstance(item, Mapping) for item in document
-    ):  # what `jq .items` prints
+    # A bare list of objects is what `jq .items` prints.
+    if isinstance(document, list) and all(isinstance(item, Mapping) for item in document):
         for number, item in enumerate(document):
             yield from flatten(item, f"[{number}]")
     elif isinstance(document, Mapping) and len(document) == 1 and (key := next(iter(document))) in CONFIGZ:
@@ -45,10 +44,10 @@ def objects_in(document: Any, source: str, remarks: Remarks) -> Iterator[tuple[s
     else:
         yield from flatten(document)
         if "items" in document:
-            report_next_page(document.get("metadata"), source, remarks)
+            warn_if_paginated(document.get("metadata"), source, remarks)
 
 
-def report_next_page(metadata: Any, source: str, remarks: Remarks) -> None:
+def warn_if_paginated(metadata: Any, source: str, remarks: Remarks) -> None:
     """Record a warning if a list's metadata shows that the list is only one page of a longer result."""
     if isinstance(metadata, Mapping) and metadata.get("continue"):
         remarks.doubt(

@@ -40,7 +40,7 @@ RAY_WORKERS = (
 def unknown_workload_fields(kind: str, spec: Fields) -> Iterator[str]:
     """Yield the path of each field in a workload's spec that kubedev doesn't know."""
     for part, known in _parts(kind, spec):
-        yield from (part.at(str(key)) for key in part.values if key not in known.split())
+        yield from (part.path_of(str(key)) for key in part.values if key not in known.split())
 
 
 def _parts(kind: str, spec: Fields) -> Iterator[tuple[Fields, str]]:

@@ -17,9 +17,15 @@ import yaml
 
 from kubedev.api.gocompat.text import quote
 from kubedev.api.parsing.limits import MAX_ALIAS_RATIO, MAX_DEPTH, MIN_ALIAS_RATIO
-from kubedev.api.parsing.yaml_scalars import ScalarError, key_text, plain_scalar, resolved, tagged_scalar
+from kubedev.api.parsing.yaml_scalars import (
+    ScalarError,
+    key_to_string,
+    plain_scalar,
+    resolve_scalar,
+    tagged_scalar,
+)
 
-__all__ = ["Document", "YAMLError", "documents", "line_of", "read"]
+__all__ = ["Document", "YAMLError", "documents", "line_of", "parse_document"]
 
 Parser: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 """The YAML parser, which is libyaml if that is installed.
@@ -42,14 +48,14 @@ UNFINISHED = object()
 class YAMLError(ValueError):
     """Raised for invalid YAML, and for valid YAML that has no JSON equivalent.
 
-    `syntax` is true for a syntax error. `line` is 0 if the line is unknown.
+    `line` is 0 if the line is unknown.
     """
 
-    def __init__(self, line: int, problem: str, syntax: bool = False) -> None:
+    def __init__(self, line: int, problem: str, is_syntax_error: bool = False) -> None:
         super().__init__(f"line {line}: {problem}" if line else problem)
         self.line = line
         self.problem = problem
-        self.syntax = syntax
+        self.is_syntax_error = is_syntax_error
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,15 +78,15 @@ def documents(text: str, offset: int = 0) -> Iterator[Document]:
         yield from (Document(number, offset, text, value) for number, value in enumerate(values, 1))
         return
     number = 0
-    for lines_before, chunk in chunks(text, offset):
+    for lines_before, chunk in split_at_separators(text, offset):
         if number or CONTENT.search(chunk) or lines_before > offset:
             number += 1
-            value = read(chunk, lines_before)
+            value = parse_document(chunk, lines_before)
             if value is not None:
                 yield Document(number, lines_before, chunk, value)
 
 
-def chunks(text: str, offset: int = 0) -> Iterator[tuple[int, str]]:
+def split_at_separators(text: str, offset: int = 0) -> Iterator[tuple[int, str]]:
     """Yield the text between the `---` lines, each part with the number of lines before it."""
     start, lines = 0, offset
     for match in SEPARATOR.finditer(text):
@@ -152,17 +158,17 @@ def too_deep_message() -> str:
 class Frame:
     """A list or object that is being read.
 
-    `merges` is true while the current key is `<<`, and `merge_items` is true for a list that is the value of `<<`.
-    `given` holds the keys seen so far.
+    `key` is the key whose value comes next, or NO_KEY. `in_merge` is true while that key is the merge key `<<`, and
+    `is_merge_list` is true for a list that is the value of `<<`.
     """
 
     value: Any
     anchor: str | None
     nodes_before: int
     key: Any = NO_KEY
-    merges: bool = False
-    merge_items: bool = False
-    given: set[str] = field(default_factory=set)
+    in_merge: bool = False
+    is_merge_list: bool = False
+    seen_keys: set[str] = field(default_factory=set)
 
 
 class Reader:
@@ -178,12 +184,12 @@ class Reader:
         self.root: Any = None
         self.stack: list[Frame] = []
         self.anchors: dict[str, tuple[Any, int]] = {}
-        self.nodes = self.aliased = 0
+        self.nodes = self.aliased_nodes = 0
 
     def fail(self, event: Any, problem: str) -> NoReturn:
         raise YAMLError(self.lines_before + event.start_mark.line + 1, problem)
 
-    def on(self, event: Any) -> None:
+    def handle_event(self, event: Any) -> None:
         """Handle one event."""
         kind = type(event)
         if kind is yaml.ScalarEvent:
@@ -196,14 +202,14 @@ class Reader:
             if event.anchor:
                 self.anchors[event.anchor] = (UNFINISHED, 0)
             parent = self.stack[-1] if self.stack else None
-            merge_items = parent is not None and parent.merges and kind is yaml.SequenceStartEvent
+            is_merge_list = parent is not None and parent.in_merge and kind is yaml.SequenceStartEvent
             value: Any = {} if kind is yaml.MappingStartEvent else []
-            self.stack.append(Frame(value, event.anchor, self.nodes, merge_items=merge_items))
+            self.stack.append(Frame(value, event.anchor, self.nodes, is_merge_list=is_merge_list))
         elif kind is yaml.MappingEndEvent or kind is yaml.SequenceEndEvent:
             frame = self.stack.pop()
             if frame.anchor:
                 self.anchors[frame.anchor] = (frame.value, self.nodes - frame.nodes_before + 1)
-            self.put(event, frame.value, "node")
+            self.add_value(event, frame.value, "node")
         elif kind is yaml.AliasEvent:
             self.on_alias(event)
 
@@ -212,18 +218,18 @@ class Reader:
         frame = self.stack[-1] if self.stack else None
         is_key = frame is not None and frame.key is NO_KEY and isinstance(frame.value, dict)
         if frame and is_key and event.value == "<<" and (plain or event.tag == "tag:yaml.org,2002:merge"):
-            frame.key, frame.merges = MERGE, True
+            frame.key, frame.in_merge = MERGE, True
             return
         try:
             if plain:
-                value: Any = (resolved if is_key else plain_scalar)(event.value)
+                value: Any = (resolve_scalar if is_key else plain_scalar)(event.value)
             else:
                 value = event.value if event.tag is None else tagged_scalar(event.tag, event.value)
         except ScalarError as error:
             self.fail(event, str(error))
         if event.anchor:
             self.anchors[event.anchor] = (value, 1)
-        self.put(event, value, "scalar")
+        self.add_value(event, value, "scalar")
 
     def on_alias(self, event: Any) -> None:
         if event.anchor not in self.anchors:
@@ -232,12 +238,16 @@ class Reader:
         if value is UNFINISHED:
             self.fail(event, f"anchor '{event.anchor}' value contains itself")
         self.nodes += size
-        self.aliased += size
-        if self.aliased > 100 and self.nodes > 1000 and self.aliased / self.nodes > allowed_ratio(self.nodes):
+        self.aliased_nodes += size
+        if (
+            self.aliased_nodes > 100
+            and self.nodes > 1000
+            and self.aliased_nodes / self.nodes > allowed_alias_ratio(self.nodes)
+        ):
             self.fail(event, "document contains excessive aliasing")
-        self.put(event, value, "alias")
+        self.add_value(event, value, "alias")
 
-    def put(self, event: Any, value: Any, kind: str) -> None:
+    def add_value(self, event: Any, value: Any, kind: str) -> None:
         """Add a finished value to the list or object that contains it.
 
         `kind` says how the value was written: as a "scalar", an "alias", or a "node" (a list or object).
@@ -247,17 +257,17 @@ class Reader:
             return
         frame = self.stack[-1]
         if isinstance(frame.value, list):
-            if frame.merge_items and not isinstance(value, dict):
+            if frame.is_merge_list and not isinstance(value, dict):
                 self.fail(event, INVALID_MERGE)
             frame.value.append(value)
         elif frame.key is NO_KEY:
             frame.key = self.key(event, value)
-            if frame.key in frame.given:
+            if frame.key in frame.seen_keys:
                 self.on_duplicate_key(event, f"key {quote(frame.key)} already set in map")
-            frame.given.add(frame.key)
-        elif frame.merges:
+            frame.seen_keys.add(frame.key)
+        elif frame.in_merge:
             self.merge(event, frame, value, kind)
-            frame.key, frame.merges = NO_KEY, False
+            frame.key, frame.in_merge = NO_KEY, False
         else:
             frame.value[frame.key] = value
             frame.key = NO_KEY
@@ -272,7 +282,7 @@ class Reader:
             what = "an object" if isinstance(value, dict) else "a list"
             self.fail(event, f"invalid map key: expected a string as the key, got {what}")
         try:
-            return key_text(value)
+            return key_to_string(value)
         except ScalarError as error:
             self.fail(event, str(error))
 
@@ -286,28 +296,28 @@ class Reader:
             self.fail(event, INVALID_MERGE)
 
 
-def allowed_ratio(nodes: int) -> float:
+def allowed_alias_ratio(nodes: int) -> float:
     """Return the share of a document's nodes that may come from aliases. Go: `allowedAliasRatio`."""
     progress = min(1.0, max(0.0, (nodes - 400_000) / 3_600_000))
     return MAX_ALIAS_RATIO - (MAX_ALIAS_RATIO - MIN_ALIAS_RATIO) * progress
 
 
-def read(chunk: str, lines_before: int = 0, twice: list[YAMLError] | None = None) -> Any:
+def parse_document(chunk: str, lines_before: int = 0, duplicate_keys: list[YAMLError] | None = None) -> Any:
     """Parse the first YAML document.
 
-    A duplicate key raises YAMLError. To collect those errors instead, pass a list as `twice`.
+    A duplicate key raises YAMLError. To collect those errors instead, pass a list as `duplicate_keys`.
     """
-    reader = Reader(lines_before, twice)
+    reader = Reader(lines_before, duplicate_keys)
     try:
         for event in yaml.parse(chunk, Parser):
             if type(event) is yaml.DocumentEndEvent:
                 break
-            reader.on(event)
+            reader.handle_event(event)
     except yaml.MarkedYAMLError as error:
         problem = error.problem or str(error).splitlines()[0]
         if problem == "exceeded maximum nesting depth":
             problem = too_deep_message()
-        raise YAMLError(lines_before + line_of_error(error), problem, syntax=True) from None
+        raise YAMLError(lines_before + line_of_error(error), problem, is_syntax_error=True) from None
     except yaml.reader.ReaderError as error:
         line = chunk[: error.position].count("\n") + 1
         reason = str(error.reason).replace("special characters", "control characters")  # as libyaml says it

@@ -14,11 +14,11 @@ from datetime import datetime
 
 from kubedev.api.gocompat.int64 import fits_int64
 
-__all__ = ["Scalar", "ScalarError", "key_text", "plain_scalar", "resolved", "tagged_scalar"]
+__all__ = ["Scalar", "ScalarError", "key_to_string", "plain_scalar", "resolve_scalar", "tagged_scalar"]
 
 Scalar = str | int | float | bool | None
 
-WORDS: dict[str, Scalar] = {
+KEYWORDS: dict[str, Scalar] = {
     **dict.fromkeys(("y", "Y", "yes", "Yes", "YES", "true", "True", "TRUE", "on", "On", "ON"), True),
     **dict.fromkeys(("n", "N", "no", "No", "NO", "false", "False", "FALSE", "off", "Off", "OFF"), False),
     **dict.fromkeys(("", "~", "null", "Null", "NULL"), None),
@@ -34,7 +34,7 @@ TIMESTAMPS = [
     re.compile(pattern, re.ASCII)
     for pattern in (DAY, f"{DAY} {HOUR}", f"{DAY}[Tt]{HOUR}(?:Z|[-+][0-9]{{2}}:[0-9]{{2}})")
 ]
-PREFIX = "tag:yaml.org,2002:"
+TAG_PREFIX = "tag:yaml.org,2002:"
 TAGS = {str: "!!str", bool: "!!bool", int: "!!int", float: "!!float", type(None): "!!null"}
 
 
@@ -44,26 +44,26 @@ class ScalarError(ValueError):
 
 def plain_scalar(text: str) -> Scalar:
     """Return the value of a scalar that has no quotes and no tag."""
-    return json_value(resolved(text))
+    return json_value(resolve_scalar(text))
 
 
 def tagged_scalar(tag: str, text: str) -> Scalar:
     """Return the value of a tagged scalar. If YAML 1.1 doesn't define the tag, the value is a string."""
-    short_tag = f"!!{tag.removeprefix(PREFIX)}" if tag.startswith(PREFIX) else tag
+    short_tag = f"!!{tag.removeprefix(TAG_PREFIX)}" if tag.startswith(TAG_PREFIX) else tag
     if short_tag == "!!binary":
         return from_base64(text)
     if short_tag == "!!timestamp" and is_timestamp(text):
         return text
     if short_tag not in ("!!int", "!!float", "!!bool", "!!null", "!!timestamp"):
         return text
-    value = resolved(text)
+    value = resolve_scalar(text)
     actual_tag = "!!timestamp" if is_timestamp(text) else TAGS[type(value)]
     if actual_tag != short_tag and (short_tag, actual_tag) != ("!!float", "!!int"):
         raise ScalarError(f"cannot decode {actual_tag} `{text[:60]}` as a {short_tag}")
     return json_value(value)
 
 
-def key_text(value: Scalar) -> str:
+def key_to_string(value: Scalar) -> str:
     """Convert a key to a string, because JSON keys must be strings."""
     if isinstance(value, str):
         return value
@@ -72,15 +72,15 @@ def key_text(value: Scalar) -> str:
     if isinstance(value, int) and fits_int64(value):
         return str(value)
     if isinstance(value, float):
-        return float_text(value)
+        return format_float_key(value)
     shown = "null" if value is None else "a number beyond 64 bits"
     raise ScalarError(f"unsupported map key: expected a string as the key, got {shown}. Put it in quotes")
 
 
-def resolved(text: str) -> Scalar:
+def resolve_scalar(text: str) -> Scalar:
     """Return a scalar's value before it is converted to JSON. An integer may be as large as 2^64-1."""
-    if text in WORDS:
-        return WORDS[text]
+    if text in KEYWORDS:
+        return KEYWORDS[text]
     first = text[0]
     if first == ".":
         return parse_float(text) if FLOAT.fullmatch(text) else text
@@ -124,7 +124,7 @@ def json_value(value: Scalar) -> Scalar:
     return float(value) if type(value) is int and not fits_int64(value) else value
 
 
-def float_text(value: float) -> str:
+def format_float_key(value: float) -> str:
     """Format a float that is used as a key, with the fewest digits that preserve its value as a float32.
 
     Go: `FormatFloat(value, 'g', -1, 32)`.

@@ -55,11 +55,11 @@ class Resize:
         for container in (*status.children("containerStatuses"), *status.children("initContainerStatuses")):
             name = container.text("name")
             if name in requested and container.has("resources"):
-                larger = dict(container.child("resources").quantities("requests"))
+                current = dict(container.child("resources").quantities("requests"))
                 for resource, amount in container.quantities("allocatedResources").items():
-                    larger[resource] = max(amount, larger.get(resource, amount))
-                if larger != requested[name]:
-                    held[name] = larger
+                    current[resource] = max(amount, current.get(resource, amount))
+                if current != requested[name]:
+                    held[name] = current
         return cls(held, is_resize_infeasible(status)) if held else None
 
 

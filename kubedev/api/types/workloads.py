@@ -62,16 +62,17 @@ def template_path(workload: Workload) -> str:
     return "spec.jobTemplate.spec.template" if workload.kind == "CronJob" else "spec.template"
 
 
-def validate_workload(workload: Workload, claims: bool = False) -> tuple[Problem, ...]:
+def validate_workload(workload: Workload, dra_enabled: bool = False) -> tuple[Problem, ...]:
     """Return the reasons why the API server would reject a workload or its pods.
 
-    `claims` says whether Dynamic Resource Allocation is on. If it is off, the pods' resource claims aren't checked.
+    `dra_enabled` says whether Dynamic Resource Allocation is on. If it is off, the pods' resource claims aren't
+    checked.
     """
     path = template_path(workload)
     template = workload_spec(workload).child("template").values
     pod = default_pod(pod_from_template(workload, 0))
-    pod = pod if claims else without_claims(pod)
-    problems = [*unknown_fields(template, "PodTemplate", path), *number_problems(workload)]
+    pod = pod if dra_enabled else without_claims(pod)
+    problems = [*unknown_fields(template, "PodTemplate", path), *pod_count_problems(workload)]
     if workload.kind in KINDS_WITH_SELECTOR and workload.selector is None:
         problems.append(required("spec.selector", advice="repeat the template's labels under matchLabels"))
     elif workload.selector and not workload.selector.match_labels.items() <= pod.labels.items():
@@ -86,13 +87,13 @@ def validate_workload(workload: Workload, claims: bool = False) -> tuple[Problem
     return tuple(problems)
 
 
-def number_problems(workload: Workload) -> Problems:
+def pod_count_problems(workload: Workload) -> Problems:
     """Yield a problem if `replicas`, `parallelism` or `completions` is negative."""
     spec = workload_spec(workload)
     for name in ("replicas", "parallelism", "completions"):
         number = spec.integer(name)
         if number < 0:
-            yield invalid(spec.at(name), number, "must be greater than or equal to 0")
+            yield invalid(spec.path_of(name), number, "must be greater than or equal to 0")
 
 
 def workload_spec(workload: Workload) -> Fields:

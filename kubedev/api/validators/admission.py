@@ -73,7 +73,7 @@ def admit_pod(pod: Pod, classes: Iterable[AdmissionPolicy]) -> Pod:
     ]
     if ranges:
         pod = _with_limit_ranges(pod, ranges)
-    pod = with_default_tolerations(with_match_labels(resolve_priority(pod, priorities)))
+    pod = with_default_tolerations(with_affinity_label_keys(resolve_priority(pod, priorities)))
     runtime = _runtime_class_of(pod, policies)
     return _with_runtime_class(pod, runtime) if runtime else pod
 
@@ -99,13 +99,13 @@ def _runtime_class_of(pod: Pod, policies: Iterable[AdmissionPolicy]) -> RuntimeC
 
 
 def _with_limit_ranges(pod: Pod, ranges: Sequence[LimitRange]) -> Pod:
-    filled = with_default_resources(pod, ranges)
-    if filled != pod and (problems := validate_pod(filled)):
+    defaulted = with_default_resources(pod, ranges)
+    if defaulted != pod and (problems := validate_pod(defaulted)):
         raise AdmissionError(f"{problems[0]} (with the defaults of LimitRange {ranges[0].name})")
     for limit_range in ranges:
-        if violations := list(dict.fromkeys(limit_violations(filled, limit_range))):
+        if violations := list(dict.fromkeys(limit_violations(defaulted, limit_range))):
             raise AdmissionError(violations[0] if len(violations) == 1 else f"[{', '.join(violations)}]")
-    return filled
+    return defaulted
 
 
 def _with_runtime_class(pod: Pod, runtime: RuntimeClass) -> Pod:
@@ -136,23 +136,23 @@ def with_default_tolerations(pod: Pod) -> Pod:
 
     Each one is added only if the pod doesn't already tolerate that taint.
     """
-    added = added_tolerations(IdentityKey(pod.tolerations))
-    return replace(pod, tolerations=added) if added is not pod.tolerations else pod
+    tolerations = add_missing_tolerations(IdentityKey(pod.tolerations))
+    return replace(pod, tolerations=tolerations) if tolerations is not pod.tolerations else pod
 
 
 @lru_cache(maxsize=256)  # lets pods from the same template keep sharing their tolerations
-def added_tolerations(tolerations_key: IdentityKey[tuple[Toleration, ...]]) -> tuple[Toleration, ...]:
+def add_missing_tolerations(tolerations_key: IdentityKey[tuple[Toleration, ...]]) -> tuple[Toleration, ...]:
     """Return the tolerations plus any missing default ones. If nothing is missing, return the same tuple."""
     existing = tolerations_key.value
-    added = [
+    missing = [
         Toleration(key, "Exists", effect="NoExecute", toleration_seconds=TOLERATION_SECONDS)
         for key in (NOT_READY, UNREACHABLE)
         if not any(t.key in (key, "") and t.effect in ("NoExecute", "") for t in existing)
     ]
-    return (*existing, *added) if added else existing
+    return (*existing, *missing) if missing else existing
 
 
-def with_match_labels(pod: Pod) -> Pod:
+def with_affinity_label_keys(pod: Pod) -> Pod:
     """Merge matchLabelKeys and mismatchLabelKeys into the selectors of a pod's affinity terms."""
     affinity = pod.affinity
     if affinity is None or not (affinity.pod_affinity or affinity.pod_anti_affinity):

@@ -14,9 +14,9 @@ from kubedev.api.field_errors import Problems, duplicate, invalid, invalid_each,
 
 __all__ = [
     "attribute_name_problems",
+    "dns_label_field_problems",
     "driver_problems",
     "duplicate_problems",
-    "label_problems",
     "list_problems",
     "too_many_problems",
 ]
@@ -63,7 +63,7 @@ def attribute_name_problems(name: str, path: str) -> Problems:
         yield invalid(path, short_name, C_IDENTIFIER_ERROR)
 
 
-def label_problems(name: str, path: str) -> Problems:
+def dns_label_field_problems(name: str, path: str) -> Problems:
     """Check that a name is a DNS label. Go: `ValidateDNS1123Label`."""
     yield from invalid_each(path, name, names.dns_label_problems(name))
 

@@ -33,12 +33,14 @@ def name_problems(name: str, field: str) -> Problems:
         yield replace(problem, advice="request it in a container's resources")
 
 
-def consistency_problems(pod: Pod, shared: PodLevelResources) -> Problems:
+def consistency_problems(pod: Pod, pod_resources: PodLevelResources) -> Problems:
     """Yield a problem wherever the containers ask for more than the pod-level resources allow."""
     total = pod_requests(replace(pod, overhead={}, gates=frozenset()))
     # A container's request for huge pages always equals its limit, so the same total serves for both.
-    huge_pages = {name: amount for name, amount in shared.limits.items() if is_huge_page_resource_name(name)}
-    for part, amounts in (("requests", shared.requests), ("limits", huge_pages)):
+    huge_pages = {
+        name: amount for name, amount in pod_resources.limits.items() if is_huge_page_resource_name(name)
+    }
+    for part, amounts in (("requests", pod_resources.requests), ("limits", huge_pages)):
         for name, amount in sorted(amounts.items()):
             if name in total and total[name] > amount:
                 detail = f"must be greater than or equal to aggregate container {part} of {total[name]}"
@@ -46,7 +48,7 @@ def consistency_problems(pod: Pod, shared: PodLevelResources) -> Problems:
                 yield invalid(f"{PATH}.{part}[{name}]", str(amount), detail, advice)
     for i, container in enumerate(pod.containers):
         for name, limit in sorted(container.limits.items()):
-            if name in shared.limits and limit > shared.limits[name]:
-                detail = f"must be less than or equal to pod limits of {shared.limits[name]}"
+            if name in pod_resources.limits and limit > pod_resources.limits[name]:
+                detail = f"must be less than or equal to pod limits of {pod_resources.limits[name]}"
                 advice = "raise the pod's limit or lower the container's"
                 yield invalid(f"{PATH}.containers[{i}][{name}].limits", str(limit), detail, advice)

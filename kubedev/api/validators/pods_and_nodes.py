@@ -78,10 +78,12 @@ def pod_problems(pod: Pod) -> Problems:
         yield from host_network_problems(pod)
     if pod.overhead:
         yield from resource_problems({}, pod.overhead, "spec.overhead")
-    if (shared := pod_level_resources(pod)) is not None:
+    if (pod_resources := pod_level_resources(pod)) is not None:
         yield from pod_level.forbidden_problems(pod)
-        yield from resource_problems(shared.requests, shared.limits, pod_level.PATH, is_pod_level=True)
-        yield from pod_level.consistency_problems(pod, shared)
+        yield from resource_problems(
+            pod_resources.requests, pod_resources.limits, pod_level.PATH, is_pod_level=True
+        )
+        yield from pod_level.consistency_problems(pod, pod_resources)
     yield from validate_scheduling(pod)
     yield from pod_claim_problems(pod)
 
@@ -189,7 +191,7 @@ def resource_problems(
             yield from quantity_problems(name, quantity, field)
             if part == "requests":
                 yield from limit_problems(name, quantity, limits, path)
-            if names.is_huge_page_resource_name(name) and not is_divisible(name, quantity):
+            if names.is_huge_page_resource_name(name) and not is_multiple_of_page_size(name, quantity):
                 yield invalid(
                     field,
                     str(quantity),
@@ -259,7 +261,7 @@ def quantity_problems(name: str, quantity: Quantity, field: str) -> Problems:
         yield invalid(field, str(quantity), "must be an integer", advice)
 
 
-def is_divisible(name: str, quantity: Quantity) -> bool:
+def is_multiple_of_page_size(name: str, quantity: Quantity) -> bool:
     """Return whether an amount of huge pages is a multiple of the page size. Go: `IsHugePageResourceValueDivisible`."""
     try:
         page = Quantity.parse(name.removeprefix(names.HUGE_PAGES_PREFIX))

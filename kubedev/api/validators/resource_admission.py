@@ -9,7 +9,7 @@ from kubedev.api.types.resource_slices import ResourceSlice
 from kubedev.api.validators.resource_features import unmodeled_features
 from kubedev.api.versions import DRA_ADMIN_ACCESS, resource_api_versions
 
-__all__ = ["ADMIN_ACCESS_LABEL", "admin_access_problems", "device_notes"]
+__all__ = ["ADMIN_ACCESS_LABEL", "admin_access_problems", "dra_object_notes"]
 
 ADMIN_ACCESS_LABEL = "resource.kubernetes.io/admin-access"
 _KINDS: Mapping[str, type[ResourceClaim | ResourceClaimTemplate | DeviceClass | ResourceSlice]] = {
@@ -34,7 +34,7 @@ def admin_access_problems(obj: object, namespace_labels: Mapping[str, str]) -> P
         )
 
 
-def device_notes(values: Mapping[str, Any], gates: Collection[str] = ()) -> Iterator[str]:
+def dra_object_notes(values: Mapping[str, Any], gates: Collection[str] = ()) -> Iterator[str]:
     """Yield a note for each part of a valid DRA object that has no effect. Yield nothing for any other kind."""
     if values["kind"] not in _KINDS:
         return

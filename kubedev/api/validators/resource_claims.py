@@ -41,9 +41,9 @@ from kubedev.api.types.resource_claims import (
 from kubedev.api.types.resource_slices import BasicDevice, ResourceSlice
 from kubedev.api.validators.device_names import (
     attribute_name_problems,
+    dns_label_field_problems,
     driver_problems,
     duplicate_problems,
-    label_problems,
     list_problems,
     too_many_problems,
 )
@@ -149,7 +149,7 @@ def request_problems(request: DeviceRequest, path: str, gates: Collection[str] =
     An API server that serves v1beta2 (1.33 and later) uses the field paths of v1beta2 in its errors, even for a v1beta1
     object.
     """
-    yield from label_problems(request.name, f"{path}.name")
+    yield from dns_label_field_problems(request.name, f"{path}.name")
     is_exact = any((request.device_class_name, request.selectors, request.admin_access is not None))
     if not request.first_available:
         if DRA_V1BETA2 not in gates:
@@ -176,7 +176,7 @@ def request_problems(request: DeviceRequest, path: str, gates: Collection[str] =
 
 def subrequest_problems(request: DeviceRequest, path: str) -> Problems:
     """Check one entry of `firstAvailable`. Go: `validateDeviceSubRequest`."""
-    yield from label_problems(request.name, f"{path}.name")
+    yield from dns_label_field_problems(request.name, f"{path}.name")
     yield from exact_request_problems(request, path)
 
 
@@ -227,7 +227,7 @@ def reference_problems(
     for i, name in enumerate(requests):
         parts = name.split("/") if DRA_V1BETA2 in gates else [name]
         for part in parts if len(parts) <= 2 else ():
-            yield from label_problems(part, f"{path}[{i}]")
+            yield from dns_label_field_problems(part, f"{path}[{i}]")
         if name not in known_names:
             yield invalid(f"{path}[{i}]", name, detail)
     yield from too_many_problems(requests, MAX_REQUESTS, path)
@@ -263,7 +263,7 @@ def pod_claim_problems(pod: Pod) -> Problems:
         elif claim.name in seen:
             yield duplicate(f"{field_path}.name", claim.name)
         else:
-            yield from label_problems(claim.name, f"{field_path}.name")
+            yield from dns_label_field_problems(claim.name, f"{field_path}.name")
         seen.add(claim.name)
         sources = {
             "resourceClaimName": claim.resource_claim_name,
@@ -296,7 +296,7 @@ def named_claim_problems(container: Container, known_names: Sequence[str], path:
         key = f"{name}/{request}" if request else name
         overlaps = not request and any(other.partition("/")[0] == name for other in seen)
         if request and name not in seen:
-            yield from label_problems(request, f"{field_path}.request")
+            yield from dns_label_field_problems(request, f"{field_path}.request")
         if name in seen or key in seen or overlaps:
             yield duplicate(field_path, key if key in seen else name)
         else:

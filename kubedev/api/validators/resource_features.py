@@ -76,7 +76,7 @@ def _features(obj: DeviceObject) -> Iterator[Feature]:
                 # This is a bug in 1.34.3. After it allocates one device for such a subrequest, the allocator
                 # continues with the first subrequest instead.
                 yield Feature(
-                    "fixes for the 1.34.3 bug in allocationMode All as a fallback", "firstAvailable"
+                    "later fixes for a 1.34.3 bug in fallbacks with allocationMode All", "firstAvailable"
                 )
         for constraint in obj.spec.constraints:
             yield from _field_features(constraint.unmodeled)

@@ -13,9 +13,9 @@ from kubedev.api.field_reader import Fields
 from kubedev.api.types.resource_slices import ResourceSlice, is_v1beta1
 from kubedev.api.validators.device_names import (
     attribute_name_problems,
+    dns_label_field_problems,
     driver_problems,
     duplicate_problems,
-    label_problems,
     list_problems,
 )
 from kubedev.api.validators.scheduling import node_term_problems
@@ -86,7 +86,7 @@ def device_problems(device: Fields, path: str, nested: bool = True, gates: Colle
 
     If `nested` is true, the attributes and capacities are under `basic`, as in v1beta1.
     """
-    yield from label_problems(device.text("name"), f"{path}.name")
+    yield from dns_label_field_problems(device.text("name"), f"{path}.name")
     if DRA_V1BETA2 not in gates and nested and not device.has("basic"):
         yield required(f"{path}.basic")
         return

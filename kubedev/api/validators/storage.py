@@ -21,6 +21,7 @@ ACCESS_MODES = ("ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce", "ReadWriteOnce
 VOLUME_MODES = ("Block", "Filesystem")
 BINDING_MODES = ("Immediate", "WaitForFirstConsumer")
 RECLAIM_POLICIES = ("Delete", "Recycle", "Retain")
+CLASS_RECLAIM_POLICIES = ("Delete", "Retain")
 NON_SOURCE_FIELDS = frozenset(
     [
         "capacity",
@@ -100,8 +101,8 @@ def validate_class(storage_class: StorageClass) -> Problems:
     """Check a StorageClass's provisioner, reclaim policy, and binding mode. Go: `ValidateStorageClass`."""
     if not storage_class.provisioner:
         yield required("provisioner")
-    if storage_class.reclaim_policy not in RECLAIM_POLICIES[::2]:
-        yield unsupported("reclaimPolicy", storage_class.reclaim_policy, RECLAIM_POLICIES[::2])
+    if storage_class.reclaim_policy not in CLASS_RECLAIM_POLICIES:
+        yield unsupported("reclaimPolicy", storage_class.reclaim_policy, CLASS_RECLAIM_POLICIES)
     if storage_class.volume_binding_mode not in BINDING_MODES:
         yield unsupported("volumeBindingMode", storage_class.volume_binding_mode or "", BINDING_MODES)
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import yaml
 
-from kubedev.api.parsing.yaml_reader import YAMLError, read
+from kubedev.api.parsing.yaml_reader import YAMLError, parse_document
 from kubedev.api.quantity import Quantity, QuantityError
 from kubedev.kubectl.command_line import Arguments
 from kubedev.kubectl.errors import KubectlError
@@ -144,7 +144,7 @@ class _Dumper(yaml.SafeDumper):
         if any(pattern.match(text) for _, pattern in resolvers):
             return True
         try:  # Go also reads y and n as booleans, and 1e3 as a number
-            return text.replace(".", "").isalnum() and not isinstance(read(text), str)
+            return text.replace(".", "").isalnum() and not isinstance(parse_document(text), str)
         except YAMLError:
             return True
 

@@ -15,8 +15,15 @@ from kubedev.api.field_reader import FieldError
 from kubedev.api.manifests import CONFIGURATIONS, ManifestError
 from kubedev.api.objects import Pod
 from kubedev.api.parsing.custom_workloads import is_custom_workload
-from kubedev.api.parsing.decode_object import RefusedError, notes_on, read
-from kubedev.api.parsing.kinds import VERSIONS, header_hint, is_of_devices, known_type, name_of, version_hint
+from kubedev.api.parsing.decode_object import InvalidObjectError, decode_object, object_notes
+from kubedev.api.parsing.kinds import (
+    VERSIONS,
+    header_hint,
+    is_dra_api_version,
+    known_type,
+    name_of,
+    version_hint,
+)
 from kubedev.api.parsing.limits import InputError
 from kubedev.api.switches import CLAIMS_GATE
 from kubedev.api.types.admission_policies import merge_policies
@@ -122,7 +129,7 @@ def _decode(client: Client, arguments: Arguments, source: str, document: Json) -
         object_type = known_type(document, client.dra_enabled, client.state.gates)
     except ValueError:
         raise _no_such_kind(source, document, version_hint(version, kind, client.state.gates)) from None
-    if is_of_devices(version) and not client.dra_enabled:
+    if is_dra_api_version(version) and not client.dra_enabled:
         raise _no_such_kind(source, document, f"The {CLAIMS_GATE} feature gate is off in this cluster.")
     if object_type is None:
         if (intended_kind := KINDS_BY_LOWERCASE.get(kind.lower(), kind)) != kind:
@@ -142,11 +149,13 @@ def _decode(client: Client, arguments: Arguments, source: str, document: Json) -
         check_field_types(document)
         if isinstance(parsed := object_type.parse(document), Workload):
             pod_from_template(parsed, 0)  # a wrong type in the template is a decoding error too
-        obj, *generated = read(document, object_type, client.dra_enabled, client.state.gates)
+        obj, *generated = decode_object(document, object_type, client.dra_enabled, client.state.gates)
         warnings = (
-            [] if kind == "DaemonSet" else list(notes_on(document, client.dra_enabled, client.state.gates))
+            []
+            if kind == "DaemonSet"
+            else list(object_notes(document, client.dra_enabled, client.state.gates))
         )
-    except RefusedError as error:
+    except InvalidObjectError as error:
         raise _rejection(source, document, error.problems) from None
     except FieldError as error:
         raise _wrong_type(source, document, error) from None

@@ -16,7 +16,7 @@ from kubedev.api.types.cluster_objects import Namespace, Workload
 from kubedev.api.types.resource_claims import ResourceClaim
 from kubedev.api.types.storage import PersistentVolume, PersistentVolumeClaim
 from kubedev.api.types.workloads import number_of_pods, pod_from_template, template_path
-from kubedev.api.validators.admission import with_default_tolerations, with_match_labels
+from kubedev.api.validators.admission import with_affinity_label_keys, with_default_tolerations
 from kubedev.cluster import events as e
 from kubedev.cluster.recorder import reference_to
 from kubedev.cluster.store import Object
@@ -169,7 +169,7 @@ def _update_workload(client: Client, live: Workload, new: Workload, template_cha
 
 def _update_pod(live: Pod, new: Pod) -> Update:
     """Plan the update of a pod. Go: `pkg/apis/core/validation/validation.go: ValidatePodUpdate`."""
-    new = with_default_tolerations(with_match_labels(default_pod(new)))
+    new = with_default_tolerations(with_affinity_label_keys(default_pod(new)))
     last_applied = dig(live.manifest, "spec", {})
     # Admission and the scheduler filled in these fields, so keep their values unless the manifest sets them.
     new = replace(

@@ -12,7 +12,7 @@ from typing import Any
 
 from kubedev.api.gocompat.numbers import format_duration, parse_duration
 from kubedev.api.gocompat.text import quote
-from kubedev.api.parsing.yaml_reader import YAMLError, read
+from kubedev.api.parsing.yaml_reader import YAMLError, parse_document
 from kubedev.scheduler.configuration.errors import ConfigurationError
 from kubedev.scheduler.configuration.schema import ARGS_KINDS, FIELDS, GROUP, KIND, VERSION, zero_of
 
@@ -60,7 +60,7 @@ def parse_yaml(text: str) -> tuple[list[str], Any]:
     """Return the duplicate-key errors and the first document. Raises ConfigurationError for invalid YAML."""
     duplicates: list[YAMLError] = []
     try:
-        document = read(text, twice=duplicates)
+        document = parse_document(text, duplicate_keys=duplicates)
     except YAMLError as error:
         raise decode_error(f"yaml: {error}") from None
     lines = "".join(f"\n  {error}" for error in duplicates)

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from kubedev.api.gocompat.int64 import wrap_int64
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
-from kubedev.api.requests import NON_MISSING, Resource, compute_pod_resource_request
+from kubedev.api.requests import SCORING_DEFAULTS, Resource, compute_pod_resource_request
 from kubedev.api.versions import OVERSIZED_IS_UNRESOLVABLE
 from kubedev.core.fits import fits
 from kubedev.core.node_info import NodeInfo
@@ -81,7 +81,7 @@ class NodeResourcesFit:
         if pod.resources is not None:
             # In v1.34.3, this plugin filters with the new pod's pod-level requests but scores without them.
             pod = replace(pod, resources=None)
-        return requests_of(pod, self.resources, NON_MISSING), SUCCESS
+        return requests_of(pod, self.resources, SCORING_DEFAULTS), SUCCESS
 
     def score(self, state: tuple[int, ...], pod: Pod, node_info: NodeInfo) -> Score:
         """Return the weighted mean of the resources' scores, and list the individual scores in `Score.why`."""

@@ -13,7 +13,7 @@ from typing import Any
 from kubedev.api.gocompat.int64 import wrap_int64
 from kubedev.api.immutable import IdentityKey
 from kubedev.api.objects import Node, Pod
-from kubedev.api.requests import Resource, summed
+from kubedev.api.requests import Resource, sum_resources
 from kubedev.api.types.cluster_objects import PodDisruptionBudget
 from kubedev.core.fits import is_ignored, requested_amounts
 from kubedev.core.node_info import NodeInfo, PodInfo
@@ -90,7 +90,7 @@ def select_victims_by_totals(
     if not lower_priority:
         return NodeTrial(name, NO_VICTIMS)
     allocatable, num_pods = node_info.allocatable, len(node_info.pods) - len(lower_priority)
-    requested = node_info.requested.plus(summed([info.resource for info in lower_priority]), sign=-1)
+    requested = node_info.requested.plus(sum_resources([info.resource for info in lower_priority]), sign=-1)
     lower_priority.sort(key=lambda info: importance_key(info.pod))
     potential = tuple([info.pod for info in lower_priority])
     totals: Any = NodeTotals(node_info.node, allocatable, requested, range(num_pods))

@@ -20,7 +20,7 @@ from kubedev.api.parsing.encodings import decode_text
 from kubedev.api.parsing.kinds import Values, is_list
 from kubedev.api.parsing.limits import MAX_YAML_BYTES, InputError, check_size
 from kubedev.api.parsing.pasted_text import Remarks, Segment, split_segments
-from kubedev.api.parsing.reader import objects_in, report_next_page
+from kubedev.api.parsing.reader import objects_in, warn_if_paginated
 from kubedev.tools.dump.sources import Source, is_json, read_sources, wrap_read_errors
 
 try:
@@ -130,7 +130,7 @@ def _fast_entries(documents: Iterable[tuple[Any, Any]], source: str, remarks: Re
 def _list_entries(top_level: Any, source: str, remarks: Remarks) -> Iterator[Entry]:
     """Yield the items of a list, such as a `List` or a `PodList`."""
     if top_level.metadata:
-        report_next_page(fast_json.decode_values(top_level.metadata), source, remarks)
+        warn_if_paginated(fast_json.decode_values(top_level.metadata), source, remarks)
     kind = top_level.kind.removesuffix("List")
     default_type = (top_level.apiVersion or "v1", kind) if kind else ("", "")
     for raw in top_level.items:
@@ -191,7 +191,7 @@ def _parse_segment(segment: Segment, source: str, remarks: Remarks) -> list[Any]
     try:
         return [document.value for document in documents(segment.text, segment.lines_before)]
     except YAMLError as error:
-        if not error.syntax:
+        if not error.is_syntax_error:
             raise InputError(str(error)) from None
         if looks_like_json:
             _check_json(segment)

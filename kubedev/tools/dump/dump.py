@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from kubedev.api.defaults import apply_gates, default_node, default_pod, is_stored
+from kubedev.api.defaults import apply_gates, default_node, default_pod, is_from_api_server
 from kubedev.api.field_reader import FieldError, Fields
 from kubedev.api.objects import Node, Pod
 from kubedev.api.parsing.dump_kinds import HOW_TO_DUMP
@@ -124,7 +124,8 @@ class Dump:
             return found
         complete_pod = Pod.parse(self.pod_documents[key]())
         return apply_gates(
-            complete_pod if is_stored(complete_pod.manifest) else default_pod(complete_pod), self.gates
+            complete_pod if is_from_api_server(complete_pod.manifest) else default_pod(complete_pod),
+            self.gates,
         )
 
     @property
@@ -205,7 +206,7 @@ class _Builder:
             return
         stored = bool(
             entry.resource_version
-            or (entry.decoded.metadata.uid if entry.decoded else is_stored(entry.values()))
+            or (entry.decoded.metadata.uid if entry.decoded else is_from_api_server(entry.values()))
         )
         obj: Any
         if object_type is Pod:

@@ -12,7 +12,7 @@ import msgspec
 
 from kubedev.api.field_reader import Fields
 from kubedev.api.immutable import replace
-from kubedev.api.objects import ContainerImage, Node, Pod, resizable
+from kubedev.api.objects import ContainerImage, Node, Pod, resizable_requests
 from kubedev.api.types.pod_resources import Resize, is_resize_infeasible
 from kubedev.api.types.pod_volumes import SETTINGS, Volume
 from kubedev.tools.dump.negative_amounts import checked_node, checked_pod, checked_resize
@@ -245,7 +245,7 @@ class ObjectBuilder:
                 for name, resources, allocated in reported
             ]
             fields = Fields.of({"containerStatuses": statuses}, "status")
-            requested = resizable(template.containers, template.init_containers)
+            requested = resizable_requests(template.containers, template.init_containers)
             self._resizes[key] = checked_resize(Resize.read(fields, requested))
         resize = self._resizes[key]
         if resize is None:

@@ -61,7 +61,7 @@ class Inventory:
             return [Gap(f"kubectl couldn't list {names}, so kubedev can't {task}.", can_change_verdict)]
         *others, last = missing
         names = f"{', '.join(others)} or {last}" if others else last
-        resources = ",".join(KINDS[kind].short for kind in missing)
+        resources = ",".join(KINDS[kind].short_name for kind in missing)
         advice = f"If your cluster has any, add `{resources}` to the kubectl command that creates the dump."
         return [
             Gap(f"The dump has no {names} objects, so kubedev can't {task}. {advice}", can_change_verdict)

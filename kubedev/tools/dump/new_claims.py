@@ -5,7 +5,7 @@ In a real cluster, controllers do this before the scheduler can place the pods.
 
 from collections.abc import Sequence
 
-from kubedev.api.defaults import is_stored
+from kubedev.api.defaults import is_from_api_server
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
 from kubedev.api.types.resource_claims import ResourceClaim
@@ -66,7 +66,7 @@ def _create_volume_claims(dump: Dump, pods: Sequence[Pod]) -> list[PersistentVol
             new_claims[key] = volumes.ephemeral_claim(pod, volume, claimed.name)
         elif (
             key in existing_claims
-            and not is_stored(existing_claims[key].manifest)
+            and not is_from_api_server(existing_claims[key].manifest)
             and not is_fully_bound(existing_claims[key])
         ):
             new_claims[key] = existing_claims[key]

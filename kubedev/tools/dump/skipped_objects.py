@@ -7,10 +7,10 @@ sentence that the report shows as a warning.
 from collections import Counter
 from collections.abc import Collection
 
-from kubedev.api.defaults import is_stored
+from kubedev.api.defaults import is_from_api_server
 from kubedev.api.field_reader import Fields
 from kubedev.api.parsing.custom_workloads import is_custom_workload
-from kubedev.api.parsing.kinds import OWN_GROUPS, TYPES, VERSIONS, header_hint
+from kubedev.api.parsing.kinds import BUILT_IN_GROUPS, TYPES, VERSIONS, header_hint
 from kubedev.api.parsing.pasted_text import Remarks
 from kubedev.api.parsing.skipped_kinds import ADMISSION_KINDS, is_harmless
 from kubedev.tools.dump.documents import Entry
@@ -45,7 +45,7 @@ class SkippedObjects:
             return
         self._counts[kind or "objects without kind"] += 1
         intended_kind = (
-            KINDS_BY_LOWERCASE.get(kind.lower(), "") if version.rpartition("/")[0] in OWN_GROUPS else ""
+            KINDS_BY_LOWERCASE.get(kind.lower(), "") if version.rpartition("/")[0] in BUILT_IN_GROUPS else ""
         )
         if not kind and entry.values().keys() >= {"policyName", "checksum"}:
             self._remarks.note(
@@ -70,7 +70,7 @@ class SkippedObjects:
                 f"kubedev skipped a {kind} in {source} that has no name. If it is a manifest, pass it with -f."
             )
         elif intended_kind or is_custom_workload(version, kind):
-            if not entry.resource_version and not is_stored(entry.values()):
+            if not entry.resource_version and not is_from_api_server(entry.values()):
                 self.expect_pods(entry)
         elif kind in ADMISSION_KINDS:
             self._admission_rules.append((kind, entry.namespace, entry.name))

@@ -66,7 +66,7 @@ def test_without_the_feature_gate_claims_are_skipped_and_dropped_from_pods() -> 
     assert [one.kind for one in found.skipped] == ["ResourceClaim"]
     (pod,) = found.pods
     assert (pod.resource_claims, pod.containers[0].claims) == ((), ())
-    off = "the feature gate DynamicResourceAllocation is off, as by default in v1.32"
+    off = "the feature gate DynamicResourceAllocation is off (the default in v1.32)"
     assert all(off in note for note in found.notes)
     assert len(found.notes) == 2
 

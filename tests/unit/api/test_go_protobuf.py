@@ -7,8 +7,8 @@ from hypothesis import strategies as st
 from kubedev.api.gocompat.protobuf import (
     ProtobufError,
     decode_container_allocate_response,
+    device_list_size,
     encode_container_allocate_response,
-    list_size,
 )
 from kubedev.api.messages import ContainerAllocateResponse, Device, DeviceSpec, ListAndWatchResponse, Mount
 from kubedev.lab.session import Lab
@@ -118,7 +118,9 @@ devices = st.builds(
 
 @given(st.lists(devices, max_size=4).map(tuple))
 def test_list_size_equals_the_encoded_length(listed: tuple[Device, ...]) -> None:
-    assert list_size(listed) == len(METHODS["ListAndWatch"].encode_response(ListAndWatchResponse(listed)))
+    assert device_list_size(listed) == len(
+        METHODS["ListAndWatch"].encode_response(ListAndWatchResponse(listed))
+    )
 
 
 def test_list_over_4_mib_ends_the_in_memory_stream() -> None:

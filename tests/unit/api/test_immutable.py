@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from kubedev.api.immutable import SharedMap, replace, with_item, without_item
 from kubedev.api.objects import Pod
-from kubedev.api.requests import Resource, summed
+from kubedev.api.requests import Resource, sum_resources
 from kubedev.scheduler.queue.active import ActiveQueue
 from kubedev.scheduler.queue.queued_pod import QueuedPod, less
 
@@ -134,4 +134,4 @@ def test_summing_resources_matches_adding_them_one_by_one(given: list[Resource])
     one_by_one = Resource()
     for one in given:
         one_by_one = one_by_one.plus(one)
-    assert summed(given) == one_by_one
+    assert sum_resources(given) == one_by_one

@@ -184,7 +184,7 @@ def test_removed_api_version_error_suggests_the_current_one() -> None:
 @pytest.mark.parametrize("gpus", ["{{ .Values.gpus }}", '"{{ .Values.gpus }}"'])
 def test_unrendered_helm_template_is_rejected(gpus: str) -> None:
     text = load_error(pod_with(gpus))
-    assert "line 9 holds a template, {{ .Values.gpus }}" in text
+    assert "line 9 has the template {{ .Values.gpus }}" in text
     assert "helm template" in text
 
 

@@ -214,7 +214,7 @@ def test_the_kubectl_plugin_implies_live(kubectl, capsys, monkeypatch):
 def test_the_help_lists_the_kinds(name, capsys):
     with pytest.raises(SystemExit):
         main([name, "--help"])
-    assert {kind.short for kind in KINDS.values()} <= set(re.split(r"[\s,]", capsys.readouterr().out))
+    assert {kind.short_name for kind in KINDS.values()} <= set(re.split(r"[\s,]", capsys.readouterr().out))
 
 
 def test_the_readme_and_the_manual_use_the_same_list_of_kinds():
