@@ -120,7 +120,7 @@ class ContainerState:
     @property
     def all_printed(self) -> bool:
         """Whether the container has printed all of its output."""
-        return len(self.output) >= len(process_env(dict(self.envs))) + 2  # the first and last lines
+        return len(self.output) >= len(process_env(dict(self.envs))) + 2  # plus the first and last lines
 
 
 @dataclass(frozen=True, slots=True)

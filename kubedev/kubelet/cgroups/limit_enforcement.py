@@ -40,7 +40,8 @@ class WorkloadNeeds:
 class LimitsRun:
     """The result of running a workload under limits. Times are in milliseconds, and memory is in MiB.
 
-    The per-period values may end before the workload does (see `cut`).
+    The values for each period may end before the workload does (see `cut`). Released notebooks can read these
+    attributes, so they keep their short names.
 
     Attributes:
         ran: The CPU time that the container got in each period.
@@ -51,8 +52,10 @@ class LimitsRun:
         free: The time at which the work would finish without the CPU limit.
         memory: The memory in use at the end of each period.
         most_memory: The memory that the workload would reach without a limit.
-        peak: The most memory that it actually uses.
+        memory_limit: The memory limit, or None if there is no limit.
+        peak: The most memory that the workload actually uses.
         killed: The index of the period in which the container is killed, or None.
+        cpu_words, memory_words: The two limits as the user wrote them, such as `500m` and `256Mi`.
     """
 
     ran: tuple[float, ...]
@@ -66,7 +69,7 @@ class LimitsRun:
     memory_limit: int | None
     peak: int
     killed: int | None
-    cpu_words: str = ""  # the limits as the user wrote them
+    cpu_words: str = ""
     memory_words: str = ""
 
     @property
@@ -78,7 +81,10 @@ class LimitsRun:
 
 
 def simulate_limits(wants: WorkloadNeeds, cpu_limit: str, memory_limit: str) -> LimitsRun:
-    """Run a workload under a CPU limit and a memory limit. Each is a quantity, and `none` or 0 means no limit."""
+    """Run a workload under a CPU limit and a memory limit.
+
+    `wants` describes the workload. Each limit is a quantity such as `500m` or `256Mi`, and `none` or 0 means no limit.
+    """
     max_per_period = wants.threads * PERIOD_MS
     quota = _quota(cpu_limit)
     limit_mib = 0 if memory_limit == "none" else Quantity.parse(memory_limit).value() / MIB
