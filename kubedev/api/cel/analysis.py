@@ -87,7 +87,7 @@ def depth_of(node: Expression) -> int:
 def estimate_cost(node: Expression) -> int:
     """Return a lower bound for Kubernetes' estimate of an expression's cost. Go: `cel-go/checker/cost.go`.
 
-    A variable or operation costs 1, and a list literal costs 10. Literals, comparisons for equality, `&&` and `||`
+    A variable or a call costs 1, and a list literal costs 10. Literals, comparisons for equality, `&&` and `||`
     are counted as free. A loop costs its body plus 1 for each item, or plus 3 for `all`.
     """
     if isinstance(node, Comprehension):
