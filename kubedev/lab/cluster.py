@@ -48,7 +48,7 @@ from kubedev.lab.run.resource_usage import ResourceUsageActions
 from kubedev.lab.run.scheduler_config import SchedulerConfig, configuration_event, unhandled_pod_notes
 from kubedev.scheduler.configuration.loading import Configuration
 from kubedev.views.texts import ui_text
-from kubedev.wire.backends import world
+from kubedev.wire.backends import create_world
 from kubedev.wire.socket_dir import have_grpc
 
 if TYPE_CHECKING:
@@ -132,7 +132,7 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
 
         self.name, self._real = name, chosen_transport == "grpc" and have_grpc()
         self._make_room()
-        super().__init__(name, lambda: world(chosen_transport, plugins), initial_events, self._real)
+        super().__init__(name, lambda: create_world(chosen_transport, plugins), initial_events, self._real)
         running.add(self)
 
     def __repr__(self) -> str:

@@ -67,8 +67,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         plugin,
         options.kubelet_socket,
         lambda event: write(format_event(event), lambda: shutdown.stop_requested),
-        ahead=MAX_QUEUED_COMMANDS,
-        looks=plugin.custom is not None,
+        max_queued_commands=MAX_QUEUED_COMMANDS,
+        polls_devices=plugin.custom is not None,
         restores_socket=True,
     )
     shutdown.set_callbacks(lambda: runner.post("stop"), runner.abandon)

@@ -13,19 +13,19 @@ from kubedev.wire.memory_plugin import MemoryPlugin, MemoryRegistration
 from kubedev.wire.node import Backend
 from kubedev.wire.processes.container_runtime import MemoryRuntime, ProcessRuntime, Runtime
 from kubedev.wire.processes.plugin_process import PluginProcess, start_child_process
-from kubedev.wire.socket_dir import KUBELET_SOCKET, have_grpc, private_directory
+from kubedev.wire.socket_dir import KUBELET_SOCKET, create_private_directory, have_grpc
 from kubedev.wire.temp_dirs import remove_folder
 from kubedev.wire.transport import (
     OnPluginEvent,
     OnRegistered,
     PluginHandle,
-    Registering,
+    RegisterCall,
     Reply,
     Server,
     Transport,
 )
 
-__all__ = ["MemoryBackend", "RealBackend", "backend", "world"]
+__all__ = ["MemoryBackend", "RealBackend", "create_backend", "create_world"]
 
 
 class MemoryBackend:
@@ -35,25 +35,25 @@ class MemoryBackend:
     earlier step, because real processes can't be rewound.
     """
 
-    adopts = True
+    can_adopt = True
 
-    def transport(self, node: str) -> Transport:
+    def create_transport(self, node: str) -> Transport:
         return MemoryTransport(f"/memory/{node}")
 
-    def runtime(self) -> Runtime:
+    def create_runtime(self) -> Runtime:
         return MemoryRuntime()
 
-    def plugin(self, transport: Transport, plugin: Plugin, on_event: OnPluginEvent) -> PluginHandle:
+    def create_plugin(self, transport: Transport, plugin: Plugin, on_event: OnPluginEvent) -> PluginHandle:
         assert isinstance(transport, MemoryTransport)
         return MemoryPlugin(plugin, transport, on_event)
 
-    def server(
+    def create_server(
         self, transport: Transport, name: str, state: Callable[[], Plugin], methods: Collection[str]
     ) -> Server:
         assert isinstance(transport, MemoryTransport)
         return MemoryServer(transport, name, state, methods)
 
-    def register(self, transport: Transport, request: RegisterRequest, on_done: OnRegistered) -> Registering:
+    def register(self, transport: Transport, request: RegisterRequest, on_done: OnRegistered) -> RegisterCall:
         assert isinstance(transport, MemoryTransport)
         return MemoryRegistration(transport, request, on_done)
 
@@ -61,9 +61,9 @@ class MemoryBackend:
         assert isinstance(handle, MemoryPlugin)
         handle.adopt()
 
-    def reply(self, handle: PluginHandle) -> Reply:
+    def reply_callback(self, handle: PluginHandle) -> Reply:
         assert isinstance(handle, MemoryPlugin)
-        return handle.registered
+        return handle.handle_register_reply
 
     def close(self) -> None:
         """Do nothing, because there is nothing to clean up."""
@@ -77,23 +77,23 @@ class RealBackend:
     modules while the kubelet starts.
     """
 
-    adopts = False
+    can_adopt = False
 
     def __init__(self, plugins: Literal["process", "thread"] = "process") -> None:
         self._plugins = plugins
         self._directories: list[str] = []
         self._spare_process = start_child_process() if plugins == "process" else None
 
-    def transport(self, node: str) -> Transport:
+    def create_transport(self, node: str) -> Transport:
         from kubedev.wire.rpc.transport import GrpcTransport
 
-        self._directories.append(private_directory())
+        self._directories.append(create_private_directory())
         return GrpcTransport(self._directories[-1])
 
-    def runtime(self) -> Runtime:
+    def create_runtime(self) -> Runtime:
         return ProcessRuntime()
 
-    def plugin(self, transport: Transport, plugin: Plugin, on_event: OnPluginEvent) -> PluginHandle:
+    def create_plugin(self, transport: Transport, plugin: Plugin, on_event: OnPluginEvent) -> PluginHandle:
         from kubedev.wire.processes.plugin_thread import PluginThread
 
         if self._plugins == "thread" or plugin.custom is not None:
@@ -101,14 +101,14 @@ class RealBackend:
         process, self._spare_process = self._spare_process, None
         return PluginProcess(plugin, transport.directory, on_event, process=process)
 
-    def server(
+    def create_server(
         self, transport: Transport, name: str, state: Callable[[], Plugin], methods: Collection[str]
     ) -> Server:
         from kubedev.wire.rpc.plugin_server import PluginServer
 
         return PluginServer(os.path.join(transport.directory, name), state, methods)
 
-    def register(self, transport: Transport, request: RegisterRequest, on_done: OnRegistered) -> Registering:
+    def register(self, transport: Transport, request: RegisterRequest, on_done: OnRegistered) -> RegisterCall:
         from kubedev.wire.rpc.plugin_server import Registration
 
         return Registration(os.path.join(transport.directory, KUBELET_SOCKET), request, on_done)
@@ -116,7 +116,7 @@ class RealBackend:
     def adopt(self, handle: PluginHandle) -> None:
         raise NotImplementedError("only in-memory plugins can be adopted, so restart this one instead")
 
-    def reply(self, handle: PluginHandle) -> Reply:
+    def reply_callback(self, handle: PluginHandle) -> Reply:
         raise NotImplementedError("a real plugin receives the response to Register over gRPC")
 
     def close(self) -> None:
@@ -131,14 +131,14 @@ class RealBackend:
                 time.sleep(0.05)
 
 
-def world(
+def create_world(
     transport: Literal["grpc", "memory"] = "grpc", plugins: Literal["process", "thread"] = "process"
 ) -> World:
     """Create the `World` that performs a cluster's I/O. It uses the in-memory backend if gRPC isn't available."""
-    return World(backend(transport, plugins))
+    return World(create_backend(transport, plugins))
 
 
-def backend(
+def create_backend(
     transport: Literal["grpc", "memory"] = "grpc", plugins: Literal["process", "thread"] = "process"
 ) -> Backend:
     """Create the requested backend, or the in-memory one if gRPC isn't available."""

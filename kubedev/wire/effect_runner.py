@@ -20,11 +20,11 @@ from kubedev.core.plugin import Plugin
 from kubedev.kubelet import events as k
 from kubedev.wire import resume
 from kubedev.wire.node import Backend, Node, Post
-from kubedev.wire.processes.container_runtime import Follower
+from kubedev.wire.processes.container_runtime import ContainerCallbacks
 from kubedev.wire.transport import (
     OnRegistered,
     PluginHandle,
-    Registering,
+    RegisterCall,
     Server,
 )
 
@@ -36,7 +36,7 @@ class World:
 
     def __init__(self, backend: Backend) -> None:
         self._backend = backend
-        self._runtime = backend.runtime()
+        self._runtime = backend.create_runtime()
         self._nodes: dict[str, Node] = {}
         # The names of all nodes in creation order, including those that have no `Node` object yet.
         self._node_names: dict[str, None] = {}
@@ -61,13 +61,13 @@ class World:
 
     def answers(self, node: str, name: str, own: CustomPlugin) -> None:
         """Use a custom plugin (a class that the user wrote) whenever the plugin called `name` starts on this node."""
-        self._node(node).own[name] = own
+        self._node(node).custom_plugins[name] = own
 
     def server(self, node: str, name: str, state: Callable[[], Plugin], methods: Collection[str]) -> Server:
         """Create a plugin server on a node, for a plugin that the user operates by hand in a notebook."""
-        return self._backend.server(self._node(node).transport, name, state, methods)
+        return self._backend.create_server(self._node(node).transport, name, state, methods)
 
-    def register(self, node: str, request: RegisterRequest, on_done: OnRegistered) -> Registering:
+    def register(self, node: str, request: RegisterRequest, on_done: OnRegistered) -> RegisterCall:
         """Send a Register call to a node's kubelet, for a plugin that the user operates by hand in a notebook."""
         return self._backend.register(self._node(node).transport, request, on_done)
 
@@ -81,19 +81,19 @@ class World:
         self._register_ids = count(1 + max(resume.register_ids(state), default=0))
         self._state_at_open = state
         self._node_names = dict.fromkeys(state.kubelets)
-        if not self._backend.adopts:
-            for stream in resume.streams(state):
+        if not self._backend.can_adopt:
+            for stream in resume.open_streams(state):
                 resource = state.kubelets[stream.node].devices.connections[stream.client].resource
                 self._stale_connections.setdefault((stream.node, resource), []).append(stream.client)
             return
-        plugins = resume.plugins(state)
+        plugins = resume.group_plugins(state)
         for plugin in plugins.serving:
             self._node(plugin.node).adopt(plugin)
         for register_id, plugin in plugins.registering:
             self._node(plugin.node).expect_reply(register_id, plugin)
-        for stream in resume.streams(state):
-            self._node(stream.node).wire.resume(stream)
-        for container in resume.containers(state)[0]:
+        for stream in resume.open_streams(state):
+            self._node(stream.node).kubelet_io.resume(stream)
+        for container in resume.live_containers(state)[0]:
             self._resume_container(container, state)
 
     def resume_operations(self, state: ClusterState, recorded: Sequence[e.Event] = ()) -> None:
@@ -103,9 +103,9 @@ class World:
         answers each pending call with the response from those events, unless the plugin has changed since `open`. The
         real backend can't resume anything, so it restarts all plugins and containers.
         """
-        if self._backend.adopts:
+        if self._backend.can_adopt:
             self._resume_plugins(state)
-            for container in resume.containers(self._state_at_open)[1]:
+            for container in resume.live_containers(self._state_at_open)[1]:
                 current = state.containers.get((container.pod_uid, container.name))
                 if current is not None and current.attempt == container.attempt and current.phase != "ended":
                     self._resume_container(current, state)
@@ -119,27 +119,27 @@ class World:
             for container in state.containers.values():
                 if container.phase != "ended":
                     self._resume_container(container, state)
-        for name, stop in resume.stops(state):
+        for name, stop in resume.pending_stops(state):
             self.carry_out(e.FromKubelet(name, stop), state)
         # Drop the old state, because it would keep all of its log messages in memory.
         self._state_at_open = ClusterState()
 
     def _resume_container(self, container: ContainerState, state: ClusterState) -> None:
         effect = k.StartContainer(container.pod_uid, container.name, container.envs)
-        adopted = self._backend.adopts and container.phase == "running"
+        adopted = self._backend.can_adopt and container.phase == "running"
         already_posted = 1 + len(container.output) if adopted else 0
         self._start_container(effect, state, _skip_first(already_posted, self._post))
 
     def _resume_plugins(self, state: ClusterState) -> None:
         for node in self._nodes.values():
-            node.wire.release()
-        plugins = resume.plugins(self._state_at_open)
+            node.kubelet_io.post_deferred_events()
+        plugins = resume.group_plugins(self._state_at_open)
         for plugin in plugins.to_register:
-            current = state.plugins[resume.key(plugin)]
+            current = state.plugins[resume.plugin_key(plugin)]
             if current.alive and current.launch == plugin.launch:
                 self._node(plugin.node).start(current)
-        for plugin in plugins.ending:
-            if state.plugins[resume.key(plugin)] == plugin:
+        for plugin in plugins.rejected:
+            if state.plugins[resume.plugin_key(plugin)] == plugin:
                 self._post(e.PluginExited(plugin.node, plugin.name, plugin.launch))
 
     def _resume_calls(self, state: ClusterState, recorded: Sequence[e.Event]) -> None:
@@ -148,8 +148,8 @@ class World:
             for event in recorded
             if isinstance(event, e.OnKubelet) and isinstance(event.event, k.Answered)
         }
-        pending = {(name, call_id) for name, call_id, _ in resume.calls(state)}
-        for name, call_id, call in resume.calls(self._state_at_open):
+        pending = {(name, call_id) for name, call_id, _ in resume.unanswered_calls(state)}
+        for name, call_id, call in resume.unanswered_calls(self._state_at_open):
             if (name, call_id) not in pending:
                 continue
             unchanged = plugin_at(state, name, call.resource, call.socket) == plugin_at(
@@ -158,7 +158,7 @@ class World:
             if unchanged and (name, call_id) in answers:
                 self._post(answers[name, call_id])
             else:
-                self._node(name).wire.carry_out(k.Ask(call_id, call))
+                self._node(name).kubelet_io.carry_out(k.Ask(call_id, call))
 
     def carry_out(self, event: e.Event, state: ClusterState) -> None:
         """Perform the side effect that an event asks for, if any."""
@@ -187,12 +187,12 @@ class World:
                 self._runtime.stop((uid, name))
             case e.FromKubelet(node, effect):
                 if node in self._nodes or isinstance(effect, k.Ask | k.OpenStream):
-                    self._node(node).wire.carry_out(effect)
+                    self._node(node).kubelet_io.carry_out(effect)
                 if isinstance(effect, k.OpenStream):
                     for client in self._stale_connections.pop((node, effect.resource), ()):
                         self._post(e.OnKubelet(node, k.StreamDiscarded(client)))
             case e.OnKubelet(node, kubelet_event) if node in self._nodes:
-                self._node(node).wire.handled(kubelet_event)
+                self._node(node).kubelet_io.mark_handled(kubelet_event)
 
     def close(self) -> None:
         """Stop all plugins, containers and servers, and wait for them to exit."""
@@ -218,21 +218,21 @@ class World:
         uid, name = effect.pod_uid, effect.container
         attempt = state.containers[uid, name].attempt
         pod = state.kubelets[state.containers[uid, name].node].pods[uid].pod
-        exits = any(c.name == name and not c.restartable for c in pod.init_containers)
+        runs_to_completion = any(c.name == name and not c.restartable for c in pod.init_containers)
         self._runtime.start(
             (uid, name),
             pod.name,
             dict(effect.envs),
-            not exits,
-            Follower(
-                started=lambda pid: post(e.ContainerStarted(uid, name, pid, attempt)),
-                printed=lambda line: post(e.ContainerPrinted(uid, name, line, attempt)),
-                ended=lambda code: self._post(e.ContainerEnded(uid, name, code, attempt)),
+            not runs_to_completion,
+            ContainerCallbacks(
+                on_start=lambda pid: post(e.ContainerStarted(uid, name, pid, attempt)),
+                on_output=lambda line: post(e.ContainerPrinted(uid, name, line, attempt)),
+                on_exit=lambda code: self._post(e.ContainerEnded(uid, name, code, attempt)),
             ),
         )
 
 
 def _skip_first(already_posted: int, post: Post) -> Post:
     """Return a version of `post` that drops the first events, which an adopted container has already posted."""
-    numbers = count(1)
-    return lambda event: post(event) if next(numbers) > already_posted else None
+    event_numbers = count(1)
+    return lambda event: post(event) if next(event_numbers) > already_posted else None

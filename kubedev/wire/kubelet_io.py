@@ -1,10 +1,10 @@
 """Performs a kubelet's I/O, over gRPC or in memory.
 
-The kubelet itself is a pure function that returns effects, which are requests for I/O. `KubeletWire` performs them. It
+The kubelet itself is a pure function that returns effects, which are requests for I/O. `KubeletIO` performs them. It
 responds to plugins and to PodResources clients, calls plugins, and reads their ListAndWatch streams.
 
-Each outcome is reported as an event through the `tell` callback, which can run on any thread. The methods `carry_out`,
-`handled`, `restart` and `close` must all be called from the same thread.
+Each outcome is reported as an event through the `post` callback, which can run on any thread. The methods `carry_out`,
+`mark_handled`, `restart` and `close` must all be called from the same thread.
 """
 
 import posixpath
@@ -28,10 +28,10 @@ from kubedev.kubelet.events import (
     StreamEnded,
 )
 from kubedev.kubelet.events import Reply as ReplyEffect
-from kubedev.wire.backpressure import Inflow
+from kubedev.wire.backpressure import DeviceListQueue
 from kubedev.wire.transport import Client, Listener, Reply, Transport
 
-__all__ = ["KubeletWire", "Stream"]
+__all__ = ["KubeletIO", "Stream"]
 
 PostEvent = Callable[[KubeletEvent], None]
 
@@ -39,7 +39,7 @@ PostEvent = Callable[[KubeletEvent], None]
 MAX_STREAMS = 128
 MAX_STREAMS_PER_RESOURCE = 8
 MAX_IDLE_CONNECTIONS = 32
-FLOOD_PAUSE = 0.1
+FLOOD_PAUSE_SECONDS = 0.1
 """The seconds to wait between applying two device lists, when a plugin floods the kubelet with them."""
 
 
@@ -47,39 +47,39 @@ FLOOD_PAUSE = 0.1
 class Stream:
     """A ListAndWatch stream that is open in a saved cluster state.
 
-    `client` is the kubelet's ID for the connection. `known` is the last device list that the kubelet received on the
-    stream. `over` is true if a newer plugin has taken over the socket, so the stream is about to end.
+    `client` is the kubelet's ID for the connection. `last_devices` is the last device list that the kubelet received
+    on the stream. `superseded` is true if a newer plugin has taken over the socket, so the stream is about to end.
     """
 
     node: str
     client: int
     socket: str
-    known: tuple[Device, ...] | None
-    over: bool = False
+    last_devices: tuple[Device, ...] | None
+    superseded: bool = False
 
 
 @dataclass(slots=True, eq=False)
 class _Connection:
     """A connection to a plugin.
 
-    `number` is the ID by which the kubelet knows the connection, and is set only while its stream is open. `inflow`
-    queues the stream's device lists. `discarded` is true if kubedev closed the connection to stay within its limits.
+    `client_id` is the kubelet's ID for the connection, and is set only while its stream is open. `list_queue` holds the
+    stream's device lists. `discarded` is true if kubedev closed the connection to stay within its limits.
     """
 
     client: Client
     socket: str
-    number: int | None = None
-    inflow: Inflow | None = None
+    client_id: int | None = None
+    list_queue: DeviceListQueue | None = None
     resource: str = ""
     discarded: bool = False
 
 
-class KubeletWire:
+class KubeletIO:
     """One kubelet's servers and its connections to plugins. It starts listening as soon as it is created.
 
     Args:
         transport: The gRPC or in-memory transport.
-        tell: Delivers an event to the kubelet.
+        post: Delivers an event to the kubelet.
         socket_dir: The path of the socket directory as the simulated kubelet sees it. The real path may differ.
         ids: Supplies the IDs for incoming calls.
         warn: Called with a message, from any thread, when a plugin first runs into one of kubedev's limits.
@@ -88,7 +88,7 @@ class KubeletWire:
     def __init__(
         self,
         transport: Transport,
-        tell: PostEvent,
+        post: PostEvent,
         socket_dir: str,
         ids: Iterator[int],
         warn: Callable[[str], None] = lambda message: None,
@@ -96,9 +96,9 @@ class KubeletWire:
         self._warn = warn
         self._warned: set[str] = set()
         self._transport = transport
-        self._post = tell
+        self._post = post
         self._socket_dir = socket_dir
-        self._ids = ids
+        self._request_ids = ids
         self._replies: dict[int, Reply] = {}
         self._connections: list[_Connection] = []
         self._pending_calls: dict[int, _Connection] = {}
@@ -122,34 +122,34 @@ class KubeletWire:
                 )
                 self._pending_calls[call_id] = connection
                 connection.client.ask(call, lambda answer: self._post(Answered(call_id, answer)))
-            case OpenStream(number, resource, socket):
-                self.follow(number, socket, resource)
-            case CloseStream(number):
-                self.drop_stream(number)
+            case OpenStream(client_id, resource, socket):
+                self.open_stream(client_id, socket, resource)
+            case CloseStream(client_id):
+                self.drop_stream(client_id)
 
-    def follow(self, number: int, socket: str, resource: str = "") -> None:
-        """Open a ListAndWatch stream. `number` is the kubelet's ID for the connection.
+    def open_stream(self, client_id: int, socket: str, resource: str = "") -> None:
+        """Open a ListAndWatch stream. `client_id` is the kubelet's ID for the connection.
 
         Each stream gets its own connection, even if two plugins registered the same socket before either stream
         was opened.
         """
         newest = self._newest_connection(socket)
-        connection = newest if newest.number is None else self._dial(socket)
+        connection = newest if newest.client_id is None else self._dial(socket)
         connection.resource = resource
-        self._follow(number, connection, self._post)
+        self._start_stream(client_id, connection, self._post)
         if self._transport.threaded and resource:
             self._discard_old_streams(resource)
 
     def _discard_old_streams(self, resource: str) -> None:
         """Close the oldest streams of a plugin that keeps registering. A real kubelet would keep them all open."""
-        streams = [c for c in self._connections if c.number is not None and c.resource]
+        streams = [c for c in self._connections if c.client_id is not None and c.resource]
         max_to_keep = MAX_STREAMS_PER_RESOURCE if len(streams) <= MAX_STREAMS else 1
         for connection in [c for c in streams if c.resource == resource][:-max_to_keep]:
-            number = connection.number
-            if number is not None and connection not in self._pending_calls.values():
+            client_id = connection.client_id
+            if client_id is not None and connection not in self._pending_calls.values():
                 connection.discarded = True
                 self._close(connection)
-                self._post(StreamDiscarded(number))
+                self._post(StreamDiscarded(client_id))
                 self._warn_once(
                     f"The plugin for {resource} keeps registering, so kubedev is closing its oldest connections."
                 )
@@ -158,24 +158,26 @@ class KubeletWire:
         """Reopen a stream that is already open in a saved cluster state.
 
         The plugin immediately sends its device list. If the kubelet already has that list, it is ignored. If the list
-        is different or the stream has ended, the event is deferred until `release` is called.
+        is different or the stream has ended, the event is deferred until `post_deferred_events` is called.
         """
-        waiting = [stream.known]
+        reopening = True
 
         def post(event: KubeletEvent) -> None:
-            if not waiting:
-                self.release(stream.socket)
+            if not reopening:
+                self.post_deferred_events(stream.socket)
                 self._post(event)
-            elif event != ListReceived(stream.client, waiting[0] or ()) or waiting[0] is None:
+            elif (
+                event != ListReceived(stream.client, stream.last_devices or ()) or stream.last_devices is None
+            ):
                 self._deferred_events.append((stream.socket, event))
 
-        if stream.over:
+        if stream.superseded:
             post(StreamEnded(stream.client, "EOF"))
         else:
-            self._follow(stream.client, self._dial(stream.socket), post)
-        waiting.clear()
+            self._start_stream(stream.client, self._dial(stream.socket), post)
+        reopening = False
 
-    def release(self, socket: str = "") -> None:
+    def post_deferred_events(self, socket: str = "") -> None:
         """Report the events that `resume` deferred, for one socket or by default for all of them."""
         released = [event for event_socket, event in self._deferred_events if socket in ("", event_socket)]
         self._deferred_events = [
@@ -190,16 +192,16 @@ class KubeletWire:
         """Remember to call `reply` when the kubelet responds to a Register call from a saved cluster state."""
         self._replies[register_id] = reply
 
-    def _follow(self, number: int, connection: "_Connection", post: PostEvent) -> None:
-        connection.number = number
+    def _start_stream(self, client_id: int, connection: "_Connection", post: PostEvent) -> None:
+        connection.client_id = client_id
         # Keep the streams in the order in which they were opened.
         self._connections.remove(connection)
         self._connections.append(connection)
 
         def on_end(error: str) -> None:
-            connection.number = None
+            connection.client_id = None
             if not connection.discarded:
-                post(StreamEnded(number, error))
+                post(StreamEnded(client_id, error))
 
         def on_skip() -> None:
             self._warn_once(
@@ -208,26 +210,26 @@ class KubeletWire:
             )
 
         def on_list(devices: tuple[Device, ...]) -> None:
-            post(ListReceived(number, devices))
+            post(ListReceived(client_id, devices))
 
         put, end = on_list, on_end
         if self._transport.threaded:
-            connection.inflow = Inflow(on_list, on_end, FLOOD_PAUSE, on_skip)
-            put, end = connection.inflow.put, connection.inflow.end
+            connection.list_queue = DeviceListQueue(on_list, on_end, FLOOD_PAUSE_SECONDS, on_skip)
+            put, end = connection.list_queue.put, connection.list_queue.end
         connection.client.list_and_watch(put, end)
 
-    def handled(self, event: KubeletEvent) -> None:
+    def mark_handled(self, event: KubeletEvent) -> None:
         """Record that the kubelet has applied an event. Applying a device list lets its stream deliver the next one."""
         if isinstance(event, Answered):
             self._pending_calls.pop(event.call_id, None)
         if isinstance(event, ListReceived):
             for connection in self._connections:
-                if connection.number == event.client and connection.inflow:
-                    connection.inflow.handled()
+                if connection.client_id == event.client and connection.list_queue:
+                    connection.list_queue.mark_handled()
 
-    def drop_stream(self, number: int) -> bool:
+    def drop_stream(self, client_id: int) -> bool:
         """Close a stream's connection as if the kubelet had lost it. Return False if the stream wasn't open."""
-        dropped = [connection for connection in self._connections if connection.number == number]
+        dropped = [connection for connection in self._connections if connection.client_id == client_id]
         for connection in dropped:
             self._close(connection)
         return bool(dropped)
@@ -264,7 +266,7 @@ class KubeletWire:
 
     def _dial(self, socket: str) -> _Connection:
         """Open a new connection. First close any idle ones to the same socket, and the oldest if too many are idle."""
-        idle = [c for c in self._connections if c.number is None and c not in self._pending_calls.values()]
+        idle = [c for c in self._connections if c.client_id is None and c not in self._pending_calls.values()]
         for position, connection in enumerate(idle):
             if connection.socket == socket or position < len(idle) - MAX_IDLE_CONNECTIONS:
                 self._close(connection)
@@ -279,8 +281,8 @@ class KubeletWire:
     def _close(self, connection: _Connection) -> None:
         self._connections.remove(connection)
         connection.client.close()
-        if connection.inflow:
-            connection.inflow.close()
+        if connection.list_queue:
+            connection.list_queue.close()
 
     def _warn_once(self, message: str) -> None:
         if message not in self._warned and len(self._warned) < MAX_STREAMS:
@@ -289,20 +291,20 @@ class KubeletWire:
 
     def register(self, request: RegisterRequest, reply: Reply) -> None:
         """Pass a registration to the kubelet, unless it already has too many plugins. Call it from any thread."""
-        resources = [c.resource for c in self._connections.copy() if c.number is not None]
+        resources = [c.resource for c in self._connections.copy() if c.client_id is not None]
         established = 0 if request.resource_name in resources else len(resources)
         if self._transport.threaded and established + len(self._replies) >= MAX_STREAMS:
             error = f"kubedev's kubelet can't hold more than {MAX_STREAMS} plugin connections"
             self._warn_once(f"Registrations are being rejected, because {error}.")
             reply(error)
             return
-        register_id = next(self._ids)
+        register_id = next(self._request_ids)
         self._replies[register_id] = reply
         self._post(PluginRegistering(register_id, request))
 
     def _on_pod_resources(
         self, request: PodResourcesRequest, reply: Callable[[PodResourcesAnswer], None]
     ) -> None:
-        request_id = next(self._ids)
+        request_id = next(self._request_ids)
         self._pod_resources_replies[request_id] = reply
         self._post(PodResourcesRequested(request_id, request))

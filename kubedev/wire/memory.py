@@ -16,13 +16,19 @@ from kubedev.api.messages import Answer, Call, Device, Empty, RpcError
 from kubedev.api.podresources import PodResourcesAnswer, PodResourcesRequest
 from kubedev.core.custom_plugin import unimplemented
 from kubedev.core.plugin import Plugin, answer, list_error
-from kubedev.wire.rpc.go_errors import CLOSING, DEADLINE, MAX_MESSAGE, not_connected, too_large
+from kubedev.wire.rpc.go_errors import (
+    CONNECTION_CLOSING,
+    DEADLINE_EXCEEDED,
+    MAX_MESSAGE_BYTES,
+    connect_error,
+    too_large_message,
+)
 from kubedev.wire.socket_dir import KUBELET_SOCKET
 from kubedev.wire.transport import OnAnswer, OnEnd, OnList, OnPodResources, OnRegister
 
 __all__ = ["MemoryClient", "MemoryListener", "MemoryPodResources", "MemoryServer", "MemoryTransport"]
 
-_CLOSED = RpcError("Canceled", CLOSING)
+_CLOSED = RpcError("Canceled", CONNECTION_CLOSING)
 _CONNECTION_LOST = RpcError("Unavailable", "error reading from server: EOF")
 
 
@@ -43,15 +49,15 @@ class MemoryTransport:
         self.on_register: OnRegister | None = None
         self.on_pod_resources: OnPodResources | None = None
         self.plugins: list[KubeletWatcher] = []
-        self.serving: dict[str, MemoryServer] = {}
-        self.left: set[str] = set()
+        self.servers: dict[str, MemoryServer] = {}
+        self.stale_sockets: set[str] = set()
         """Sockets that killed plugins left behind. The files exist, but nothing is listening on them."""
 
     def listen(self, on_register: OnRegister) -> "MemoryListener":
         """Start the registration server. All running plugins notice the new kubelet.sock and register."""
         self.on_register = on_register
-        self.serving.clear()  # A kubelet removes all sockets when it starts.
-        self.left.clear()
+        self.servers.clear()  # A kubelet removes all sockets when it starts.
+        self.stale_sockets.clear()
         for plugin in list(self.plugins):
             plugin.kubelet_appeared()
         return MemoryListener(self)
@@ -76,7 +82,7 @@ class MemoryTransport:
 
     def files(self) -> list[str]:
         """Return the names of the sockets that a real directory would contain."""
-        sockets = {posixpath.basename(socket) for socket in (*self.serving, *self.left)}
+        sockets = {posixpath.basename(socket) for socket in (*self.servers, *self.stale_sockets)}
         return sorted(sockets | ({KUBELET_SOCKET} if self.on_register else set()))
 
 
@@ -121,9 +127,9 @@ class MemoryClient:
 
     def ask(self, call: Call, on_answer: OnAnswer) -> None:
         """Call `on_answer` with the plugin's response. If the plugin is frozen (paused), wait until it resumes."""
-        server = None if self._closed else self._connected()
+        server = None if self._closed else self._find_server()
         if server is not None and server.frozen:
-            server.waiting.append(lambda: on_answer(self.call(call)))
+            server.deferred_calls.append(lambda: on_answer(self.call(call)))
         else:
             on_answer(self.call(call))
 
@@ -131,23 +137,23 @@ class MemoryClient:
         """Return the plugin's response. A dial that would time out fails immediately instead of waiting."""
         if self._closed:
             return _CLOSED
-        server = self._connected()
+        server = self._find_server()
         if call.method == "Dial":
-            return Empty() if server else RpcError("DeadlineExceeded", DEADLINE)
-        return server.answer(call) if server else self._unreachable()
+            return Empty() if server else RpcError("DeadlineExceeded", DEADLINE_EXCEEDED)
+        return server.answer(call) if server else self._unreachable_error()
 
     def list_and_watch(self, on_list: OnList, on_end: OnEnd) -> None:
         """Open the ListAndWatch stream. The first device list is delivered before this method returns."""
-        server = None if self._closed else self._connected()
+        server = None if self._closed else self._find_server()
         if server is None:
-            on_end(str(_CLOSED if self._closed else self._unreachable()))
+            on_end(str(_CLOSED if self._closed else self._unreachable_error()))
         elif not server.implements("ListAndWatch"):
             on_end(str(unimplemented("ListAndWatch")))
         elif error := list_error(server.state()):
             on_end(str(error))
         else:
             self._on_list, self._on_end = on_list, on_end
-            server.followers.append(self)
+            server.streaming_clients.append(self)
             self.send(server.state().devices)
 
     def close(self) -> None:
@@ -158,31 +164,31 @@ class MemoryClient:
     def send(self, devices: tuple[Device, ...]) -> None:
         """Deliver a device list to the kubelet. A list that exceeds gRPC's message size limit ends the stream."""
         size = device_list_size(devices)
-        if size > MAX_MESSAGE:
-            self.end(str(RpcError("ResourceExhausted", too_large(size, MAX_MESSAGE))))
+        if size > MAX_MESSAGE_BYTES:
+            self.end(str(RpcError("ResourceExhausted", too_large_message(size, MAX_MESSAGE_BYTES))))
         elif self._on_list is not None:
             self._on_list(devices)
 
     def end(self, error: str) -> None:
         """End the stream with `error`, unless it has already ended."""
         on_end, self._on_end, self._on_list = self._on_end, None, None
-        if self._server and self in self._server.followers:
-            self._server.followers.remove(self)
+        if self._server and self in self._server.streaming_clients:
+            self._server.streaming_clients.remove(self)
         if on_end is not None:
             on_end(error)
 
-    def _connected(self) -> "MemoryServer | None":
+    def _find_server(self) -> "MemoryServer | None":
         """Return the plugin's server, or None if it is unreachable.
 
         An open connection keeps working after the socket file is removed, as long as the plugin is running.
         """
-        if self._server is None or not self._server.up:
-            self._server = self._transport.serving.get(self.socket)
+        if self._server is None or not self._server.running:
+            self._server = self._transport.servers.get(self.socket)
         return self._server
 
-    def _unreachable(self) -> RpcError:
-        error_number = errno.ECONNREFUSED if self.socket in self._transport.left else errno.ENOENT
-        return not_connected(self.socket, error_number)
+    def _unreachable_error(self) -> RpcError:
+        error_number = errno.ECONNREFUSED if self.socket in self._transport.stale_sockets else errno.ENOENT
+        return connect_error(self.socket, error_number)
 
 
 class MemoryServer:
@@ -192,10 +198,10 @@ class MemoryServer:
     plugin implements, which is all of them by default.
 
     Attributes:
-        followers: The clients that have an open ListAndWatch stream.
-        up: Whether the server is running.
+        streaming_clients: The clients that have an open ListAndWatch stream.
+        running: Whether the server is running.
         frozen: Whether the plugin is paused, like a process that received SIGSTOP.
-        waiting: The calls that arrived while the plugin was frozen.
+        deferred_calls: The calls that arrived while the plugin was frozen.
     """
 
     def __init__(
@@ -207,16 +213,16 @@ class MemoryServer:
     ) -> None:
         self.state, self._methods = state, methods
         self.socket = posixpath.join(transport.directory, name)
-        self.followers: list[MemoryClient] = []
-        self.waiting: list[Callable[[], None]] = []
-        self.up = self.frozen = False
+        self.streaming_clients: list[MemoryClient] = []
+        self.deferred_calls: list[Callable[[], None]] = []
+        self.running = self.frozen = False
         self._transport = transport
 
     def start(self) -> None:
         """Start serving on the socket."""
-        self.up = True
-        self._transport.serving[self.socket] = self
-        self._transport.left.discard(self.socket)
+        self.running = True
+        self._transport.servers[self.socket] = self
+        self._transport.stale_sockets.discard(self.socket)
 
     def implements(self, method: str) -> bool:
         """Return whether the plugin implements an RPC."""
@@ -230,29 +236,29 @@ class MemoryServer:
 
     def changed(self) -> None:
         """Send the current device list on every open ListAndWatch stream."""
-        for follower in list(self.followers):
-            follower.send(self.state().devices)
+        for client in list(self.streaming_clients):
+            client.send(self.state().devices)
 
     def end_streams(self, error: str = "EOF") -> None:
         """End all ListAndWatch streams, but keep serving."""
-        for follower in list(self.followers):
-            follower.end(error)
+        for client in list(self.streaming_clients):
+            client.end(error)
 
     def stop(self, error: str = "EOF") -> None:
         """End the streams, stop serving and remove the socket."""
-        self.up = False
-        if self._transport.serving.get(self.socket) is self:
-            del self._transport.serving[self.socket]
+        self.running = False
+        if self._transport.servers.get(self.socket) is self:
+            del self._transport.servers[self.socket]
         self.end_streams(error)
 
     def kill(self) -> None:
         """Drop all connections and leave the socket file behind, as a crashed process would."""
-        if self._transport.serving.get(self.socket) is self:
-            self._transport.left.add(self.socket)
+        if self._transport.servers.get(self.socket) is self:
+            self._transport.stale_sockets.add(self.socket)
         self.stop(str(_CONNECTION_LOST))
 
     def thaw(self) -> None:
         """Start responding again, beginning with the calls that arrived while the server was frozen."""
-        self.frozen, waiting, self.waiting = False, self.waiting, []
-        for answer_call in waiting:
+        self.frozen, deferred_calls, self.deferred_calls = False, self.deferred_calls, []
+        for answer_call in deferred_calls:
             answer_call()

@@ -21,15 +21,15 @@ class MemoryRegistration:
     ) -> None:
         self._on_done: Callable[[RpcError | None], None] | None = on_done
         if transport.on_register is None:
-            self._done(RpcError("Unavailable", _NO_KUBELET))
+            self._finish(RpcError("Unavailable", _NO_KUBELET))
         else:
-            transport.on_register(request, lambda error: self._done(error and RpcError("Unknown", error)))
+            transport.on_register(request, lambda error: self._finish(error and RpcError("Unknown", error)))
 
     def close(self) -> None:
         """Cancel the call if the kubelet hasn't responded yet."""
-        self._done(RpcError("Canceled", "context canceled"))
+        self._finish(RpcError("Canceled", "context canceled"))
 
-    def _done(self, error: RpcError | str | None) -> None:
+    def _finish(self, error: RpcError | str | None) -> None:
         on_done, self._on_done = self._on_done, None
         if on_done is not None:
             on_done(error if isinstance(error, RpcError) else None)
@@ -84,7 +84,7 @@ class MemoryPlugin:
         self._server.start()
         self._on_event(PluginEvent("serving", socket=self.socket))
         request = RegisterRequest(self._version, self._endpoint, self.state.resource, self.state.options)
-        on_register(request, self.registered)
+        on_register(request, self.handle_register_reply)
 
     def set_health(self, device_id: str, healthy: bool) -> None:
         """Mark a device as healthy or unhealthy, and send the new list. Raises PluginError."""
@@ -114,7 +114,7 @@ class MemoryPlugin:
         """Exit cleanly, closing the streams and removing the socket."""
         self._exit(self._server.stop)
 
-    def registered(self, error: str | None) -> None:
+    def handle_register_reply(self, error: str | None) -> None:
         """Handle the kubelet's response to Register. A rejected plugin exits."""
         if error is None:
             self._has_registered = True

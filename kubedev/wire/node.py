@@ -12,14 +12,14 @@ from kubedev.cluster.state import PluginState
 from kubedev.console import escape_control_chars
 from kubedev.core.custom_plugin import CustomPlugin
 from kubedev.core.plugin import Plugin
-from kubedev.wire.kubelet_io import KubeletWire
+from kubedev.wire.kubelet_io import KubeletIO
 from kubedev.wire.processes.container_runtime import Runtime
 from kubedev.wire.transport import (
     OnPluginEvent,
     OnRegistered,
     PluginEvent,
     PluginHandle,
-    Registering,
+    RegisterCall,
     Reply,
     Server,
     Transport,
@@ -34,22 +34,22 @@ Post = Callable[[e.Event], None]
 class Backend(Protocol):
     """A factory for transports, plugins and containers. They are either all real or all in memory.
 
-    `adopts` is true if the backend can adopt the plugins and containers of a saved cluster state, which means
+    `can_adopt` is true if the backend can adopt the plugins and containers of a saved cluster state, which means
     recreating them without a restart. Only the in-memory backend can do that.
     """
 
-    adopts: bool
+    can_adopt: bool
 
-    def transport(self, node: str) -> Transport:
+    def create_transport(self, node: str) -> Transport:
         """Create the transport for a node's kubelet."""
 
-    def runtime(self) -> Runtime:
+    def create_runtime(self) -> Runtime:
         """Create a container runtime."""
 
-    def plugin(self, transport: Transport, plugin: Plugin, on_event: OnPluginEvent) -> PluginHandle:
+    def create_plugin(self, transport: Transport, plugin: Plugin, on_event: OnPluginEvent) -> PluginHandle:
         """Create a plugin that will serve and register in the directory of `transport` once it is started."""
 
-    def server(
+    def create_server(
         self, transport: Transport, name: str, state: Callable[[], Plugin], methods: Collection[str]
     ) -> Server:
         """Create a plugin server with a socket called `name`. RPCs that aren't in `methods` fail as Unimplemented.
@@ -57,13 +57,13 @@ class Backend(Protocol):
         The server calls `state` for each request to get the current plugin.
         """
 
-    def register(self, transport: Transport, request: RegisterRequest, on_done: OnRegistered) -> Registering:
+    def register(self, transport: Transport, request: RegisterRequest, on_done: OnRegistered) -> RegisterCall:
         """Send a Register call to the kubelet that listens on `transport`."""
 
     def adopt(self, handle: PluginHandle) -> None:
         """Make a plugin serve as if it had already registered."""
 
-    def reply(self, handle: PluginHandle) -> Reply:
+    def reply_callback(self, handle: PluginHandle) -> Reply:
         """Return the function that delivers the kubelet's Register response to a plugin that was adopted."""
 
     def close(self) -> None:
@@ -83,15 +83,15 @@ def _endpoint_of(plugin: PluginState) -> str:
 
 
 class Node:
-    """One node's kubelet connections (`wire`) and the plugins that run on the node."""
+    """The I/O of one node's kubelet, and the plugins that run on the node."""
 
     def __init__(self, name: str, backend: Backend, post: Post, register_ids: Iterator[int]) -> None:
         self._backend, self._post = backend, post
-        self.transport = backend.transport(name)
+        self.transport = backend.create_transport(name)
         self.plugins: dict[str, PluginHandle] = {}
-        self.own: dict[str, CustomPlugin] = {}
+        self.custom_plugins: dict[str, CustomPlugin] = {}
         """The custom plugins that the user wrote, by plugin name."""
-        self.wire = KubeletWire(
+        self.kubelet_io = KubeletIO(
             self.transport,
             lambda event: post(e.OnKubelet(name, event)),
             SOCKET_DIR,
@@ -103,15 +103,15 @@ class Node:
         """Start a plugin, after stopping any older one with the same name."""
         if plugin.name in self.plugins:
             self.plugins.pop(plugin.name).stop()
-        self.wire.release(posixpath.join(SOCKET_DIR, _endpoint_of(plugin)))
+        self.kubelet_io.post_deferred_events(posixpath.join(SOCKET_DIR, _endpoint_of(plugin)))
         self.start(plugin)
 
     def start(self, plugin: PluginState) -> None:
         """Make a plugin serve and register. Skip its `serving` event if the cluster has already received one."""
-        self._create_plugin(plugin, quiet=plugin.phase == "serving").start()
+        self._create_plugin(plugin, skip_serving_event=plugin.phase == "serving").start()
 
-    def _create_plugin(self, plugin: PluginState, quiet: bool = False) -> PluginHandle:
-        already_reported = {"serving"} if quiet else set()
+    def _create_plugin(self, plugin: PluginState, skip_serving_event: bool = False) -> PluginHandle:
+        already_reported = {"serving"} if skip_serving_event else set()
 
         last_error = ""
 
@@ -132,24 +132,24 @@ class Node:
             endpoint=_endpoint_of(plugin),
             registers_again=plugin.registers_again,
             left_out=plugin.left_out,
-            custom=self.own.get(plugin.name),
+            custom=self.custom_plugins.get(plugin.name),
         )
-        handle = self._backend.plugin(self.transport, spec, on_event)
+        handle = self._backend.create_plugin(self.transport, spec, on_event)
         self.plugins[plugin.name] = handle
         return handle
 
-    def kill(self, resource: str) -> None:
+    def kill(self, name: str) -> None:
         """Kill a plugin, unless it was already killed."""
-        if resource in self.plugins:
-            self.plugins.pop(resource).kill()
+        if name in self.plugins:
+            self.plugins.pop(name).kill()
 
-    def set_health(self, resource: str, device_id: str, healthy: bool) -> None:
-        if resource in self.plugins:
-            self.plugins[resource].set_health(device_id, healthy)
+    def set_health(self, name: str, device_id: str, healthy: bool) -> None:
+        if name in self.plugins:
+            self.plugins[name].set_health(device_id, healthy)
 
-    def set_listed(self, resource: str, device_id: str, listed: bool) -> None:
-        if resource in self.plugins:
-            self.plugins[resource].set_listed(device_id, listed)
+    def set_listed(self, name: str, device_id: str, listed: bool) -> None:
+        if name in self.plugins:
+            self.plugins[name].set_listed(device_id, listed)
 
     def _post_plugin_event(self, plugin: PluginState, handle: PluginHandle, event: PluginEvent) -> None:
         if self.plugins.get(plugin.name) is not handle:  # Ignore a plugin that was killed or replaced.
@@ -168,7 +168,7 @@ class Node:
         if reboot:
             while self.plugins:
                 self.plugins.popitem()[1].kill()
-        self.wire.restart()
+        self.kubelet_io.restart()
 
     def adopt(self, plugin: PluginState) -> None:
         """Recreate a plugin that is already serving in the cluster state, without registering it again."""
@@ -176,9 +176,9 @@ class Node:
 
     def expect_reply(self, register_id: int, plugin: PluginState) -> None:
         """Route the response to a pending Register call to the adopted plugin that sent it."""
-        self.wire.expect_reply(register_id, self._backend.reply(self.plugins[plugin.name]))
+        self.kubelet_io.expect_reply(register_id, self._backend.reply_callback(self.plugins[plugin.name]))
 
     def close(self) -> None:
         for plugin in self.plugins.values():
             plugin.stop()
-        self.wire.close()
+        self.kubelet_io.close()

@@ -19,7 +19,15 @@ from kubedev.kubelet import events as k
 from kubedev.kubelet.pods import containers_to_stop
 from kubedev.wire.kubelet_io import Stream
 
-__all__ = ["PluginProgress", "calls", "containers", "plugins", "register_ids", "stops", "streams"]
+__all__ = [
+    "PluginProgress",
+    "group_plugins",
+    "live_containers",
+    "open_streams",
+    "pending_stops",
+    "register_ids",
+    "unanswered_calls",
+]
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,19 +40,17 @@ class PluginProgress:
     """Plugins that are waiting for the response to Register, each with the ID of its call."""
     to_register: tuple[PluginState, ...] = ()
     """Plugins that haven't called Register yet."""
-    ending: tuple[PluginState, ...] = ()
+    rejected: tuple[PluginState, ...] = ()
     """Plugins that the kubelet rejected and that are about to exit."""
 
 
-def plugins(state: ClusterState) -> PluginProgress:
+def group_plugins(state: ClusterState) -> PluginProgress:
     """Group the plugins by how far their registration has progressed."""
-    unanswered_calls = {(node, number) for node, number, _ in _registrations(state)}
+    unanswered = {(node, register_id) for node, register_id, _ in _unanswered_registrations(state)}
     alive = [plugin for plugin in state.plugins.values() if plugin.alive]
     registered = [p for p in alive if p.phase in ("registered", "forgotten")]
     registering = [
-        (p.register_id, p)
-        for p in alive
-        if p.phase == "serving" and (p.node, p.register_id) in unanswered_calls
+        (p.register_id, p) for p in alive if p.phase == "serving" and (p.node, p.register_id) in unanswered
     ]
     serving = [*registered, *(plugin for _, plugin in registering)]
     rejected = [p for p in state.plugins.values() if p.phase == "refused"]
@@ -56,7 +62,7 @@ def plugins(state: ClusterState) -> PluginProgress:
     )
 
 
-def key(plugin: PluginState) -> tuple[str, str]:
+def plugin_key(plugin: PluginState) -> tuple[str, str]:
     """Return a plugin's key in `ClusterState.plugins`."""
     return plugin.node, plugin.name
 
@@ -64,24 +70,24 @@ def key(plugin: PluginState) -> tuple[str, str]:
 def register_ids(state: ClusterState) -> Iterator[int]:
     """Yield the IDs of the Register calls in progress, and of each plugin's most recent Register call."""
     yield from (plugin.register_id for plugin in state.plugins.values())
-    yield from (number for _, number, _ in _registrations(state))
+    yield from (register_id for _, register_id, _ in _unanswered_registrations(state))
 
 
-def _registrations(state: ClusterState) -> Iterator[tuple[str, int, str]]:
+def _unanswered_registrations(state: ClusterState) -> Iterator[tuple[str, int, str]]:
     """Yield the node, ID and resource of each Register call whose response hasn't reached the plugin yet."""
     for node, kubelet in state.kubelets.items():
         for conversation in kubelet.talks.values():
             if isinstance(conversation.about, k.PluginRegistering):
                 yield node, conversation.about.register_id, conversation.about.request.resource_name
-        for effect in _pending(state, node):
+        for effect in _queued_effects(state, node):
             if isinstance(effect, k.Reply):
                 yield node, effect.register_id, effect.resource
 
 
-def streams(state: ClusterState) -> Iterator[Stream]:
+def open_streams(state: ClusterState) -> Iterator[Stream]:
     """Yield the ListAndWatch streams that the kubelets have open."""
     for node, kubelet in state.kubelets.items():
-        queued = list(_pending(state, node))
+        queued = list(_queued_effects(state, node))
         opened = [
             (client, kubelet.devices.connections[client])
             for client in registration.open_connections(kubelet.devices)
@@ -97,19 +103,19 @@ def streams(state: ClusterState) -> Iterator[Stream]:
             plugin = plugin_at(state, node, endpoint.resource, endpoint.socket)
             if plugin is not None and plugin.socket:
                 received = plugin.devices if plugin.heard else None
-            yield Stream(node, client, endpoint.socket, received, over=superseded)
+            yield Stream(node, client, endpoint.socket, received, superseded=superseded)
 
 
-def calls(state: ClusterState) -> Iterator[tuple[str, int, Call]]:
+def unanswered_calls(state: ClusterState) -> Iterator[tuple[str, int, Call]]:
     """Yield (node, call ID, call) for each call from a kubelet to a plugin that is still waiting for a response."""
     for node, kubelet in state.kubelets.items():
-        queued = list(_pending(state, node))
+        queued = list(_queued_effects(state, node))
         for call_id, conversation in kubelet.talks.items():
             if k.Ask(call_id, conversation.call) not in queued:
                 yield node, call_id, conversation.call
 
 
-def containers(state: ClusterState) -> tuple[list[ContainerState], list[ContainerState]]:
+def live_containers(state: ClusterState) -> tuple[list[ContainerState], list[ContainerState]]:
     """Return the containers that haven't exited, as the two lists (idle, busy).
 
     An idle container is running and has printed all of its output. A busy one is about to start, print or exit.
@@ -123,17 +129,17 @@ def containers(state: ClusterState) -> tuple[list[ContainerState], list[Containe
     return idle, busy
 
 
-def stops(state: ClusterState) -> Iterator[tuple[str, k.StopContainer]]:
+def pending_stops(state: ClusterState) -> Iterator[tuple[str, k.StopContainer]]:
     """Yield the node and the stop request for each container that was asked to stop and is still running."""
     for node, kubelet in state.kubelets.items():
-        queued = list(_pending(state, node))
+        queued = list(_queued_effects(state, node))
         for uid, record in kubelet.pods.items():
             for stop in (k.StopContainer(uid, name) for name in containers_to_stop(record)):
                 if stop not in queued:
                     yield node, stop
 
 
-def _pending(state: ClusterState, node: str) -> Iterator[Any]:
+def _queued_effects(state: ClusterState, node: str) -> Iterator[Any]:
     """Return the requests that a node's kubelet has queued but that haven't been sent yet."""
     return (
         event.effect for event in state.pending if isinstance(event, e.FromKubelet) and event.node == node

@@ -12,7 +12,7 @@ import tempfile
 from importlib.util import find_spec
 from pathlib import Path
 
-from kubedev.wire.temp_dirs import NAME_LENGTH, owned_folder, sweep
+from kubedev.wire.temp_dirs import MAX_FOLDER_NAME_LENGTH, create_temp_folder, remove_abandoned_folders
 
 __all__ = [
     "CHECKPOINT",
@@ -21,12 +21,12 @@ __all__ = [
     "SocketDirectoryError",
     "check_directory",
     "check_socket_path",
+    "create_private_directory",
     "have_grpc",
     "have_unix_sockets",
-    "is_live",
+    "is_listening",
     "is_socket",
-    "prepare",
-    "private_directory",
+    "prepare_directory",
     "read_checkpoint",
     "remove_private_directories",
     "remove_sockets",
@@ -37,7 +37,7 @@ KUBELET_SOCKET = "kubelet.sock"
 CHECKPOINT = "kubelet_internal_checkpoint"
 MAX_SOCKET_PATH = 103 if sys.platform == "darwin" else 107
 """The maximum length of a Unix socket's path, in bytes. The system allows 104 or 108, including a final null byte."""
-_LONGEST_SOCKET = 37
+_MAX_SOCKET_NAME_LENGTH = 37
 """The length of the longest file name that `transport.endpoint_name` returns."""
 
 
@@ -73,28 +73,30 @@ def check_socket_path(path: str) -> None:
         )
 
 
-def private_directory(max_length: int | None = None) -> str:
+def create_private_directory(max_length: int | None = None) -> str:
     """Create a temporary socket directory that only this user can open.
 
     The directory is created in TMPDIR. If that would make its path longer than `max_length` bytes, it is created in
     /tmp instead. The default limit leaves room for the socket name of any resource.
     """
-    return owned_folder(_base(max_length or MAX_SOCKET_PATH - 1 - _LONGEST_SOCKET))
+    return create_temp_folder(
+        _choose_parent_directory(max_length or MAX_SOCKET_PATH - 1 - _MAX_SOCKET_NAME_LENGTH)
+    )
 
 
 def remove_private_directories() -> None:
     """Remove this process's socket directories at exit, even if their sockets are still in use."""
-    for base in {tempfile.gettempdir(), _base(0)}:
-        sweep(base, own=True)
+    for base in {tempfile.gettempdir(), _choose_parent_directory(0)}:
+        remove_abandoned_folders(base, include_own=True)
 
 
-def _base(max_length: int) -> str:
+def _choose_parent_directory(max_length: int) -> str:
     base = tempfile.gettempdir()
-    fits = len(os.fsencode(base)) + 1 + NAME_LENGTH <= max_length
+    fits = len(os.fsencode(base)) + 1 + MAX_FOLDER_NAME_LENGTH <= max_length
     return base if fits or not os.access("/tmp", os.W_OK | os.X_OK) else "/tmp"
 
 
-def prepare(directory: str) -> None:
+def prepare_directory(directory: str) -> None:
     """Create `directory` if necessary and remove old sockets from it, as a kubelet does on startup.
 
     Raises SocketDirectoryError, before removing anything, if the directory can't be created or fails
@@ -128,7 +130,7 @@ def check_directory(directory: str) -> None:
         raise SocketDirectoryError(
             f"{directory}: this directory is not writable. Choose another one, or change its permissions."
         )
-    if is_live(kubelet_socket):
+    if is_listening(kubelet_socket):
         raise SocketDirectoryError(
             f"{directory}: a kubelet is already running here ({KUBELET_SOCKET} accepts connections)."
             " Stop it first, or choose another directory."
@@ -193,7 +195,7 @@ def is_socket(path: str) -> bool:
         return False
 
 
-def is_live(path: str) -> bool:
+def is_listening(path: str) -> bool:
     """Return whether a process is listening on the socket at `path`."""
     if not is_socket(path):
         return False

@@ -16,59 +16,59 @@ import stat
 import sys
 from contextlib import suppress
 
-__all__ = ["NAME_LENGTH", "owned_folder", "remove_folder", "sweep"]
+__all__ = ["MAX_FOLDER_NAME_LENGTH", "create_temp_folder", "remove_abandoned_folders", "remove_folder"]
 
-NAME_LENGTH = len("kubedev-3fffff-tmp123456")
+MAX_FOLDER_NAME_LENGTH = len("kubedev-3fffff-tmp123456")
 """The maximum length of a folder's name. Process IDs on Linux are at most 0x3fffff."""
 
 # Earlier releases didn't lock their folders, so those would always look abandoned. Their names must not match this.
-_NAME = re.compile("kubedev-[0-9a-f]+-tmp[0-9a-f]{6}")
+_FOLDER_NAME = re.compile("kubedev-[0-9a-f]+-tmp[0-9a-f]{6}")
 
-_owned: dict[str, tuple[int, int | None]] = {}
+_own_folders: dict[str, tuple[int, int | None]] = {}
 """Maps each folder to the ID of the process that created it and the file descriptor that holds its lock.
 
 The process ID is needed because a child process inherits this table after `os.fork`.
 """
 
 
-def owned_folder(base: str) -> str:
+def create_temp_folder(base: str) -> str:
     """Create a folder in `base` that only this user can open, and remove the abandoned folders there."""
-    sweep(base)
+    remove_abandoned_folders(base)
     while True:
         path = os.path.join(os.path.abspath(base), f"kubedev-{os.getpid():x}-tmp{os.urandom(3).hex()}")
         try:
             os.mkdir(path, 0o700)
         except FileExistsError:
             continue
-        _owned[path] = (os.getpid(), None)
+        _own_folders[path] = (os.getpid(), None)
         # Until we hold the lock, another run may remove the new folder as abandoned. In that case, try again.
         with suppress(BlockingIOError, FileNotFoundError):
-            _owned[path] = (os.getpid(), _lock(path))
+            _own_folders[path] = (os.getpid(), _lock(path))
             if os.path.isdir(path):
                 return path
         remove_folder(path)
 
 
 def remove_folder(path: str) -> None:
-    """Remove a folder that `owned_folder` returned, and release its lock."""
+    """Remove a folder that `create_temp_folder` returned, and release its lock."""
     shutil.rmtree(path, ignore_errors=True)
-    _, lock = _owned.pop(path, (0, None))
+    _, lock = _own_folders.pop(path, (0, None))
     if lock is not None:
         os.close(lock)
 
 
-def sweep(base: str, own: bool = False) -> None:
+def remove_abandoned_folders(base: str, include_own: bool = False) -> None:
     """Remove this user's abandoned folders in `base`.
 
-    A folder is abandoned if no process has locked it and no server listens in it. If `own` is true, also remove the
-    folders of this process, which is about to exit.
+    A folder is abandoned if no process has locked it and no server listens in it. If `include_own` is true, also
+    remove the folders of this process, which is about to exit.
     """
-    for path, (pid, lock) in _owned.copy().items():
-        exiting = own and pid == os.getpid() and os.path.dirname(path) == os.path.abspath(base)
+    for path, (pid, lock) in _own_folders.copy().items():
+        exiting = include_own and pid == os.getpid() and os.path.dirname(path) == os.path.abspath(base)
         if exiting or (lock is not None and not os.path.isdir(path)):
             remove_folder(path)
     with suppress(OSError):
-        for name in filter(_NAME.fullmatch, os.listdir(base)):
+        for name in filter(_FOLDER_NAME.fullmatch, os.listdir(base)):
             with suppress(OSError):
                 _remove_if_abandoned(os.path.join(base, name))
 

@@ -29,7 +29,7 @@ __all__ = [
     "OnRegistered",
     "PluginEvent",
     "PluginHandle",
-    "Registering",
+    "RegisterCall",
     "Reply",
     "Server",
     "Transport",
@@ -129,7 +129,7 @@ class Server(Protocol):
         """Drop all connections and leave the socket file behind, as a crashed process would."""
 
 
-class Registering(Protocol):
+class RegisterCall(Protocol):
     """A Register call in progress."""
 
     def close(self) -> None:

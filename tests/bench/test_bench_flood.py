@@ -17,7 +17,7 @@ import psutil
 import pytest
 
 from kubedev.api.messages import RegisterRequest
-from kubedev.wire.socket_dir import private_directory
+from kubedev.wire.socket_dir import create_private_directory
 from kubedev.wire.temp_dirs import remove_folder
 from tests.contract.flood import Flood
 from tests.support.measurements import Baseline
@@ -40,7 +40,7 @@ except KeyboardInterrupt:
 @contextmanager
 def running_target(measure, what, load, devices, flooding):
     """Yield a kubelet's process and a plugin that is connected to it, and then measure how long Ctrl-C takes."""
-    directory = private_directory()
+    directory = create_private_directory()
     command = ["-m", "kubedev", "kubelet", "--dir", directory] if what == "kubelet" else ["-c", CLUSTER]
     started = time.monotonic()
     process = subprocess.Popen(

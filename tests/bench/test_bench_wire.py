@@ -22,7 +22,7 @@ from kubedev.wire.processes.plugin_thread import PluginThread
 from kubedev.wire.rpc.client import PluginClient
 from kubedev.wire.rpc.codec import METHODS
 from kubedev.wire.rpc.plugin_server import PluginServer
-from kubedev.wire.socket_dir import private_directory
+from kubedev.wire.socket_dir import create_private_directory
 from tests.bench.timing import (
     median_wall_time,
 )
@@ -33,7 +33,7 @@ GPU = "example.com/gpu"
 
 @pytest.fixture
 def directory() -> Iterator[Path]:
-    path = Path(private_directory())
+    path = Path(create_private_directory())
     yield path
     shutil.rmtree(path)
 

@@ -11,8 +11,8 @@ import grpc
 
 from kubedev.wire.rpc.client import CHANNEL_OPTIONS, PluginClient, rpc_error
 from kubedev.wire.rpc.codec import METHODS
-from kubedev.wire.rpc.server import SocketServer, target
-from kubedev.wire.socket_dir import private_directory
+from kubedev.wire.rpc.server import SocketServer, grpc_target
+from kubedev.wire.socket_dir import create_private_directory
 from tests.contract.harness import nothing_left_behind
 
 Unary = Callable[[bytes, Any], bytes]
@@ -22,7 +22,7 @@ Stream = Callable[[bytes, Any], Iterator[bytes]]
 @contextmanager
 def bad_plugin(unary: Unary | None = None, stream: Stream | None = None) -> Iterator[PluginClient]:
     """Yield a client whose plugin handles every unary method with `unary`, and ListAndWatch with `stream`."""
-    directory = private_directory()
+    directory = create_private_directory()
     handlers = {}
     for name, method in METHODS.items():
         if name == "ListAndWatch" and stream:
@@ -58,7 +58,7 @@ class Never:
 def raw_call(socket: str, path: str, data: bytes, authority: str = "localhost") -> str | bytes:
     """Send bytes to any method, and return the response's bytes or the error message."""
     options = [*CHANNEL_OPTIONS, ("grpc.default_authority", authority)]
-    with grpc.insecure_channel(target(socket), options=options) as channel:
+    with grpc.insecure_channel(grpc_target(socket), options=options) as channel:
         try:
             answer: bytes = channel.unary_unary(path, None, None)(data, timeout=5)
             return answer

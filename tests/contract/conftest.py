@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from kubedev.wire.socket_dir import private_directory
+from kubedev.wire.socket_dir import create_private_directory
 from tests.contract.program import STARTED
 
 
 @pytest.fixture
 def directory() -> Iterator[Path]:
     """A private directory whose path is short enough for Unix sockets."""
-    path = Path(private_directory())
+    path = Path(create_private_directory())
     yield path
     shutil.rmtree(path)
 

@@ -11,7 +11,7 @@ from kubedev.api.messages import Device, ListAndWatchResponse, RegisterRequest
 from kubedev.core.plugin import make_devices
 from kubedev.wire.rpc.client import CHANNEL_OPTIONS
 from kubedev.wire.rpc.codec import METHODS, REGISTER
-from kubedev.wire.rpc.server import SocketServer, target
+from kubedev.wire.rpc.server import SocketServer, grpc_target
 
 __all__ = ["Flood"]
 
@@ -63,7 +63,7 @@ class Flood:
 
     def register(self, requests: list[RegisterRequest]) -> list[str | None]:
         """Send all these Register calls at once, and return the error of each."""
-        with grpc.insecure_channel(target(self._kubelet), options=CHANNEL_OPTIONS) as channel:
+        with grpc.insecure_channel(grpc_target(self._kubelet), options=CHANNEL_OPTIONS) as channel:
             method = channel.unary_unary(REGISTER.path, REGISTER.encode_request, None)
             calls = [method.future(request, timeout=240) for request in requests]
             return [call.details() if call.exception() else None for call in calls]

@@ -29,7 +29,7 @@ from kubedev.wire.rpc.client import PluginClient
 from kubedev.wire.rpc.codec import METHODS, REGISTER
 from kubedev.wire.rpc.server import RegistrationServer, SocketServer
 from kubedev.wire.rpc.transport import GrpcTransport
-from kubedev.wire.socket_dir import private_directory
+from kubedev.wire.socket_dir import create_private_directory
 from kubedev.wire.transport import Reply
 from tests.contract.bad_peers import Never, bad_plugin, raw_call
 from tests.contract.harness import Kubelet, Notes, allocate, ask, code_of, ids, nothing_left_behind
@@ -50,7 +50,7 @@ def read_stream(stream: Any) -> list[object]:
 @pytest.mark.parametrize("stale", [False, True], ids=["no file", "file of a dead process"])
 def test_dial_waits_for_a_plugin_that_starts_serving_late(stale: bool) -> None:
     """See https://github.com/kubevirt/kubevirt/issues/8451"""
-    directory = private_directory()
+    directory = create_private_directory()
     path = str(Path(directory, "late.sock"))
     with nothing_left_behind():
         if stale:
@@ -238,7 +238,7 @@ def test_stopping_the_kubelet_fails_pending_register_calls() -> None:
 
 def test_frozen_plugin_stays_connected_until_the_kubelet_stops(request: pytest.FixtureRequest) -> None:
     """After SIGSTOP, the stream stays open and calls hang. They complete when the process continues."""
-    directory = private_directory()
+    directory = create_private_directory()
     with nothing_left_behind():
         kubelet = Kubelet(GrpcTransport(directory))
         plugin = PluginProcess(Plugin("example.com/gpu", make_devices(2)), directory)
@@ -269,7 +269,7 @@ class registration:  # noqa: N801
     """Runs a registration server in its own directory, and checks for leaks afterward."""
 
     def __init__(self, on_register: Any) -> None:
-        self._directory = private_directory()
+        self._directory = create_private_directory()
         self._check = nothing_left_behind()
         self._on_register = on_register
 

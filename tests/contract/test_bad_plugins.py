@@ -21,7 +21,7 @@ from kubedev.wire.processes.plugin_process import PluginProcess
 from kubedev.wire.proto import v1beta1_pb2 as pb
 from kubedev.wire.rpc.codec import METHODS, REGISTER
 from kubedev.wire.rpc.server import SocketServer
-from kubedev.wire.socket_dir import private_directory
+from kubedev.wire.socket_dir import create_private_directory
 from tests.contract.bad_peers import Never, raw_call
 from tests.contract.harness import Notes, nothing_left_behind
 
@@ -112,7 +112,7 @@ class KubeletThread:
 
 @contextmanager
 def running_kubelet() -> Iterator[tuple[KubeletThread, Path]]:
-    directory = Path(private_directory())
+    directory = Path(create_private_directory())
     with nothing_left_behind():
         kubelet = KubeletThread(directory)
         try:

@@ -21,7 +21,7 @@ from kubedev.core import registration
 from kubedev.deviceplugin.checks import CHECKS, Limits, Verdict, run_checks
 from kubedev.tools.check_plugin.directories import temporary_directories
 from kubedev.tools.check_plugin.stages import PluginCheck
-from kubedev.wire.socket_dir import private_directory
+from kubedev.wire.socket_dir import create_private_directory
 from tests.conftest import ROOT
 from tests.contract import fake_plugins
 from tests.contract.harness import PATIENCE
@@ -66,7 +66,7 @@ def with_outcome(verdicts: dict[str, Verdict], outcome: str) -> dict[str, str]:
 @pytest.fixture
 def scratch() -> Iterator[Path]:
     """A TMPDIR for the command, which must leave no files or processes behind."""
-    path = Path(private_directory())
+    path = Path(create_private_directory())
     yield path
     assert _left(path) == []
     shutil.rmtree(path)

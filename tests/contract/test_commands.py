@@ -17,7 +17,7 @@ from pathlib import Path
 
 import pytest
 
-from kubedev.wire.socket_dir import CHECKPOINT, private_directory
+from kubedev.wire.socket_dir import CHECKPOINT, create_private_directory
 from tests.contract.harness import PATIENCE
 from tests.contract.program import STARTED
 from tests.lab_server import MARK, left_over
@@ -76,7 +76,7 @@ class Sandbox:
 @pytest.fixture
 def sandbox() -> Iterator[Sandbox]:
     """Yield a sandbox, and then check that no temporary file, process or file in the home directory is left."""
-    root = Path(private_directory())
+    root = Path(create_private_directory())
     new_sandbox = Sandbox(*(root / name for name in ("w", root.name[-8:], "h")))
     for path in (new_sandbox.folder, new_sandbox.temporary, new_sandbox.home):
         path.mkdir()

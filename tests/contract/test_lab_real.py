@@ -21,7 +21,7 @@ from kubedev.cluster import events as e
 from kubedev.cluster.state import ClusterState
 from kubedev.core.plugin import Plugin, make_devices
 from kubedev.lab.session import Lab
-from kubedev.wire.processes.container_runtime import Follower, ProcessRuntime
+from kubedev.wire.processes.container_runtime import ContainerCallbacks, ProcessRuntime
 from kubedev.wire.processes.plugin_process import PluginProcess
 from tests.contract.harness import PATIENCE, Notes, nothing_left_behind
 from tests.support.builders import container_document, pod_yaml
@@ -353,7 +353,7 @@ def test_container_that_cannot_start_exits_with_128() -> None:
     runtime, reports = ProcessRuntime(), list[object]()
     envs = {"TOO_LONG": "x" * 200_000}
     runtime.start(
-        ("uid", "main"), "web", envs, True, Follower(reports.append, reports.append, reports.append)
+        ("uid", "main"), "web", envs, True, ContainerCallbacks(reports.append, reports.append, reports.append)
     )
     pid, output, exit_code = reports
     assert (pid, exit_code) == (None, 128)

@@ -17,8 +17,8 @@ GPU = "example.com/gpu"
 NEW_PID_NAMESPACE = ["unshare", "--user", "--map-root-user", "--pid", "--fork"]
 OWNER = """
 import sys
-from kubedev.wire.socket_dir import private_directory, remove_private_directories
-print(private_directory(), flush=True)
+from kubedev.wire.socket_dir import create_private_directory, remove_private_directories
+print(create_private_directory(), flush=True)
 sys.stdin.read()
 remove_private_directories()
 """

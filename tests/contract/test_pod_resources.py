@@ -36,7 +36,7 @@ from kubedev.kubelet.kubelet import new_kubelet, step
 from kubedev.lab.session import Lab
 from kubedev.tools import devices as command
 from kubedev.tools.kubelet.command import main as kubelet_main
-from kubedev.wire.kubelet_io import KubeletWire
+from kubedev.wire.kubelet_io import KubeletIO
 from kubedev.wire.memory import MemoryTransport
 from kubedev.wire.memory_plugin import MemoryPlugin
 from kubedev.wire.processes.plugin_thread import PluginThread
@@ -58,7 +58,7 @@ class RunningKubelet:
         self.transport = transport
         self.inbox: SimpleQueue[KubeletEvent] = SimpleQueue()
         self.state = new_kubelet(Node("node", capacity=HUGE, allocatable=HUGE), transport.directory, config)
-        self.wire = KubeletWire(transport, self.inbox.put, transport.directory, count(1))
+        self.wire = KubeletIO(transport, self.inbox.put, transport.directory, count(1))
         plugin = Plugin(GPU, make_devices(4, 2))
         self.plugin: PluginHandle
         if isinstance(transport, MemoryTransport):
@@ -74,7 +74,7 @@ class RunningKubelet:
             if isinstance(effect, StopContainer):
                 self.inbox.put(ContainerExited(effect.pod_uid, effect.container, 0))
             self.wire.carry_out(effect)
-        self.wire.handled(event)
+        self.wire.mark_handled(event)
 
     def until(self, enough: Callable[[], bool]) -> None:
         while not enough():

@@ -29,7 +29,7 @@ from kubedev.wire.memory_plugin import MemoryPlugin
 from kubedev.wire.processes.plugin_process import PluginProcess
 from kubedev.wire.processes.plugin_thread import PluginThread
 from kubedev.wire.rpc.transport import GrpcTransport
-from kubedev.wire.socket_dir import is_socket, private_directory
+from kubedev.wire.socket_dir import create_private_directory, is_socket
 from kubedev.wire.transport import PluginHandle, Transport
 from tests.contract.harness import Kubelet, Notes, allocate, ask, code_of, event_notes, nothing_left_behind
 
@@ -79,7 +79,7 @@ def world(kind: str) -> Iterator[World]:
     if kind == "memory":
         yield World(kind, MemoryTransport())
         return
-    directory = private_directory()
+    directory = create_private_directory()
     made = World(kind, GrpcTransport(directory))
     with nothing_left_behind():
         try:

@@ -22,7 +22,7 @@ class Backend(MemoryBackend):
     def __init__(self) -> None:
         self.containers = MemoryRuntime()
 
-    def runtime(self) -> MemoryRuntime:
+    def create_runtime(self) -> MemoryRuntime:
         return self.containers
 
 

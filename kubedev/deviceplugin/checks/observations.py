@@ -175,8 +175,8 @@ class StreamEnd:
 class CallResult:
     """A call that was made to the plugin, with its response and duration.
 
-    `why` is a label that says what the call tested, such as `one` for allocating a single device. `calls.PlannedCall` lists the
-    labels.
+    `why` is a label that says what the call tested, such as `one` for allocating a single device.
+    `calls.PlannedCall` lists the labels.
     """
 
     why: str

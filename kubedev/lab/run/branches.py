@@ -25,7 +25,7 @@ from kubedev.cluster.state import ClusterState
 from kubedev.console import describe_error, read_file
 from kubedev.lab.run.actions import Action, RecordedAction
 from kubedev.views.texts import ui_text
-from kubedev.wire.backends import world
+from kubedev.wire.backends import create_world
 from kubedev.wire.effect_runner import World
 
 __all__ = ["Branches", "Mode"]
@@ -327,7 +327,7 @@ class Branches:
             raise HistoryError(f"can't read the exported run: {describe_error(error)}") from None
         history = History.from_json(text)
         self.back_to_live()
-        self._fork = self._subscribe_to(Simulation(world("memory"), history))
+        self._fork = self._subscribe_to(Simulation(create_world("memory"), history))
         self._forked_at = len(history) - 1
         self._notify_listeners()
 
@@ -398,7 +398,7 @@ class Branches:
 
     def _start_fork(self, step: int, changes: Sequence[e.Event] = ()) -> None:
         history = self.history
-        fork = Simulation(world("memory"), history.fork(step), history.events_after(step), changes)
+        fork = Simulation(create_world("memory"), history.fork(step), history.events_after(step), changes)
         if self._fork is not None:
             self._fork.close()
         self._fork, self._forked_at = self._subscribe_to(fork), step

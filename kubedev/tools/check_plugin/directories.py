@@ -7,7 +7,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 
 from kubedev.tools.check_plugin.namespace import KUBELET_ROOT, MOUNTS
-from kubedev.wire.socket_dir import SocketDirectoryError, check_directory, private_directory
+from kubedev.wire.socket_dir import SocketDirectoryError, check_directory, create_private_directory
 from kubedev.wire.temp_dirs import remove_folder
 
 __all__ = [
@@ -52,7 +52,7 @@ def temporary_directories() -> Iterator[Directories]:
     """
     max_length = len(REAL_SOCKET_DIR) - len("/d")
     with ExitStack() as cleanup:
-        folder = short_path = private_directory(max_length=max_length)
+        folder = short_path = create_private_directory(max_length=max_length)
         cleanup.callback(remove_folder, folder)
         if len(os.fsencode(folder)) > max_length:  # TMPDIR is long, and /tmp is read-only.
             descriptor = os.open(folder, os.O_RDONLY)

@@ -24,11 +24,11 @@ from kubedev.core.device_state import DeviceManagerState
 from kubedev.core.registration import register, socket_path
 from kubedev.deviceplugin.checks.encoding import find_invalid_text
 from kubedev.tools.check_plugin.directories import Directories
-from kubedev.wire.backpressure import Inflow
+from kubedev.wire.backpressure import DeviceListQueue
 from kubedev.wire.rpc.client import PluginClient
 from kubedev.wire.rpc.plugin_watcher import PluginInfo, PluginWatcher
 from kubedev.wire.rpc.server import RegistrationServer
-from kubedev.wire.socket_dir import is_live, remove_sockets
+from kubedev.wire.socket_dir import is_listening, remove_sockets
 from kubedev.wire.transport import Reply
 
 __all__ = [
@@ -65,13 +65,13 @@ class RegisterReceived:
 class ListReceived:
     """A device list arrived on the ListAndWatch stream with the number `stream`.
 
-    `inflow` is that stream's queue. It holds back the next list until you call `inflow.handled()`.
+    `inflow` is that stream's queue. It holds back the next list until you call `inflow.mark_handled()`.
     """
 
     stream: int
     devices: tuple[Device, ...]
     time: float
-    inflow: Inflow
+    inflow: DeviceListQueue
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,7 +117,7 @@ class FakeKubelet:
         self._server: RegistrationServer | None = None
         self._watcher: PluginWatcher | None = None
         self._clients: list[PluginClient] = []
-        self._inflows: list[Inflow] = []
+        self._inflows: list[DeviceListQueue] = []
         self._lock = threading.Lock()
         self._silent = False
         self.pending_registrations = 0
@@ -180,7 +180,7 @@ class FakeKubelet:
 
         The events carry the number `stream`, which tells them apart from those of other streams.
         """
-        inflow = Inflow(
+        inflow = DeviceListQueue(
             lambda devices: self._post(ListReceived(stream, devices, time.monotonic(), inflow)),
             lambda error: self._post(StreamEnded(stream, error)),
         )
@@ -218,7 +218,7 @@ class FakeKubelet:
 
     def _handle_registration(self, request: RegisterRequest, reply: Reply, watcher: bool) -> None:
         arrived_at = time.monotonic()
-        serving = is_live(self.socket_of(request))
+        serving = is_listening(self.socket_of(request))
         if self._silent:
             self._post(RegisterReceived(request, arrived_at, serving, answered=False))
             return

@@ -216,7 +216,7 @@ class PluginObserver:
             )
         else:
             self._check_utf8("ListAndWatch", ListAndWatchResponse(event.devices))
-        event.inflow.handled()
+        event.inflow.mark_handled()
 
     def _on_stream_end(self, stream: int, error: str) -> None:
         alive = not self._has_exited() and self._process_count == self._stream_process_number

@@ -35,7 +35,7 @@ from kubedev.tools.check_plugin.health import HealthStage
 from kubedev.tools.check_plugin.namespace import KUBELET_ROOT
 from kubedev.tools.check_plugin.process_memory import listener_pid, resident_bytes
 from kubedev.wire.rpc.client import PluginClient
-from kubedev.wire.socket_dir import KUBELET_SOCKET, is_live, is_socket
+from kubedev.wire.socket_dir import KUBELET_SOCKET, is_listening, is_socket
 
 __all__ = ["ISOLATE_HINT", "PluginCheck"]
 
@@ -284,7 +284,7 @@ class PluginCheck(HealthStage):
 
         def noticed() -> bool:
             with suppress(OSError):
-                if os.lstat(self._socket).st_ino != inode and is_live(self._socket):
+                if os.lstat(self._socket).st_ino != inode and is_listening(self._socket):
                     return True
             return self._stream_count > streams_before or self._has_exited()
 

@@ -19,7 +19,7 @@ from kubedev.console import STOP_SIGNALS, is_terminal
 from kubedev.tools.check_plugin.supervisor import adopt_orphans, descendants
 from kubedev.tools.notebooks import TEMP_FILES
 from kubedev.wire.socket_dir import have_unix_sockets
-from kubedev.wire.temp_dirs import owned_folder, remove_folder, sweep
+from kubedev.wire.temp_dirs import create_temp_folder, remove_abandoned_folders, remove_folder
 
 __all__ = [
     "KERNEL_START_LOCK",
@@ -66,7 +66,7 @@ def private_folder(*, set_environment: bool = True) -> Iterator[Path]:
     Outside the main thread, pass `set_environment=False` to leave this process's environment unchanged, and pass
     `private_variables(folder)` to the kernel instead.
     """
-    folder = Path(owned_folder(_temp_root()))
+    folder = Path(create_temp_folder(_temp_root()))
     saved_environment = dict(os.environ)
     variables = private_variables(folder) if set_environment else {}
     os.environ.update(variables)
@@ -115,7 +115,7 @@ def exit_on_signals(message: str = "") -> None:
             with suppress(OSError):
                 temp_file.unlink(missing_ok=True)
         for base in {_temp_root(), tempfile.gettempdir()}:
-            sweep(base, own=True)
+            remove_abandoned_folders(base, include_own=True)
         with suppress(OSError):
             text = f"\r\x1b[2K\x1b[?25h{message}" if is_terminal(1) else message
             os.write(1, f"{text}\n".encode() if message else b"")

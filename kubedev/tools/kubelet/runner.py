@@ -45,7 +45,7 @@ from kubedev.tools.kubelet.json_lines import (
     event_line,
     why_line,
 )
-from kubedev.wire.kubelet_io import KubeletWire
+from kubedev.wire.kubelet_io import KubeletIO
 from kubedev.wire.rpc.plugin_watcher import PLUGINS_REGISTRY, PluginInfo, PluginWatcher
 from kubedev.wire.rpc.pod_resources import pod_resources_path
 from kubedev.wire.rpc.transport import GrpcTransport
@@ -123,7 +123,7 @@ class KubeletTool:
                     f"socket {path} for a plugin. Choose a separate directory."
                 )
         transport = GrpcTransport(self.directory, api_socket)
-        self._wire = KubeletWire(transport, self._inbox.put, self.directory, count(1), self._post_note)
+        self._wire = KubeletIO(transport, self._inbox.put, self.directory, count(1), self._post_note)
         self._watcher = PluginWatcher(
             registry, self._on_plugin, self._on_plugin_removed, self._on_watcher_error
         )
@@ -187,7 +187,7 @@ class KubeletTool:
             return True
         if not isinstance(item, str):
             self._apply(item)
-            self._wire.handled(item)
+            self._wire.mark_handled(item)
             return True
         self._free_slots.release()
         words = item.split()

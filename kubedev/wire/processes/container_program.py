@@ -10,34 +10,34 @@ import signal
 import sys
 from collections.abc import Iterator, Mapping
 
-__all__ = ["lines"]
+__all__ = ["output_lines"]
 
 HIDDEN_VARIABLES = ("LC_CTYPE",)  # Python sets this variable itself.
 
 
-def lines(pod: str, container: str, envs: Mapping[str, str], stays: bool) -> Iterator[str]:
+def output_lines(pod: str, container: str, envs: Mapping[str, str], keep_running: bool) -> Iterator[str]:
     """Yield the program's output: the container's name, its environment, and a final status line.
 
-    `stays` is true for a container that keeps running, and false for one that exits immediately.
+    `keep_running` is false for a container that exits immediately.
     """
     yield f"container {container} of pod {pod}"
     yield from (f"{name}={value}" for name, value in envs.items() if name not in HIDDEN_VARIABLES)
-    yield "running until the pod is deleted" if stays else "done"
+    yield "running until the pod is deleted" if keep_running else "done"
 
 
-def main(pod: str, container: str, stays: str) -> None:
+def main(pod: str, container: str, mode: str) -> None:
     """Print the output, and then exit or keep running.
 
-    If the last argument is "stays", the program runs until it gets SIGTERM or its parent closes stdin.
+    If `mode` is "keep-running", the program runs until it gets SIGTERM or its parent closes stdin.
     """
     # A signal that arrives just before a blocking read could be missed, so signals wake `select` through a pipe.
     read_end, write_end = os.pipe()
     os.set_blocking(write_end, False)
     signal.set_wakeup_fd(write_end)
     signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
-    for line in lines(pod, container, os.environ, stays == "stays"):
+    for line in output_lines(pod, container, os.environ, mode == "keep-running"):
         print(line, flush=True)
-    if stays == "stays":
+    if mode == "keep-running":
         select.select([sys.stdin, read_end], [], [])
 
 

@@ -11,41 +11,50 @@ from typing import Protocol
 from kubedev.cluster.state import process_env
 from kubedev.wire.processes import container_program
 
-__all__ = ["Follower", "MemoryRuntime", "ProcessRuntime", "Runtime"]
+__all__ = ["ContainerCallbacks", "MemoryRuntime", "ProcessRuntime", "Runtime"]
 
-Key = tuple[str, str]
+ContainerKey = tuple[str, str]
 """A container's pod UID and name."""
 
 
 @dataclass(frozen=True, slots=True)
-class Follower:
+class ContainerCallbacks:
     """Callbacks that report a container's progress.
 
-    `started` receives the PID, or None if there is no real process. `printed` receives each line of output, and `ended`
-    receives the exit code.
+    `on_start` receives the PID, or None if there is no real process. `on_output` receives each line of output, and
+    `on_exit` receives the exit code.
     """
 
-    started: Callable[[int | None], None]
-    printed: Callable[[str], None]
-    ended: Callable[[int], None]
+    on_start: Callable[[int | None], None]
+    on_output: Callable[[str], None]
+    on_exit: Callable[[int], None]
 
 
-START_ERROR = 128  # A real runtime reports this exit code if a container's process can't be started.
+START_ERROR_EXIT_CODE = (
+    128  # A real runtime reports this exit code if a container's process can't be started.
+)
 
 
 class Runtime(Protocol):
-    """Starts and stops containers, and reports their progress to a `Follower`."""
+    """Starts and stops containers, and reports their progress through `ContainerCallbacks`."""
 
-    def start(self, key: Key, pod: str, envs: Mapping[str, str], stays: bool, follower: Follower) -> None:
+    def start(
+        self,
+        key: ContainerKey,
+        pod: str,
+        envs: Mapping[str, str],
+        keep_running: bool,
+        callbacks: ContainerCallbacks,
+    ) -> None:
         """Start a container. `key` is the pod's UID and the container's name.
 
-        If `stays` is true, the container runs until it is stopped. Otherwise, it exits after printing its output.
+        With `keep_running`, the container runs until it is stopped. Otherwise, it exits after printing its output.
         """
 
-    def stop(self, key: Key) -> None:
+    def stop(self, key: ContainerKey) -> None:
         """Ask a container to exit."""
 
-    def kill(self, key: Key) -> None:
+    def kill(self, key: ContainerKey) -> None:
         """Kill a container immediately. Reporting its exit is optional, because the cluster has already recorded it."""
 
     def close(self) -> None:
@@ -56,14 +65,21 @@ class ProcessRuntime:
     """Runs each container as a process. The command in the pod's manifest is never executed."""
 
     def __init__(self) -> None:
-        self._processes: dict[Key, subprocess.Popen[str]] = {}
+        self._processes: dict[ContainerKey, subprocess.Popen[str]] = {}
         self._threads: list[threading.Thread] = []
 
-    def start(self, key: Key, pod: str, envs: Mapping[str, str], stays: bool, follower: Follower) -> None:
+    def start(
+        self,
+        key: ContainerKey,
+        pod: str,
+        envs: Mapping[str, str],
+        keep_running: bool,
+        callbacks: ContainerCallbacks,
+    ) -> None:
         command = [sys.executable, "-I", "-S", container_program.__file__, pod, key[1]]
         try:
             process = subprocess.Popen(
-                [*command, "stays" if stays else "ends"],
+                [*command, "keep-running" if keep_running else "exit"],
                 env=process_env(envs),
                 cwd=Path("/"),
                 stdin=subprocess.PIPE,
@@ -76,35 +92,35 @@ class ProcessRuntime:
                 start_new_session=True,
             )
         except OSError as error:  # For example, the environment is too large.
-            follower.started(None)
-            follower.printed(f"failed to start the container: {error.strerror}")
-            follower.ended(START_ERROR)
+            callbacks.on_start(None)
+            callbacks.on_output(f"failed to start the container: {error.strerror}")
+            callbacks.on_exit(START_ERROR_EXIT_CODE)
             return
         self._processes[key] = process
 
-        def follow() -> None:
+        def read_output() -> None:
             assert process.stdout is not None
             for line in process.stdout:
-                follower.printed(line.rstrip("\n"))
+                callbacks.on_output(line.rstrip("\n"))
             code = process.wait()
             process.stdout.close()
             if process.stdin is not None:
                 process.stdin.close()
             if self._processes.get(key) is process:
                 del self._processes[key]
-            follower.ended(code)
+            callbacks.on_exit(code)
 
-        follower.started(process.pid)
+        callbacks.on_start(process.pid)
         self._threads = [t for t in self._threads if t.is_alive()]
-        thread = threading.Thread(target=follow, name=f"container {key[1]} of {pod}", daemon=True)
+        thread = threading.Thread(target=read_output, name=f"container {key[1]} of {pod}", daemon=True)
         self._threads.append(thread)
         thread.start()
 
-    def stop(self, key: Key) -> None:
+    def stop(self, key: ContainerKey) -> None:
         if key in self._processes:
             self._processes[key].terminate()
 
-    def kill(self, key: Key) -> None:
+    def kill(self, key: ContainerKey) -> None:
         if key in self._processes:
             self._processes[key].kill()
 
@@ -123,30 +139,37 @@ class MemoryRuntime:
     """
 
     def __init__(self) -> None:
-        self._running: dict[Key, Follower] = {}
+        self._running: dict[ContainerKey, ContainerCallbacks] = {}
 
-    def start(self, key: Key, pod: str, envs: Mapping[str, str], stays: bool, follower: Follower) -> None:
-        follower.started(None)
-        for line in container_program.lines(pod, key[1], process_env(envs), stays):
-            follower.printed(line)
-        if stays:
-            self._running[key] = follower
+    def start(
+        self,
+        key: ContainerKey,
+        pod: str,
+        envs: Mapping[str, str],
+        keep_running: bool,
+        callbacks: ContainerCallbacks,
+    ) -> None:
+        callbacks.on_start(None)
+        for line in container_program.output_lines(pod, key[1], process_env(envs), keep_running):
+            callbacks.on_output(line)
+        if keep_running:
+            self._running[key] = callbacks
         else:
-            follower.ended(0)
+            callbacks.on_exit(0)
 
-    def running(self) -> set[Key]:
+    def running(self) -> set[ContainerKey]:
         """Return the keys of the running containers."""
         return set(self._running)
 
-    def end(self, key: Key, code: int) -> None:
+    def end(self, key: ContainerKey, code: int) -> None:
         """Make a running container exit with `code`."""
-        self._running.pop(key).ended(code)
+        self._running.pop(key).on_exit(code)
 
-    def stop(self, key: Key) -> None:
+    def stop(self, key: ContainerKey) -> None:
         if key in self._running:
             self.end(key, 0)
 
-    def kill(self, key: Key) -> None:
+    def kill(self, key: ContainerKey) -> None:
         self._running.pop(key, None)
 
     def close(self) -> None:

@@ -5,13 +5,13 @@ import threading
 from collections.abc import Callable
 from contextlib import suppress
 
-__all__ = ["KubeletWatch", "identity"]
+__all__ = ["KubeletWatch", "socket_identity"]
 
 # The inode and modification time of kubelet.sock, or None if it is missing. A new value means a new kubelet.
-Identity = tuple[int, int] | None
+SocketIdentity = tuple[int, int] | None
 
 
-def identity(path: str) -> Identity:
+def socket_identity(path: str) -> SocketIdentity:
     """Return a value that changes whenever kubelet.sock is replaced. Raises OSError if the file is inaccessible."""
     status = os.stat(path)
     return status.st_ino, status.st_mtime_ns

@@ -42,10 +42,10 @@ def _main() -> int:
     from kubedev.wire.processes.plugin_runner import PluginRunner
 
     lines = read_lines(sys.stdin.fileno())
-    first = next(lines, None)
-    if first is None:
+    first_line = next(lines, None)
+    if first_line is None:
         return 0
-    kubelet_socket, *fields = json.loads(first)
+    kubelet_socket, *fields = json.loads(first_line)
     plugin, version = _decode_plugin(fields)
     runner = PluginRunner(plugin, kubelet_socket, _print_json, version)
     post = runner.post
@@ -101,7 +101,9 @@ class PluginProcess:
         self._version = version
         self._spare_process = process
         self._process: subprocess.Popen[str] | None = None
-        self._reader = threading.Thread(target=self._read, name=f"plugin {plugin.resource}", daemon=True)
+        self._reader = threading.Thread(
+            target=self._read_events, name=f"plugin {plugin.resource}", daemon=True
+        )
 
     @property
     def pid(self) -> int | None:
@@ -121,15 +123,15 @@ class PluginProcess:
 
     def set_health(self, device_id: str, healthy: bool) -> None:
         """Mark a device as healthy or unhealthy. Raises PluginError."""
-        self._command(f"{'healthy' if healthy else 'unhealthy'} {device_id}")
+        self._send_command(f"{'healthy' if healthy else 'unhealthy'} {device_id}")
 
     def set_count(self, count: int) -> None:
         """Change the number of devices. Raises PluginError."""
-        self._command(f"set {count}")
+        self._send_command(f"set {count}")
 
     def set_listed(self, device_id: str, listed: bool) -> None:
         """Remove a device from the list, or put it back. Raises PluginError."""
-        self._command(f"{'list' if listed else 'leave-out'} {device_id}")
+        self._send_command(f"{'list' if listed else 'leave-out'} {device_id}")
 
     def freeze(self) -> None:
         """Pause the process with SIGSTOP."""
@@ -145,24 +147,24 @@ class PluginProcess:
 
     def kill(self) -> None:
         """Send SIGKILL and wait for the process to exit."""
-        self._end(signal.SIGKILL)
+        self._terminate(signal.SIGKILL)
 
     def stop(self) -> None:
         """Send SIGTERM and wait for the process to exit. Send SIGKILL if it is still running after 5 seconds."""
-        self._end(signal.SIGTERM)
+        self._terminate(signal.SIGTERM)
 
-    def _command(self, command: str) -> None:
+    def _send_command(self, command: str) -> None:
         self._plugin = apply_command(self._plugin, command)
         self._write(command)
 
     def _write(self, line: str) -> None:
         assert self._process
         assert self._process.stdin
-        with suppress(BrokenPipeError, ValueError):  # The process has exited, which `_read` reports.
+        with suppress(BrokenPipeError, ValueError):  # The process has exited, which `_read_events` reports.
             self._process.stdin.write(line + "\n")
             self._process.stdin.flush()
 
-    def _end(self, signal_number: int) -> None:
+    def _terminate(self, signal_number: int) -> None:
         if self._process is None:
             return
         self._process.send_signal(signal_number)
@@ -174,7 +176,7 @@ class PluginProcess:
         if self._reader is not threading.current_thread():
             self._reader.join()
 
-    def _read(self) -> None:
+    def _read_events(self) -> None:
         """Turn each line of the child's output into an event.
 
         A line that isn't JSON, such as part of a traceback, becomes an "error" event.

@@ -12,7 +12,7 @@ from queue import Empty, SimpleQueue
 from kubedev.api.messages import HEALTHY, VERSION, RegisterRequest, RpcError
 from kubedev.core.plugin import Plugin, PluginError, apply_command
 from kubedev.deviceplugin.life_cycle import TRANSITIONS
-from kubedev.wire.processes.kubelet_watch import Identity, KubeletWatch, identity
+from kubedev.wire.processes.kubelet_watch import KubeletWatch, SocketIdentity, socket_identity
 from kubedev.wire.rpc.plugin_server import PluginServer, Registration
 from kubedev.wire.socket_dir import SocketDirectoryError, check_socket_path, require_unix_sockets
 from kubedev.wire.transport import OnPluginEvent, PluginEvent, endpoint_name
@@ -26,10 +26,10 @@ UNREACHABLE_CODES = ("Unavailable", "DeadlineExceeded", "Canceled")
 
 @dataclass(frozen=True, slots=True)
 class _Command:
-    """A queued command. `waited` is true if it was posted with `wait=True`, so it counts toward the queue's limit."""
+    """A queued command. `uses_slot` is true if it counts toward the queue's limit, because of `wait=True`."""
 
     text: str
-    waited: bool
+    uses_slot: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +38,7 @@ class _CheckKubelet:
 
 
 @dataclass(frozen=True, slots=True)
-class _Replied:
+class _RegisterResult:
     """The result of a Register call. `attempt` is the call's number, so that outdated results can be ignored."""
 
     attempt: int
@@ -53,9 +53,9 @@ class PluginRunner:
         kubelet_socket: The path of kubelet.sock. The plugin's socket is created next to it.
         on_event: Called with each status update.
         version: The API version to send in the Register request.
-        ahead: The maximum number of queued commands. When the queue is full, `post(wait=True)` blocks.
-        looks: Whether to poll for the device list every second. This only applies to a custom plugin, which is a
-            class that the user wrote.
+        max_queued_commands: The size of the queue. When it is full, `post(wait=True)` blocks.
+        polls_devices: Whether to poll for the device list every second. This only applies to a custom plugin, which is
+            a class that the user wrote.
         restores_socket: Whether to serve and register again if the plugin's socket is deleted.
     """
 
@@ -65,8 +65,8 @@ class PluginRunner:
         kubelet_socket: str,
         on_event: OnPluginEvent,
         version: str = VERSION,
-        ahead: int = 100,
-        looks: bool = False,
+        max_queued_commands: int = 100,
+        polls_devices: bool = False,
         restores_socket: bool = False,
     ) -> None:
         self._plugin = plugin
@@ -75,13 +75,13 @@ class PluginRunner:
         self._path = os.path.join(directory, plugin.endpoint or endpoint_name(plugin.resource))
         self._on_event = on_event
         self._version = version
-        self._polls_devices = looks
+        self._polls_devices = polls_devices
         self._restores_socket = restores_socket
-        self._inbox: SimpleQueue[_Command | _CheckKubelet | _Replied] = SimpleQueue()
+        self._inbox: SimpleQueue[_Command | _CheckKubelet | _RegisterResult] = SimpleQueue()
         self._watch = KubeletWatch(directory, lambda: self._inbox.put(_CheckKubelet()))
-        self._free_slots = threading.Semaphore(ahead)
+        self._free_slots = threading.Semaphore(max_queued_commands)
         self._phase = "away"
-        self._kubelet_identity: Identity = None
+        self._kubelet_identity: SocketIdentity = None
         self._server: PluginServer | None = None
         self._registration: Registration | None = None
         self._attempt = 0
@@ -143,13 +143,13 @@ class PluginRunner:
             self._run_command(self._exit_command)
             return
         match message:
-            case _Command(text, waited):
-                if waited:
+            case _Command(text, uses_slot):
+                if uses_slot:
                     self._free_slots.release()
                 self._run_command(text)
             case _CheckKubelet():
                 self._check_kubelet()
-            case _Replied(attempt, error) if attempt == self._attempt:
+            case _RegisterResult(attempt, error) if attempt == self._attempt:
                 self._handle_reply(error)
 
     def _check_kubelet(self) -> None:
@@ -161,7 +161,7 @@ class PluginRunner:
             self._restores_socket and self._phase == "registered" and not os.path.lexists(self._path)
         )
         try:
-            self._kubelet_identity = identity(self._kubelet_socket)
+            self._kubelet_identity = socket_identity(self._kubelet_socket)
         except OSError as error:
             self._kubelet_identity = None
             self._report_unreachable(_describe_unreachable(self._kubelet_socket, error))
@@ -202,7 +202,7 @@ class PluginRunner:
         self._registration = Registration(
             self._kubelet_socket,
             RegisterRequest(self._version, os.path.basename(self._path), plugin.resource, plugin.options),
-            lambda error: self._inbox.put(_Replied(attempt, error)),
+            lambda error: self._inbox.put(_RegisterResult(attempt, error)),
         )
 
     def _handle_reply(self, error: RpcError | None) -> None:

@@ -32,15 +32,15 @@ class PluginThread:
 
     def set_health(self, device_id: str, healthy: bool) -> None:
         """Mark a device as healthy or unhealthy. Raises PluginError."""
-        self._command(f"{'healthy' if healthy else 'unhealthy'} {device_id}")
+        self._send_command(f"{'healthy' if healthy else 'unhealthy'} {device_id}")
 
     def set_count(self, count: int) -> None:
         """Change the number of devices. Raises PluginError."""
-        self._command(f"set {count}")
+        self._send_command(f"set {count}")
 
     def set_listed(self, device_id: str, listed: bool) -> None:
         """Remove a device from the list, or put it back. Raises PluginError."""
-        self._command(f"{'list' if listed else 'leave-out'} {device_id}")
+        self._send_command(f"{'list' if listed else 'leave-out'} {device_id}")
 
     def freeze(self) -> None:
         """Raise PluginError, because a thread can't be paused."""
@@ -53,17 +53,17 @@ class PluginThread:
 
     def kill(self) -> None:
         """Simulate a crash, which drops the connections and leaves the socket file behind."""
-        self._end("kill")
+        self._terminate("kill")
 
     def stop(self) -> None:
         """Shut the plugin down cleanly."""
-        self._end("stop")
+        self._terminate("stop")
 
-    def _command(self, command: str) -> None:
+    def _send_command(self, command: str) -> None:
         self._plugin = apply_command(self._plugin, command)
         self._runner.post(command)
 
-    def _end(self, command: str) -> None:
+    def _terminate(self, command: str) -> None:
         self._runner.post(command)
         if self._thread is not threading.current_thread():
             self._thread.join()

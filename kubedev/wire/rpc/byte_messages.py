@@ -17,7 +17,7 @@ __all__ = ["pb"]
 _FIELD = descriptor_pb2.FieldDescriptorProto
 
 
-def _with_bytes() -> Any:
+def _build_message_classes() -> Any:
     proto = descriptor_pb2.FileDescriptorProto()
     v1beta1_pb2.DESCRIPTOR.CopyToProto(proto)
     del proto.service[:]
@@ -40,5 +40,5 @@ def _with_bytes() -> Any:
     )
 
 
-pb = _with_bytes()
+pb = _build_message_classes()
 """The message classes, as in `pb.Device(ID=b"d0")`. The entries of the `envs` map use the nested class `EnvsEntry`."""

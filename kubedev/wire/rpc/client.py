@@ -13,8 +13,8 @@ import grpc
 from kubedev.api.messages import Answer, Call, Device, Empty, RpcError
 from kubedev.cluster.event_loop import run_in_background
 from kubedev.wire.rpc.codec import METHODS, DecodeError, Method
-from kubedev.wire.rpc.go_errors import CLOSING, DEADLINE, to_go_error
-from kubedev.wire.rpc.server import GO_LIMITS, target
+from kubedev.wire.rpc.go_errors import CONNECTION_CLOSING, DEADLINE_EXCEEDED, to_go_error
+from kubedev.wire.rpc.server import GO_LIMITS, grpc_target
 from kubedev.wire.transport import OnAnswer, OnEnd, OnList
 
 __all__ = ["CHANNEL_OPTIONS", "PluginClient", "go_code", "rpc_error"]
@@ -31,7 +31,7 @@ CHANNEL_OPTIONS = [
     ("grpc.max_reconnect_backoff_ms", 200),
 ]
 
-_CLOSED = RpcError("Canceled", CLOSING)
+_CLOSED = RpcError("Canceled", CONNECTION_CLOSING)
 _NO_MESSAGE = RpcError("Internal", "unexpected EOF")
 """The error for a plugin that returned the status OK without a response message."""
 
@@ -56,7 +56,7 @@ class PluginClient:
 
     def __init__(self, socket: str) -> None:
         self.socket = socket
-        self._channel = grpc.insecure_channel(target(socket), options=CHANNEL_OPTIONS)
+        self._channel = grpc.insecure_channel(grpc_target(socket), options=CHANNEL_OPTIONS)
         self._closed = False
         self._lock = threading.Lock()
         self._dials: set[Any] = set()
@@ -81,7 +81,9 @@ class PluginClient:
         except ValueError:  # The channel is closed.
             on_answer(_CLOSED)
             return
-        future.add_done_callback(lambda finished: on_answer(self._answer(METHODS[call.method], finished)))
+        future.add_done_callback(
+            lambda finished: on_answer(self._read_response(METHODS[call.method], finished))
+        )
 
     def call(self, call: Call) -> Answer:
         """Send a call and wait for the response."""
@@ -99,7 +101,7 @@ class PluginClient:
         try:
             ready.result(timeout)
         except grpc.FutureTimeoutError:
-            return RpcError("DeadlineExceeded", DEADLINE)
+            return RpcError("DeadlineExceeded", DEADLINE_EXCEEDED)
         except grpc.FutureCancelledError:
             return _CLOSED
         finally:
@@ -135,7 +137,7 @@ class PluginClient:
             return str(rpc_error(error, self.socket))
         except DecodeError as error:
             stream.cancel()  # type: ignore[no-untyped-call]
-            return str(_malformed(error))
+            return str(_malformed_message_error(error))
         return "EOF"
 
     def close(self) -> None:
@@ -152,7 +154,7 @@ class PluginClient:
         # A plain Thread would fail here if Python 3.12 is already exiting.
         run_in_background(self._channel.close, f"client of {self.socket}")
 
-    def _answer(self, method: Method, finished: Any) -> Answer:
+    def _read_response(self, method: Method, finished: Any) -> Answer:
         try:
             data = finished.result()
             return _NO_MESSAGE if data is None else method.decode_response(data)
@@ -161,7 +163,7 @@ class PluginClient:
         except grpc.FutureCancelledError:
             return _CLOSED
         except DecodeError as error:
-            return _malformed(error)
+            return _malformed_message_error(error)
 
     def _start_thread(self, run: Callable[[], None]) -> None:
         threading.Thread(target=run, name=f"client of {self.socket}", daemon=True).start()
@@ -179,5 +181,5 @@ def _share_unchanged(old: tuple[Device, ...], new: tuple[Device, ...]) -> tuple[
     return (*shared, *new[len(shared) :])
 
 
-def _malformed(error: Exception) -> RpcError:
+def _malformed_message_error(error: Exception) -> RpcError:
     return RpcError("Internal", f"grpc: failed to unmarshal the received message: {error}")

@@ -50,7 +50,7 @@ def _all_to_str(values: Iterable[bytes]) -> tuple[str, ...]:
     return tuple([data.decode(errors="surrogateescape") for data in values])
 
 
-def _serialized(message: Any) -> bytes:
+def _serialize(message: Any) -> bytes:
     data: bytes = message.SerializeToString()
     return data
 
@@ -76,7 +76,7 @@ def _options_from_pb(options: Any) -> m.DevicePluginOptions:
 
 
 def _encode_options(options: m.DevicePluginOptions) -> bytes:
-    return _serialized(_options_to_pb(options))
+    return _serialize(_options_to_pb(options))
 
 
 def _decode_options(data: bytes) -> m.DevicePluginOptions:
@@ -84,7 +84,7 @@ def _decode_options(data: bytes) -> m.DevicePluginOptions:
 
 
 def _encode_register(request: m.RegisterRequest) -> bytes:
-    return _serialized(
+    return _serialize(
         pb.RegisterRequest(
             version=_to_bytes(request.version),
             endpoint=_to_bytes(request.endpoint),
@@ -115,7 +115,7 @@ def _device_from_pb(device: Any) -> m.Device:
 
 
 def _encode_list(response: m.ListAndWatchResponse) -> bytes:
-    return _serialized(pb.ListAndWatchResponse(devices=map(_device_to_pb, response.devices)))
+    return _serialize(pb.ListAndWatchResponse(devices=map(_device_to_pb, response.devices)))
 
 
 def _decode_list(data: bytes) -> m.ListAndWatchResponse:
@@ -132,7 +132,7 @@ def _encode_preferred_request(request: m.PreferredAllocationRequest) -> bytes:
         )
         for container in request.container_requests
     ]
-    return _serialized(pb.PreferredAllocationRequest(container_requests=containers))
+    return _serialize(pb.PreferredAllocationRequest(container_requests=containers))
 
 
 def _decode_preferred_request(data: bytes) -> m.PreferredAllocationRequest:
@@ -154,7 +154,7 @@ def _encode_preferred_response(response: m.PreferredAllocationResponse) -> bytes
         pb.ContainerPreferredAllocationResponse(deviceIDs=_all_to_bytes(ids))
         for ids in response.container_responses
     ]
-    return _serialized(pb.PreferredAllocationResponse(container_responses=containers))
+    return _serialize(pb.PreferredAllocationResponse(container_responses=containers))
 
 
 def _decode_preferred_response(data: bytes) -> m.PreferredAllocationResponse:
@@ -166,7 +166,7 @@ def _encode_allocate_request(request: m.AllocateRequest) -> bytes:
     containers = [
         pb.ContainerAllocateRequest(devices_ids=_all_to_bytes(ids)) for ids in request.container_requests
     ]
-    return _serialized(pb.AllocateRequest(container_requests=containers))
+    return _serialize(pb.AllocateRequest(container_requests=containers))
 
 
 def _decode_allocate_request(data: bytes) -> m.AllocateRequest:
@@ -193,11 +193,11 @@ def _container_to_pb(container: m.ContainerAllocateResponse) -> Any:
         for x in container.devices
     ]
     return response_class(
-        envs=[response_class.EnvsEntry(key=k, value=v) for k, v in _entries(container.envs)],
+        envs=[response_class.EnvsEntry(key=k, value=v) for k, v in _encode_map(container.envs)],
         mounts=mounts,
         devices=devices,
         annotations=[
-            response_class.AnnotationsEntry(key=k, value=v) for k, v in _entries(container.annotations)
+            response_class.AnnotationsEntry(key=k, value=v) for k, v in _encode_map(container.annotations)
         ],
         cdi_devices=[pb.CDIDevice(name=_to_bytes(name)) for name in container.cdi_devices],
     )
@@ -205,7 +205,7 @@ def _container_to_pb(container: m.ContainerAllocateResponse) -> Any:
 
 def _container_from_pb(container: Any) -> m.ContainerAllocateResponse:
     return m.ContainerAllocateResponse(
-        envs=_pairs(container.envs),
+        envs=_decode_map(container.envs),
         mounts=tuple(
             m.Mount(_to_str(x.container_path), _to_str(x.host_path), x.read_only) for x in container.mounts
         ),
@@ -213,17 +213,17 @@ def _container_from_pb(container: Any) -> m.ContainerAllocateResponse:
             m.DeviceSpec(_to_str(x.container_path), _to_str(x.host_path), _to_str(x.permissions))
             for x in container.devices
         ),
-        annotations=_pairs(container.annotations),
+        annotations=_decode_map(container.annotations),
         cdi_devices=_all_to_str(device.name for device in container.cdi_devices),
     )
 
 
-def _entries(pairs: m.Pairs) -> list[tuple[bytes, bytes]]:
+def _encode_map(pairs: m.Pairs) -> list[tuple[bytes, bytes]]:
     """Return a map's entries, sorted and without duplicate keys, so that equal messages encode to equal bytes."""
     return sorted({_to_bytes(key): _to_bytes(value) for key, value in pairs}.items())
 
 
-def _pairs(entries: Iterable[Any]) -> m.Pairs:
+def _decode_map(entries: Iterable[Any]) -> m.Pairs:
     """Decode a map's entries into sorted pairs. If a key appears twice, the last value wins."""
     pairs: Mapping[bytes, bytes] = {entry.key: entry.value for entry in entries}
     return tuple((_to_str(key), _to_str(value)) for key, value in sorted(pairs.items()))
@@ -231,7 +231,7 @@ def _pairs(entries: Iterable[Any]) -> m.Pairs:
 
 def _encode_allocate_response(response: m.AllocateResponse) -> bytes:
     containers = map(_container_to_pb, response.container_responses)
-    return _serialized(pb.AllocateResponse(container_responses=containers))
+    return _serialize(pb.AllocateResponse(container_responses=containers))
 
 
 def _decode_allocate_response(data: bytes) -> m.AllocateResponse:
@@ -240,7 +240,7 @@ def _decode_allocate_response(data: bytes) -> m.AllocateResponse:
 
 
 def _encode_pre_start(request: m.PreStartContainerRequest) -> bytes:
-    return _serialized(pb.PreStartContainerRequest(devices_ids=_all_to_bytes(request.devices_ids)))
+    return _serialize(pb.PreStartContainerRequest(devices_ids=_all_to_bytes(request.devices_ids)))
 
 
 def _decode_pre_start(data: bytes) -> m.PreStartContainerRequest:

@@ -26,7 +26,7 @@ class DaemonThreads(Executor):
         self._threads: set[threading.Thread] = set()
         self._queue: deque[Callable[[], None]] = deque()
         self._lock = threading.Lock()
-        self._current = threading.local()
+        self._thread_local = threading.local()
 
     def submit(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> "Future[T]":
         """Start or queue a call, and return its future."""
@@ -35,7 +35,7 @@ class DaemonThreads(Executor):
         submitted = time.monotonic()
 
         def run() -> None:
-            self._current.queued = time.monotonic() - submitted
+            self._thread_local.seconds_queued = time.monotonic() - submitted
             try:
                 future.set_result(fn(*args, **kwargs))
             except BaseException as error:
@@ -52,7 +52,7 @@ class DaemonThreads(Executor):
 
     def seconds_queued(self) -> float:
         """Return how long the call that is running on this thread waited in the queue."""
-        seconds: float = self._current.queued
+        seconds: float = self._thread_local.seconds_queued
         return seconds
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:

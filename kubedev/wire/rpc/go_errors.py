@@ -18,11 +18,18 @@ from dataclasses import dataclass
 from kubedev.api.gocompat.text import quote
 from kubedev.api.messages import RpcError
 
-__all__ = ["CLOSING", "DEADLINE", "MAX_MESSAGE", "not_connected", "to_go_error", "too_large"]
+__all__ = [
+    "CONNECTION_CLOSING",
+    "DEADLINE_EXCEEDED",
+    "MAX_MESSAGE_BYTES",
+    "connect_error",
+    "to_go_error",
+    "too_large_message",
+]
 
-DEADLINE = "context deadline exceeded"
-CLOSING = "grpc: the client connection is closing"
-MAX_MESSAGE = 4 * 1024 * 1024
+DEADLINE_EXCEEDED = "context deadline exceeded"
+CONNECTION_CLOSING = "grpc: the client connection is closing"
+MAX_MESSAGE_BYTES = 4 * 1024 * 1024
 """The largest message that a Go peer accepts, in bytes."""
 
 _HTTP2_CODES = (
@@ -61,7 +68,7 @@ _CONNECT_ERRORS = (
 
 
 @dataclass(frozen=True, slots=True)
-class _Row:
+class _Rule:
     """One translation rule, for errors whose message matches `pattern` and whose code is `code` (None for any).
 
     `translate` takes the match and the socket path. It returns Go's code (None if unchanged) and Go's message.
@@ -92,17 +99,17 @@ def _rst_stream(match: re.Match[str], socket: str) -> tuple[str | None, str]:
 
 
 def _http_status(match: re.Match[str], socket: str) -> tuple[str | None, str]:
-    number = int(match[1])
-    phrase = http.HTTPStatus(number).phrase if number in set(http.HTTPStatus) else ""
-    return None, f"unexpected HTTP status code received from server: {number} ({phrase})"
+    status = int(match[1])
+    phrase = http.HTTPStatus(status).phrase if status in set(http.HTTPStatus) else ""
+    return None, f"unexpected HTTP status code received from server: {status} ({phrase})"
 
 
 def _no_connection(match: re.Match[str], socket: str) -> tuple[str | None, str]:
     """Translate a failed connection attempt. Either nothing is listening, or the listener doesn't speak HTTP/2."""
     reason = match[1].replace(socket, "")
-    for number in _CONNECT_ERRORS:
-        if os.strerror(number) in reason:
-            return None, not_connected(socket, number).message
+    for error_number in _CONNECT_ERRORS:
+        if os.strerror(error_number) in reason:
+            return None, connect_error(socket, error_number).message
     if "Connection reset" in reason:
         return None, (
             'connection error: desc = "error reading server preface: '
@@ -117,41 +124,45 @@ def _http2_code(number: str) -> str:
     return _HTTP2_CODES[index] if index < len(_HTTP2_CODES) else f"unknown error code 0x{index:x}"
 
 
-_RESET = "error reading from server: read unix @->{socket}: read: connection reset by peer"
-_FRAME = "error reading from server: http2: frame too large"
-_TRAILERS = "server closed the stream without sending trailers"
+_CONNECTION_RESET = "error reading from server: read unix @->{socket}: read: connection reset by peer"
+_FRAME_TOO_LARGE = "error reading from server: http2: frame too large"
+_MISSING_TRAILERS = "server closed the stream without sending trailers"
 
-_TABLE = (
-    _Row("DeadlineExceeded", "Deadline Exceeded", _fixed_message(DEADLINE)),
-    _Row("Canceled", "Channel closed!", _fixed_message(CLOSING)),
-    _Row("Canceled", "Locally cancelled by application!", _fixed_message("context canceled")),
-    _Row(
+_RULES = (
+    _Rule("DeadlineExceeded", "Deadline Exceeded", _fixed_message(DEADLINE_EXCEEDED)),
+    _Rule("Canceled", "Channel closed!", _fixed_message(CONNECTION_CLOSING)),
+    _Rule("Canceled", "Locally cancelled by application!", _fixed_message("context canceled")),
+    _Rule(
         "Unavailable",
         "Socket closed|Cancelling all calls|sendmsg: ?Broken pipe.*",
         _fixed_message("error reading from server: EOF"),
     ),
-    _Row("Unavailable", "(?:recvmsg|sendmsg): ?Connection reset by peer.*", _fixed_message(_RESET)),
-    _Row("Unavailable", r"Socket closed \(GOAWAY received; Error code: (\d+); Debug Text: (.*)\)", _goaway),
-    _Row("Unavailable", "GOAWAY received.*", _fixed_message("the connection is draining")),
-    _Row("Unavailable", "failed to connect to all addresses; last error: (.*)", _no_connection),
-    _Row(
+    _Rule(
+        "Unavailable", "(?:recvmsg|sendmsg): ?Connection reset by peer.*", _fixed_message(_CONNECTION_RESET)
+    ),
+    _Rule("Unavailable", r"Socket closed \(GOAWAY received; Error code: (\d+); Debug Text: (.*)\)", _goaway),
+    _Rule("Unavailable", "GOAWAY received.*", _fixed_message("the connection is draining")),
+    _Rule("Unavailable", "failed to connect to all addresses; last error: (.*)", _no_connection),
+    _Rule(
         "ResourceExhausted",
         r"(?:CLIENT: )?Received message larger than max \((\d+) vs\. (\d+)\)",
         _fixed_message("grpc: received message larger than max ({0} vs. {1})"),
     ),
-    _Row(None, r"(?:RST_STREAM \()?Received RST_STREAM with error code (\d+)\)?", _rst_stream),
-    _Row("Unknown", "Data frame with END_STREAM flag received", _fixed_message(_TRAILERS, "Internal")),
-    _Row("Unknown", "No status received", _fixed_message("")),
-    _Row(None, r"Received http2 header with status: (\d+)", _http_status),
-    _Row(
+    _Rule(None, r"(?:RST_STREAM \()?Received RST_STREAM with error code (\d+)\)?", _rst_stream),
+    _Rule(
+        "Unknown", "Data frame with END_STREAM flag received", _fixed_message(_MISSING_TRAILERS, "Internal")
+    ),
+    _Rule("Unknown", "No status received", _fixed_message("")),
+    _Rule(None, r"Received http2 header with status: (\d+)", _http_status),
+    _Rule(
         "Internal", "Error parsing 'grpc-status' metadata", _fixed_message("transport: malformed grpc-status")
     ),
-    _Row(
+    _Rule(
         "Internal",
         "Compression bit set but no encoding configured",
         _fixed_message("grpc: compressed flag set with identity or empty encoding"),
     ),
-    _Row("Unknown", r"Failed parsing HTTP/2 \(.*", _fixed_message(_FRAME, "Unavailable")),
+    _Rule("Unknown", r"Failed parsing HTTP/2 \(.*", _fixed_message(_FRAME_TOO_LARGE, "Unavailable")),
 )
 
 
@@ -162,19 +173,19 @@ def to_go_error(code: str, details: str, socket: str) -> RpcError:
     """
     wrapped = re.fullmatch(r"Stream removed \((.*)\)", details, re.DOTALL)
     message = wrapped[1] if wrapped else details
-    for row in _TABLE:
-        if row.code in (None, code) and (match := re.fullmatch(row.pattern, message, re.DOTALL)):
-            go_code, text = row.translate(match, socket)
+    for rule in _RULES:
+        if rule.code in (None, code) and (match := re.fullmatch(rule.pattern, message, re.DOTALL)):
+            go_code, text = rule.translate(match, socket)
             return RpcError(go_code or code, text)
     return RpcError(code, details)
 
 
-def not_connected(socket: str, number: int) -> RpcError:
-    """Return the Go client's error for a failure to connect to `socket`. `number` is the errno value."""
-    dialing = f"dial unix {socket}: connect: {os.strerror(number).lower()}"
+def connect_error(socket: str, error_number: int) -> RpcError:
+    """Return the Go client's error for a failure to connect to `socket`. `error_number` is the errno."""
+    dialing = f"dial unix {socket}: connect: {os.strerror(error_number).lower()}"
     return RpcError("Unavailable", f'connection error: desc = "transport: Error while dialing: {dialing}"')
 
 
-def too_large(length: int, limit: int) -> str:
+def too_large_message(length: int, limit: int) -> str:
     """Return Go's error text for a gRPC message of `length` bytes that exceeds `limit`."""
     return f"grpc: received message larger than max ({length} vs. {limit})"

@@ -12,12 +12,12 @@ from kubedev.api.messages import Device, ListAndWatchResponse, RegisterRequest, 
 from kubedev.core.plugin import Plugin, answer, list_error
 from kubedev.wire.rpc.client import CHANNEL_OPTIONS, go_code, rpc_error
 from kubedev.wire.rpc.codec import METHODS, REGISTER
-from kubedev.wire.rpc.server import SocketServer, replace_invalid_utf8, target, unary
+from kubedev.wire.rpc.server import SocketServer, grpc_target, replace_invalid_utf8, unary_handler
 
 __all__ = ["PluginServer", "Registration"]
 
 # Returns the current plugin. The server calls it for each request, because commands can change the plugin at any time.
-State = Callable[[], Plugin]
+GetPlugin = Callable[[], Plugin]
 ListQueue: TypeAlias = "Queue[tuple[Device, ...] | None]"
 
 MAX_QUEUED_LISTS = 100
@@ -30,12 +30,12 @@ class PluginServer:
     RPCs that aren't in `methods` fail as Unimplemented, as they would for a plugin that doesn't define them.
     """
 
-    def __init__(self, path: str, state: State, methods: Collection[str] = tuple(METHODS)) -> None:
+    def __init__(self, path: str, state: GetPlugin, methods: Collection[str] = tuple(METHODS)) -> None:
         self._state = state
         self._lock = threading.Condition()
         self._streams: set[ListQueue] = set()
         handlers = {
-            METHODS[name].path: unary(METHODS[name], self._answer)
+            METHODS[name].path: unary_handler(METHODS[name], self._answer)
             for name in methods
             if name != "ListAndWatch"
         }
@@ -140,7 +140,7 @@ class Registration:
         on_done: Callable[[RpcError | None], None],
         timeout: float = 15,
     ) -> None:
-        self._channel = grpc.insecure_channel(target(kubelet_socket), options=CHANNEL_OPTIONS)
+        self._channel = grpc.insecure_channel(grpc_target(kubelet_socket), options=CHANNEL_OPTIONS)
         method = self._channel.unary_unary(REGISTER.path, REGISTER.encode_request, None)
         self._future = method.future(request, timeout=timeout)
         self._future.add_done_callback(lambda done: on_done(_error_of(done, kubelet_socket)))
@@ -150,9 +150,9 @@ class Registration:
         self._channel.close()
 
 
-def _error_of(done: Any, socket: str) -> RpcError | None:
+def _error_of(future: Any, socket: str) -> RpcError | None:
     try:
-        done.result()
+        future.result()
     except grpc.RpcError as error:
         return rpc_error(error, socket)
     except grpc.FutureCancelledError:

@@ -21,9 +21,9 @@ from kubedev.core.registration import DIAL_TIMEOUT, validate_plugin
 from kubedev.wire.proto import pluginregistration_v1_pb2 as pb
 from kubedev.wire.rpc.client import CHANNEL_OPTIONS, rpc_error
 from kubedev.wire.rpc.codec import DecodeError
-from kubedev.wire.rpc.go_errors import DEADLINE
-from kubedev.wire.rpc.server import target
-from kubedev.wire.socket_dir import SocketDirectoryError, is_live, is_socket
+from kubedev.wire.rpc.go_errors import DEADLINE_EXCEEDED
+from kubedev.wire.rpc.server import grpc_target
+from kubedev.wire.socket_dir import SocketDirectoryError, is_listening, is_socket
 from kubedev.wire.transport import Reply
 
 __all__ = ["PLUGINS_REGISTRY", "PluginInfo", "PluginWatcher"]
@@ -41,7 +41,7 @@ MAX_BACKOFF = 122.0
 MAX_HANDSHAKES = 8
 """How many handshakes can be in progress at the same time. Each one needs a thread."""
 
-_PREFIX = "RegisterPlugin error -- "
+_ERROR_PREFIX = "RegisterPlugin error -- "
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,14 +67,14 @@ class PluginInfo:
 class _Socket:
     """The state of one socket file.
 
-    `identity` distinguishes it from a later socket at the same path. `due` is the earliest time for the next
-    handshake, and `busy` is true during a handshake. `accepted` is set once the plugin has passed validation.
+    `identity` distinguishes it from a later socket at the same path. `next_attempt_at` is the earliest time for the
+    next handshake, and `busy` is true during a handshake. `accepted_plugin` is set once the plugin passes validation.
     """
 
     identity: tuple[int, int]
-    due: float
+    next_attempt_at: float
     backoff: float = FIRST_BACKOFF
-    accepted: PluginInfo | None = None
+    accepted_plugin: PluginInfo | None = None
     busy: bool = False
 
 
@@ -105,7 +105,7 @@ class PluginWatcher:
         self._get_info_timeout = get_info_timeout
         self._sockets: dict[str, _Socket] = {}
         self._channels: set[grpc.Channel] = set()
-        self._changed = threading.Condition()
+        self._condition = threading.Condition()
         self._stopped = False
         self._created_directory = False
         self._thread: threading.Thread | None = None
@@ -128,10 +128,10 @@ class PluginWatcher:
 
     def stop(self) -> None:
         """Stop watching and cancel the handshakes in progress. The plugins' sockets stay where they are."""
-        with self._changed:
+        with self._condition:
             self._stopped = True
             channels = list(self._channels)
-            self._changed.notify_all()
+            self._condition.notify_all()
         for channel in channels:
             channel.close()
         if self._thread is not None:
@@ -150,58 +150,63 @@ class PluginWatcher:
     def _watch(self) -> None:
         while not self._stopped:
             self._reconcile(_find_sockets(self.directory), time.monotonic())
-            with self._changed:
-                self._changed.wait_for(lambda: self._stopped, POLL_INTERVAL)
+            with self._condition:
+                self._condition.wait_for(lambda: self._stopped, POLL_INTERVAL)
 
     def _reconcile(self, identities: dict[str, tuple[int, int]], now: float) -> None:
         """Deregister the plugins whose sockets are gone, and start a handshake with each new socket."""
         for path, socket in list(self._sockets.items()):
             if not socket.busy and identities.get(path) != socket.identity:
                 del self._sockets[path]
-                if socket.accepted is not None:
-                    self._on_removed(socket.accepted)
+                if socket.accepted_plugin is not None:
+                    self._on_removed(socket.accepted_plugin)
         self._handshakes = [thread for thread in self._handshakes if thread.is_alive()]
         free_slots = MAX_HANDSHAKES - len(self._handshakes)
         for path, identity in identities.items():
             socket = self._sockets.setdefault(path, _Socket(identity, now))
-            if socket.busy or socket.accepted is not None or now < socket.due or not free_slots:
+            if (
+                socket.busy
+                or socket.accepted_plugin is not None
+                or now < socket.next_attempt_at
+                or not free_slots
+            ):
                 continue
             # Only start a thread once the socket accepts connections, so that leftover sockets never occupy one.
-            if is_live(path):
+            if is_listening(path):
                 socket.busy, free_slots = True, free_slots - 1
                 thread = threading.Thread(target=self._register, args=(path, socket), daemon=True)
                 thread.start()
                 self._handshakes.append(thread)
-            elif now > socket.due + DIAL_TIMEOUT:
-                cause = f"failed to dial socket {path}, err: {DEADLINE}"
-                self._fail(path, socket, f"{_PREFIX}dial failed at socket {path}, err: {cause}")
+            elif now > socket.next_attempt_at + DIAL_TIMEOUT:
+                cause = f"failed to dial socket {path}, err: {DEADLINE_EXCEEDED}"
+                self._fail(path, socket, f"{_ERROR_PREFIX}dial failed at socket {path}, err: {cause}")
 
     def _register(self, path: str, socket: _Socket) -> None:
-        with grpc.insecure_channel(target(path), options=CHANNEL_OPTIONS) as channel:
-            with self._changed:
+        with grpc.insecure_channel(grpc_target(path), options=CHANNEL_OPTIONS) as channel:
+            with self._condition:
                 self._channels.add(channel)
             try:
                 if not self._stopped and (error := self._handshake(channel, path, socket)):
                     self._fail(path, socket, error)
             finally:
                 socket.busy = False
-                with self._changed:
+                with self._condition:
                     self._channels.discard(channel)
 
     def _handshake(self, channel: grpc.Channel, path: str, socket: _Socket) -> str | None:
         """Register one plugin, and return an error message or None. Go: `GenerateRegisterPluginFunc`."""
         info = _get_info(channel, path, self._get_info_timeout)
         if isinstance(info, RpcError):
-            return f"{_PREFIX}failed to get plugin info using RPC GetInfo at socket {path}, err: {info}"
+            return f"{_ERROR_PREFIX}failed to get plugin info using RPC GetInfo at socket {path}, err: {info}"
         error = None
         if info.type != DEVICE_PLUGIN:
-            error = f"{_PREFIX}no handler registered for plugin type: {info.type} at socket {path}"
+            error = f"{_ERROR_PREFIX}no handler registered for plugin type: {info.type} at socket {path}"
         elif validation_error := validate_plugin(info.name, info.supported_versions):
-            error = f"{_PREFIX}plugin validation failed with err: {validation_error}"
+            error = f"{_ERROR_PREFIX}plugin validation failed with err: {validation_error}"
         else:
-            socket.accepted = info
+            socket.accepted_plugin = info
             if connect_error := self._connect(info):
-                error = f"{_PREFIX}plugin registration failed with err: {connect_error}"
+                error = f"{_ERROR_PREFIX}plugin registration failed with err: {connect_error}"
         if self._stopped:
             return None
         status = pb.RegistrationStatus(
@@ -211,7 +216,7 @@ class PluginWatcher:
             channel, path, "NotifyRegistrationStatus", status.SerializeToString(), NOTIFY_TIMEOUT
         )
         if error is None and isinstance(notify_result, RpcError):
-            return f"{_PREFIX}failed to send registration status at socket {path}, err: {notify_result}"
+            return f"{_ERROR_PREFIX}failed to send registration status at socket {path}, err: {notify_result}"
         return error
 
     def _connect(self, info: PluginInfo) -> str | None:
@@ -219,18 +224,18 @@ class PluginWatcher:
         replies: list[str | None] = []
 
         def reply(error: str | None) -> None:
-            with self._changed:
+            with self._condition:
                 replies.append(error)
-                self._changed.notify_all()
+                self._condition.notify_all()
 
         if not self._stopped:
             self._on_plugin(info, reply)
-        with self._changed:
-            self._changed.wait_for(lambda: replies or self._stopped)
+        with self._condition:
+            self._condition.wait_for(lambda: replies or self._stopped)
         return replies[0] if replies else None
 
     def _fail(self, path: str, socket: _Socket, message: str) -> None:
-        socket.due = time.monotonic() + socket.backoff
+        socket.next_attempt_at = time.monotonic() + socket.backoff
         socket.backoff = min(2 * socket.backoff, MAX_BACKOFF)
         if not self._stopped:
             self._on_error(path, message)

@@ -15,8 +15,15 @@ from kubedev.api.podresources import PodResourcesAnswer, PodResourcesRequest
 from kubedev.wire.rpc.client import CHANNEL_OPTIONS, rpc_error
 from kubedev.wire.rpc.codec import DecodeError
 from kubedev.wire.rpc.podresources_codec import METHODS, method_of
-from kubedev.wire.rpc.server import MAX_THREADS, Replies, SocketServer, replace_invalid_utf8, target, unary
-from kubedev.wire.socket_dir import KUBELET_SOCKET, SocketDirectoryError, check_socket_path, is_live
+from kubedev.wire.rpc.server import (
+    MAX_THREADS,
+    PendingReplies,
+    SocketServer,
+    grpc_target,
+    replace_invalid_utf8,
+    unary_handler,
+)
+from kubedev.wire.socket_dir import KUBELET_SOCKET, SocketDirectoryError, check_socket_path, is_listening
 from kubedev.wire.transport import OnPodResources
 
 __all__ = ["POD_RESOURCES", "UNDECODABLE", "PodResourcesServer", "ask_pod_resources", "pod_resources_path"]
@@ -43,15 +50,15 @@ class PodResourcesServer:
 
     def __init__(self, path: str, on_request: OnPodResources) -> None:
         self._on_request = on_request
-        self._replies: Replies[PodResourcesAnswer] = Replies()
-        handlers = {method.path: unary(method, self._answer) for method in METHODS.values()}
+        self._replies: PendingReplies[PodResourcesAnswer] = PendingReplies()
+        handlers = {method.path: unary_handler(method, self._answer) for method in METHODS.values()}
         self._server = SocketServer(path, handlers, MAX_THREADS)
         self._created_directory: str | None = None
 
     def start(self) -> None:
         """Create the socket's directory if necessary, and start serving. Raises SocketDirectoryError."""
         directory = os.path.dirname(self._server.path)
-        if is_live(self._server.path):
+        if is_listening(self._server.path):
             raise SocketDirectoryError(
                 f"{self._server.path}: a kubelet is already running here. Stop it first, or choose another path."
             )
@@ -96,7 +103,7 @@ def ask_pod_resources(path: str, *requests: PodResourcesRequest, timeout: float 
     `timeout` is in seconds and applies to each request. Raises SocketDirectoryError if the path is too long.
     """
     check_socket_path(path)
-    with grpc.insecure_channel(target(path), options=_OPTIONS) as channel:
+    with grpc.insecure_channel(grpc_target(path), options=_OPTIONS) as channel:
         return list(map(partial(_ask, channel, path, timeout), requests))
 
 

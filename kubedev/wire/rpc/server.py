@@ -20,29 +20,29 @@ from kubedev.api.messages import Empty, RegisterRequest
 from kubedev.core.registration import DIAL_TIMEOUT, socket_path
 from kubedev.wire.rpc.codec import REGISTER, DecodeError, Method
 from kubedev.wire.rpc.daemon_threads import DaemonThreads
-from kubedev.wire.rpc.go_errors import DEADLINE, MAX_MESSAGE, too_large
+from kubedev.wire.rpc.go_errors import DEADLINE_EXCEEDED, MAX_MESSAGE_BYTES, too_large_message
 from kubedev.wire.socket_dir import (
     KUBELET_SOCKET,
     SocketDirectoryError,
     check_socket_path,
-    is_live,
+    is_listening,
     is_socket,
 )
 from kubedev.wire.transport import OnRegister
 
 __all__ = [
     "GO_LIMITS",
+    "PendingReplies",
     "RegistrationServer",
-    "Replies",
     "SocketServer",
+    "grpc_target",
     "replace_invalid_utf8",
-    "target",
-    "unary",
+    "unary_handler",
 ]
 
 # Go's default limits: 4 MiB for received messages, and 16 MiB for metadata, which includes error messages.
 GO_LIMITS = [
-    ("grpc.max_receive_message_length", MAX_MESSAGE),
+    ("grpc.max_receive_message_length", MAX_MESSAGE_BYTES),
     ("grpc.max_send_message_length", -1),
     ("grpc.max_metadata_size", 16 * 1024 * 1024),
     ("grpc.absolute_max_metadata_size", 16 * 1024 * 1024),
@@ -57,16 +57,16 @@ R = TypeVar("R")
 Handler: TypeAlias = "grpc.RpcMethodHandler[Any, Any]"
 
 
-# Servers accept larger messages than Go does, so that `unary` can reject them with Go's error message.
-_SERVER_LIMITS = [*GO_LIMITS[1:], ("grpc.max_receive_message_length", 4 * MAX_MESSAGE)]
+# Servers accept larger messages than Go does, so that `unary_handler` can reject them with Go's error message.
+_SERVER_LIMITS = [*GO_LIMITS[1:], ("grpc.max_receive_message_length", 4 * MAX_MESSAGE_BYTES)]
 
 
-def target(path: str) -> str:
+def grpc_target(path: str) -> str:
     """Return the gRPC target for a socket path. The target is a URI, so spaces and percent signs are quoted."""
     return "unix:" + quote(os.fsencode(path))
 
 
-def unary(method: Method, answer: Callable[[Any, grpc.ServicerContext], Any]) -> Handler:
+def unary_handler(method: Method, answer: Callable[[Any, grpc.ServicerContext], Any]) -> Handler:
     """Return a handler for a unary RPC.
 
     The handler decodes the request itself, so that it can reject an oversized or malformed one with Go's error
@@ -74,8 +74,8 @@ def unary(method: Method, answer: Callable[[Any, grpc.ServicerContext], Any]) ->
     """
 
     def handle(data: bytes, context: grpc.ServicerContext) -> bytes:
-        if len(data) > MAX_MESSAGE:
-            context.abort(grpc.StatusCode.RESOURCE_EXHAUSTED, too_large(len(data), MAX_MESSAGE))
+        if len(data) > MAX_MESSAGE_BYTES:
+            context.abort(grpc.StatusCode.RESOURCE_EXHAUSTED, too_large_message(len(data), MAX_MESSAGE_BYTES))
         try:
             request = method.decode_request(data)
         except DecodeError as error:
@@ -130,11 +130,11 @@ class SocketServer:
         """Return how long the current call waited for a thread. Only a handler can call this."""
         return self._threads.seconds_queued()
 
-    def start(self, put: Callable[[str, str], None] = os.rename) -> None:
+    def start(self, move_socket: Callable[[str, str], None] = os.rename) -> None:
         """Start serving, replacing any socket that is already at the path. Raises SocketDirectoryError.
 
-        The server first listens under a hidden file name. It then calls `put(hidden, path)` to move the socket to its
-        real path.
+        The server first listens under a hidden file name. It then calls `move_socket(hidden, path)` to move the socket
+        to its real path.
         """
         if os.path.lexists(self.path) and not is_socket(self.path):
             raise SocketDirectoryError(
@@ -144,10 +144,10 @@ class SocketServer:
         hidden = os.path.join(directory, f".{os.getpid():x}{id(self) >> 4 & 0xFFFF:x}")
         check_socket_path(hidden)
         try:
-            self._server.add_insecure_port(target(hidden))
+            self._server.add_insecure_port(grpc_target(hidden))
             self._server.start()
             self._inode = os.stat(hidden).st_ino
-            put(hidden, self.path)
+            move_socket(hidden, self.path)
         except (RuntimeError, OSError) as error:
             self.stop()
             if os.path.isdir(directory) and not os.access(directory, os.W_OK | os.X_OK):
@@ -182,15 +182,15 @@ class SocketServer:
                 os.unlink(self.path)
 
 
-class Replies(Generic[R]):
+class PendingReplies(Generic[R]):
     """Blocks RPC handlers until another thread supplies their responses, or until the server stops."""
 
     def __init__(self) -> None:
         self._stopping = threading.Event()
         self._waiting: set[threading.Event] = set()
 
-    def wait(self, ask: Callable[[Callable[[R], None]], None], context: grpc.ServicerContext) -> R:
-        """Pass a reply function to `ask`, wait until it is called, and return its argument.
+    def wait(self, submit: Callable[[Callable[[R], None]], None], context: grpc.ServicerContext) -> R:
+        """Pass a reply function to `submit`, wait until it is called, and return its argument.
 
         If the kubelet stops first, the RPC is aborted with the code Unavailable.
         """
@@ -204,7 +204,7 @@ class Replies(Generic[R]):
         self._waiting.add(replied)
         # Free the thread if the caller gives up, so that a plugin that hangs can't use up all the threads.
         if not self._stopping.is_set() and context.add_callback(replied.set):
-            ask(reply)
+            submit(reply)
             replied.wait()
         self._waiting.discard(replied)
         if not answers:
@@ -219,7 +219,7 @@ class Replies(Generic[R]):
 
 
 class RegistrationServer:
-    """Serves the kubelet's Registration service on kubelet.sock. Call `socket_dir.prepare` on the directory first.
+    """Serves the kubelet's Registration service on kubelet.sock. Call `socket_dir.prepare_directory` first.
 
     Each Register request is passed to `on_register` together with a reply function, and the plugin waits until that
     function is called.
@@ -229,10 +229,10 @@ class RegistrationServer:
 
     def __init__(self, directory: str, on_register: OnRegister) -> None:
         self._on_register = on_register
-        self._replies: Replies[str | None] = Replies()
+        self._replies: PendingReplies[str | None] = PendingReplies()
         self._server = SocketServer(
             os.path.join(directory, KUBELET_SOCKET),
-            {REGISTER.path: unary(REGISTER, self._register)},
+            {REGISTER.path: unary_handler(REGISTER, self._register)},
             MAX_THREADS,
         )
 
@@ -241,9 +241,9 @@ class RegistrationServer:
         """The path of kubelet.sock."""
         return self._server.path
 
-    def start(self, put: Callable[[str, str], None] = os.rename) -> None:
+    def start(self, move_socket: Callable[[str, str], None] = os.rename) -> None:
         """Start serving. Raises SocketDirectoryError."""
-        self._server.start(put)
+        self._server.start(move_socket)
 
     def kill(self) -> None:
         """Drop all connections and leave the socket file behind, as a crashed kubelet would."""
@@ -264,8 +264,8 @@ class RegistrationServer:
         # would have started dialing immediately, and would have given up by now on a plugin that isn't listening.
         if self._server.seconds_queued() >= DIAL_TIMEOUT:
             socket = socket_path(os.path.dirname(self.path), request.endpoint)
-            if not is_live(socket):
-                context.abort(grpc.StatusCode.UNKNOWN, f"failed to dial device plugin: {DEADLINE}")
+            if not is_listening(socket):
+                context.abort(grpc.StatusCode.UNKNOWN, f"failed to dial device plugin: {DEADLINE_EXCEEDED}")
         error = self._replies.wait(lambda reply: self._on_register(request, reply), context)
         if error is not None:
             context.abort(grpc.StatusCode.UNKNOWN, replace_invalid_utf8(error))

@@ -5,7 +5,7 @@ import os
 from kubedev.wire.rpc.client import PluginClient
 from kubedev.wire.rpc.pod_resources import PodResourcesServer, pod_resources_path
 from kubedev.wire.rpc.server import RegistrationServer
-from kubedev.wire.socket_dir import prepare
+from kubedev.wire.socket_dir import prepare_directory
 from kubedev.wire.transport import OnPodResources, OnRegister
 
 __all__ = ["GrpcTransport"]
@@ -25,7 +25,7 @@ class GrpcTransport:
 
     def listen(self, on_register: OnRegister) -> RegistrationServer:
         """Remove old sockets from the directory and start the registration server. Raises SocketDirectoryError."""
-        prepare(self.directory)
+        prepare_directory(self.directory)
         server = RegistrationServer(self.directory, on_register)
         server.start()
         return server

@@ -332,7 +332,7 @@ def test_runner_reports_each_list_change_or_error_once(tmp_path: Any) -> None:
     plugin = from_custom_plugin(
         CustomPlugin(plugin_class(list_and_watch=lambda self: [1 / len(cards)] and list(cards)))
     )
-    runner = PluginRunner(plugin, str(tmp_path / "kubelet.sock"), events.append, looks=True)
+    runner = PluginRunner(plugin, str(tmp_path / "kubelet.sock"), events.append, polls_devices=True)
     runner._poll_devices()
     assert events == []
     cards.append("g2")

@@ -15,7 +15,7 @@ from kubedev.cluster.simulation import ClusterError
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.lab.session import Lab
 from kubedev.tools.kubelet.runner import KubeletTool
-from kubedev.wire.socket_dir import SocketDirectoryError, private_directory
+from kubedev.wire.socket_dir import SocketDirectoryError, create_private_directory
 
 GOOD = """apiVersion: v1
 kind: Pod
@@ -209,7 +209,7 @@ def test_pod_recreated_after_a_kubelet_restart_starts(lab: Lab) -> None:
 
 @pytest.fixture
 def directory() -> Iterator[Path]:
-    path = Path(private_directory())
+    path = Path(create_private_directory())
     yield path
     path.chmod(0o700)
     for entry in path.iterdir():

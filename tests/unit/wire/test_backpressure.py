@@ -3,7 +3,7 @@
 import threading
 
 from kubedev.api.messages import Device
-from kubedev.wire.backpressure import MAX_QUEUED_LISTS, Inflow
+from kubedev.wire.backpressure import MAX_QUEUED_LISTS, DeviceListQueue
 
 
 class Loop:
@@ -11,7 +11,9 @@ class Loop:
 
     def __init__(self) -> None:
         self.delivered: list[object] = []
-        self.inflow = Inflow(lambda devices: self.delivered.append(devices[0].id), self.delivered.append)
+        self.inflow = DeviceListQueue(
+            lambda devices: self.delivered.append(devices[0].id), self.delivered.append
+        )
 
     def put(self, *numbers: int) -> None:
         for number in numbers:
@@ -21,14 +23,14 @@ class Loop:
         before = -1
         while before != len(self.delivered):
             before = len(self.delivered)
-            self.inflow.handled()
+            self.inflow.mark_handled()
 
 
 def test_lists_are_delivered_one_at_a_time_in_order() -> None:
     loop = Loop()
     loop.put(1, 2, 3)
     assert loop.delivered == ["d1"]
-    loop.inflow.handled()
+    loop.inflow.mark_handled()
     assert loop.delivered == ["d1", "d2"]
     loop.handle()
     assert loop.delivered == ["d1", "d2", "d3"]
@@ -67,7 +69,7 @@ def test_flood_blocks_the_reader_and_skips_to_the_latest_list() -> None:
     assert reader.is_alive(), "it waits for room"
     assert sent[0] == MAX_QUEUED_LISTS
     assert loop.delivered == ["d0"]
-    loop.inflow.handled()
+    loop.inflow.mark_handled()
     reader.join(10)
     assert loop.delivered == ["d0", f"d{MAX_QUEUED_LISTS}"]
     loop.handle()
@@ -88,7 +90,7 @@ def test_closing_the_stream_unblocks_the_reader_and_drops_queued_lists() -> None
 
 def test_only_a_few_large_lists_are_queued():
     delivered, skips = [], []
-    inflow = Inflow(delivered.append, delivered.append, on_skip=lambda: skips.append(1))
+    inflow = DeviceListQueue(delivered.append, delivered.append, on_skip=lambda: skips.append(1))
     lists = [(Device(name),) * 20_000 for name in "abcd"]
     for devices in lists[:3]:
         inflow.put(devices)
@@ -96,9 +98,9 @@ def test_only_a_few_large_lists_are_queued():
     reader.start()
     reader.join(0.1)
     assert reader.is_alive(), "the reader waits for room"
-    inflow.handled()
+    inflow.mark_handled()
     reader.join()
-    inflow.handled()
+    inflow.mark_handled()
     assert [devices[0].id for devices in delivered] == ["a", "c", "d"]
     assert len(skips) == 1
 
@@ -107,16 +109,16 @@ def test_a_flood_is_paused_between_lists(monkeypatch):
     timers = []
     monkeypatch.setattr(threading.Timer, "start", lambda timer: timers.append(timer))
     delivered = []
-    inflow = Inflow(lambda devices: delivered.append(devices[0].id), delivered.append, pause=1)
+    inflow = DeviceListQueue(lambda devices: delivered.append(devices[0].id), delivered.append, flood_pause=1)
     for number in range(MAX_QUEUED_LISTS + 1):
         inflow.put((Device(f"d{number}"),))
-    inflow.handled()
+    inflow.mark_handled()
     inflow.put((Device("skipped"),))
     inflow.put((Device("last"),))
     inflow.end("EOF")
-    inflow.handled()
+    inflow.mark_handled()
     assert delivered == ["d0", f"d{MAX_QUEUED_LISTS}"]
     timers.pop().function()
-    inflow.handled()
+    inflow.mark_handled()
     timers.pop().function()
     assert delivered == ["d0", f"d{MAX_QUEUED_LISTS}", "last", "EOF"]

@@ -5,7 +5,7 @@ from itertools import count
 
 from kubedev.api.messages import Answer, Call, Empty
 from kubedev.kubelet.events import Answered, Ask, KubeletEvent, OpenStream
-from kubedev.wire.kubelet_io import KubeletWire
+from kubedev.wire.kubelet_io import KubeletIO
 from kubedev.wire.transport import Listener, OnAnswer, OnEnd, OnList, OnPodResources, OnRegister
 
 SOCKET = "/plugins/gpu.sock"
@@ -60,7 +60,7 @@ class FakeTransport:
 
 def test_second_dial_to_a_socket_does_not_close_one_in_progress() -> None:
     fake_transport, received = FakeTransport(), list[KubeletEvent]()
-    wire = KubeletWire(fake_transport, received.append, "/plugins", count(1))
+    wire = KubeletIO(fake_transport, received.append, "/plugins", count(1))
 
     def dial(number: int) -> FakeClient:
         wire.carry_out(Ask(number, Call("a.b/c", SOCKET, "Dial")))
@@ -68,7 +68,7 @@ def test_second_dial_to_a_socket_does_not_close_one_in_progress() -> None:
 
     def answer_dial(client: FakeClient) -> None:
         client.waiting.pop()(Empty())
-        wire.handled(received[-1])
+        wire.mark_handled(received[-1])
 
     first, second = dial(1), dial(2)
     assert (first.closed, second.closed) == (False, False)

@@ -12,12 +12,12 @@ from pathlib import Path
 import pytest
 
 from kubedev.wire import socket_dir
-from kubedev.wire.socket_dir import SocketDirectoryError, prepare
+from kubedev.wire.socket_dir import SocketDirectoryError, prepare_directory
 
 
 @pytest.fixture
 def directory() -> Iterator[Path]:
-    path = Path(socket_dir.private_directory())
+    path = Path(socket_dir.create_private_directory())
     yield path
     shutil.rmtree(path)
 
@@ -35,30 +35,30 @@ def test_private_directory_has_a_short_path_and_owner_only_access(
     assert stat.S_IMODE(directory.stat().st_mode) == 0o700
     assert len(str(directory)) < 40 or not str(directory).startswith("/tmp")
     monkeypatch.setattr(tempfile, "gettempdir", lambda: "/" + "x" * 80)
-    short = socket_dir.private_directory()
+    short = socket_dir.create_private_directory()
     os.rmdir(short)
     assert short.startswith("/tmp/kubedev-")
 
 
 def test_socket_path_of_107_bytes_is_accepted_and_108_is_rejected(directory: Path) -> None:
     room = socket_dir.MAX_SOCKET_PATH - len(f"{directory}//kubelet.sock")
-    prepare(str(directory / ("x" * room)))
+    prepare_directory(str(directory / ("x" * room)))
     with pytest.raises(SocketDirectoryError, match=r"107 bytes, but this one has 108.*shorter directory"):
-        prepare(str(directory / ("x" * (room + 1))))
+        prepare_directory(str(directory / ("x" * (room + 1))))
     assert [path.name for path in directory.iterdir()] == ["x" * room]
 
 
 def test_path_length_is_counted_in_bytes(directory: Path) -> None:
     room = socket_dir.MAX_SOCKET_PATH - len(f"{directory}//kubelet.sock")
     with pytest.raises(SocketDirectoryError, match="107 bytes"):
-        prepare(str(directory / ("é" * room)))
+        prepare_directory(str(directory / ("é" * room)))
 
 
 def test_directory_that_cannot_be_created_is_rejected(directory: Path) -> None:
     (directory / "file").touch()
     for wrong in (directory / "file", directory / "file" / "below", Path("/proc/kubedev")):
         with pytest.raises(SocketDirectoryError, match=r"create this directory|not writable"):
-            prepare(str(wrong))
+            prepare_directory(str(wrong))
 
 
 def test_read_only_directory_is_rejected(directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -67,16 +67,16 @@ def test_read_only_directory_is_rejected(directory: Path, monkeypatch: pytest.Mo
     else:  # root may write anywhere
         monkeypatch.setattr(os, "access", lambda *_: False)
     with pytest.raises(SocketDirectoryError, match="not writable"):
-        prepare(str(directory))
+        prepare_directory(str(directory))
     directory.chmod(0o700)
 
 
 def test_running_kubelet_is_left_alone(directory: Path) -> None:
     with listening(directory / "kubelet.sock"), listening(directory / "gpu.sock"):
         with pytest.raises(SocketDirectoryError, match="a kubelet is already running here"):
-            prepare(str(directory))
+            prepare_directory(str(directory))
         assert {path.name for path in directory.iterdir()} == {"kubelet.sock", "gpu.sock"}
-    prepare(str(directory))
+    prepare_directory(str(directory))
     assert list(directory.iterdir()) == []
 
 
@@ -85,7 +85,7 @@ def test_only_top_level_sockets_are_removed(directory: Path) -> None:
     (directory / "below").mkdir()
     listening(directory / "below" / "other.sock").close()
     with listening(directory / "gpu.sock"):
-        prepare(str(directory))
+        prepare_directory(str(directory))
     assert {path.name for path in directory.iterdir()} == {socket_dir.CHECKPOINT, "below"}
     assert (directory / "below" / "other.sock").exists()
 
@@ -98,7 +98,7 @@ def test_directory_with_other_files_is_rejected(directory: Path, names: list[str
     with pytest.raises(
         SocketDirectoryError, match="neither sockets nor kubelet_internal_checkpoint: "
     ) as error:
-        prepare(str(directory))
+        prepare_directory(str(directory))
     assert names[0] in str(error.value)
     assert {path.name for path in directory.iterdir()} == {"gpu.sock", *names}
 
@@ -109,12 +109,12 @@ def test_symlink_to_a_socket_is_not_treated_as_a_socket(directory: Path) -> None
     listening(target).close()
     (directory / "gpu.sock").symlink_to(target)
     with pytest.raises(SocketDirectoryError, match=r"neither sockets.*gpu\.sock"):
-        prepare(str(directory))
+        prepare_directory(str(directory))
     assert target.exists()
 
 
 def test_missing_directory_is_created(directory: Path) -> None:
-    prepare(str(directory / "a" / "b"))
+    prepare_directory(str(directory / "a" / "b"))
     assert (directory / "a" / "b").is_dir()
 
 
@@ -126,7 +126,7 @@ def test_error_without_unix_sockets_suggests_the_memory_transport(
     monkeypatch.setattr(sys, "platform", "win32")
     assert not socket_dir.have_unix_sockets()
     with pytest.raises(SocketDirectoryError, match="in memory"):
-        prepare(str(directory / "a"))
+        prepare_directory(str(directory / "a"))
     assert not (directory / "a").exists()
 
 

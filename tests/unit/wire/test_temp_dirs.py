@@ -13,14 +13,14 @@ import psutil
 import pytest
 
 from kubedev.wire import temp_dirs
-from kubedev.wire.temp_dirs import owned_folder, remove_folder, sweep
+from kubedev.wire.temp_dirs import create_temp_folder, remove_abandoned_folders, remove_folder
 
 # In another PID namespace, a process has an ID that means nothing here, or that is our own.
 OWNER = """
 import os, sys
-from kubedev.wire.temp_dirs import owned_folder
+from kubedev.wire.temp_dirs import create_temp_folder
 os.getpid = lambda: int(sys.argv[2])
-print(owned_folder(sys.argv[1]), flush=True)
+print(create_temp_folder(sys.argv[1]), flush=True)
 sys.stdin.read()
 """
 
@@ -37,12 +37,12 @@ def test_a_folder_stays_until_its_owner_is_killed_whatever_its_process_id(tmp_pa
     command = [sys.executable, "-c", OWNER, tmp_path, str(pid)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as owner:
         theirs = Path(owner.stdout.readline().strip())
-        owned_folder(str(tmp_path))
-        sweep(str(tmp_path), own=True)
+        create_temp_folder(str(tmp_path))
+        remove_abandoned_folders(str(tmp_path), include_own=True)
         assert list(tmp_path.iterdir()) == [theirs]
         owner.kill()
-    mine = Path(owned_folder(str(tmp_path)))
-    sweep(str(tmp_path))
+    mine = Path(create_temp_folder(str(tmp_path)))
+    remove_abandoned_folders(str(tmp_path))
     assert list(tmp_path.iterdir()) == [mine]
 
 
@@ -53,7 +53,7 @@ def test_other_folders_and_links_are_left_alone(tmp_path):
     (tmp_path / "kubedev-2-tmp000000").symlink_to(tmp_path / "kubedev-labs")
     before = set(tmp_path.rglob("*"))
     abandoned(tmp_path)
-    sweep(str(tmp_path))
+    remove_abandoned_folders(str(tmp_path))
     assert set(tmp_path.rglob("*")) == before
 
 
@@ -63,9 +63,9 @@ def test_an_abandoned_folder_stays_while_a_socket_in_it_is_served(tmp_path, monk
     with socket.socket(socket.AF_UNIX) as server:
         server.bind(f"{folder.name}/s")
         server.listen()
-        sweep(".")
+        remove_abandoned_folders(".")
         assert folder.exists()
-    sweep(".")
+    remove_abandoned_folders(".")
     assert not folder.exists()
 
 
@@ -74,21 +74,21 @@ def test_a_folder_that_is_swept_before_it_is_locked_is_replaced(tmp_path, monkey
 
     def sweep_first(path):
         monkeypatch.setattr(temp_dirs, "_lock", lock)
-        sweep(str(tmp_path))
+        remove_abandoned_folders(str(tmp_path))
         assert not os.path.exists(path)
         return lock(path)
 
     monkeypatch.setattr(temp_dirs, "_lock", sweep_first)
-    folder = Path(owned_folder(str(tmp_path)))
+    folder = Path(create_temp_folder(str(tmp_path)))
     assert list(tmp_path.iterdir()) == [folder]
 
 
 def test_removed_folders_keep_no_descriptors_open(tmp_path):
-    sweep(str(tmp_path))
+    remove_abandoned_folders(str(tmp_path))
     before = psutil.Process().num_fds()
     for _ in range(20):
-        shutil.rmtree(owned_folder(str(tmp_path)))
-    remove_folder(owned_folder(str(tmp_path)))
+        shutil.rmtree(create_temp_folder(str(tmp_path)))
+    remove_folder(create_temp_folder(str(tmp_path)))
     assert psutil.Process().num_fds() <= before
 
 
@@ -105,7 +105,7 @@ def test_without_locks_a_process_removes_only_its_own_folders(tmp_path, monkeypa
             patch.setitem(sys.modules, "fcntl", None)
         else:
             patch.setattr(fcntl, "flock", unsupported)
-        mine = {Path(owned_folder(str(tmp_path))) for _ in range(2)}
+        mine = {Path(create_temp_folder(str(tmp_path))) for _ in range(2)}
         assert set(tmp_path.iterdir()) == {theirs, *mine}
-        sweep(str(tmp_path), own=True)
+        remove_abandoned_folders(str(tmp_path), include_own=True)
     assert list(tmp_path.iterdir()) == [theirs]

@@ -22,7 +22,7 @@ from kubedev.lab.needs_grpc import NeedsWireError
 from kubedev.lab.session import Lab
 from kubedev.views.texts import ui_text
 from kubedev.wire.rpc.codec import METHODS
-from kubedev.wire.transport import Registering, Server
+from kubedev.wire.transport import RegisterCall, Server
 
 __all__ = ["HandMade", "RegistrationLab"]
 
@@ -133,7 +133,7 @@ class HandMade:
         self._version = version
         self._methods = [name for name in METHODS if name not in without]
         self._server: Server | None = None
-        self._registration: Registering | None = None
+        self._registration: RegisterCall | None = None
         self._runner: Callable[[float | None], None] | None = None
         self._ended = False
 
