@@ -29,7 +29,7 @@ ACTIONS.update({old: ACTIONS[current] for current, old in OLD_ACTION_NAMES.items
 class OldLabMembers(Cluster):
     """Add the old names to a `Cluster`, and record actions under their old names."""
 
-    _variable = "lab"
+    _variable_name = "lab"
     _diagram_rewinds = True
 
     began = Cluster._begin_action
@@ -49,7 +49,7 @@ class OldLabMembers(Cluster):
     left = property(lambda self: self.live_history)
     left_behind = property(lambda self: self._messages_since_fork)
     resting = property(lambda self: self.suspended)
-    samples = property(lambda self: self._samples)
+    samples = property(lambda self: self._sample_names)
     shown_mode = property(lambda self: self._shown_mode)
 
     def do(self, *events: Event, event: Event | None = None) -> None:

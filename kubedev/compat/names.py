@@ -3,6 +3,21 @@
 __all__ = ["PATCHED", "RENAMED"]
 
 RENAMED: dict[str, dict[str, str]] = {
+    "kubedev.lab.session": {"MAX_OPEN": "MAX_OPEN_LABS"},
+    "kubedev.lab.slide_capture": {
+        "begin": "start_capture",
+        "hand_over": "emit_widget_html",
+        "MIME": "WIDGETS_MIME",
+    },
+    "kubedev.lab.run.lookup": {
+        "node_name": "resolve_kubelet_name",
+        "known_node": "resolve_node_name",
+        "plugin_key": "find_plugin_key",
+        "read_devices": "validate_devices",
+        "read_taint": "parse_taint",
+        "EFFECTS": "TAINT_EFFECTS",
+    },
+    "kubedev.lab.needs_grpc": {"NeedsWireError": "NeedsGrpcError"},
     "kubedev.lab": {
         "Machine": "kubedev.compat.old_lab.node.machine:Machine",
         "accepted": "kubedev.compat.old_lab.check:accepted",
@@ -46,7 +61,14 @@ RENAMED: dict[str, dict[str, str]] = {
         "victims": "kubedev.compat.old_views.scheduling.preemption:",
     },
     "kubedev.lab.run.dra": {"Claims": "DRAActions"},
-    "kubedev.lab.run.idle": {"AFTER": "IDLE_TIMEOUT", "EVERY": "CHECK_INTERVAL", "Resting": "Suspendable"},
+    "kubedev.lab.run.idle": {
+        "AFTER": "IDLE_TIMEOUT",
+        "EVERY": "CHECK_INTERVAL",
+        "Resting": "Suspendable",
+        "Idle": "ActivityTracker",
+        "seen": "record_activity",
+        "follow": "start_tracking",
+    },
     "kubedev.lab.run.apply_manifest": {
         "Lasting": "VolumeOrClaim",
         "RESOURCES": "DEFAULT_CAPACITY",
@@ -56,16 +78,21 @@ RENAMED: dict[str, dict[str, str]] = {
         "is_there": "is_already_applied",
     },
     "kubedev.lab.run.player": {"REST": "QUIET_SECONDS", "SETTLE": "SETTLE_TIMEOUT"},
-    "kubedev.lab.panel": {"BETWEEN": "MIN_WIDTH_FOR_WIDE"},
+    "kubedev.lab.panel": {"BETWEEN": "MIN_WIDTH_FOR_WIDE", "CONTROLS": "SHOW_CONTROLS"},
     "kubedev.lab.progress_file": {
         "answered": "save_answer",
         "checked": "save_check",
         "predicted": "save_prediction",
+        "answers": "load_answer",
+        "cell": "running_cell_key",
+        "SHIPPED": "SHIPPED_LABS",
+        "PROGRESS": "PROGRESS_KEY",
     },
     "kubedev.lab.run.kubelet_config": {"restarted": "restart_events"},
     "kubedev.lab.run.scheduler_config": {
         "configured": "configuration_event",
         "unhandled": "unhandled_pod_notes",
+        "SchedulerConfig": "SchedulerConfigLoader",
     },
     "kubedev.lab.run.nodes": {"Nodes": "NodeActions"},
     "kubedev.lab.run.queries": {"Watched": "kubedev.compat.lab_members:OldLabMembers"},
@@ -402,7 +429,12 @@ RENAMED: dict[str, dict[str, str]] = {
     "kubedev.kubelet.pressure.local_storage": {"broken_limit": "find_exceeded_limit"},
     "kubedev.kubelet.pressure.monitor": {"look": "run_eviction_check"},
     "kubedev.kubelet.topology.providers": {"within": "lift_to_kubelet_state"},
-    "kubedev.lab.run.actions": {"Done": "RecordedAction", "carry_out": "perform_action"},
+    "kubedev.lab.run.actions": {
+        "Done": "RecordedAction",
+        "carry_out": "perform_action",
+        "allow": "register_unrecorded",
+        "line_of_code": "format_as_code",
+    },
     "kubedev.scheduler.binding.reservations": {
         "without_binding": "release_volumes",
         "without_claims": "release_claims",

@@ -25,7 +25,7 @@ from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.config_file import KubeletConfiguration
 from kubedev.kubelet.kubelet import new_kubelet
 from kubedev.lab.run import idle, running
-from kubedev.lab.run.actions import Action, action, allow, perform_action
+from kubedev.lab.run.actions import Action, action, perform_action, register_unrecorded
 from kubedev.lab.run.applied import Applied
 from kubedev.lab.run.apply_manifest import (
     MAX_DEVICES,
@@ -45,7 +45,7 @@ from kubedev.lab.run.plugins import PluginActions
 from kubedev.lab.run.pods import PodActions
 from kubedev.lab.run.queries import Queries
 from kubedev.lab.run.resource_usage import ResourceUsageActions
-from kubedev.lab.run.scheduler_config import SchedulerConfig, configuration_event, unhandled_pod_notes
+from kubedev.lab.run.scheduler_config import SchedulerConfigLoader, configuration_event, unhandled_pod_notes
 from kubedev.scheduler.configuration.loading import Configuration
 from kubedev.views.texts import ui_text
 from kubedev.wire.backends import create_world
@@ -125,7 +125,7 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         machines = [new_node(f"gpu-node-{n + 1}") for n in range(nodes)] if isinstance(nodes, int) else nodes
         new_kubelet(machines[0], "", self._config)  # Fail before anything is started.
         gates = self._config.all_switches
-        initial_events = SchedulerConfig(scheduler_plugins, gates).beginning(scheduler)
+        initial_events = SchedulerConfigLoader(scheduler_plugins, gates).initial_events(scheduler)
         if self._config.version != DEFAULT_VERSION.name:
             initial_events.insert(0, e.VersionSelected(self._config.version, gates))
         initial_events += [e.NodeCreated(node, self._config) for node in machines]
@@ -192,18 +192,21 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
             ValueError: If a kubelet would fail to start. The error contains the kubelet's own message.
         """
         self._config = replace(self._config, version=self.version)  # load() may have changed the version.
-        scheduler = SchedulerConfig(self._scheduler_plugins, self._config.all_switches)
+        scheduler = SchedulerConfigLoader(self._scheduler_plugins, self._config.all_switches)
         readers = {**scheduler.readers, **kubelet_readers(self._config)}
         loaded = admit_manifest(manifest, source, self.state, rename, readers, self._config.all_switches)
         store = self.state.store
-        kubelets = [c for c in loaded.configurations if isinstance(c, KubeletConfiguration)]
+        kubelet_configs = [c for c in loaded.configurations if isinstance(c, KubeletConfiguration)]
         setup_events: list[e.Event] = [
-            event for kubelet in kubelets for event in restart_events(self.state, kubelet.config)
+            event for kubelet in kubelet_configs for event in restart_events(self.state, kubelet.config)
         ]
         setup_events += [
             configuration_event(c) for c in loaded.configurations if isinstance(c, Configuration)
         ]
-        config, nodes = kubelets[-1].config if kubelets else self._config, new_nodes(loaded, store)
+        config, nodes = (
+            kubelet_configs[-1].config if kubelet_configs else self._config,
+            new_nodes(loaded, store),
+        )
         for node in nodes:
             new_kubelet(node, "", config)  # Fail before anything is created.
         self._config = config
@@ -236,7 +239,7 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
             *map(e.PodCreated, created),
         )
         profiles = [profile.scheduler_name for profile in self.state.scheduler.queue.profiles]
-        notes = (note for kubelet in kubelets for note in kubelet.notes)
+        notes = (note for kubelet in kubelet_configs for note in kubelet.notes)
         return Applied.of(loaded, (*notes, *unhandled_pod_notes(loaded.pods, profiles)))
 
     @action
@@ -320,7 +323,7 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         Raises:
             ClusterError: If the cluster is closed.
         """
-        idle.seen()
+        idle.record_activity()
         if not self.closed and self.mode == "live":
             running.make_room_for(self)
             running.add(self)
@@ -363,8 +366,8 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
             self._make_room()
         super()._reopen()
 
-    def _revive(self, history: History) -> None:
-        super()._revive(history)
+    def _restart_from(self, history: History) -> None:
+        super()._restart_from(history)
         running.add(self)
 
 
@@ -376,4 +379,4 @@ for _method in (
     Cluster.back,
     Cluster.forward,
 ):
-    allow(_method)
+    register_unrecorded(_method)

@@ -6,10 +6,10 @@ from IPython.core.getipython import get_ipython
 
 from kubedev.views.texts import ui_text
 
-__all__ = ["NeedsWireError"]
+__all__ = ["NeedsGrpcError"]
 
 
-class NeedsWireError(Exception):
+class NeedsGrpcError(Exception):
     """Raised when a feature needs real sockets or processes, but the cluster runs in memory.
 
     `what` names the feature. In a notebook, the cell prints the message without a traceback and doesn't count as
@@ -20,7 +20,7 @@ class NeedsWireError(Exception):
         super().__init__(ui_text("needs-wire", what=what))
         shell = get_ipython()
         if shell is not None:
-            shell.set_custom_exc((NeedsWireError,), _print_error)  # type: ignore[no-untyped-call]
+            shell.set_custom_exc((NeedsGrpcError,), _print_error)  # type: ignore[no-untyped-call]
             if _mark_cell_successful not in shell.events.callbacks["post_run_cell"]:
                 shell.events.register("post_run_cell", _mark_cell_successful)
 
@@ -30,5 +30,5 @@ def _print_error(_shell: Any, _kind: Any, error: Exception, _traceback: Any, tb_
 
 
 def _mark_cell_successful(result: Any) -> None:
-    if isinstance(result.error_in_exec, NeedsWireError):
+    if isinstance(result.error_in_exec, NeedsGrpcError):
         result.error_in_exec = None

@@ -22,8 +22,8 @@ from kubedev.cluster.history import History
 from kubedev.cluster.state import ClusterState
 from kubedev.lab.controls.links import Links
 from kubedev.lab.run import idle
-from kubedev.lab.run.actions import line_of_code, perform_action
-from kubedev.lab.run.panel_forms import forms, note_on_manifest, note_on_plugin
+from kubedev.lab.run.actions import format_as_code, perform_action
+from kubedev.lab.run.panel_forms import build_forms, note_on_manifest, note_on_plugin
 from kubedev.lab.run.panel_state import PanelState
 from kubedev.lab.run.player import Player
 from kubedev.views.live.captions import timeline_label
@@ -42,7 +42,7 @@ If it has a `width` parameter, it gets the width in pixels, either 1080 or 700. 
 the name of the selected node.
 """
 
-CONTROLS = True
+SHOW_CONTROLS = True
 """Whether to draw buttons. Slides turn this off, because they have no kernel."""
 
 # The widths of the two layouts in pixels, and the smallest page width that gets the wide one.
@@ -54,7 +54,7 @@ def draw_cluster(cluster: PanelState, step: int, node: str = "", status: bool = 
 
     `node` names the node to show in detail. If `status` is false, the capacity and allocatable counts are hidden.
     """
-    return cluster_picture(cluster.history[step].state, node, show_status=status, interactive=CONTROLS)
+    return cluster_picture(cluster.history[step].state, node, show_status=status, interactive=SHOW_CONTROLS)
 
 
 def draw_path(lab: PanelState, step: int, width: int = WIDE, node: str = "", status: bool = True) -> Picture:
@@ -65,8 +65,8 @@ def draw_path(lab: PanelState, step: int, width: int = WIDE, node: str = "", sta
 
     state = lab.history[step].state
     count = len(state.messages)
-    samples = lab._samples
-    controls = PathControls(samples, samples[0] if samples else "", True) if CONTROLS else None
+    samples = lab._sample_names
+    controls = PathControls(samples, samples[0] if samples else "", True) if SHOW_CONTROLS else None
     title = ui_text("path.title")
     scene = path_state(
         state,
@@ -98,7 +98,7 @@ class Panel(Stage):
         title: str = "",
     ) -> None:
         self.lab, self._title, self._paced = lab, title, paced
-        self._setup_actions = [done.action for done in lab.actions]  # "Start over" repeats these.
+        self._setup_actions = [performed.action for performed in lab.actions]  # "Start over" repeats these.
         self._draw = draw or draw_cluster
         self._draw_options = inspect.signature(self._draw).parameters.keys() & {"width", "node"}
         self._width, self._node = WIDE, ""
@@ -112,7 +112,7 @@ class Panel(Stage):
             [self._frame(self._first_step)],
             mode=self._mode(),
             play=paced,
-            forms=forms(lab._sample_texts),
+            forms=build_forms(lab._sample_texts),
             bar=[
                 *((ui_text("panel.clock", seconds=s), {"do": "advance", "seconds": s}) for s in (10, 301)),
                 (ui_text("panel.start-over"), {"do": "start_over"}),
@@ -120,7 +120,7 @@ class Panel(Stage):
             on_action=self._handle_action,
             on_seek=self._handle_seek,
             on_width=self._handle_width,
-            on_look=idle.seen,
+            on_look=idle.record_activity,
             graph=self._draw_graph,
         )
         self._attach()
@@ -142,7 +142,7 @@ class Panel(Stage):
 
     def __exit__(self, *_: object) -> None:
         """Update the diagram's output in the notebook, and make "Start over" repeat the `with` block's actions too."""
-        self._setup_actions = [done.action for done in self.lab.actions]
+        self._setup_actions = [performed.action for performed in self.lab.actions]
         self._send_new_frames()
         if self._output is not None:
             self._output.update(self)
@@ -215,7 +215,7 @@ class Panel(Stage):
         with self._lock:
             while not self._try_add_frames(all_frames):
                 pass  # The cluster switched to another history meanwhile.
-        self._links.follow(done.action for done in self.lab.actions)
+        self._links.sync_widgets(performed.action for performed in self.lab.actions)
 
     def _try_add_frames(self, all_frames: bool) -> bool:
         """Draw the new frames and send them to the page.
@@ -261,7 +261,9 @@ class Panel(Stage):
 
     def _actions_as_code(self) -> str:
         """Return the actions performed so far as lines of Python."""
-        return "\n".join(line_of_code(done.action, self.lab._variable) for done in self.lab.actions)
+        return "\n".join(
+            format_as_code(performed.action, self.lab._variable_name) for performed in self.lab.actions
+        )
 
     def _fork_marker(self, steps: list[int]) -> dict[str, int] | None:
         """Return the frame at which the fork began, and how many messages the live run has had since then."""

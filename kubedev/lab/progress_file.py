@@ -13,7 +13,7 @@ from typing import Any
 
 from kubedev.console import read_file
 
-__all__ = ["FILE", "answers", "cell", "save_answer", "save_check", "save_prediction"]
+__all__ = ["FILE", "load_answer", "running_cell_key", "save_answer", "save_check", "save_prediction"]
 
 FILE = Path(".kubedev-answers.json")
 """The file's path, relative to the notebook's folder.
@@ -22,13 +22,13 @@ The file is a JSON object with one entry for each answered question. An extra en
 were answered correctly and which exercises have passed.
 """
 
-PROGRESS = "progress"
+PROGRESS_KEY = "progress"
 
-SHIPPED = Path(__file__).parents[1] / "labs"
+SHIPPED_LABS = Path(__file__).parents[1] / "labs"
 """The folder with the original lab notebooks. It only exists if kubedev was installed from a wheel."""
 
 
-def answers(question: str) -> dict[str, Any]:
+def load_answer(question: str) -> dict[str, Any]:
     """Return the saved answer to a question as a dict, such as `{"answer": "4 GPUs"}`. It is empty if there is none."""
     found = _load().get(question)
     return found if isinstance(found, dict) else {}
@@ -39,24 +39,24 @@ def save_answer(question: str, chosen: Mapping[str, Any]) -> None:
     _save({**_load(), question: dict(chosen)})
 
 
-def save_prediction(question: str, right: bool) -> None:
+def save_prediction(question: str, correct: bool) -> None:
     """Save whether the answer to a question was correct. Only the first answer to each question counts."""
     saved = _load()
-    _save({**saved, PROGRESS: {question: right, **saved.get(PROGRESS, {})}})
+    _save({**saved, PROGRESS_KEY: {question: correct, **saved.get(PROGRESS_KEY, {})}})
 
 
-def save_check(cell: str, good: bool) -> None:
+def save_check(key: str, passed: bool) -> None:
     """Save whether an exercise check passed. Once a check has passed, later failures are ignored.
 
-    `cell` is the check's key in the file. If it is empty, nothing is saved.
+    `key` identifies the check in the file. If it is empty, nothing is saved.
     """
     saved = _load()
-    progress = saved.get(PROGRESS, {})
-    if cell and progress.get(cell) is not True:
-        _save({**saved, PROGRESS: {**progress, cell: good}})
+    progress = saved.get(PROGRESS_KEY, {})
+    if key and progress.get(key) is not True:
+        _save({**saved, PROGRESS_KEY: {**progress, key: passed}})
 
 
-def cell() -> str:
+def running_cell_key() -> str:
     """Return the lab's number and the running cell's ID, such as `04-exercise-1-check`, or "" if unknown."""
     shell: Any = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
     kernel: Any = getattr(shell, "kernel", None)
@@ -76,7 +76,7 @@ def _find_notebook(cell_id: str, code: str) -> str:
     student's copies. JupyterLite rewrites every file that we read, and the student could then no longer save that
     notebook.
     """
-    folder = SHIPPED if SHIPPED.is_dir() else Path()
+    folder = SHIPPED_LABS if SHIPPED_LABS.is_dir() else Path()
     for path in sorted(folder.glob("[0-9][0-9]-*.ipynb")) if cell_id else ():
         with suppress(OSError, ValueError):
             cells = json.loads(read_file(path))["cells"]

@@ -14,9 +14,9 @@ from kubedev.views.texts import ui_text
 
 __all__ = ["KubeletConfig", "Lab", "manifests", "new_node"]
 
-MAX_OPEN = 4
+MAX_OPEN_LABS = 4
 
-_open: dict[str, "Lab"] = {}
+_open_labs: dict[str, "Lab"] = {}
 
 
 class Lab(OldLabMembers):
@@ -45,7 +45,7 @@ class Lab(OldLabMembers):
             scheduler=scheduler,
             scheduler_plugins=scheduler_plugins,
         )
-        _open[name] = self
+        _open_labs[name] = self
 
     def suspend(self) -> None:
         """Stop the lab's processes until it is used again. A lab in memory keeps running."""
@@ -60,15 +60,15 @@ class Lab(OldLabMembers):
 
     def close(self) -> None:
         """Stop the lab for good. Its history stays readable, and closing it again does nothing."""
-        if _open.get(self.name) is self:
-            del _open[self.name]
+        if _open_labs.get(self.name) is self:
+            del _open_labs[self.name]
         super().close()
 
     def _reopen(self) -> None:
         super()._reopen()
-        _open[self.name] = self
+        _open_labs[self.name] = self
 
     def _make_room(self) -> None:
-        for older in [self.name] if self.name in _open else list(_open)[: -(MAX_OPEN - 1)]:
-            _open.pop(older).close()
+        for older in [self.name] if self.name in _open_labs else list(_open_labs)[: -(MAX_OPEN_LABS - 1)]:
+            _open_labs.pop(older).close()
         super()._make_room()

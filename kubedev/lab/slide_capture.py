@@ -3,8 +3,8 @@
 This module runs in the kernel that executes the lab. It gives each diagram, tour and question an extra output format,
 `VISUAL_MIME`, with a snapshot of its contents.
 
-Notebooks from earlier releases have widgets that keep changing after their cell has run. `hand_over` collects those
-after the last cell.
+Notebooks from earlier releases have widgets that keep changing after their cell has run. `emit_widget_html` collects
+those after the last cell.
 """
 
 import os
@@ -30,9 +30,9 @@ from kubedev.views.svg import inline_svg, standalone_svg
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import frames_html
 
-__all__ = ["ANSWER_MIME", "KUBECTL_MIME", "MIME", "VISUAL_MIME", "begin", "hand_over"]
+__all__ = ["ANSWER_MIME", "KUBECTL_MIME", "VISUAL_MIME", "WIDGETS_MIME", "emit_widget_html", "start_capture"]
 
-MIME = "application/vnd.kubedev.pictures+json"
+WIDGETS_MIME = "application/vnd.kubedev.pictures+json"
 ANSWER_MIME = "application/vnd.kubedev.answer+html"
 VISUAL_MIME = "application/vnd.kubedev.visual+json"
 KUBECTL_MIME = "application/vnd.kubedev.kubectl+json"
@@ -41,7 +41,7 @@ _MAX_KEY_STEPS = 4
 """The maximum number of a live diagram's steps that are marked as worth showing on slides."""
 
 
-def begin() -> None:
+def start_capture() -> None:
     """Set up the kernel for making slides. From then on, saved answers are ignored, and correct answers are revealed.
 
     Diagrams are also drawn without their buttons.
@@ -54,11 +54,11 @@ def begin() -> None:
     visuals.for_type(Explorer, lambda explorer: {"steps": [_figure(explorer.diagram)]})
     visuals.for_type(Timeline, lambda timeline: {"steps": [_figure(timeline.diagram())]})
     visuals.for_type(Tour, lambda tour: {"steps": [_figure(step.diagram) for step in tour.steps]})
-    visuals.for_type(AskedQuestion, _question)
+    visuals.for_type(AskedQuestion, _question_data)
     visuals.for_type(Panel, _panel_data)
     shell.display_formatter.formatters[VISUAL_MIME] = visuals
     magics.listeners.append(_record_kubectl)
-    import_module("kubedev.lab.panel").CONTROLS = False  # type: ignore[attr-defined]
+    import_module("kubedev.lab.panel").SHOW_CONTROLS = False  # type: ignore[attr-defined]
     import_module("kubedev.lab.progress_file").FILE = Path(os.devnull)  # type: ignore[attr-defined]
     # Released notebooks can still be turned into slides.
     import_module("kubedev.compat.old_lab.explore").RECORDS = True  # type: ignore[attr-defined]
@@ -79,18 +79,18 @@ def _figure(diagram: Diagram) -> dict[str, str]:
     return {"title": diagram.title, "caption": diagram.caption, "svg": svg, "file": diagram.svg()}
 
 
-def _data(data: Data) -> list[dict[str, str] | str]:
+def _data_figures(data: Data) -> list[dict[str, str] | str]:
     items = [data] if isinstance(data, Diagram | str) else data
     return [_figure(item) if isinstance(item, Diagram) else item for item in items if item]
 
 
-def _question(asked: AskedQuestion) -> dict[str, Any]:
+def _question_data(asked: AskedQuestion) -> dict[str, Any]:
     question = asked.question
     return {
         "prompt": question.prompt,
         "context": question.context,
-        "data": _data(question.data),
-        "after": _data(question.after),
+        "data": _data_figures(question.data),
+        "after": _data_figures(question.after),
         "choices": [{"label": choice.label, "feedback": choice.feedback} for choice in question.choices],
         "correct": question.choices.index(question.correct),
         "explanation": question.explanation,
@@ -128,7 +128,7 @@ def _visible_state(state: ClusterState) -> object:
     return pods, {name: (plugin.alive, plugin.devices) for name, plugin in state.plugins.items()}
 
 
-def hand_over(models: Sequence[str]) -> None:
+def emit_widget_html(models: Sequence[str]) -> None:
     """Send the static HTML of some widgets to `kubedev slides`, as a cell output.
 
     `models` are the widgets' model IDs. Widgets that can't be shown without a kernel are skipped.
@@ -138,4 +138,4 @@ def hand_over(models: Sequence[str]) -> None:
         for model in models
         if hasattr(_instances.get(model), "without_kernel")
     }
-    display({MIME: pictures}, raw=True)  # type: ignore[no-untyped-call]
+    display({WIDGETS_MIME: pictures}, raw=True)  # type: ignore[no-untyped-call]

@@ -24,10 +24,11 @@ class Rows:
         return "\n".join("  ".join(map(str.ljust, line, widths)).rstrip() for line in lines)
 
     def _repr_html_(self) -> str:
-        left = 'style="text-align:left"'  # Set on each cell, to override the page's own style.
-        head = "".join(f"<th {left}>{escape(text)}</th>" for text in self.heads)
+        align_left = 'style="text-align:left"'  # Set on each cell, to override the page's own style.
+        head = "".join(f"<th {align_left}>{escape(text)}</th>" for text in self.heads)
         body = "".join(
-            f"<tr>{''.join(f'<td {left}>{escape(text)}</td>' for text in row)}</tr>" for row in self.rows
+            f"<tr>{''.join(f'<td {align_left}>{escape(text)}</td>' for text in row)}</tr>"
+            for row in self.rows
         )
         return (
             '<div class="kubedev-rows"><table style="margin-left:0;overflow-wrap:anywhere">'
@@ -42,9 +43,9 @@ def listed(title: str, sentence: str, heads: str, rows: Iterable[Sequence[Any]])
     as a bar.
     """
     entries = [
-        ListingRow(tuple(each if isinstance(each, float) else str(each) for each in row)) for row in rows
+        ListingRow(tuple(value if isinstance(value, float) else str(value) for value in row)) for row in rows
     ]
     names = [head.strip() for head in heads.split("|")]
     facts = HiddenTable(Listing(*entries, caption=title, headings=names).tables()[0])
-    shown = Listing(ListingRow(tuple(names), dimmed=True), *entries)
-    return LivePicture(build_picture(title, sentence, Card("", shown, facts)))
+    listing = Listing(ListingRow(tuple(names), dimmed=True), *entries)
+    return LivePicture(build_picture(title, sentence, Card("", listing, facts)))

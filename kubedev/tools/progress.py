@@ -9,7 +9,7 @@ from rich.console import Console
 from rich.table import Table
 
 from kubedev.console import Parser, escape_control_chars, read_file
-from kubedev.lab.progress_file import FILE, PROGRESS
+from kubedev.lab.progress_file import FILE, PROGRESS_KEY
 from kubedev.tools.lab_copies import work_folder
 from kubedev.views.texts import ui_text
 
@@ -65,7 +65,7 @@ def count_results(progress: Mapping[str, bool]) -> dict[str, Counts]:
 def _read_progress(folder: Path) -> dict[str, bool] | None:
     try:
         saved = json.loads(read_file(folder / FILE))
-        return {str(key): bool(is_correct) for key, is_correct in saved.get(PROGRESS, {}).items()}
+        return {str(key): bool(is_correct) for key, is_correct in saved.get(PROGRESS_KEY, {}).items()}
     except (OSError, ValueError, AttributeError):
         return None
 

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from kubedev.console import Parser, describe_error, read_file
-from kubedev.lab.progress_file import FILE, PROGRESS
+from kubedev.lab.progress_file import FILE, PROGRESS_KEY
 from kubedev.tools.lab_copies import prepare_work_folder
 from kubedev.tools.notebooks import UnknownLabError, all_labs, atomic_write, find, original
 from kubedev.views.texts import ui_text
@@ -55,8 +55,8 @@ def delete_answers(file: Path, labs: Sequence[str]) -> None:
         saved = json.loads(read_file(file))
     except (OSError, ValueError):
         return
-    progress = saved.pop(PROGRESS, {})
+    progress = saved.pop(PROGRESS_KEY, {})
     remaining = {key: value for key, value in saved.items() if key[:2] not in labs}
-    remaining[PROGRESS] = {key: value for key, value in progress.items() if key[:2] not in labs}
+    remaining[PROGRESS_KEY] = {key: value for key, value in progress.items() if key[:2] not in labs}
     with atomic_write(file) as temp_file:
         temp_file.write_text(json.dumps(remaining, indent=1))

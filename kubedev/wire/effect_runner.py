@@ -59,9 +59,11 @@ class World:
         """Return the handle of a plugin. Raises KeyError if the plugin was killed or never started."""
         return self._node(node).plugins[name]
 
-    def answers(self, node: str, name: str, own: CustomPlugin) -> None:
+    def set_custom_plugin(self, node: str, name: str, own: CustomPlugin) -> None:
         """Use a custom plugin (a class that the user wrote) whenever the plugin called `name` starts on this node."""
         self._node(node).custom_plugins[name] = own
+
+    answers = set_custom_plugin  # The method's name in earlier releases.
 
     def server(self, node: str, name: str, state: Callable[[], Plugin], methods: Collection[str]) -> Server:
         """Create a plugin server on a node, for a plugin that the user operates by hand in a notebook."""

@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import expect
 
 from kubedev.course import load_lesson
-from kubedev.lab.progress_file import FILE, PROGRESS
+from kubedev.lab.progress_file import FILE, PROGRESS_KEY
 from tests.browser.cards import PATIENCE, overflowing, press, use_one_of_each, wait_for_widgets
 from tests.browser.jupyterlab import SHOWN, LabPage
 from tests.notebooks.labs import LABS, WITH_LESSON, for_each, read, wrong_outputs
@@ -43,7 +43,7 @@ def test_a_lab_runs_and_its_widgets_respond(opened, lab):
         use_one_of_each(opened.page, lesson)
         opened.settle()
         if lesson.questions:
-            progress = json.loads((opened.server.folder / FILE).read_text())[PROGRESS]
+            progress = json.loads((opened.server.folder / FILE).read_text())[PROGRESS_KEY]
             assert any(progress.get(f"{lesson.number}:ask:{name}") for name in lesson.questions)
     assert overflowing(opened.page) == []
     assert opened.errors == []

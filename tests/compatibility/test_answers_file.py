@@ -32,7 +32,7 @@ def test_new_results_are_added_in_the_released_format(file, monkeypatch):
     question = predict("04-who", "Who performs the mount?", who=["the kubelet", "the container runtime"])
     question.choose(who="the kubelet")
     question.compare(who="the container runtime")
-    monkeypatch.setattr(progress_file, "cell", lambda: "09-one-check")
+    monkeypatch.setattr(progress_file, "running_cell_key", lambda: "09-one-check")
     assert tried(abs, {"negative": (-1, 1)})
     expected = json.loads(SAVED.read_text("utf-8"))
     expected["04-who"] = {"who": "the kubelet"}

@@ -216,9 +216,10 @@ def test_first_plugin_uses_a_process_that_was_started_in_advance() -> None:
         early = backend._spare_process
         assert early is not None
         assert unused._spare_process is not None
-        transport = backend.transport("a-node")
+        transport = backend.create_transport("a-node")
         plugins = [
-            backend.plugin(transport, Plugin(name, make_devices(1)), print) for name in ("a.b/c", "a.b/d")
+            backend.create_plugin(transport, Plugin(name, make_devices(1)), print)
+            for name in ("a.b/c", "a.b/d")
         ]
         for plugin in plugins:
             plugin.start()

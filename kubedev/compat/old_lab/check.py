@@ -83,7 +83,7 @@ class Checked:
 
     def __init__(self, broken: list[str], lab: str = "") -> None:
         self.broken, self._lab = broken, lab
-        self._cell = progress_file.cell()
+        self._cell = progress_file.running_cell_key()
         progress_file.save_check(self._cell, not broken)
 
     def __bool__(self) -> bool:

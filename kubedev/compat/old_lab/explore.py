@@ -140,7 +140,7 @@ class Explorer(Pictured):
                 self._knobs[name].value = value
         finally:
             self._setting = False
-        self._links.follow([{"do": "turn", **self.values}])
+        self._links.sync_widgets([{"do": "turn", **self.values}])
 
     def _turned(self, _: Any) -> None:
         if not self._setting:
@@ -154,7 +154,7 @@ class Explorer(Pictured):
         before = self.history[self._at - 1]
         turned = [knob for name, knob in self._knobs.items() if knob.value != before[name]]
         label = ", ".join(_set_to(knob, knob.value) for knob in turned)
-        self._links.follow([{"do": "turn", **self.values}])
+        self._links.sync_widgets([{"do": "turn", **self.values}])
         self.picture.put(self._at, [Frame(self._draw(**self.values), "you", label)], at=self._at, report=None)
 
     def act(self, action: Mapping[str, Any]) -> None:

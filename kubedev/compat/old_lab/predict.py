@@ -38,7 +38,9 @@ class Prediction:
             )
         self.key, self.question, self.fields = key, question, fields
         self.answers: dict[str, Value] = {
-            name: value for name, value in progress_file.answers(key).items() if value in fields.get(name, ())
+            name: value
+            for name, value in progress_file.load_answer(key).items()
+            if value in fields.get(name, ())
         }
         self.locked = False
         self._gap: Gap | None = None

@@ -20,8 +20,8 @@ from kubedev.compat.old_views.scheduling.fits import NAMED, Asked, asked_picture
 from kubedev.compat.old_views.scheduling.placement_cases import draw as placed_picture
 from kubedev.core.node_info import NodeInfo
 from kubedev.kubelet.predicates import PredicateAdmission, admit_by_predicates
-from kubedev.lab.run.lookup import read_taint
-from kubedev.lab.run.scheduler_config import SchedulerConfig
+from kubedev.lab.run.lookup import parse_taint
+from kubedev.lab.run.scheduler_config import SchedulerConfigLoader
 from kubedev.lab.session import Lab
 from kubedev.scheduler.cache.snapshot import Snapshot
 from kubedev.scheduler.cache.storage import Storage
@@ -79,7 +79,7 @@ def node(
     `images` are those that are on its disk, with their sizes; `holds` are pods that run there.
     """
     amounts = {key: Quantity.parse(str(amount)) for key, amount in {"pods": 110, **allocatable}.items()}
-    taints = (read_taint(taint),) if taint else ()
+    taints = (parse_taint(taint),) if taint else ()
     first = pod(container("c", requested), name=f"{name}-0")
     others = (pod(container("c"), name=f"{name}-{n}") for n in range(1, pods))
     named = {"kubernetes.io/hostname": name, **(labels or {})}
@@ -105,7 +105,7 @@ def profile(configuration: str = "", *plugins: type) -> Framework:
 
     Raises ConfigurationError with what kube-scheduler would say.
     """
-    events = SchedulerConfig(plugins).beginning(configuration or None)
+    events = SchedulerConfigLoader(plugins).initial_events(configuration or None)
     configured = [event.profiles[0] for event in events if isinstance(event, SchedulerConfigured)]
     return configured[0] if configured else default_framework()
 

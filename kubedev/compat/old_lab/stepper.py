@@ -63,7 +63,7 @@ class Turns(Stage, Generic[V]):
             [self._names.get(do, do), *(said for said in about.values() if isinstance(said, str))]
         )
         self.put(keep, [Frame(self._draw(value), "you", label)], at=keep)
-        self._links.follow([action])
+        self._links.sync_widgets([action])
         if not dragging:
             self._tell()
 

@@ -199,7 +199,7 @@ def node_status_exercise() -> Exercise:
         random_case=random_case,
         examples=[{"devices": {}}, {"devices": {"d0": HEALTHY, "d1": UNHEALTHY}}],
         count=40,
-        size=lambda case: (len(set(case["devices"].values())) < 2, len(case["devices"])),
+        sort_key=lambda case: (len(set(case["devices"].values())) < 2, len(case["devices"])),
         hints=[
             "Which of the two numbers changed when d0 failed?",
             'Capacity is the number of entries in the dict. Allocatable is the number of values that are `"Healthy"`.',

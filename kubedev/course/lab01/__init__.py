@@ -118,9 +118,9 @@ def sidecar_first() -> Question:
     load_model=Stepper("CPUs for load-model", 0, 10, value=6),
     server=Stepper("CPUs for server", 0, 8, value=3),
     order=Options("The sidecar starts", ["first", "second", "last"], value="last"),
-    migrate=Stepper("CPUs for migrate", 0, 10, value=2, more=True),
-    proxy=Stepper("CPUs for proxy", 0, 4, value=1, more=True),
-    overhead=Stepper("Overhead", 0, 2, value=0, more=True),
+    migrate=Stepper("CPUs for migrate", 0, 10, value=2, advanced=True),
+    proxy=Stepper("CPUs for proxy", 0, 4, value=1, advanced=True),
+    overhead=Stepper("Overhead", 0, 2, value=0, advanced=True),
 )
 def lifetime_explorer(
     load_model: int, server: int, order: str, migrate: int, proxy: int, overhead: int

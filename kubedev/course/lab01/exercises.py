@@ -91,7 +91,7 @@ def effective_request_exercise() -> Exercise:
             _case([(1, True), (6, False)], [2]),
             _case([(6, False), (1, True)], [2]),
         ],
-        size=_case_size,
+        sort_key=_case_size,
         hints=[
             "Go through `init_containers` in order. While each one runs, which other containers are running too?",
             "Keep two variables: the total of the sidecars that have started so far, and the largest total so far.",

@@ -52,8 +52,8 @@ def _capacity_and_allocatable(cluster: Cluster) -> tuple[int, int]:
     "registration",
     fault=Options("Bug", {"None": "none", "Not serving": "not serving", "No options method": "no options"}),
     resource=Options("Resource name", [GPU, "gpu", "kubernetes.io/gpu"]),
-    version=Options("API version", [VERSION, "v1alpha"], more=True),
-    devices=Slider("GPUs", 1, 64, value=4, more=True),
+    version=Options("API version", [VERSION, "v1alpha"], advanced=True),
+    devices=Slider("GPUs", 1, 64, value=4, advanced=True),
 )
 def registration_explorer(fault: str, resource: str, version: str, devices: int) -> Diagram:
     """Register a plugin that may have a bug, and draw its handshake with the kubelet."""

@@ -40,11 +40,11 @@ def _start_manual_plugin(cluster: Cluster) -> ManualPlugin:
 
 @lesson.add_explorer(
     "list-and-watch",
-    failure=Options("One GPU", {"Fails and recovers": "recovers", "Fails for good": "stays"}, more=True),
+    failure=Options("One GPU", {"Fails and recovers": "recovers", "Fails for good": "stays"}, advanced=True),
     returns_after=Options(
         "The plugin is back after", {"1 min": 60, "4 min": 240, "6 min": 360, "Never": 0}, value=360
     ),
-    devices=Slider("GPUs", 1, 64, value=4, more=True),
+    devices=Slider("GPUs", 1, 64, value=4, advanced=True),
 )
 def list_and_watch_explorer(failure: str, returns_after: int, devices: int) -> Diagram:
     """Draw a timeline in which a GPU fails and then the plugin exits.

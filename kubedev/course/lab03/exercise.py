@@ -74,7 +74,7 @@ def handle_update_exercise() -> Exercise:
         reference=_kubelet_update,
         random_case=_random_update,
         examples=[{"known": {GPU: {"healthy": {"d0"}, "unhealthy": set()}}, "resource": GPU, "devices": {}}],
-        size=lambda case: (not case["devices"], len(repr(case))),
+        sort_key=lambda case: (not case["devices"], len(repr(case))),
         may_mutate=True,
         describe=describe,
         hints=[

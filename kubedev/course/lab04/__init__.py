@@ -229,12 +229,12 @@ def frozen_plugin() -> Question:
     "allocation",
     needed=Stepper("GPUs requested", 1, 8, value=BUSY_NODE.needed),
     affinity=Options("NUMA affinity", AFFINITIES, value=BUSY_NODE.affinity),
-    in_use=Selection("In use", DEVICES, BUSY_NODE.in_use, more=True),
-    unhealthy=Selection("Unhealthy", DEVICES, BUSY_NODE.unhealthy, more=True),
-    preferred=Selection("Plugin prefers", DEVICES, more=True),
-    no_topology=Selection("NUMA node unknown", DEVICES, more=True),
-    reusable=Selection("Reusable (lab 07)", DEVICES, more=True),
-    preference_fails=Toggle("The plugin returns an error", more=True),
+    in_use=Selection("In use", DEVICES, BUSY_NODE.in_use, advanced=True),
+    unhealthy=Selection("Unhealthy", DEVICES, BUSY_NODE.unhealthy, advanced=True),
+    preferred=Selection("Plugin prefers", DEVICES, advanced=True),
+    no_topology=Selection("NUMA node unknown", DEVICES, advanced=True),
+    reusable=Selection("Reusable (lab 07)", DEVICES, advanced=True),
+    preference_fails=Toggle("The plugin returns an error", advanced=True),
 )
 def allocation_explorer(**values: Any) -> Diagram:
     """Draw how the kubelet picks GPUs on a node with eight GPUs."""
@@ -257,8 +257,8 @@ def preference_explorer(**values: Any) -> Diagram:
     gpus=Slider("GPUs", 1, 64, value=32),
     numa=Stepper("NUMA nodes", 1, 8, value=4),
     needed=Slider("GPUs requested", 1, 64, value=10),
-    in_use=Slider("GPUs in use", 0, 100, value=25, step=5, unit="%", more=True),
-    unhealthy=Slider("Unhealthy GPUs", 0, 100, value=10, step=5, unit="%", more=True),
+    in_use=Slider("GPUs in use", 0, 100, value=25, step=5, unit="%", advanced=True),
+    unhealthy=Slider("Unhealthy GPUs", 0, 100, value=10, step=5, unit="%", advanced=True),
 )
 def large_node_explorer(gpus: int, numa: int, needed: int, in_use: int, unhealthy: int) -> Diagram:
     """Draw how the kubelet picks GPUs on a node of any size, with NUMA node 0 as the affinity."""

@@ -139,7 +139,7 @@ def allocation_exercise() -> Exercise:
         count=100,
         ordered=False,
         judge=judge_choice,
-        size=lambda case: (len(_all_devices(case)), bool(case["preferred"]), case["needed"]),
+        sort_key=lambda case: (len(_all_devices(case)), bool(case["preferred"]), case["needed"]),
         describe=lambda _case, value: (
             "The kubelet rejects the pod."
             if value is None

@@ -51,8 +51,8 @@ def replicas_explorer(pod: str, policy: str) -> Diagram:
     "hints",
     request=Stepper("GPUs requested", 1, 6, value=2),
     in_use=Selection("GPUs in use", gpu_names(6), value=["d0"]),
-    unhealthy=Selection("Unhealthy GPUs", gpu_names(6), more=True),
-    without_topology=Selection("GPUs without topology", gpu_names(6), more=True),
+    unhealthy=Selection("Unhealthy GPUs", gpu_names(6), advanced=True),
+    without_topology=Selection("GPUs without topology", gpu_names(6), advanced=True),
 )
 def hints_explorer(
     request: int, in_use: frozenset[str], unhealthy: frozenset[str], without_topology: frozenset[str]
@@ -67,9 +67,9 @@ def hints_explorer(
     nodes=Stepper("NUMA nodes", 1, 8, value=4),
     gpus=Slider("GPUs", 1, 64, value=8),
     request=Slider("GPUs requested", 1, 64, value=3),
-    view=Options("Show", {"The hints": "hints", "Where the pod ends up": "placement"}, more=True),
-    in_use=Slider("GPUs in use", 0, 100, value=20, step=5, unit="%", more=True),
-    without_topology=Slider("GPUs without topology", 0, 100, step=5, unit="%", more=True),
+    view=Options("Show", {"The hints": "hints", "Where the pod ends up": "placement"}, advanced=True),
+    in_use=Slider("GPUs in use", 0, 100, value=20, step=5, unit="%", advanced=True),
+    without_topology=Slider("GPUs without topology", 0, 100, step=5, unit="%", advanced=True),
 )
 def large_machine_explorer(
     nodes: int, gpus: int, request: int, view: str, in_use: int, without_topology: int

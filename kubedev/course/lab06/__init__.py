@@ -56,8 +56,8 @@ def rejection_explorer(policy: str) -> Diagram:
     policy=Options("Policy", POLICIES, value="single-numa-node"),
     cpus=Stepper("CPUs", 0, 14, value=4),
     gpus=Stepper("GPUs", 1, 6, value=2),
-    in_use=Selection("GPUs in use", gpu_names(6), value=["d0"], more=True),
-    without_topology=Selection("GPUs without topology", gpu_names(6), more=True),
+    in_use=Selection("GPUs in use", gpu_names(6), value=["d0"], advanced=True),
+    without_topology=Selection("GPUs without topology", gpu_names(6), advanced=True),
 )
 def merge_explorer(
     policy: str, cpus: int, gpus: int, in_use: frozenset[str], without_topology: frozenset[str]
@@ -73,9 +73,9 @@ def merge_explorer(
     nodes=Stepper("NUMA nodes", 1, 8, value=8),
     cpus=Slider("CPUs requested", 0, 63, value=12),
     request=Slider("GPUs requested", 1, 64, value=6),
-    policy=Options("Policy", POLICIES, value="restricted", more=True),
-    gpus=Slider("GPUs", 1, 64, value=32, more=True),
-    in_use=Slider("GPUs in use", 0, 100, value=20, step=5, unit="%", more=True),
+    policy=Options("Policy", POLICIES, value="restricted", advanced=True),
+    gpus=Slider("GPUs", 1, 64, value=32, advanced=True),
+    in_use=Slider("GPUs in use", 0, 100, value=20, step=5, unit="%", advanced=True),
 )
 def large_machine_explorer(
     nodes: int, cpus: int, request: int, policy: str, gpus: int, in_use: int

@@ -168,9 +168,9 @@ def sidecar_first() -> Question:
     first=Options("Starts first", ["warmup", "embedder"]),
     warmup=Stepper("GPUs for warmup", 0, 6, value=3),
     main=Stepper("GPUs for main", 0, 6, value=1),
-    embedder=Stepper("GPUs for embedder", 0, 6, value=1, more=True),
-    kind=Options("embedder is", {"a sidecar": "sidecar", "a regular init container": "init"}, more=True),
-    gpus=Slider("Free GPUs on the node", 1, 64, value=6, more=True),
+    embedder=Stepper("GPUs for embedder", 0, 6, value=1, advanced=True),
+    kind=Options("embedder is", {"a sidecar": "sidecar", "a regular init container": "init"}, advanced=True),
+    gpus=Slider("Free GPUs on the node", 1, 64, value=6, advanced=True),
 )
 def reuse_explorer(first: str, warmup: int, main: int, embedder: int, kind: str, gpus: int) -> Diagram:
     """Draw the GPUs of a pod with two init containers, one of which may be a sidecar."""

@@ -95,7 +95,7 @@ def reuse_exercise() -> Exercise:
         ],
         count=50,
         ordered=False,
-        size=lambda case: (len(case["earlier"]), sum(len(devices) for _, devices in case["earlier"])),
+        sort_key=lambda case: (len(case["earlier"]), sum(len(devices) for _, devices in case["earlier"])),
         describe=lambda _case, value: (
             f"The next container may reuse {list_devices(value, 'GPU')}." if value else "Nothing is reusable."
         ),

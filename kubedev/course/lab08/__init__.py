@@ -191,7 +191,7 @@ def finished_init_container() -> Question:
     reboot=Options("Restart", {"the kubelet": False, "the whole node": True}, value=False),
     init_container=Toggle("Include the inference pod", value=True),
     plugin_returns=Toggle("The plugin comes back", value=True),
-    checkpoint=Options("Checkpoint file", ["intact", "corrupted", "missing"], value="intact", more=True),
+    checkpoint=Options("Checkpoint file", ["intact", "corrupted", "missing"], value="intact", advanced=True),
 )
 def restart_explorer(reboot: bool, init_container: bool, plugin_returns: bool, checkpoint: str) -> Diagram:
     """Restart the kubelet or reboot the whole node, and draw what happens."""

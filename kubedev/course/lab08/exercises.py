@@ -128,7 +128,7 @@ def restore_allocations_exercise() -> Exercise:
         ],
         judge=_judge,
         judge_note="Lists work as well as sets.",
-        size=lambda case: (not case["entries"], len(str(case))),
+        sort_key=lambda case: (not case["entries"], len(str(case))),
         hints=[
             "Each entry's `\"DeviceIDs\"` is a dict of lists. Add all of their IDs to the resource's set.",
             "What did the kubelet know about healthy devices in step 3 of the tour?",

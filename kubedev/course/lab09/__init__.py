@@ -66,7 +66,7 @@ def _format_count(number: int, noun: str) -> str:
     "one-node",
     cpus=Slider("CPUs for the pod", 1, 8, value=4),
     gpus=Slider("GPUs for the pod", 1, 5, value=2),
-    memory=Slider("Memory for the pod", 4, 64, value=16, step=4, unit="GiB", more=True),
+    memory=Slider("Memory for the pod", 4, 64, value=16, step=4, unit="GiB", advanced=True),
 )
 def one_node_explorer(cpus: int, gpus: int, memory: int) -> Diagram:
     """Show whether the first node of the main cluster has enough CPU, memory and GPUs for a pod."""
@@ -90,8 +90,8 @@ def one_node_explorer(cpus: int, gpus: int, memory: int) -> Diagram:
     "three-nodes",
     cpus=Slider("CPUs", 0, 8, value=4),
     gpus=Slider("GPUs", 0, 4, value=2),
-    memory=Slider("Memory", 0, 48, value=16, step=4, unit="GiB", more=True),
-    tainted=Selection("Tainted nodes", NODES, more=True),
+    memory=Slider("Memory", 0, 48, value=16, step=4, unit="GiB", advanced=True),
+    tainted=Selection("Tainted nodes", NODES, advanced=True),
 )
 def three_nodes_explorer(cpus: int, gpus: int, memory: int, tainted: frozenset[str]) -> Diagram:
     """Show whether a pod fits on each node, and the FailedScheduling message if it fits on none."""

@@ -83,7 +83,7 @@ def gpu_score_exercise() -> Exercise:
         count=40,
         judge=_judge,
         judge_note="",
-        size=lambda case: (not case["request"], case["allocatable"], case["requested"], case["request"]),
+        sort_key=lambda case: (not case["request"], case["allocatable"], case["requested"], case["request"]),
         hints=[
             "How many of the node's GPUs would be requested once the pod is there?",
             "Multiply by 100 before you divide, and use `//` to round down to a whole number.",

@@ -36,12 +36,12 @@ class Links:
         new_link = self._links[-1]
         widget.observe(lambda change: self._on_widget_change(new_link, change["new"]), "value")
 
-    def follow(self, done: Iterable[Action]) -> None:
+    def sync_widgets(self, performed: Iterable[Action]) -> None:
         """Update each widget from the latest action that matches its link.
 
-        `done` lists the actions performed so far.
+        `performed` lists all actions so far, oldest first.
         """
-        actions = list(done)
+        actions = list(performed)
         for widget, action, name in self._links:
             matching = (a for a in reversed(actions) if name in a and action.items() <= a.items())
             last = next(matching, None)

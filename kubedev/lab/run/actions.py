@@ -1,7 +1,7 @@
 """Actions on a cluster as plain data, such as `{"do": "set_health", "device": "d0", "healthy": False}`.
 
 A diagram's buttons send actions in this format, and a cluster records its method calls in it. The `@action` decorator
-registers a method as an action, `perform_action` runs an action, and `line_of_code` formats one as Python.
+registers a method as an action, `perform_action` runs an action, and `format_as_code` formats one as Python.
 """
 
 import inspect
@@ -19,9 +19,9 @@ __all__ = [
     "Actor",
     "RecordedAction",
     "action",
-    "allow",
-    "line_of_code",
+    "format_as_code",
     "perform_action",
+    "register_unrecorded",
 ]
 
 Action = Mapping[str, Any]
@@ -75,7 +75,7 @@ def action(method: Callable[Concatenate[S, P], R]) -> Callable[Concatenate[S, P]
     return cast(Callable[Concatenate[S, P], R], wrapper)
 
 
-def allow(method: Callable[..., Any]) -> None:
+def register_unrecorded(method: Callable[..., Any]) -> None:
     """Register a method as an action, but don't record its calls. This suits methods like `seek` and `reset`."""
     ACTIONS[method.__name__] = inspect.signature(method)
 
@@ -94,7 +94,7 @@ def perform_action(actor: object, action: Action) -> Any:
     signature = ACTIONS.get(str(name))
     if signature is None or not hasattr(actor, str(name)):
         choices = ", ".join(known for known in sorted(ACTIONS) if hasattr(actor, known))
-        raise ValueError(ui_text("action.unknown", there=choices, got=name))
+        raise ValueError(ui_text("action.unknown", choices=choices, got=name))
     arguments = {key: _coerce_argument(signature, key, value) for key, value in action.items() if key != "do"}
     try:
         signature.bind(actor, **arguments)
@@ -116,22 +116,22 @@ def _parameter_list(signature: inspect.Signature) -> str:
     return ", ".join(list(signature.parameters)[1:])
 
 
-def line_of_code(action: Action, of: str = "lab") -> str:
+def format_as_code(action: Action, variable: str = "lab") -> str:
     """Format an action as a Python method call, such as `cluster.advance(10)`.
 
-    `of` is the name of the variable that holds the cluster. Only the first argument is positional.
+    `variable` is the name of the variable that holds the cluster. Only the first argument is positional.
     """
     names = list(ACTIONS[action["do"]].parameters)[1:]
     parts = []
     for name, value in action.items():
         if name == "do":
             continue
-        text = f'"""\\\n{value}"""' if isinstance(value, str) and "\n" in value else _repr(value)
+        text = f'"""\\\n{value}"""' if isinstance(value, str) and "\n" in value else _format_argument(value)
         parts.append(text if names and name == names[0] else f"{name}={text}")
-    return f"{of}.{action['do']}({', '.join(parts)})"
+    return f"{variable}.{action['do']}({', '.join(parts)})"
 
 
-def _repr(value: Any) -> str:
+def _format_argument(value: Any) -> str:
     if isinstance(value, float) and value.is_integer():
         value = int(value)
     return f'"{value}"' if isinstance(value, str) and '"' not in value else repr(value)

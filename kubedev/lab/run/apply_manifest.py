@@ -108,10 +108,10 @@ def admit_manifest(
         else:
             objects.append(registered.pop(0) if isinstance(obj, Node) else obj)
     if rename:
-        objects = _with_free_names(objects, store)
+        objects = _with_unused_names(objects, store)
     loaded = replace(loaded, objects=tuple(objects))
     _check_names(loaded, store)
-    return replace(loaded, notes=(*loaded.notes, *_notes(loaded, policies)))
+    return replace(loaded, notes=(*loaded.notes, *_simulator_notes(loaded, policies)))
 
 
 def _admit_pod(pod: Pod, policies: Iterable[AdmissionPolicy], source: str) -> Pod:
@@ -130,26 +130,26 @@ def requested_node_resources(nodes: Iterable[Node], pods: Iterable[Pod]) -> Iter
         yield from ((node, name, node.capacity[name].value()) for name in requested if name in node.capacity)
 
 
-def _notes(loaded: Manifests, policies: Collection[AdmissionPolicy]) -> Iterator[str]:
+def _simulator_notes(loaded: Manifests, policies: Collection[AdmissionPolicy]) -> Iterator[str]:
     """Yield a note for each way in which the simulator treats these objects differently from a real cluster."""
     for name in sorted({missing_runtime_class(pod, policies) for pod in loaded.pods} - {""}):
         yield ui_text("apply.no-runtime-class", name=name)
-    for node, resource, number in requested_node_resources(loaded.nodes, loaded.pods):
-        if number > MAX_DEVICES:
-            values = {"node": node.name, "resource": resource, "count": number, "most": MAX_DEVICES}
-            yield ui_text("apply.stand-in", **values)
+    for node, resource, device_count in requested_node_resources(loaded.nodes, loaded.pods):
+        if device_count > MAX_DEVICES:
+            values = {"node": node.name, "resource": resource, "count": device_count, "limit": MAX_DEVICES}
+            yield ui_text("apply.too-many-devices", **values)
 
 
-def _check_object_count(number: int, source: str) -> None:
-    if number > MAX_OBJECTS:
-        raise ManifestError(source, 0, ui_text("apply.too-many", most=MAX_OBJECTS, count=number))
+def _check_object_count(object_count: int, source: str) -> None:
+    if object_count > MAX_OBJECTS:
+        raise ManifestError(source, 0, ui_text("apply.too-many", limit=MAX_OBJECTS, count=object_count))
 
 
 def _check_containers(pods: Iterable[Pod], source: str) -> None:
     for pod in pods:
-        number = len(pod.init_containers) + len(pod.containers)
-        if number > MAX_CONTAINERS:
-            values = {"pod": pod.name, "most": MAX_CONTAINERS, "count": number}
+        container_count = len(pod.init_containers) + len(pod.containers)
+        if container_count > MAX_CONTAINERS:
+            values = {"pod": pod.name, "limit": MAX_CONTAINERS, "count": container_count}
             raise ManifestError(source, 0, ui_text("apply.too-many-containers", **values))
 
 
@@ -196,7 +196,7 @@ def read_text(manifest: str | Path, source: str = "") -> tuple[str, str]:
         raise ManifestError(source, 0, str(error)) from None
 
 
-def _with_free_names(objects: Iterable[Any], store: Store) -> list[Any]:
+def _with_unused_names(objects: Iterable[Any], store: Store) -> list[Any]:
     taken = {(pod.namespace, pod.name) for pod in store.pods.values()}
 
     def with_free_name(obj: Any) -> Any:

@@ -34,22 +34,22 @@ MAX_ACTIONS = 1000
 
 Mode = Literal["live", "replay", "fork"]
 if TYPE_CHECKING:
-    Shown = Mode  # Tab completion (jedi) breaks on a property that is annotated with a Literal.
+    ModeAlias = Mode  # Tab completion (jedi) breaks on a property that is annotated with a Literal.
 
 
 class Branches:
     """A base class that posts events to a simulation, moves through its history, and records the user's actions.
 
     `make_world` returns a new `World`, which is the object that runs the plugins and containers of a live run.
-    `real` is true if those are real processes. `beginning` lists the events that every run starts with.
+    `real` is true if those are real processes. `initial_events` lists the events that every run starts with.
     """
 
     def __init__(
-        self, name: str, make_world: Callable[[], World], beginning: Sequence[e.Event], real: bool
+        self, name: str, make_world: Callable[[], World], initial_events: Sequence[e.Event], real: bool
     ) -> None:
         self.name, self._real = name, real
         self._actions: WeakKeyDictionary[Simulation, tuple[RecordedAction, ...]] = WeakKeyDictionary()
-        self._make_world, self._initial_events = make_world, beginning
+        self._make_world, self._initial_events = make_world, initial_events
         self._listeners: list[Callable[[], None]] = []
         self._replay_step: int | None = None
         self._fork: Simulation | None = None
@@ -95,7 +95,7 @@ class Branches:
         return self.history[self.position].state
 
     @property
-    def mode(self) -> "Shown":
+    def mode(self) -> "ModeAlias":
         """The cluster's mode.
 
         It is "replay" if the cluster is rewound, "fork" on a branch of the history, or else "live".
@@ -123,7 +123,7 @@ class Branches:
         """The object that manages the live run's sockets and processes. Raises ClusterError in a replay or a fork."""
         if self.mode != "live":
             raise ClusterError(
-                "this needs the live run, but an earlier step is shown. Call back_to_live() first"
+                "this doesn't work while the cluster is rewound or in a fork. Call back_to_live() first"
             )
         self.resume()
         return self._world
@@ -261,7 +261,7 @@ class Branches:
         history = self.history.fork(self.position)
         self._shut_down()
         self._fork = self._forked_at = self._replay_step = None
-        self._revive(history)
+        self._restart_from(history)
         self.wait()
         self._actions[self.simulation] = (*earlier, RecordedAction(step, {"do": "go_live"}))
 
@@ -291,7 +291,7 @@ class Branches:
         with self._suspend_lock:
             if self.suspended:
                 history = self._live.history
-                self._revive(history.fork(len(history) - 1))
+                self._restart_from(history.fork(len(history) - 1))
 
     def reset(self) -> None:
         """Stop everything and start over with an empty history."""
@@ -377,7 +377,7 @@ class Branches:
         new_simulation.wait()
         return new_simulation
 
-    def _revive(self, history: History) -> None:
+    def _restart_from(self, history: History) -> None:
         """Start a new live run from the end of a history, and restart its plugins and containers."""
         history.append(e.WentLive())
         self._world = self._make_world()

@@ -8,7 +8,7 @@ from kubedev.cluster import events as e
 from kubedev.deviceplugin.dra_driver import Value, with_attributes
 from kubedev.lab.run.actions import action
 from kubedev.lab.run.branches import Branches
-from kubedev.lab.run.lookup import find_pod, plugin_key
+from kubedev.lab.run.lookup import find_plugin_key, find_pod
 from kubedev.lab.tables import Rows
 from kubedev.scheduler.context import Context
 from kubedev.scheduler.dra.allocator import Allocator
@@ -47,33 +47,37 @@ class DRAActions(Branches):
 
         Raises ValueError if DRA is off, the plugin isn't running, or an attribute's name is invalid.
         """
-        where, name = plugin_key(self.state, resource, node)
-        if CLAIMS_GATE not in self.state.kubelets[where].config.all_switches:
+        target_node, name = find_plugin_key(self.state, resource, node)
+        if CLAIMS_GATE not in self.state.kubelets[target_node].config.all_switches:
             raise ValueError(ui_text("claims.gate", gate=CLAIMS_GATE))
-        devices = with_attributes(self.state.plugins[where, name].devices, attributes or {}, capacity or {})
-        self.do(e.DriverLaunched(where, name, devices))
+        devices = with_attributes(
+            self.state.plugins[target_node, name].devices, attributes or {}, capacity or {}
+        )
+        self.do(e.DriverLaunched(target_node, name, devices))
 
     def explain_claims(self, pod: str) -> Rows:
         """Return a table of the devices that the scheduler examines for a pod's claims, with the result for each.
 
         This doesn't allocate anything. Raises KeyError for an unknown pod.
         """
-        heads = [ui_text(f"claims.{head}") for head in ("node", "claim", "request", "device", "said")]
+        headings = [
+            ui_text(f"claims.{column}") for column in ("node", "claim", "request", "device", "result")
+        ]
         allocator = self._claim_allocator(pod)
         if isinstance(allocator, str):
-            return Rows(heads, [("", "", "", "", allocator)])
+            return Rows(headings, [("", "", "", "", allocator)])
         rows: list[tuple[str, ...]] = []
         for node in self.state.store.nodes.values():
             try:
                 allocation = allocator.allocate(node)
             except AllocationError as error:
-                return Rows(heads, [*rows, (node.name, "", "", "", str(error))])
+                return Rows(headings, [*rows, (node.name, "", "", "", str(error))])
             rows += [_row(node.name, step) for step in allocation.looks()]
             if not allocation.steps:
                 rows.append((node.name, "", "", "", ui_text("claims.no-devices")))
             if allocation.left_out:
                 rows.append((node.name, "", "", "", ui_text("claims.left-out", count=allocation.left_out)))
-        return Rows(heads, rows)
+        return Rows(headings, rows)
 
     def try_claims(self, pod: str) -> list[Allocation]:
         """Return the data behind `explain_claims`, with one result for each node.
@@ -106,19 +110,19 @@ def _describe_step(step: Step) -> str:
     """Return a sentence that says what the allocator decided about one device."""
     match step.look, step.why:
         case StepOutcome.NOT_SELECTED, SelectorMismatch(name, number, expression) if expression:
-            key = "claims.class-says-no" if name else "claims.request-says-no"
+            key = "claims.class-mismatch" if name else "claims.request-mismatch"
             return ui_text(key, name=name, number=number, expression=expression)
         case StepOutcome.NOT_SELECTED, _:
             return ui_text("claims.unknown-kind")
         case StepOutcome.CONSTRAINED, ConstraintMismatch(_, attribute, _, None):
             return ui_text("claims.no-attribute", attribute=attribute)
         case StepOutcome.CONSTRAINED, ConstraintMismatch(_, attribute, so_far, found):
-            values = {"so_far": _value(so_far), "found": _value(found)}
+            values = {"so_far": _format_attribute(so_far), "found": _format_attribute(found)}
             return ui_text("claims.not-shared", attribute=attribute, **values)
     return ui_text(f"claims.{step.look.name.lower().replace('_', '-')}")
 
 
-def _value(attribute: DeviceAttribute | None) -> str:
+def _format_attribute(attribute: DeviceAttribute | None) -> str:
     """Format an attribute's value, with CEL's spelling of booleans."""
     value = attribute.value if attribute is not None else None
     return str(value).lower() if isinstance(value, bool) else str(value)

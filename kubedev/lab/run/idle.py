@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any, Protocol
 
-__all__ = ["IDLE_TIMEOUT", "Idle", "Suspendable", "follow", "seen"]
+__all__ = ["IDLE_TIMEOUT", "ActivityTracker", "Suspendable", "record_activity", "start_tracking"]
 
 IDLE_TIMEOUT = 600.0
 """The number of seconds without activity after which clusters are suspended."""
@@ -27,63 +27,65 @@ class Suspendable(Protocol):
         ...
 
 
-class Idle:
+class ActivityTracker:
     """Tracks when the notebook was last active, and whether a cell is running.
 
-    `labs` is a function that returns the running clusters.
+    `running_clusters` is a function that returns the running clusters.
     """
 
     def __init__(
-        self, labs: Callable[[], Iterable[Suspendable]], clock: Callable[[], float] = time.monotonic
+        self,
+        running_clusters: Callable[[], Iterable[Suspendable]],
+        clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._running_clusters, self._clock = labs, clock
+        self._running_clusters, self._clock = running_clusters, clock
         self._last_activity, self._cell_running = clock(), True
 
-    def seen(self) -> None:
+    def record_activity(self) -> None:
         """Record activity now."""
         self._last_activity = self._clock()
 
-    def begins(self, *_: Any) -> None:
+    def on_cell_start(self, *_: Any) -> None:
         """Record that a cell has started."""
         self._cell_running = True
 
-    def ends(self, *_: Any) -> None:
+    def on_cell_end(self, *_: Any) -> None:
         """Record that a cell has finished."""
         self._cell_running = False
-        self.seen()
+        self.record_activity()
 
-    def ask(self) -> None:
+    def suspend_if_idle(self) -> None:
         """Suspend all clusters if no cell is running and there has been no activity for `IDLE_TIMEOUT` seconds."""
         if not self._cell_running and self._clock() - self._last_activity >= IDLE_TIMEOUT:
-            for lab in self._running_clusters():
-                lab.suspend()
+            for cluster in self._running_clusters():
+                cluster.suspend()
 
 
-_trackers: list[Idle] = []
+_trackers: list[ActivityTracker] = []
 
 
-def seen() -> None:
+def record_activity() -> None:
     """Record activity in this kernel's notebook."""
-    for idle in _trackers:
-        idle.seen()
+    for tracker in _trackers:
+        tracker.record_activity()
 
 
-def follow(labs: Callable[[], Iterable[Suspendable]]) -> None:
-    """Start checking for inactivity. `labs` is a function that returns the clusters to suspend.
+def start_tracking(running_clusters: Callable[[], Iterable[Suspendable]]) -> None:
+    """Start checking for inactivity. `running_clusters` is a function that returns the clusters to suspend.
 
     This does nothing if there is no browser page, as in a script or in `kubedev run`.
     """
     shell: Any = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
     if _trackers or shell is None or not os.environ.get("JPY_SESSION_NAME"):
         return
-    idle = Idle(labs)
-    _trackers.append(idle)
-    shell.events.register("pre_run_cell", idle.begins)
-    shell.events.register("post_run_cell", idle.ends)
-    threading.Thread(target=_check_periodically, args=(idle,), name="kubedev idle", daemon=True).start()
+    tracker = ActivityTracker(running_clusters)
+    _trackers.append(tracker)
+    shell.events.register("pre_run_cell", tracker.on_cell_start)
+    shell.events.register("post_run_cell", tracker.on_cell_end)
+    threading.Thread(target=_check_periodically, args=(tracker,), name="kubedev idle", daemon=True).start()
 
 
-def _check_periodically(idle: Idle) -> None:
+def _check_periodically(tracker: ActivityTracker) -> None:
     while True:
         time.sleep(CHECK_INTERVAL)
-        idle.ask()
+        tracker.suspend_if_idle()

@@ -36,13 +36,13 @@ def kubelet_config(
             f"the cluster's version is {cluster_version}, but its config is for {config_version}. "
             "Remove one of the two."
         )
-    machine = replace(base_config, version=cluster_version.name)
+    machine_config = replace(base_config, version=cluster_version.name)
     if config and not isinstance(config, str | Path | KubeletConfig):
         raise TypeError(f"config must be a KubeletConfig, a path or YAML text, not {type(config).__name__}")
     if isinstance(config, str | Path):
         text, source = read_text(config)
-        return load_kubelet_configuration(text, source, machine)
-    return KubeletConfiguration(machine)
+        return load_kubelet_configuration(text, source, machine_config)
+    return KubeletConfiguration(machine_config)
 
 
 def kubelet_readers(machine: KubeletConfig) -> dict[tuple[str, str], Reader]:

@@ -10,13 +10,13 @@ from kubedev.core.holdings import who_holds
 
 __all__ = [
     "devices_of",
+    "find_plugin_key",
     "find_pod",
-    "known_node",
     "matching_taints",
-    "node_name",
-    "plugin_key",
-    "read_devices",
-    "read_taint",
+    "parse_taint",
+    "resolve_kubelet_name",
+    "resolve_node_name",
+    "validate_devices",
 ]
 
 
@@ -37,7 +37,7 @@ def devices_of(state: ClusterState, pod: Pod) -> tuple[str, ...]:
     return tuple(sorted({holding.device for holding in holdings if holding.pod_uid == pod.uid}))
 
 
-def node_name(state: ClusterState, node: str) -> str:
+def resolve_kubelet_name(state: ClusterState, node: str) -> str:
     """Return the name of a node that has a kubelet, by default the first one. Raises ValueError if it is unknown."""
     if not state.kubelets or (node and node not in state.kubelets):
         names = ", ".join(state.kubelets) or "none"
@@ -45,7 +45,7 @@ def node_name(state: ClusterState, node: str) -> str:
     return node or next(iter(state.kubelets))
 
 
-def plugin_key(state: ClusterState, resource: str = "", node: str = "") -> tuple[str, str]:
+def find_plugin_key(state: ClusterState, resource: str = "", node: str = "") -> tuple[str, str]:
     """Return the node and name of the first running plugin that matches. An empty argument matches anything.
 
     Raises ValueError if no running plugin matches.
@@ -58,7 +58,7 @@ def plugin_key(state: ClusterState, resource: str = "", node: str = "") -> tuple
     raise ValueError(f"that device plugin isn't running, so start it first (running plugins: {names})")
 
 
-def read_devices(devices: Iterable[Device]) -> tuple[Device, ...]:
+def validate_devices(devices: Iterable[Device]) -> tuple[Device, ...]:
     """Return the devices as a tuple. Raises ValueError if any of them isn't a Device."""
     found = tuple(devices) if isinstance(devices, Iterable) else (devices,)
     invalid = [device for device in found if not isinstance(device, Device)]
@@ -69,10 +69,10 @@ def read_devices(devices: Iterable[Device]) -> tuple[Device, ...]:
     return found
 
 
-EFFECTS = ("NoSchedule", "PreferNoSchedule", "NoExecute")
+TAINT_EFFECTS = ("NoSchedule", "PreferNoSchedule", "NoExecute")
 
 
-def known_node(state: ClusterState, node: str) -> str:
+def resolve_node_name(state: ClusterState, node: str) -> str:
     """Return the name of a Node in the API server, by default the first one. Raises ValueError if it is unknown."""
     nodes = state.store.nodes
     if not nodes or (node and node not in nodes):
@@ -80,7 +80,7 @@ def known_node(state: ClusterState, node: str) -> str:
     return node or next(iter(nodes))
 
 
-def read_taint(text: str) -> Taint:
+def parse_taint(text: str) -> Taint:
     """Parse a taint in kubectl's syntax, which is `key=value:Effect` or `key:Effect`.
 
     Go source: `pkg/cmd/taint/utils.go: parseTaint`.
@@ -89,9 +89,9 @@ def read_taint(text: str) -> Taint:
     key, _, value = pair.partition("=")
     if not key or text.count(":") != 1 or pair.count("=") > 1:
         raise ValueError(f"invalid taint spec: {text}; expected key=value:Effect or key:Effect")
-    if effect not in EFFECTS:
+    if effect not in TAINT_EFFECTS:
         raise ValueError(
-            f"invalid taint effect: {effect}, unsupported taint effect; expected one of {', '.join(EFFECTS)}"
+            f"invalid taint effect: {effect}, unsupported taint effect; expected one of {', '.join(TAINT_EFFECTS)}"
         )
     return Taint(key, value, effect)
 

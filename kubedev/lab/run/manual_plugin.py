@@ -39,7 +39,7 @@ class ManualPlugin:
     """
 
     __slots__ = (
-        "_clients",
+        "_client_ids",
         "_cluster",
         "_devices",
         "_methods",
@@ -67,10 +67,10 @@ class ManualPlugin:
         self.resource, self.version = resource, version
         self._require_strings()
         self._cluster, self._node, self._socket = cluster, node, socket
-        self._devices = _read_devices(devices)
+        self._devices = _parse_devices(devices)
         self._methods = [method for method in METHODS if method not in without]
         self._server: Server | None = None
-        self._clients: set[int] = set()
+        self._client_ids: set[int] = set()
         self._should_restore = False
 
     def __repr__(self) -> str:
@@ -95,7 +95,7 @@ class ManualPlugin:
         if self._server is not None and self.socket in world.files(self.node):
             return
         self.stop()
-        server = world.server(self.node, self.socket, self._state, self._methods)
+        server = world.server(self.node, self.socket, self._as_plugin, self._methods)
         server.start()
         self._server = server
 
@@ -128,7 +128,7 @@ class ManualPlugin:
                     set(self._connections_opened(since)) & set(self._connections_with_response(since))
                 )
             )
-            self._clients.update(self._connections_opened(since))
+            self._client_ids.update(self._connections_opened(since))
         self._cluster.wait()
         return str(errors[0] or "OK")
 
@@ -142,12 +142,14 @@ class ManualPlugin:
             ClusterError: If the kubelet has no stream open to this plugin.
             ValueError: If `devices` is neither a number nor a dict of strings.
         """
-        device_list, server = _read_devices(devices), self._streaming_server()
-        since, streams = len(self._cluster.history), self._streams(self._cluster.state)
+        device_list, server = _parse_devices(devices), self._streaming_server()
+        since, streams = len(self._cluster.history), self._open_stream_ids(self._cluster.state)
         self._devices = device_list
         server.changed()
         self._cluster.wait(
-            lambda state: streams & self._streams(state) <= set(self._connections_with_response(since))
+            lambda state: (
+                streams & self._open_stream_ids(state) <= set(self._connections_with_response(since))
+            )
         )
         self._cluster.wait()
 
@@ -180,7 +182,7 @@ class ManualPlugin:
         `before` is the cluster's last state before it was suspended.
         """
         restore = self._should_restore and self._cluster.mode == "live" and self.node in before.kubelets
-        streams = self._streams(before) if restore else set()
+        streams = self._open_stream_ids(before) if restore else set()
         self._reset_connections()
         if not restore:
             return
@@ -196,9 +198,9 @@ class ManualPlugin:
             self.resource, self.version = current_settings
 
     def _reset_connections(self) -> None:
-        self._clients, self._should_restore = set(), False
+        self._client_ids, self._should_restore = set(), False
 
-    def _state(self) -> Plugin:
+    def _as_plugin(self) -> Plugin:
         return Plugin(self.resource, self._devices, DevicePluginOptions())
 
     def _require_strings(self) -> None:
@@ -209,22 +211,22 @@ class ManualPlugin:
 
     def _streaming_server(self) -> Server:
         self._cluster.world  # noqa: B018 - resumes a suspended cluster, and raises in a fork
-        if self._server is None or not self._streams(self._cluster.state):
+        if self._server is None or not self._open_stream_ids(self._cluster.state):
             raise ClusterError(
                 "the kubelet has no stream open to this plugin. Call serve() and register() first"
             )
         return self._server
 
-    def _streams(self, state: ClusterState) -> set[int]:
+    def _open_stream_ids(self, state: ClusterState) -> set[int]:
         """Return the kubelet's IDs for its connections to this plugin that have an open stream."""
         return {
             client
             for client, endpoint in state.kubelets[self.node].devices.connections.items()
-            if client in self._clients and endpoint.phase in ("connected", "superseded")
+            if client in self._client_ids and endpoint.phase in ("connected", "superseded")
         }
 
     def _wait_until_disconnected(self) -> None:
-        self._cluster.wait(lambda state: not self._streams(state))
+        self._cluster.wait(lambda state: not self._open_stream_ids(state))
         self._cluster.wait()
 
     def _connections_opened(self, since: int) -> Iterator[int]:
@@ -248,7 +250,7 @@ class ManualPlugin:
                     yield client
 
 
-def _read_devices(devices: Devices) -> tuple[Device, ...]:
+def _parse_devices(devices: Devices) -> tuple[Device, ...]:
     if isinstance(devices, int):
         return make_devices(devices)
     if not isinstance(devices, Mapping) or not all(

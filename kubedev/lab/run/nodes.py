@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 from kubedev.cluster import events as e
 from kubedev.lab.run.actions import action
 from kubedev.lab.run.branches import Branches
-from kubedev.lab.run.lookup import known_node, matching_taints, node_name, read_taint
+from kubedev.lab.run.lookup import matching_taints, parse_taint, resolve_kubelet_name, resolve_node_name
 
 if TYPE_CHECKING:
     from kubedev.views.drawing import Diagram
@@ -26,7 +26,7 @@ class NodeActions(Branches):
         Raises:
             ValueError: If the node doesn't exist.
         """
-        self.do(e.NodePatched(known_node(self.state, node), unschedulable=True))
+        self.do(e.NodePatched(resolve_node_name(self.state, node), unschedulable=True))
 
     @action
     def uncordon(self, node: str = "") -> None:
@@ -38,7 +38,7 @@ class NodeActions(Branches):
         Raises:
             ValueError: If the node doesn't exist.
         """
-        self.do(e.NodePatched(known_node(self.state, node), unschedulable=False))
+        self.do(e.NodePatched(resolve_node_name(self.state, node), unschedulable=False))
 
     @action
     def taint(self, taint: str, node: str = "") -> None:
@@ -51,7 +51,7 @@ class NodeActions(Branches):
         Raises:
             ValueError: If the taint is malformed or the node doesn't exist.
         """
-        self.do(e.NodePatched(known_node(self.state, node), add=(read_taint(taint),)))
+        self.do(e.NodePatched(resolve_node_name(self.state, node), add=(parse_taint(taint),)))
 
     @action
     def label(self, label: str, node: str = "") -> None:
@@ -67,7 +67,7 @@ class NodeActions(Branches):
         key, separator, value = label.partition("=")
         if not (key and separator):
             raise ValueError(f"expected a label as key=value, got {label!r}")
-        self.do(e.NodePatched(known_node(self.state, node), labels={key: value}))
+        self.do(e.NodePatched(resolve_node_name(self.state, node), labels={key: value}))
 
     @action
     def untaint(self, taint: str, node: str = "") -> None:
@@ -81,7 +81,7 @@ class NodeActions(Branches):
         Raises:
             ValueError: If no taint matches or the node doesn't exist.
         """
-        name = known_node(self.state, node)
+        name = resolve_node_name(self.state, node)
         self.do(e.NodePatched(name, remove=matching_taints(self.state.store.nodes[name], taint)))
 
     @action
@@ -96,7 +96,7 @@ class NodeActions(Branches):
         Raises:
             ValueError: If the node doesn't exist.
         """
-        self.do(e.NodeDeleted(known_node(self.state, node)))
+        self.do(e.NodeDeleted(resolve_node_name(self.state, node)))
 
     @action
     def silence_kubelet(self, node: str = "", silent: bool = True) -> None:
@@ -109,7 +109,7 @@ class NodeActions(Branches):
         Raises:
             ValueError: If the node doesn't exist.
         """
-        self.do(e.KubeletSilenced(node_name(self.state, node), silent))
+        self.do(e.KubeletSilenced(resolve_kubelet_name(self.state, node), silent))
 
     @action
     def restart_kubelet(self, node: str = "", reboot: bool = False, checkpoint: str | None = None) -> None:
@@ -124,7 +124,7 @@ class NodeActions(Branches):
         Raises:
             ValueError: If the node doesn't exist.
         """
-        self.do(e.KubeletStopped(node_name(self.state, node), reboot, checkpoint=checkpoint))
+        self.do(e.KubeletStopped(resolve_kubelet_name(self.state, node), reboot, checkpoint=checkpoint))
 
     def last_restart(self, resource: str = "", node: str = "") -> "Diagram":
         """Return a diagram of a kubelet's latest restart.
@@ -140,4 +140,4 @@ class NodeActions(Branches):
         from kubedev.views.diagrams.restart_timeline import draw_restart
 
         history = self.history.fork(self.position)
-        return draw_restart(read_restart(history, node_name(self.state, node), resource))
+        return draw_restart(read_restart(history, resolve_kubelet_name(self.state, node), resource))

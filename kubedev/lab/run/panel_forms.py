@@ -7,10 +7,10 @@ from kubedev.api.manifests import Manifests
 from kubedev.lab.run.panel_state import PanelState
 from kubedev.views.texts import ui_text
 
-__all__ = ["forms", "note_on_manifest", "note_on_plugin"]
+__all__ = ["build_forms", "note_on_manifest", "note_on_plugin"]
 
 
-def forms(samples: Mapping[str, str] | None = None) -> dict[str, Any]:
+def build_forms(samples: Mapping[str, str] | None = None) -> dict[str, Any]:
     """Return the forms, keyed by the name of the action that opens each one.
 
     `samples` has the text of each sample manifest that the user can start from, by name.

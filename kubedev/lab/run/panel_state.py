@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 __all__ = ["PanelState"]
 
 
-class Follower(Protocol):
+class AttachedDiagram(Protocol):
     """The part of a diagram that its cluster needs. `sleep` stops the diagram's updates."""
 
     def sleep(self) -> None: ...
@@ -27,10 +27,10 @@ class Follower(Protocol):
 class PanelState(Branches):
     """A mixin of `Cluster` with the private members that `kubedev.lab.panel` reads."""
 
-    _panel: Follower | None = None  # The diagram that is following this cluster.
+    _panel: AttachedDiagram | None = None  # The diagram that is following this cluster.
     _shown_as_closed = False
     _diagram_rewinds = False  # Whether stepping through the diagram also rewinds the cluster.
-    _variable = "cluster"  # The name that the diagram uses when it shows actions as code.
+    _variable_name = "cluster"  # The name that the diagram uses when it shows actions as code.
 
     @cached_property
     def _sample_texts(self) -> dict[str, str]:
@@ -39,7 +39,7 @@ class PanelState(Branches):
         return {name: path.read_text("utf-8", errors="replace") for name, path in paths if path.is_file()}
 
     @property
-    def _samples(self) -> tuple[str, ...]:
+    def _sample_names(self) -> tuple[str, ...]:
         return tuple(self._sample_texts)
 
     def _reopen(self) -> None:

@@ -16,25 +16,25 @@ QUIET_SECONDS = 0.1
 
 
 class Player:
-    """Calls `show` after each change to the cluster `lab`.
+    """Calls `redraw` after each change to a cluster.
 
-    A diagram has one frame for each message in the cluster's history. `show(True)` should draw all new frames, and
-    `show(False)` only the newest one.
+    A diagram has one frame for each message in the cluster's history. `redraw(True)` should draw all new frames, and
+    `redraw(False)` only the newest one.
 
     If `paced` is true, the page plays every frame in order, so all frames are always drawn. Otherwise, the newest frame
     is drawn first, and the skipped frames follow once the cluster stops changing.
     """
 
-    def __init__(self, lab: Branches, show: Callable[[bool], None], paced: bool) -> None:
-        self.lab = lab
-        self._show, self._paced = show, paced
+    def __init__(self, cluster: Branches, redraw: Callable[[bool], None], paced: bool) -> None:
+        self.cluster = cluster
+        self._redraw, self._paced = redraw, paced
         self._stopped, self._has_changed = threading.Event(), threading.Event()
         self._update_queued = False
         self._loop: Loop[None] = Loop(self._update, "kubedev player")
 
     def start(self) -> None:
         """Start watching."""
-        self._unsubscribe = self.lab.listen(self._on_change)
+        self._unsubscribe = self.cluster.listen(self._on_change)
         self._on_change()
         self._loop.start()
 
@@ -44,12 +44,12 @@ class Player:
         return self._stopped.is_set()
 
     def stop(self) -> None:
-        """Show the current state, and stop watching."""
+        """Draw the current state, and stop watching."""
         self._stopped.set()
         self._has_changed.set()
         self._unsubscribe()
         self._loop.close(timeout=2)
-        self._show(True)
+        self._redraw(True)
 
     def _on_change(self) -> None:
         self._has_changed.set()
@@ -64,15 +64,15 @@ class Player:
         self._has_changed.clear()
         newest_first = self._loop.threaded and not self._paced
         if not self.stopped:
-            self._show(not newest_first)
+            self._redraw(not newest_first)
         if newest_first and not (self._has_changed.wait(QUIET_SECONDS) or self.stopped):
-            self._show(True)
+            self._redraw(True)
 
     def _settle(self) -> None:
         """Wait briefly for the cluster to become idle."""
         self._has_changed.clear()
         deadline = time.monotonic() + SETTLE_TIMEOUT
-        while not (self.lab.state.idle or self.stopped):
+        while not (self.cluster.state.idle or self.stopped):
             remaining = deadline - time.monotonic()
             if remaining <= 0:
                 return

@@ -20,7 +20,7 @@ from kubedev.core.custom_plugin import CustomPlugin
 from kubedev.core.plugin import make_devices
 from kubedev.lab.run.actions import action
 from kubedev.lab.run.branches import Branches
-from kubedev.lab.run.lookup import node_name, plugin_key, read_devices
+from kubedev.lab.run.lookup import find_plugin_key, resolve_kubelet_name, validate_devices
 from kubedev.lab.run.manual_plugin import Devices, ManualPlugin
 from kubedev.lab.run.served_plugin import ServedPlugin
 from kubedev.wire.timeout import with_timeout
@@ -69,8 +69,8 @@ class PluginActions(Branches):
         Raises:
             ValueError: If the node doesn't exist, or `devices` or `numa` is invalid.
         """
-        target_node = node_name(self.state, node)
-        device_list = make_devices(devices, numa) if isinstance(devices, int) else read_devices(devices)
+        target_node = resolve_kubelet_name(self.state, node)
+        device_list = make_devices(devices, numa) if isinstance(devices, int) else validate_devices(devices)
         options = DevicePluginOptions(pre_start, preferred_allocation)
         plugin_name = f"{resource}#{name}" if name else resource
         self.do(e.PluginLaunched(target_node, plugin_name, device_list, options, registers_again))
@@ -86,7 +86,7 @@ class PluginActions(Branches):
         Raises:
             ValueError: If no such plugin is running.
         """
-        self.do(e.PluginKilled(*plugin_key(self.state, resource, node)))
+        self.do(e.PluginKilled(*find_plugin_key(self.state, resource, node)))
 
     @action
     def set_health(self, device: str, healthy: bool, resource: str = "", node: str = "") -> None:
@@ -101,7 +101,7 @@ class PluginActions(Branches):
         Raises:
             ValueError: If no such plugin is running, or it doesn't have the device.
         """
-        key = plugin_key(self.state, resource, node)
+        key = find_plugin_key(self.state, resource, node)
         known = [d.id for d in self.state.plugins[key].devices]
         if device not in known:
             raise ValueError(f"{key[1]} has no device {device!r} (its devices: {', '.join(known) or 'none'})")
@@ -120,7 +120,7 @@ class PluginActions(Branches):
         Raises:
             ValueError: If no such plugin is running, or it has no such device to drop or add back.
         """
-        key = plugin_key(self.state, resource, node)
+        key = find_plugin_key(self.state, resource, node)
         plugin = self.state.plugins[key]
         ids = [d.id for d in (plugin.left_out if listed else plugin.devices)]
         if device not in ids:
@@ -145,7 +145,7 @@ class PluginActions(Branches):
                 `get_device_plugin_options` or `list_and_watch` fails. In that case nothing is started.
             ClusterError: If the cluster is rewound or in a fork.
         """
-        target_node = node_name(self.state, node)
+        target_node = resolve_kubelet_name(self.state, node)
         custom = CustomPlugin(
             plugin if isinstance(plugin, type) else lambda: plugin, with_timeout(_METHOD_TIMEOUT)
         )
@@ -186,7 +186,7 @@ class PluginActions(Branches):
             ValueError: If the node doesn't exist, or `devices` or `without` is invalid.
             ClusterError: If the cluster is rewound or in a fork.
         """
-        target_node = node_name(self.state, node)
+        target_node = resolve_kubelet_name(self.state, node)
         taken = {*self.sockets(target_node), *(plugin.socket for plugin in self.manual_plugins(target_node))}
         stem = re.sub(r"[^a-z0-9]", "", str(resource).rpartition("/")[2].lower())[:20] or "plugin"
         names = (f"{stem}.sock" if n == 1 else f"{stem}-{n}.sock" for n in count(1))
@@ -212,7 +212,7 @@ class PluginActions(Branches):
         Raises:
             ValueError: If the node doesn't exist.
         """
-        target_node = node_name(self.state, node)
+        target_node = resolve_kubelet_name(self.state, node)
         return [plugin for plugin in self._manual_plugins if plugin.node == target_node]
 
     def sockets(self, node: str = "") -> list[str]:
@@ -225,7 +225,11 @@ class PluginActions(Branches):
             ValueError: If the node doesn't exist.
             ClusterError: If the cluster is rewound or in a fork.
         """
-        return [name for name in self.world.files(node_name(self.state, node)) if name.endswith(".sock")]
+        return [
+            name
+            for name in self.world.files(resolve_kubelet_name(self.state, node))
+            if name.endswith(".sock")
+        ]
 
     def handshake(self, node: str = "") -> "Diagram":
         """Return a diagram of the latest Register call on a node.
@@ -239,7 +243,7 @@ class PluginActions(Branches):
         from kubedev.views.diagrams.handshake import read_handshake
         from kubedev.views.diagrams.registration import draw_registration
 
-        target_node = node_name(self.state, node)
+        target_node = resolve_kubelet_name(self.state, node)
         sockets = self.sockets(target_node) if self.mode == "live" and not self.closed else ()
         return draw_registration(read_handshake(self.history.fork(self.position), target_node, sockets))
 
@@ -258,7 +262,9 @@ class PluginActions(Branches):
         """
         from kubedev.views.diagrams.list_and_watch import read_timeline
 
-        return read_timeline(self.history.fork(self.position), node_name(self.state, node), resource)
+        return read_timeline(
+            self.history.fork(self.position), resolve_kubelet_name(self.state, node), resource
+        )
 
     # Manual plugins aren't recorded in the history, so the methods below stop and restart them along with the cluster.
 
@@ -292,8 +298,8 @@ class PluginActions(Branches):
         with self._releasing_manual_plugins():
             super()._shut_down()
 
-    def _revive(self, history: History) -> None:
+    def _restart_from(self, history: History) -> None:
         before = history.state
-        super()._revive(history)
+        super()._restart_from(history)
         for plugin in self._manual_plugins:
             plugin._restore(before)

@@ -4,9 +4,9 @@ from typing import TYPE_CHECKING
 
 from kubedev.api.objects import Node, Pod
 from kubedev.core.checkpoint import checkpoint_text
-from kubedev.lab.needs_grpc import NeedsWireError
+from kubedev.lab.needs_grpc import NeedsGrpcError
 from kubedev.lab.run.branches import Branches
-from kubedev.lab.run.lookup import devices_of, find_pod, known_node, node_name
+from kubedev.lab.run.lookup import devices_of, find_pod, resolve_kubelet_name, resolve_node_name
 from kubedev.views.texts import ui_text
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ class Queries(Branches):
             KeyError: If the node doesn't exist. The message lists the nodes that do.
         """
         try:
-            return self.state.store.nodes[known_node(self.state, name)]
+            return self.state.store.nodes[resolve_node_name(self.state, name)]
         except ValueError as error:
             raise KeyError(str(error)) from None
 
@@ -65,7 +65,9 @@ class Queries(Branches):
         Raises:
             ValueError: If the node doesn't exist.
         """
-        return _as_output(checkpoint_text(self.state.kubelets[node_name(self.state, node)].devices) or "")
+        return _as_output(
+            checkpoint_text(self.state.kubelets[resolve_kubelet_name(self.state, node)].devices) or ""
+        )
 
     def graph(self) -> "DiGraph":
         """Return a networkx graph that links pods to containers, devices and NUMA nodes."""
@@ -109,7 +111,7 @@ class Queries(Branches):
             NeedsWireError: If the cluster runs in memory, where there are no processes.
         """
         if not self.real:
-            raise NeedsWireError(ui_text("lab.processes"))
+            raise NeedsGrpcError(ui_text("lab.processes"))
         self.resume()
         plugins = {process.name: process.pid for process in self.state.plugins.values()}
         all_pids = plugins | {process.name: process.pid for process in self.state.containers.values()}

@@ -11,7 +11,7 @@ from kubedev.kubelet.cgroups.tree import Cgroup, cgroups_of_node
 from kubedev.kubelet.pressure.eviction import EvictionRound
 from kubedev.lab.run.actions import action
 from kubedev.lab.run.branches import Branches
-from kubedev.lab.run.lookup import find_pod, node_name
+from kubedev.lab.run.lookup import find_pod, resolve_kubelet_name
 
 if TYPE_CHECKING:
     from kubedev.views.diagrams.eviction.record import EvictionCheck
@@ -64,9 +64,9 @@ class ResourceUsageActions(Branches):
         if name not in names:
             raise ValueError(f"pod {pod} has no container {container!r} (its containers: {', '.join(names)})")
         before = self.state.usage.get((found.uid, name), Usage())
-        changes = _numbers(memory=memory, rootfs=rootfs, logs=logs, inodes=inodes, processes=processes)
+        changes = _parse_amounts(memory=memory, rootfs=rootfs, logs=logs, inodes=inodes, processes=processes)
         if volumes is not None:
-            changes["volumes"] = tuple((volume, _number(size)) for volume, size in volumes.items())
+            changes["volumes"] = tuple((volume, _parse_amount(size)) for volume, size in volumes.items())
         self.do(e.UsageSet(found.uid, name, replace(before, **changes)))
 
     @action
@@ -98,9 +98,9 @@ class ResourceUsageActions(Branches):
         Raises:
             ValueError: If the node doesn't exist, or an amount is malformed or negative.
         """
-        name = node_name(self.state, node)
+        name = resolve_kubelet_name(self.state, node)
         before = self.state.machine_usage.get(name, MachineUsage())
-        amounts_to_set = _numbers(
+        amounts_to_set = _parse_amounts(
             memory=memory,
             disk=disk,
             images=images,
@@ -119,7 +119,7 @@ class ResourceUsageActions(Branches):
         Raises:
             ValueError: If the node doesn't exist.
         """
-        return self.state.kubelets[node_name(self.state, node)].look
+        return self.state.kubelets[resolve_kubelet_name(self.state, node)].look
 
     def memory_timeline(self, node: str = "") -> "Diagram":
         """Return a diagram of a node's available memory over time, with its eviction thresholds and evictions.
@@ -164,18 +164,18 @@ class ResourceUsageActions(Branches):
         from kubedev.views.diagrams.cpusets import draw_cpusets
 
         if not pod:
-            return draw_cpusets(self.state.kubelets[node_name(self.state, node)])
+            return draw_cpusets(self.state.kubelets[resolve_kubelet_name(self.state, node)])
         found = find_pod(self.state, pod)
         if not found.node_name or node not in ("", found.node_name):
             raise ValueError(
                 f"pod {pod} isn't on {node or 'a node'}. `kubectl get pods -o wide` shows where it is"
             )
-        return draw_cpusets(self.state.kubelets[node_name(self.state, found.node_name)], found.uid)
+        return draw_cpusets(self.state.kubelets[resolve_kubelet_name(self.state, found.node_name)], found.uid)
 
     def _eviction_checks(self, node: str) -> "list[EvictionCheck]":
         from kubedev.views.diagrams.eviction.record import read_checks
 
-        checks = read_checks(self.history, self.position, node_name(self.state, node))
+        checks = read_checks(self.history, self.position, resolve_kubelet_name(self.state, node))
         if not checks:
             raise ValueError(
                 "the kubelet hasn't measured any memory yet. Call set_usage(), and then advance(10)"
@@ -191,7 +191,7 @@ class ResourceUsageActions(Branches):
         Raises:
             ValueError: If the node doesn't exist.
         """
-        kubelet = self.state.kubelets[node_name(self.state, node)]
+        kubelet = self.state.kubelets[resolve_kubelet_name(self.state, node)]
         running = [record.pod for record in kubelet.pods.values() if record.running]
         return cgroups_of_node(
             kubelet.node,
@@ -201,11 +201,11 @@ class ResourceUsageActions(Branches):
         )
 
 
-def _numbers(**amounts: Amount | None) -> dict[str, Any]:
-    return {name: _number(amount) for name, amount in amounts.items() if amount is not None}
+def _parse_amounts(**amounts: Amount | None) -> dict[str, Any]:
+    return {name: _parse_amount(amount) for name, amount in amounts.items() if amount is not None}
 
 
-def _number(amount: Amount) -> int:
+def _parse_amount(amount: Amount) -> int:
     number = Quantity.from_json(amount).value()
     if number < 0:
         raise ValueError(f"usage can't be negative, got {amount}")

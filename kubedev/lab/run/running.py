@@ -18,7 +18,7 @@ __all__ = ["MAX_IN_MEMORY", "MAX_REAL", "add", "make_room_for", "remove"]
 MAX_REAL, MAX_IN_MEMORY = 4, 32
 
 
-class Running(Protocol):
+class RunningCluster(Protocol):
     """The part of `Cluster` that this module needs."""
 
     @property
@@ -30,10 +30,10 @@ class Running(Protocol):
 
 
 _lock = threading.RLock()
-_running: list[Running] = []  # The most recently used cluster comes last.
+_running: list[RunningCluster] = []  # The most recently used cluster comes last.
 
 
-def add(cluster: Running) -> None:
+def add(cluster: RunningCluster) -> None:
     """Note that a cluster is running and has just been used."""
     with _lock:
         is_new = cluster not in _running
@@ -42,17 +42,17 @@ def add(cluster: Running) -> None:
     if is_new:
         _clean_up_at_exit()
         if cluster.real:
-            idle.follow(_real_clusters)
+            idle.start_tracking(_real_clusters)
 
 
-def remove(cluster: Running) -> None:
+def remove(cluster: RunningCluster) -> None:
     """Note that a cluster has been suspended or closed."""
     with _lock:
         if cluster in _running:
             _running.remove(cluster)
 
 
-def make_room_for(cluster: Running) -> None:
+def make_room_for(cluster: RunningCluster) -> None:
     """Suspend other clusters if this one would exceed the limit. Real and in-memory clusters are counted separately."""
     with _lock:
         others = [other for other in _running if other is not cluster and other.real == cluster.real]
@@ -61,7 +61,7 @@ def make_room_for(cluster: Running) -> None:
         other.suspend()
 
 
-def _real_clusters() -> list[Running]:
+def _real_clusters() -> list[RunningCluster]:
     with _lock:
         return [cluster for cluster in _running if cluster.real]
 

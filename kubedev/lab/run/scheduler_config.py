@@ -17,10 +17,10 @@ from kubedev.scheduler.configuration.loading import (
 )
 from kubedev.views.texts import ui_text
 
-__all__ = ["SchedulerConfig"]
+__all__ = ["SchedulerConfigLoader"]
 
 
-class SchedulerConfig:
+class SchedulerConfigLoader:
     """A loader of scheduler configurations.
 
     `classes` are the custom plugins that a configuration may use in addition to the built-in ones, and `gates` are the
@@ -36,7 +36,7 @@ class SchedulerConfig:
         """Maps KubeSchedulerConfiguration's (API version, kind) to the function that parses such documents."""
         return {CONFIGURATION: configuration_reader(self._registry, self._gates)}
 
-    def beginning(self, file: str | Path | None) -> list[e.Event]:
+    def initial_events(self, file: str | Path | None) -> list[e.Event]:
         """Return the events that configure a new cluster's scheduler. `file` is a path or YAML text.
 
         If `file` is None, the default profile is used, with the custom plugins and any feature-gated plugins enabled at

@@ -25,7 +25,7 @@ class ServedPlugin:
     def start(self) -> None:
         """Start the plugin, or restart it if it is running."""
         plugin = from_custom_plugin(self._plugin)
-        self._cluster.world.answers(self.node, self.name, self._plugin)
+        self._cluster.world.set_custom_plugin(self.node, self.name, self._plugin)
         self._cluster.do(e.PluginLaunched(self.node, self.name, plugin.devices, plugin.options))
 
     def kill(self) -> None:

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Any
 
 import kubedev
-from kubedev.lab.teaching.calling import EndlessLoopError, call
-from kubedev.lab.teaching.result import CheckResult, Fact
+from kubedev.lab.teaching.result import CheckResult, DetailRow
+from kubedev.lab.teaching.safe_call import EndlessLoopError, call_safely
 
 __all__ = ["Checklist", "Requirement"]
 
@@ -42,11 +42,13 @@ class Checklist:
 
     def grade(self, answer: Callable[..., Any]) -> CheckResult:
         """Test every requirement, and explain the first one that isn't met. The result doesn't include the solution."""
-        problems = [_problem(requirement, answer) for requirement in self.requirements]
-        goals = [(item.sentence, not facts) for item, facts in zip(self.requirements, problems, strict=True)]
+        problems = [_problem_rows(requirement, answer) for requirement in self.requirements]
+        goals = [
+            (item.sentence, not details) for item, details in zip(self.requirements, problems, strict=True)
+        ]
         if not any(problems):
             return CheckResult(status="passed", title=f"All {len(goals)} checks pass", goals=goals)
-        first = next(index for index, facts in enumerate(problems) if facts)
+        first = next(index for index, details in enumerate(problems) if details)
         passed, hint = problems.count([]), self.requirements[first].hint
         return CheckResult(
             status="failed" if passed else "unfinished",
@@ -54,24 +56,26 @@ class Checklist:
             message="Work down the list, and run the cell again after each change.",
             goals=goals,
             case_title="The first check that fails",
-            facts=problems[first],
+            details=problems[first],
             hints=[hint] if hint else [],
         )
 
 
-def _problem(requirement: Requirement, answer: Callable[..., Any]) -> list[Fact]:
+def _problem_rows(requirement: Requirement, answer: Callable[..., Any]) -> list[DetailRow]:
     """Return the rows that describe what went wrong, or an empty list if the requirement is met."""
-    result = call(requirement.test, [answer])
+    result = call_safely(requirement.test, [answer])
     if isinstance(result.error, EndlessLoopError):
-        fact = Fact("Stopped", _student_line(result.error), "Your code seems to loop forever.", good=False)
+        detail = DetailRow(
+            "Stopped", _student_line(result.error), "Your code seems to loop forever.", good=False
+        )
     elif result.error is not None:
         summary = traceback.format_exception_only(result.error)[-1]
-        fact = Fact("Error", f"{summary}{_student_line(result.error)}".strip(), good=False)
+        detail = DetailRow("Error", f"{summary}{_student_line(result.error)}".strip(), good=False)
     elif result.value is not None:
-        fact = Fact("Problem", sentence=result.value, good=False)
+        detail = DetailRow("Problem", sentence=result.value, good=False)
     else:
         return []
-    return [fact, Fact("Printed", result.printed.rstrip())] if result.printed.strip() else [fact]
+    return [detail, DetailRow("Printed", result.printed.rstrip())] if result.printed.strip() else [detail]
 
 
 def _student_line(error: BaseException) -> str:

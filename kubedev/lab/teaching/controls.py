@@ -12,17 +12,17 @@ from kubedev.views.drawing import text_width
 
 __all__ = ["Control", "Options", "Selection", "Slider", "Stepper", "Toggle"]
 
-_FIRST: Any = object()
+_FIRST_OPTION: Any = object()
 """A default value that stands for the first option."""
-_MAX_SEGMENTS_WIDTH = 520  # In pixels. A row of buttons that would be wider becomes a drop-down list.
+_MAX_BUTTON_ROW_WIDTH = 520  # In pixels. A row of buttons that would be wider becomes a drop-down list.
 
 
 class Control(ABC):
-    """A labeled input with a starting value. If `more` is true, it is hidden in the "More options" section."""
+    """A labeled input with a starting value. An `advanced` control is hidden in the "More options" section."""
 
-    def __init__(self, label: str, value: Any, more: bool) -> None:
+    def __init__(self, label: str, value: Any, advanced: bool) -> None:
         self.label = label
-        self.more = more
+        self.advanced = advanced
         self.value = self.validate(value)
 
     @abstractmethod
@@ -33,10 +33,10 @@ class Control(ABC):
         """
 
     @abstractmethod
-    def pick(self, current: Any, picked: str) -> Any:
-        """Return the control's new value.
+    def apply_input(self, current: Any, user_input: str) -> Any:
+        """Return the control's new value after the student has used it.
 
-        `picked` is the string that the page sent when the student used the control.
+        `user_input` is the string that the page sent, such as "up" for a stepper or the label of an option.
         """
 
     @abstractmethod
@@ -48,12 +48,12 @@ class Control(ABC):
         """Return the HTML of the control, without its label."""
 
 
-def _button(name: str, picked: str, text: str, attributes: str) -> str:
-    target = f'data-control="{escape(name)}" data-pick="{escape(picked)}"'
+def _button(name: str, user_input: str, text: str, attributes: str) -> str:
+    target = f'data-control="{escape(name)}" data-pick="{escape(user_input)}"'
     return f'<button type="button" {target} {attributes}>{escape(text)}</button>'
 
 
-def _segments(name: str, pressed: Mapping[str, bool]) -> str:
+def _button_row(name: str, pressed: Mapping[str, bool]) -> str:
     """Return a row of joined buttons. `pressed` maps each button's label to whether it is selected."""
     buttons = (
         _button(name, label, label, f'aria-pressed="{str(on).lower()}"') for label, on in pressed.items()
@@ -71,11 +71,11 @@ class _RangeControl(Control):
         *,
         step: int = 1,
         unit: str = "",
-        more: bool = False,
+        advanced: bool = False,
     ) -> None:
         self.range = range(low, high + 1, step)
         self.unit = unit
-        super().__init__(label, low if value is None else value, more)
+        super().__init__(label, low if value is None else value, advanced)
 
     def validate(self, value: Any) -> int:
         if isinstance(value, bool) or value not in self.range:
@@ -87,15 +87,15 @@ class _RangeControl(Control):
     def extremes(self) -> list[Any]:
         return [self.range[0], self.range[-1]]
 
-    def _text(self, value: int) -> str:
+    def _format(self, value: int) -> str:
         return f"{value}%" if self.unit == "%" else f"{value} {self.unit}".strip()
 
 
 class Stepper(_RangeControl):
     """A whole number from `low` to `high`, with buttons to decrease and increase it."""
 
-    def pick(self, current: int, picked: str) -> int:
-        value = current + {"down": -1, "up": 1}[picked] * self.range.step
+    def apply_input(self, current: int, user_input: str) -> int:
+        value = current + {"down": -1, "up": 1}[user_input] * self.range.step
         return value if value in self.range else current
 
     def input_html(self, name: str, value: int) -> str:
@@ -108,34 +108,36 @@ class Stepper(_RangeControl):
                 ("up", "+", "Increase", self.range[-1]),
             )
         )
-        return f'<div class="kdl-segments">{down}<output>{escape(self._text(value))}</output>{up}</div>'
+        return f'<div class="kdl-segments">{down}<output>{escape(self._format(value))}</output>{up}</div>'
 
 
 class Slider(_RangeControl):
     """A whole number from `low` to `high`, with a slider."""
 
-    def pick(self, current: int, picked: str) -> int:
-        return self.validate(int(picked))
+    def apply_input(self, current: int, user_input: str) -> int:
+        return self.validate(int(user_input))
 
     def input_html(self, name: str, value: int) -> str:
-        width = max(text_width(self._text(limit), bold=True) for limit in self.extremes())
+        width = max(text_width(self._format(limit), bold=True) for limit in self.extremes())
         return (
             f'<input type="range" data-control="{escape(name)}" aria-label="{escape(self.label)}" '
             f'min="{self.range[0]}" max="{self.range[-1]}" step="{self.range.step}" value="{value}">'
-            f'<output style="min-width:{width:.0f}px">{escape(self._text(value))}</output>'
+            f'<output style="min-width:{width:.0f}px">{escape(self._format(value))}</output>'
         )
 
 
 class _OptionsControl(Control):
-    def __init__(self, label: str, options: Iterable[Any], value: Any, more: bool) -> None:
+    def __init__(self, label: str, options: Iterable[Any], value: Any, advanced: bool) -> None:
         self.options = (
             dict(options) if isinstance(options, Mapping) else {str(each): each for each in options}
         )
         if not self.options:
             raise ValueError(f"{label!r} needs at least one option")
-        super().__init__(label, next(iter(self.options.values())) if value is _FIRST else value, more)
+        super().__init__(
+            label, next(iter(self.options.values())) if value is _FIRST_OPTION else value, advanced
+        )
 
-    def _option(self, wanted: Any) -> Any:
+    def _find_option(self, wanted: Any) -> Any:
         """Find an option by its value, or else by its label."""
         for value in self.options.values():
             if value == wanted:
@@ -146,31 +148,31 @@ class _OptionsControl(Control):
         known = ", ".join(map(repr, self.options.values()))
         raise ValueError(f"{wanted!r} is not an option of {self.label!r} (choose from {known})")
 
-    def _picked_option(self, picked: str) -> Any:
-        return self.options[picked] if picked in self.options else self._option(picked)
+    def _option_for_input(self, user_input: str) -> Any:
+        return self.options[user_input] if user_input in self.options else self._find_option(user_input)
 
 
 class Options(_OptionsControl):
     """One of several options, given as a list of values or as a dict from labels to values."""
 
     def __init__(
-        self, label: str, options: Iterable[Any], value: Any = _FIRST, *, more: bool = False
+        self, label: str, options: Iterable[Any], value: Any = _FIRST_OPTION, *, advanced: bool = False
     ) -> None:
-        super().__init__(label, options, value, more)
+        super().__init__(label, options, value, advanced)
 
     def validate(self, value: Any) -> Any:
-        return self._option(value)
+        return self._find_option(value)
 
-    def pick(self, current: Any, picked: str) -> Any:
-        return self._picked_option(picked)
+    def apply_input(self, current: Any, user_input: str) -> Any:
+        return self._option_for_input(user_input)
 
     def extremes(self) -> list[Any]:
         return list(self.options.values())
 
     def input_html(self, name: str, value: Any) -> str:
         chosen = {label: option == value for label, option in self.options.items()}
-        if sum(text_width(label) + 22 for label in chosen) <= _MAX_SEGMENTS_WIDTH:
-            return _segments(name, chosen)
+        if sum(text_width(label) + 22 for label in chosen) <= _MAX_BUTTON_ROW_WIDTH:
+            return _button_row(name, chosen)
         options = "".join(
             f'<option value="{escape(label)}"{" selected" * on}>{escape(label)}</option>'
             for label, on in chosen.items()
@@ -181,28 +183,28 @@ class Options(_OptionsControl):
 class Toggle(Options):
     """A choice between yes and no."""
 
-    def __init__(self, label: str, value: bool = False, *, more: bool = False) -> None:
-        super().__init__(label, {"No": False, "Yes": True}, value, more=more)
+    def __init__(self, label: str, value: bool = False, *, advanced: bool = False) -> None:
+        super().__init__(label, {"No": False, "Yes": True}, value, advanced=advanced)
 
 
 class Selection(_OptionsControl):
     """Any number of the options, as a frozenset. Clicking an option adds or removes it."""
 
     def __init__(
-        self, label: str, options: Iterable[Any], value: Collection[Any] = (), *, more: bool = False
+        self, label: str, options: Iterable[Any], value: Collection[Any] = (), *, advanced: bool = False
     ) -> None:
-        super().__init__(label, options, value, more)
+        super().__init__(label, options, value, advanced)
 
     def validate(self, value: Any) -> frozenset[Any]:
         if isinstance(value, str) or not isinstance(value, Iterable):
             raise ValueError(f"{self.label!r} must be a list or a set of options, got {value!r}")
-        return frozenset(map(self._option, value))
+        return frozenset(map(self._find_option, value))
 
-    def pick(self, current: frozenset[Any], picked: str) -> frozenset[Any]:
-        return current ^ {self._picked_option(picked)}
+    def apply_input(self, current: frozenset[Any], user_input: str) -> frozenset[Any]:
+        return current ^ {self._option_for_input(user_input)}
 
     def extremes(self) -> list[Any]:
         return [frozenset(), frozenset(self.options.values())]
 
     def input_html(self, name: str, value: frozenset[Any]) -> str:
-        return _segments(name, {label: option in value for label, option in self.options.items()})
+        return _button_row(name, {label: option in value for label, option in self.options.items()})

@@ -48,7 +48,7 @@ class Exercise:
         judge_note: The sentence that follows the expected result if there is a judge.
         describe: `describe(case, result)` explains a result in a sentence.
         diagram: `diagram(case, expected, actual)` draws a failing case.
-        size: The sort key that puts simpler cases first. The default is the length of a case's repr.
+        sort_key: Orders the cases so that simpler ones come first. The default is the length of a case's repr.
         may_mutate: Whether the student's function may change its arguments.
     """
 
@@ -64,7 +64,7 @@ class Exercise:
     judge_note: str = "Other answers may also be correct."
     describe: Callable[[Any, Any], str] | None = None
     diagram: Callable[[Any, Any, Any], Diagram] | None = None
-    size: Callable[[Any], Any] | None = None
+    sort_key: Callable[[Any], Any] | None = None
     may_mutate: bool = False
 
     @cached_property
@@ -84,20 +84,20 @@ class Exercise:
             cases_by_repr.setdefault(repr(case), case)
         if not cases_by_repr:
             raise ValueError("an exercise needs `examples` or `random_case`")
-        cases = sorted(cases_by_repr.values(), key=self.size or (lambda case: len(repr(case))))
+        cases = sorted(cases_by_repr.values(), key=self.sort_key or (lambda case: len(repr(case))))
         return [(case, self.reference(*deepcopy(list(case.values())))) for case in cases]
 
-    def same(self, first: Any, second: Any) -> bool:
+    def results_equal(self, first: Any, second: Any) -> bool:
         """Return whether two results are equal.
 
         A list equals a tuple with the same items. If the exercise has `ordered=False`, the order of the items is
         ignored.
         """
-        if not self.ordered and self.kind(first) == self.kind(second) == "a list or a set":
+        if not self.ordered and self.describe_type(first) == self.describe_type(second) == "a list or a set":
             return Counter(map(_comparable, first)) == Counter(map(_comparable, second))
         return _comparable(first) == _comparable(second)
 
-    def kind(self, value: Any) -> str:
+    def describe_type(self, value: Any) -> str:
         """Describe a result's type. Types that are interchangeable in this exercise get the same description."""
         if value is None:
             return "`None`"

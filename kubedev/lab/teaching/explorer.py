@@ -50,11 +50,11 @@ class Explorer:
         controls = self._spec.controls
         for name in values.keys() - controls.keys():
             raise ValueError(f"unknown control {name!r} (choose from {', '.join(controls)})")
-        changed = self._values | {name: controls[name].validate(value) for name, value in values.items()}
-        diagram = self._spec.draw(**changed)
+        new_values = self._values | {name: controls[name].validate(value) for name, value in values.items()}
+        diagram = self._spec.draw(**new_values)
         if not isinstance(diagram, Diagram):
             raise TypeError(f"an explorer with controls must return a Diagram, got {type(diagram).__name__}")
-        self._values, self.diagram = changed, diagram
+        self._values, self.diagram = new_values, diagram
         if self._widget is not None:
             self._widget.html = self._html(live=True)
 
@@ -65,28 +65,28 @@ class Explorer:
     def _receive(self, message: Mapping[str, Any]) -> None:
         try:
             name = message["control"]
-            self.set(**{name: self._spec.controls[name].pick(self._values[name], message["pick"])})
+            self.set(**{name: self._spec.controls[name].apply_input(self._values[name], message["input"])})
         # The student would never see an error that is raised in a widget's callback.
         except Exception as error:
             assert self._widget is not None
             self._widget.html = self._html(live=True, error=f"That change wasn't applied. {error}")
 
-    def _controls_html(self, *, more: bool) -> str:
+    def _controls_html(self, *, advanced: bool) -> str:
         return "".join(
             f'<div class="kdl-control" data-part="control" role="group" aria-label="{escape(control.label)}">'
             f"<b>{escape(control.label)}</b>{control.input_html(name, self._values[name])}</div>"
             for name, control in self._spec.controls.items()
-            if control.more == more
+            if control.advanced == advanced
         )
 
     def _html(self, *, live: bool, error: str = "") -> str:
         diagram = self.diagram
-        controls = self._controls_html(more=False)
-        if more := self._controls_html(more=True):
+        controls = self._controls_html(advanced=False)
+        if advanced_html := self._controls_html(advanced=True):
             # The extra controls come after the "More options" toggle and not inside it, so that the toggle
             # stays in the first row.
-            controls += details_html("More options", "") + f'<div class="kdl-controls">{more}</div>'
-        problem = f'<div class="kdl-error" role="alert">{escape(error)}</div>' if error else ""
+            controls += details_html("More options", "") + f'<div class="kdl-controls">{advanced_html}</div>'
+        error_html = f'<div class="kdl-error" role="alert">{escape(error)}</div>' if error else ""
         note = (
             '<div class="kdl-waiting" role="status" hidden>The diagram is waiting for Python. '
             "If you have reopened this notebook or restarted its kernel, run the cells again.</div>"
@@ -96,7 +96,7 @@ class Explorer:
         body = (
             f'<div data-part="heading" aria-live="polite">{heading_html(diagram.title, diagram.caption)}</div>'
             f'<fieldset class="kdl-controls"{" disabled" * (not live)}>{controls}</fieldset>{note}'
-            f'<div data-part="drawing">{problem}{diagram.drawing_html()}</div>'
+            f'<div data-part="drawing">{error_html}{diagram.drawing_html()}</div>'
             f'<div data-part="views">{diagram.other_views_html()}</div>'
         )
         return lesson_card("explorer", body)
@@ -109,7 +109,7 @@ class Explorer:
         return self._widget.bundle(self._html(live=False), repr(self))
 
     def __repr__(self) -> str:
-        shown = {n: sorted(v, key=str) if isinstance(v, frozenset) else v for n, v in self._values.items()}
+        values = {n: sorted(v, key=str) if isinstance(v, frozenset) else v for n, v in self._values.items()}
         return (
-            f"{self.diagram!r}\nControls: {', '.join(f'{name}={value!r}' for name, value in shown.items())}"
+            f"{self.diagram!r}\nControls: {', '.join(f'{name}={value!r}' for name, value in values.items())}"
         )

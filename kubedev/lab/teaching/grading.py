@@ -8,9 +8,9 @@ from copy import deepcopy
 from dataclasses import dataclass
 from typing import Any
 
-from kubedev.lab.teaching.calling import Call, EndlessLoopError, call
 from kubedev.lab.teaching.exercise import Case, Exercise
-from kubedev.lab.teaching.result import CheckResult, Fact
+from kubedev.lab.teaching.result import CheckResult, DetailRow
+from kubedev.lab.teaching.safe_call import CallOutcome, EndlessLoopError, call_safely
 from kubedev.lab.teaching.source import format_value, has_placeholder
 
 __all__ = ["grade"]
@@ -27,33 +27,33 @@ class _Trial:
 
     case: Case
     expected: Any
-    call: Call
+    outcome: CallOutcome
     problem: str | None
     comparable: bool = False
 
 
 def grade(name: str, exercise: Exercise, function: Callable[..., Any]) -> CheckResult:
     """Check a function against an exercise. The result doesn't include the solution."""
-    if not _accepts(function, exercise.parameters):
+    if not _accepts_parameters(function, exercise.parameters):
         return CheckResult(
             status="error",
             title="Your function has the wrong parameters",
             message=f"We call it as `{name}({', '.join(exercise.parameters)})`, with the arguments in that order.",
         )
-    kinds = list(dict.fromkeys(exercise.kind(expected) for _, expected in exercise.cases))
+    result_types = list(dict.fromkeys(exercise.describe_type(expected) for _, expected in exercise.cases))
     trials = []
     for case, expected in exercise.cases:
-        trial = _run_case(exercise, function, case, expected, kinds)
-        if isinstance(trial.call.error, EndlessLoopError):
+        trial = _run_case(exercise, function, case, expected, result_types)
+        if isinstance(trial.outcome.error, EndlessLoopError):
             return CheckResult(
                 status="error",
                 title="Your function seems to loop forever",
                 message="We stopped it on this case. Check that each loop gets closer to its end on every pass.",
                 case_title="The case that didn't finish",
-                facts=[
-                    _inputs(exercise, case),
-                    Fact("Stopped", trial.call.line or name, good=False),
-                    *_printed(trial),
+                details=[
+                    _inputs_row(exercise, case),
+                    DetailRow("Stopped", trial.outcome.line or name, good=False),
+                    *_printed_rows(trial),
                 ],
                 hints=exercise.hints,
             )
@@ -63,17 +63,17 @@ def grade(name: str, exercise: Exercise, function: Callable[..., Any]) -> CheckR
     cases = [trial.problem is None for trial in trials]
     if not failures:
         message = f"Your `{name}()` agrees with the simulator on every case."
-        if any(trial.call.printed for trial in trials):
-            message += " What it printed is only shown for a failing case."
+        if any(trial.outcome.printed for trial in trials):
+            message += " Printed output is only shown when a case fails."
         return CheckResult(
             status="passed", title=f"All {len(trials)} cases pass", message=message, cases=cases
         )
     if _is_unfinished(function, trials):
-        return _unfinished(name, exercise, function, trials, failures)
-    return _failed(name, exercise, trials, failures[0])
+        return _unfinished_result(name, exercise, function, trials, failures)
+    return _failed_result(name, exercise, trials, failures[0])
 
 
-def _accepts(function: Callable[..., Any], parameters: tuple[str, ...]) -> bool:
+def _accepts_parameters(function: Callable[..., Any], parameters: tuple[str, ...]) -> bool:
     try:
         signature = inspect.signature(function)
         bound = signature.bind(*parameters)
@@ -90,13 +90,15 @@ def _accepts(function: Callable[..., Any], parameters: tuple[str, ...]) -> bool:
 
 
 def _run_case(
-    exercise: Exercise, function: Callable[..., Any], case: Case, expected: Any, kinds: list[str]
+    exercise: Exercise, function: Callable[..., Any], case: Case, expected: Any, result_types: list[str]
 ) -> _Trial:
-    result = call(function, list(case.values()))
+    result = call_safely(function, list(case.values()))
     if result.error is not None:
         return _Trial(case, expected, result, "")
-    if (kind := exercise.kind(result.value)) not in kinds:
-        problem = f"Your function returned {kind}, but it should return {exercise.kind(expected)}."
+    if (result_type := exercise.describe_type(result.value)) not in result_types:
+        problem = (
+            f"Your function returned {result_type}, but it should return {exercise.describe_type(expected)}."
+        )
         if result.value is None:
             problem += " Does every path end with a `return` statement?"
         return _Trial(case, expected, result, problem)
@@ -106,16 +108,18 @@ def _run_case(
                 f"Your function changed its argument `{name}`, which the caller still needs. Work on a copy."
             )
             return _Trial(case, expected, result, problem)
-    return _Trial(case, expected, result, _verdict(exercise, case, expected, result.value), comparable=True)
+    return _Trial(
+        case, expected, result, _find_problem(exercise, case, expected, result.value), comparable=True
+    )
 
 
-def _verdict(exercise: Exercise, case: Case, expected: Any, actual: Any) -> str | None:
+def _find_problem(exercise: Exercise, case: Case, expected: Any, actual: Any) -> str | None:
     """Return None if a result is correct. Otherwise, return the reason, which may be an empty string."""
     try:
         if exercise.judge is not None:
             verdict = exercise.judge(deepcopy(case), actual)
         else:
-            verdict = None if exercise.same(expected, actual) else ""
+            verdict = None if exercise.results_equal(expected, actual) else ""
     except Exception:  # The result has the right type, but its contents could be anything.
         return "The result doesn't have the same structure as the expected one."
     if not isinstance(verdict, str | None):
@@ -130,19 +134,19 @@ def _is_unfinished(function: Callable[..., Any], trials: list[_Trial]) -> bool:
     - It returns None, or the same empty value, for every case.
     - It returns the same value for every case, and its code still contains `...`.
     """
-    if all(isinstance(trial.call.error, NotImplementedError) for trial in trials):
+    if all(isinstance(trial.outcome.error, NotImplementedError) for trial in trials):
         return True
-    values = [trial.call.value for trial in trials]
-    if any(trial.call.error for trial in trials) or len({repr(value) for value in values}) > 1:
+    values = [trial.outcome.value for trial in trials]
+    if any(trial.outcome.error for trial in trials) or len({repr(value) for value in values}) > 1:
         return False
     empty = values[0] is None or (isinstance(values[0], Sized) and len(values[0]) == 0)
     return empty or has_placeholder(function)
 
 
-def _unfinished(
+def _unfinished_result(
     name: str, exercise: Exercise, function: Callable[..., Any], trials: list[_Trial], failures: list[_Trial]
 ) -> CheckResult:
-    first = trials[0].call
+    first = trials[0].outcome
     if has_placeholder(function):
         message = "Replace the `...` with your code, and then run the cell again."
     elif first.error is not None:
@@ -159,42 +163,48 @@ def _unfinished(
         title=f"`{name}()` isn't finished yet",
         message=message,
         case_title="An example",
-        facts=[_inputs(exercise, example.case), _expected(exercise, example), *_printed(example)],
+        details=[
+            _inputs_row(exercise, example.case),
+            _expected_row(exercise, example),
+            *_printed_rows(example),
+        ],
         hints=exercise.hints,
     )
 
 
-def _failed(name: str, exercise: Exercise, trials: list[_Trial], shown: _Trial) -> CheckResult:
-    facts = [_inputs(exercise, shown.case), _expected(exercise, shown)]
-    error, actual, diagram = shown.call.error, shown.call.value, None
+def _failed_result(name: str, exercise: Exercise, trials: list[_Trial], failure: _Trial) -> CheckResult:
+    details = [_inputs_row(exercise, failure.case), _expected_row(exercise, failure)]
+    error, actual, diagram = failure.outcome.error, failure.outcome.value, None
     if error is not None:
         summary = traceback.format_exception_only(error)[-1].strip()
-        facts.append(Fact("Error", f"{summary}\n{shown.call.line}".strip(), good=False))
+        details.append(DetailRow("Error", f"{summary}\n{failure.outcome.line}".strip(), good=False))
     else:
-        sentence = shown.problem or ""
+        sentence = failure.problem or ""
         # The exercise's `describe` and `diagram` can't handle every value that a student might return.
-        if shown.comparable and exercise.describe and not sentence:
+        if failure.comparable and exercise.describe and not sentence:
             with suppress(Exception):
-                sentence = exercise.describe(shown.case, actual)
-        if shown.comparable and exercise.diagram:
+                sentence = exercise.describe(failure.case, actual)
+        if failure.comparable and exercise.diagram:
             with suppress(Exception):
-                diagram = exercise.diagram(shown.case, shown.expected, actual)
-        facts.append(Fact("Actual", format_value(actual, _width(exercise)), sentence, good=False))
+                diagram = exercise.diagram(failure.case, failure.expected, actual)
+        details.append(
+            DetailRow("Actual", format_value(actual, _value_width(exercise)), sentence, good=False)
+        )
     cases = [trial.problem is None for trial in trials]
-    mistake_hints = _hint_for_mistake(exercise, trials, shown) if shown.comparable else []
+    mistake_hints = _hint_for_mistake(exercise, trials, failure) if failure.comparable else []
     return CheckResult(
         status="failed" if error is None else "error",
         title=f"{sum(cases)} of {len(cases)} cases {'passes' if sum(cases) == 1 else 'pass'}",
         message=f"Edit `{name}()`, and then run the cell again.",
         cases=cases,
         case_title="Smallest failing case",
-        facts=[*facts, *_printed(shown)],
+        details=[*details, *_printed_rows(failure)],
         diagram=diagram,
         hints=list(dict.fromkeys([*mistake_hints, *exercise.hints])),
     )
 
 
-def _hint_for_mistake(exercise: Exercise, trials: list[_Trial], shown: _Trial) -> list[str]:
+def _hint_for_mistake(exercise: Exercise, trials: list[_Trial], failure: _Trial) -> list[str]:
     """Return the hint for the known mistake that best matches the student's function, as a list of at most one item.
 
     The mistake must give the same result as the student's function on the failing case that is shown. If several
@@ -202,31 +212,35 @@ def _hint_for_mistake(exercise: Exercise, trials: list[_Trial], shown: _Trial) -
     """
 
     def agrees(function: Callable[..., Any], trial: _Trial) -> bool:
-        result = call(function, list(trial.case.values()))
-        return trial.comparable and result.error is None and exercise.same(result.value, trial.call.value)
+        result = call_safely(function, list(trial.case.values()))
+        return (
+            trial.comparable
+            and result.error is None
+            and exercise.results_equal(result.value, trial.outcome.value)
+        )
 
-    candidates = [mistake for mistake in exercise.mistakes if agrees(mistake.function, shown)]
+    candidates = [mistake for mistake in exercise.mistakes if agrees(mistake.function, failure)]
     candidates.sort(key=lambda mistake: -sum(agrees(mistake.function, trial) for trial in trials))
     return [mistake.hint for mistake in candidates[:1]]
 
 
-def _width(exercise: Exercise) -> int:
+def _value_width(exercise: Exercise) -> int:
     """Return the line width for formatted values, in characters. They get less room next to a diagram."""
     return 40 if exercise.diagram else 90
 
 
-def _inputs(exercise: Exercise, case: Case) -> Fact:
-    width = _width(exercise)
+def _inputs_row(exercise: Exercise, case: Case) -> DetailRow:
+    width = _value_width(exercise)
     lines = (f"{name} = {format_value(value, max(width - len(name), 30))}" for name, value in case.items())
-    return Fact("Inputs", "\n".join(lines))
+    return DetailRow("Inputs", "\n".join(lines))
 
 
-def _expected(exercise: Exercise, trial: _Trial) -> Fact:
+def _expected_row(exercise: Exercise, trial: _Trial) -> DetailRow:
     sentence = exercise.describe(trial.case, trial.expected) if exercise.describe else ""
     if exercise.judge:
         sentence = f"{sentence} {exercise.judge_note}".strip()
-    return Fact("Expected", format_value(trial.expected, _width(exercise)), sentence, good=True)
+    return DetailRow("Expected", format_value(trial.expected, _value_width(exercise)), sentence, good=True)
 
 
-def _printed(trial: _Trial) -> list[Fact]:
-    return [Fact("Printed", trial.call.printed.rstrip())] if trial.call.printed.strip() else []
+def _printed_rows(trial: _Trial) -> list[DetailRow]:
+    return [DetailRow("Printed", trial.outcome.printed.rstrip())] if trial.outcome.printed.strip() else []

@@ -54,8 +54,8 @@ class Lesson:
         self.explorers: dict[str, ExplorerSpec] = {}
         self.exercises: dict[str, Callable[[], Exercise | Checklist]] = {}
         self.scenarios: dict[str, Callable[[], Scenario]] = {}
-        self._asked: dict[str, AskedQuestion] = {}
-        self._started: WeakKeyDictionary[Any, tuple[str, list[bool]]] = WeakKeyDictionary()
+        self._asked_questions: dict[str, AskedQuestion] = {}
+        self._scenario_clusters: WeakKeyDictionary[Any, tuple[str, list[bool]]] = WeakKeyDictionary()
 
     def add_tour(self, name: str = "main") -> _Decorator[Iterable[Step]]:
         """Register a function that returns the steps of a tour."""
@@ -99,7 +99,7 @@ class Lesson:
     def ask(self, name: str) -> AskedQuestion:
         """Show a question. The explanation appears after you answer."""
         question = self._find("question", name, self.questions)()
-        return self._asked.setdefault(name, AskedQuestion(f"{self.number}:ask:{name}", question))
+        return self._asked_questions.setdefault(name, AskedQuestion(f"{self.number}:ask:{name}", question))
 
     def explore(self, name: str, /, **values: Any) -> Any:
         """Show an interactive diagram or a static chart, or start a new cluster that has a problem for you to fix.
@@ -116,7 +116,7 @@ class Lesson:
             return spec.draw()
         scenario = self.scenarios[name]()
         cluster = scenario.start()
-        self._started[cluster] = name, scenario.progress(cluster)
+        self._scenario_clusters[cluster] = name, scenario.progress(cluster)
         return cluster
 
     def check(self, answer: Any, name: str | None = None) -> CheckResult:
@@ -124,18 +124,20 @@ class Lesson:
 
         A function is matched to its exercise by name. If you renamed yours, pass the exercise's name as `name`.
         """
-        started = next((found for cluster, found in self._started.items() if cluster is answer), None)
-        if started is not None and name in (None, started[0]):
-            name, at_start = started
+        scenario_start = next(
+            (found for cluster, found in self._scenario_clusters.items() if cluster is answer), None
+        )
+        if scenario_start is not None and name in (None, scenario_start[0]):
+            name, at_start = scenario_start
             scenario = self.scenarios[name]()
             return self._finish(
                 name, scenario.grade(answer, at_start), lambda: body_source(scenario.solution)
             )
         if not callable(answer) or name in self.scenarios:
-            return self._cannot_check("This can't be checked", self._usage(name))
+            return self._cannot_check("This can't be checked", self._usage_message(name))
         name = name or getattr(answer, "__name__", type(answer).__name__)
         if name not in self.exercises:
-            return self._cannot_check(f"This lab has no exercise called `{name}`", self._usage(None))
+            return self._cannot_check(f"This lab has no exercise called `{name}`", self._usage_message(None))
         exercise = self.exercises[name]()
         result = exercise.grade(answer) if isinstance(exercise, Checklist) else grade(name, exercise, answer)
         return self._finish(name, result, lambda: solution_source(exercise.solution))
@@ -150,7 +152,7 @@ class Lesson:
     def _cannot_check(self, title: str, message: str) -> CheckResult:
         return CheckResult(status="refused", title=title, message=message)
 
-    def _usage(self, name: str | None) -> str:
+    def _usage_message(self, name: str | None) -> str:
         """Explain what `check` accepts in this lab, or what it accepts for one exercise."""
         functions = [
             f"`lab.check({part_name})`" for part_name in self.exercises if name not in self.scenarios

@@ -71,7 +71,9 @@ class Question:
     @property
     def diagrams(self) -> list[Diagram]:
         """The diagrams shown before and after answering."""
-        return [item for item in (*_items(self.data), *_items(self.after)) if isinstance(item, Diagram)]
+        return [
+            item for item in (*_data_items(self.data), *_data_items(self.after)) if isinstance(item, Diagram)
+        ]
 
 
 class AskedQuestion:
@@ -129,7 +131,8 @@ class AskedQuestion:
     def __repr__(self) -> str:
         question = self.question
         data = [
-            item.description if isinstance(item, Diagram) else item.rstrip() for item in _items(question.data)
+            item.description if isinstance(item, Diagram) else item.rstrip()
+            for item in _data_items(question.data)
         ]
         choices = "\n".join(f"( ) {strip_markup(choice.label)}" for choice in question.choices)
         return "\n\n".join(
@@ -147,20 +150,22 @@ class _Card:
 
     def html(self, *, interactive: bool) -> str:
         question = self.question
-        data_width = max(map(_width, (*_items(question.data), *_items(question.after))), default=0)
+        data_width = max(
+            map(_item_width, (*_data_items(question.data), *_data_items(question.after))), default=0
+        )
         beside = 0 < data_width <= _MAX_WIDTH_BESIDE
         classes = "kdl-question" + " kdl-beside" * beside + " kdl-answered" * self.answered
         body = (
             f'<form class="{classes}" onsubmit="return false" autocomplete="off" '
             f'style="--kd-data-width:{max(data_width, 340):.0f}px">'
             '<div><div class="kdl-kicker">Make a prediction</div>'
-            f"{heading_html(question.prompt, question.context)}</div>{self._data()}"
-            f"<div>{self._choices(WIDTH - data_width * beside)}{self._explanation()}"
-            f"{self._button() if interactive else ''}</div></form>"
+            f"{heading_html(question.prompt, question.context)}</div>{self._data_html()}"
+            f"<div>{self._choices_html(WIDTH - data_width * beside)}{self._explanation_html()}"
+            f"{self._button_html() if interactive else ''}</div></form>"
         )
         return lesson_card("question", body, scripted=interactive)
 
-    def _when(self, moment: str | int, content: str, classes: str = "") -> str:
+    def _show_when(self, moment: str | int, content: str, classes: str = "") -> str:
         """Wrap HTML that is only visible at a certain moment.
 
         `moment` is "before" for HTML that is visible until the student answers, and "after" for HTML that appears then.
@@ -171,17 +176,17 @@ class _Card:
         style = "" if visible else ' style="display:none"'
         return f'<div class="{classes}" data-when="{moment}"{style}>{content}</div>'
 
-    def _data(self) -> str:
-        before, after = (_data_html(_items(data)) for data in (self.question.data, self.question.after))
+    def _data_html(self) -> str:
+        before, after = (_data_html(_data_items(data)) for data in (self.question.data, self.question.after))
         if after:
-            return f'<div class="kdl-data">{self._when("before", before)}{self._when("after", after)}</div>'
+            return f'<div class="kdl-data">{self._show_when("before", before)}{self._show_when("after", after)}</div>'
         return f'<div class="kdl-data"><div>{before}</div></div>' if before else ""
 
-    def _choices(self, available_width: float) -> str:
+    def _choices_html(self, available_width: float) -> str:
         question, choices = self.question, ""
         for index, choice in enumerate(question.choices):
             is_correct = choice is question.correct
-            tag = self._when(
+            tag = self._show_when(
                 "after" if is_correct else index, "Correct answer" if is_correct else "Your answer", "kdl-tag"
             )
             state = " disabled" * self.answered + " checked" * (index == self.chosen)
@@ -194,17 +199,17 @@ class _Card:
         label = escape(strip_markup(question.prompt))
         return f'<div class="kdl-choices{" kdl-long" * stacked}" role="radiogroup" aria-label="{label}">{choices}</div>'
 
-    def _explanation(self) -> str:
+    def _explanation_html(self) -> str:
         parts = [
-            self._when(
+            self._show_when(
                 index, block_html("**That's right.** " * (choice is self.question.correct) + choice.feedback)
             )
             for index, choice in enumerate(self.question.choices)
         ]
-        parts.append(self._when("after", block_html(self.question.explanation)))
+        parts.append(self._show_when("after", block_html(self.question.explanation)))
         return f'<div class="kdl-explanation" aria-live="polite">{"".join(parts)}</div>'
 
-    def _button(self) -> str:
+    def _button_html(self) -> str:
         if self.answered:
             is_correct = (
                 self.chosen is not None and self.question.choices[self.chosen] is self.question.correct
@@ -215,11 +220,11 @@ class _Card:
         return f'<button type="button" {attributes}>Check my answer</button>'
 
 
-def _items(data: Data) -> Sequence[Diagram | str]:
+def _data_items(data: Data) -> Sequence[Diagram | str]:
     return [item for item in ([data] if isinstance(data, Diagram | str) else data) if item]
 
 
-def _width(item: Diagram | str) -> float:
+def _item_width(item: Diagram | str) -> float:
     if isinstance(item, Diagram):
         return item.canvas.width + 4
     return max(text_width(line, 13, mono=True) for line in item.split("\n")) + 40

@@ -10,7 +10,7 @@ from kubedev.views.drawing.card import details_html, heading_html
 from kubedev.views.drawing.markup import block_html, inline_html, strip_markup
 from kubedev.views.lesson.page import lesson_card
 
-__all__ = ["CheckResult", "Fact", "Status"]
+__all__ = ["CheckResult", "DetailRow", "Status"]
 
 Status = Literal["passed", "failed", "unfinished", "error", "refused"]
 """The status of a check.
@@ -24,7 +24,7 @@ _MAX_CODE_LENGTH = 3000
 
 
 @dataclass(frozen=True)
-class Fact:
+class DetailRow:
     """One row in the description of a test case. It has a label, followed by code, a sentence or both.
 
     The row is green if `good` is true, orange if it is false, and plain if it is None.
@@ -46,7 +46,7 @@ class CheckResult:
     """The result of `lab.check`. It displays itself in a notebook, and `passed` says whether the exercise is solved.
 
     `cases` says whether each test case passed, and `goals` pairs the text of each goal with whether it is met.
-    `facts` describes the one case that is shown in detail.
+    `details` describes the one case that is shown in detail.
     """
 
     status: Status
@@ -55,7 +55,7 @@ class CheckResult:
     cases: Sequence[bool] = ()
     goals: Sequence[tuple[str, bool]] = ()
     case_title: str = ""
-    facts: Sequence[Fact] = ()
+    details: Sequence[DetailRow] = ()
     diagram: Diagram | None = None
     hints: Sequence[str] = ()
     solution: str = ""
@@ -96,17 +96,19 @@ class CheckResult:
         return f'<div class="kdl-goals">{rows}</div>' if rows else ""
 
     def _case_html(self) -> str:
-        if not self.facts:
+        if not self.details:
             return ""
         rows = ""
-        for fact in self.facts:
-            rows += f"<span>{escape(fact.label)}</span>"
-            if fact.good is None:
-                rows += f"<pre>{escape(fact.shown_code)}</pre>"
+        for detail in self.details:
+            rows += f"<span>{escape(detail.label)}</span>"
+            if detail.good is None:
+                rows += f"<pre>{escape(detail.shown_code)}</pre>"
             else:
-                code = f"<code>{escape(fact.shown_code)}</code>" if fact.code else ""
-                sentence = f"<span>{inline_html(fact.sentence)}</span>" if fact.sentence else ""
-                rows += f'<div class="kdl-value kdl-{"good" if fact.good else "bad"}">{code}{sentence}</div>'
+                code = f"<code>{escape(detail.shown_code)}</code>" if detail.code else ""
+                sentence = f"<span>{inline_html(detail.sentence)}</span>" if detail.sentence else ""
+                rows += (
+                    f'<div class="kdl-value kdl-{"good" if detail.good else "bad"}">{code}{sentence}</div>'
+                )
         figure = ""
         if self.diagram is not None:
             title = f"<b>{inline_html(self.diagram.title)}</b>" if self.diagram.title else ""
@@ -115,8 +117,8 @@ class CheckResult:
                 f'<div class="kdl-figure" style="width:{self.diagram.canvas.width + 36:g}px">'
                 f"{title}{caption}{self.diagram.drawing_html()}</div>"
             )
-        facts = f'<div class="kdl-facts"><b>{escape(self.case_title)}</b>{rows}</div>'
-        return f'<div class="kdl-case">{facts}{figure}</div>'
+        details_html = f'<div class="kdl-facts"><b>{escape(self.case_title)}</b>{rows}</div>'
+        return f'<div class="kdl-case">{details_html}{figure}</div>'
 
     def _help_html(self) -> str:
         hints = ""
@@ -132,9 +134,9 @@ class CheckResult:
         lines = [strip_markup(self.title), strip_markup(self.message)]
         lines += [f"[{'x' if met else ' '}] {strip_markup(goal)}" for goal, met in self.goals]
         lines.append(self.case_title)
-        for fact in self.facts:
-            text = "\n".join(filter(None, (fact.shown_code, strip_markup(fact.sentence))))
-            lines.append(f"  {fact.label + ':':<10}" + text.replace("\n", "\n" + " " * 12))
+        for detail in self.details:
+            text = "\n".join(filter(None, (detail.shown_code, strip_markup(detail.sentence))))
+            lines.append(f"  {detail.label + ':':<10}" + text.replace("\n", "\n" + " " * 12))
         if self._shows_first_hint:
             lines.append(f"Hint: {strip_markup(self.hints[0])}")
         return "\n".join(filter(None, lines))

@@ -50,11 +50,11 @@ def solution_source(function: Callable[..., Any]) -> str:
         tree = ast.parse(source)
         nonlocals = inspect.getclosurevars(current).nonlocals
         scope = {**current.__globals__, **nonlocals}
-        local = {node.arg for node in ast.walk(tree) if isinstance(node, ast.arg)}
+        local_names = {node.arg for node in ast.walk(tree) if isinstance(node, ast.arg)}
         names = [node for node in ast.walk(tree) if isinstance(node, ast.Name)]
-        local |= {node.id for node in names if isinstance(node.ctx, ast.Store)}
+        local_names |= {node.id for node in names if isinstance(node.ctx, ast.Store)}
         for name in (node.id for node in names):
-            if name in seen or name in local or name not in scope:
+            if name in seen or name in local_names or name not in scope:
                 continue
             seen.add(name)
             value = scope[name]

@@ -7,12 +7,12 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
 
-from kubedev.lab.teaching.calling import call
 from kubedev.lab.teaching.checklist import Checklist
 from kubedev.lab.teaching.exercise import Exercise
 from kubedev.lab.teaching.explorer import Explorer
 from kubedev.lab.teaching.grading import grade
 from kubedev.lab.teaching.lesson import Lesson
+from kubedev.lab.teaching.safe_call import call_safely
 from kubedev.lab.teaching.source import body_source, solution_source
 from kubedev.views.drawing import Diagram
 
@@ -87,27 +87,27 @@ def _question_problems(lesson: Lesson, name: str) -> Iterator[str]:
 def _explorer_problems(lesson: Lesson, name: str) -> Iterator[str]:
     controls = lesson.explorers[name].controls
     for values in explorer_settings(lesson, name):
-        shown = lesson.explore(name, **values)
+        explorer = lesson.explore(name, **values)
         where = f"with {values}, " if values else ""
-        if isinstance(shown, Explorer):
-            yield from _diagram_problems(shown.diagram, where)
-            for control, picked in shown.diagram.canvas.click_targets:
+        if isinstance(explorer, Explorer):
+            yield from _diagram_problems(explorer.diagram, where)
+            for control, user_input in explorer.diagram.canvas.click_targets:
                 try:
-                    controls[control].pick(shown.values[control], picked)
+                    controls[control].apply_input(explorer.values[control], user_input)
                 except (KeyError, ValueError):
-                    yield f"a shape picks {picked!r} in the control {control!r}, which doesn't offer it"
-        elif isinstance(shown, Diagram):
-            yield from _diagram_problems(shown)
-        elif shown is None:
+                    yield f"clicking a shape selects {user_input!r}, which the control {control!r} doesn't offer"
+        elif isinstance(explorer, Diagram):
+            yield from _diagram_problems(explorer)
+        elif explorer is None:
             yield "the function returns nothing"
-        elif hasattr(shown, "close"):
-            shown.close()
+        elif hasattr(explorer, "close"):
+            explorer.close()
 
 
 def _exercise_problems(lesson: Lesson, name: str) -> Iterator[str]:
     exercise = lesson.exercises[name]()
     if exercise.solution.__name__ != name:
-        yield f"the solution is called {exercise.solution.__name__}, but the reader writes {name}"
+        yield f"the solution is called {exercise.solution.__name__}, but the exercise is called {name}"
         return
     if isinstance(exercise, Checklist):
         yield from _checklist_problems(name, exercise)
@@ -153,14 +153,14 @@ def _mistake_problems(name: str, exercise: Exercise) -> Iterator[str]:
         if result.passed:
             yield f"mistake {number} passes, so the cases don't cover it"
         elif result.status != "failed" or result.hints[0] != mistake.hint:
-            yield f"a reader who makes mistake {number} doesn't get its hint:\n{result!r}"
+            yield f"a student who makes mistake {number} doesn't get its hint:\n{result!r}"
         # Grading ignores errors in `describe` and `diagram`, so call them directly to expose any errors.
         for case, expected in (
             exercise.cases[0],
             exercise.cases[len(exercise.cases) // 2],
             exercise.cases[-1],
         ):
-            outcome = call(mistake.function, list(case.values()))
+            outcome = call_safely(mistake.function, list(case.values()))
             if outcome.error is None and exercise.describe:
                 exercise.describe(case, outcome.value)
             if outcome.error is None and exercise.diagram:

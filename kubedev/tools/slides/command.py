@@ -20,7 +20,7 @@ from rich.console import Console
 from rich.markup import escape
 
 from kubedev.console import Parser, describe_error, escape_control_chars
-from kubedev.lab.slide_capture import MIME
+from kubedev.lab.slide_capture import WIDGETS_MIME
 from kubedev.tools.course_outline import read_outline
 from kubedev.tools.jupyter.kernels import exit_on_signals
 from kubedev.tools.lab_copies import prepare_work_folder
@@ -51,7 +51,7 @@ WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
 CAPTURE_SETUP_CODE = """from kubedev.views import style as _style
 _style.WIDTH = 720  # Set this before anything is drawn. Slides scale the diagrams up to 1240 px.
 from kubedev.lab import slide_capture as _slide_capture
-_slide_capture.begin()"""
+_slide_capture.start_capture()"""
 
 
 class BrokenLabError(Exception):
@@ -275,8 +275,10 @@ def record(notebook: Path, document: NotebookNode | None = None) -> tuple[Notebo
         _run_hidden_cell(client, CAPTURE_SETUP_CODE)
         for index, cell in enumerate(document.cells):
             _execute_cell(client, cell, index)
-        outputs = _run_hidden_cell(client, f"_slide_capture.hand_over({_model_ids(document)!r})")
-    return document, next(dict(output.data[MIME]) for output in outputs if MIME in output.get("data", {}))
+        outputs = _run_hidden_cell(client, f"_slide_capture.emit_widget_html({_model_ids(document)!r})")
+    return document, next(
+        dict(output.data[WIDGETS_MIME]) for output in outputs if WIDGETS_MIME in output.get("data", {})
+    )
 
 
 def _execute_cell(client: NotebookClient, cell: NotebookNode, index: int) -> None:

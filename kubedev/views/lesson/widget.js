@@ -71,13 +71,13 @@ function render({ model, el }) {
   function pick(event) {
     const target = event.target.closest("[data-pick]");
     if (!target?.closest("[data-part]:not([data-part=views])") || target.ariaDisabled === "true") return;
-    send({ control: target.dataset.control, pick: target.dataset.pick });
+    send({ control: target.dataset.control, input: target.dataset.pick });
   }
 
   el.addEventListener("kubedev-answer", (event) => send({ choice: event.detail }));
   el.addEventListener("click", pick);
   el.addEventListener("input", ({ target }) => {
-    if (target.dataset.control) send({ control: target.dataset.control, pick: target.value }, true);
+    if (target.dataset.control) send({ control: target.dataset.control, input: target.value }, true);
   });
   el.addEventListener("keydown", (event) => {
     if (event.shiftKey || event.ctrlKey || event.metaKey || event.altKey) return;

@@ -17,7 +17,7 @@ def in_cell(monkeypatch: pytest.MonkeyPatch) -> Any:
 
     def enter_cell(cell: str, folder: Path) -> None:
         monkeypatch.chdir(folder)
-        monkeypatch.setattr(progress_file, "cell", lambda: cell)
+        monkeypatch.setattr(progress_file, "running_cell_key", lambda: cell)
         monkeypatch.setattr(progress_file, "save_check", lambda *_: None)
 
     return enter_cell

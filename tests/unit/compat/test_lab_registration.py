@@ -10,7 +10,7 @@ from kubedev.compat.old_lab.devices.register_steps import PLUGINS, draw_register
 from kubedev.compat.old_lab.devices.registration_scene import draw_registration, files, registration_state
 from kubedev.compat.old_views.devices.registration import RegistrationState, attempts_picture
 from kubedev.core.endpoint import PLUGIN_PHASES
-from kubedev.lab.needs_grpc import NeedsWireError
+from kubedev.lab.needs_grpc import NeedsGrpcError
 from tests.unit.compat.test_views_decisions import check as check_picture
 
 DEV = "test.com/dev"
@@ -152,9 +152,9 @@ def test_real_time_features_need_grpc(monkeypatch: pytest.MonkeyPatch) -> None:
     without_grpc(monkeypatch)
     with RegistrationLab("registration") as lab:
         plugin = lab.by_hand(DEV)
-        with pytest.raises(NeedsWireError, match=r"gRPC.*a kubelet that dials for ten seconds"):
+        with pytest.raises(NeedsGrpcError, match=r"gRPC.*a kubelet that dials for ten seconds"):
             plugin.serve_later(2)
-        with pytest.raises(NeedsWireError):
+        with pytest.raises(NeedsGrpcError):
             assert plugin.answer
 
 

@@ -9,7 +9,7 @@ from kubedev.cluster import events as e
 from kubedev.kubelet import events as k
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.pressure.settings import SettingsError
-from kubedev.lab.run.actions import line_of_code
+from kubedev.lab.run.actions import format_as_code
 from kubedev.lab.session import Lab
 from kubedev.views.path.scene import path_state
 from tests.support.builders import a_pod, container_document
@@ -323,7 +323,7 @@ def test_usage_change_from_a_widget_is_recorded_as_an_action() -> None:
         lab.act({"do": "use", "pod": "first", "logs": "1Mi"})
         [usage] = lab.state.usage.values()
         assert (usage.memory, usage.logs) == (1 << 30, 1 << 20)
-        assert line_of_code(lab.actions[-2].action) == 'lab.use("first", memory="1Gi")'
+        assert format_as_code(lab.actions[-2].action) == 'lab.use("first", memory="1Gi")'
 
 
 def test_kubelet_does_not_start_if_reservations_exceed_capacity() -> None:

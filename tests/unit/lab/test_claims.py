@@ -103,7 +103,7 @@ def test_unallocatable_claim_is_explained_per_device(lab: Lab) -> None:
         "available: 3 Preemption is not helpful for scheduling."
     )
     lines = explanations(lab)
-    mismatch = ui_text("claims.request-says-no", number=0, expression=f'{GPU}.model == "A100"')
+    mismatch = ui_text("claims.request-mismatch", number=0, expression=f'{GPU}.model == "A100"')
     assert lines[0] == f"gpu-node-1 gpu-node-1/d0 {mismatch}"
     shared = ui_text("claims.not-shared", attribute=f"{DRIVER}/switch", found=1, so_far=0)
     assert f"gpu-node-2 gpu-node-2/d1 {shared}" in lines
@@ -128,7 +128,7 @@ def test_explanation_covers_a_class_mismatch_and_a_node_without_devices(lab: Lab
     lab.apply(written(other))
     run_with_claim(lab, spec)
     mismatch = ui_text(
-        "claims.class-says-no", number=0, name="nic", expression='device.driver == "nic.example.com"'
+        "claims.class-mismatch", number=0, name="nic", expression='device.driver == "nic.example.com"'
     )
     assert explanations(lab)[0] == f"gpu-node-1 gpu-node-1/d0 {mismatch}"
     with new_lab() as empty:

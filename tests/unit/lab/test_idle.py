@@ -11,7 +11,7 @@ import pytest
 
 from kubedev.lab import Lab, registration
 from kubedev.lab.run import idle
-from kubedev.lab.run.idle import IDLE_TIMEOUT, Idle
+from kubedev.lab.run.idle import IDLE_TIMEOUT, ActivityTracker
 
 GPU = "nvidia.com/gpu"
 
@@ -29,11 +29,11 @@ class FakeCluster:
 def watch() -> Any:
     """Return an idle monitor for one cluster, with a manual clock. A cell is running at first."""
     lab, now = FakeCluster(), [0.0]
-    found = SimpleNamespace(idle=Idle(lambda: [lab], lambda: now[0]), lab=lab)
+    found = SimpleNamespace(idle=ActivityTracker(lambda: [lab], lambda: now[0]), lab=lab)
 
     def after(seconds: float) -> int:
         now[0] += seconds
-        found.idle.ask()
+        found.idle.suspend_if_idle()
         return lab.suspensions
 
     found.after = after
@@ -41,22 +41,22 @@ def watch() -> Any:
 
 
 def test_cluster_is_suspended_after_ten_idle_minutes(watch: Any) -> None:
-    watch.idle.ends()
+    watch.idle.on_cell_end()
     assert [watch.after(IDLE_TIMEOUT - 1), watch.after(1)] == [0, 1]
 
 
 def test_activity_resets_the_idle_timer(watch: Any) -> None:
-    watch.idle.ends()
+    watch.idle.on_cell_end()
     for _ in range(20):
         assert watch.after(IDLE_TIMEOUT - 1) == 0
-        watch.idle.seen()
+        watch.idle.record_activity()
 
 
 def test_long_running_cell_prevents_suspension(watch: Any) -> None:
     assert watch.after(20 * IDLE_TIMEOUT) == 0
-    watch.idle.ends()
+    watch.idle.on_cell_end()
     assert watch.after(IDLE_TIMEOUT - 1) == 0
-    watch.idle.begins()
+    watch.idle.on_cell_start()
     assert watch.after(20 * IDLE_TIMEOUT) == 0
 
 
@@ -72,7 +72,7 @@ def test_idle_monitor_is_installed_only_in_a_jupyter_session(
     monkeypatch.setattr(idle, "CHECK_INTERVAL", 1e6)
     monkeypatch.setenv("JPY_SESSION_NAME", session)
     for _ in range(2):
-        idle.follow(list)
+        idle.start_tracking(list)
     assert registered == (["pre_run_cell", "post_run_cell"] if session else [])
 
 

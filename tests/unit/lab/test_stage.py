@@ -16,7 +16,7 @@ import pytest
 
 from kubedev.compat.old_views.question import Question
 from kubedev.lab import Lab, check, explore, predict
-from kubedev.lab.run.actions import line_of_code
+from kubedev.lab.run.actions import format_as_code
 from kubedev.views.picture import Picture, Text
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
@@ -132,7 +132,7 @@ def test_method_calls_actions_and_browser_messages_are_equivalent(lab: Lab) -> N
     until(lambda: lab.node().allocatable[GPU].value() == 1)
     until(lambda: len(lab.actions) > 3)  # An action is recorded when it finishes.
     assert [done.action["device"] for done in lab.actions[1:]] == ["d0", "d1", "d2"]
-    assert line_of_code(lab.actions[-1].action) == 'lab.set_health("d2", healthy=False)'
+    assert format_as_code(lab.actions[-1].action) == 'lab.set_health("d2", healthy=False)'
 
 
 @pytest.mark.parametrize(

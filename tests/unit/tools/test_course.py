@@ -153,7 +153,7 @@ def test_prediction_and_check_results_are_saved_in_one_file(
         asked = predict("00-numbers", "How many?", capacity=[7, 8])
         asked.choose(capacity=7)
         asked.compare(capacity=right)
-    monkeypatch.setattr(progress_file, "cell", lambda: "00-exercise-check")
+    monkeypatch.setattr(progress_file, "running_cell_key", lambda: "00-exercise-check")
     for broken in ([], ["again"]):  # The best attempt counts.
         Checked(broken)
     assert progress.main([str(tmp_path)]) == 0
@@ -177,11 +177,11 @@ def test_cell_is_identified_by_the_session_name_or_else_by_its_source(
     parent: dict[str, object] = {"metadata": {"cellId": "one-check"}, "content": {"code": "check(4)"}}
     shell = SimpleNamespace(kernel=SimpleNamespace(get_parent=lambda: parent))
     monkeypatch.setattr("IPython.get_ipython", lambda: shell)
-    assert progress_file.cell() == ("02-one-check" if session else "04-one-check")
+    assert progress_file.running_cell_key() == ("02-one-check" if session else "04-one-check")
     parent["content"] = {"code": "check(5)"}
-    assert progress_file.cell() == ("02-one-check" if session else "")
+    assert progress_file.running_cell_key() == ("02-one-check" if session else "")
     parent["metadata"] = {}
-    assert progress_file.cell() == ""
+    assert progress_file.running_cell_key() == ""
 
 
 def test_reset_restores_a_lab_and_clears_its_answers(

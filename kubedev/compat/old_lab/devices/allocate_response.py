@@ -27,7 +27,7 @@ from kubedev.core.device_manager import allocate
 from kubedev.core.device_state import container_devices
 from kubedev.core.plugin import Plugin, answer
 from kubedev.kubelet.events import Ask, StartContainer
-from kubedev.lab.run.lookup import node_name, plugin_key
+from kubedev.lab.run.lookup import find_plugin_key, resolve_kubelet_name
 from kubedev.lab.session import Lab
 from kubedev.lab.tables import Rows
 from kubedev.views.formatting import natural_list
@@ -189,13 +189,13 @@ def _allocated(kind: str, switches: frozenset[str], needed: int) -> tuple[str, s
 
 def freeze(lab: Lab, resource: str, node: str = "") -> None:
     """Stop a plugin's process in its tracks (SIGSTOP): it lives, its socket is there, and it answers nothing."""
-    lab.world.plugin(*plugin_key(lab.state, resource, node)).freeze()
+    lab.world.plugin(*find_plugin_key(lab.state, resource, node)).freeze()
 
 
 def thaw(lab: Lab, resource: str, node: str = "") -> None:
     """Let it go on (SIGCONT), and wait until it has answered and nothing is under way."""
-    lab.world.plugin(*plugin_key(lab.state, resource, node)).thaw()
-    agent = node_name(lab.state, node)
+    lab.world.plugin(*find_plugin_key(lab.state, resource, node)).thaw()
+    agent = resolve_kubelet_name(lab.state, node)
     lab.wait(lambda state: all(t.call.resource != resource for t in state.kubelets[agent].talks.values()))
     lab.wait()
 

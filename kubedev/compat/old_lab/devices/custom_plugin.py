@@ -17,7 +17,7 @@ from kubedev.core.custom_plugin import METHODS, CustomPlugin
 from kubedev.core.plugin import from_custom_plugin
 from kubedev.deviceplugin.checks import CHECKS, Verdict
 from kubedev.deviceplugin.custom_plugin_source import plugin_source as source
-from kubedev.lab.run.lookup import node_name
+from kubedev.lab.run.lookup import resolve_kubelet_name
 from kubedev.lab.run.served_plugin import ServedPlugin
 from kubedev.lab.session import Lab
 from kubedev.views.picture import Picture
@@ -38,7 +38,9 @@ def serve(lab: Lab, cls: Callable[[], object], node: str = "", name: str = "") -
     own = CustomPlugin(cls, with_timeout(PATIENCE))
     if not own.resource:
         raise ValueError(ui_text("own.no-resource", name=getattr(cls, "__name__", cls)))
-    served = Served(lab, own, node_name(lab.state, node), f"{own.resource}#{name}" if name else own.resource)
+    served = Served(
+        lab, own, resolve_kubelet_name(lab.state, node), f"{own.resource}#{name}" if name else own.resource
+    )
     served.start()
     return served
 

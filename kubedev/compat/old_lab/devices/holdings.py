@@ -16,7 +16,7 @@ from kubedev.compat.old_lab.check import Checked, Invariant, Row, devices_of, in
 from kubedev.core.holdings import condition_of
 from kubedev.kubelet.kubelet_state import KubeletState
 from kubedev.kubelet.pod_resources import handle_request
-from kubedev.lab.needs_grpc import NeedsWireError
+from kubedev.lab.needs_grpc import NeedsGrpcError
 from kubedev.lab.run.branches import Branches
 from kubedev.views.graphs import holdings_graph
 from kubedev.views.texts import ui_text
@@ -60,7 +60,7 @@ def _asked(kubelet: KubeletState, directory: str) -> list[PodResourcesAnswer]:
     if not directory:
         return [handle_request(kubelet, request)[1] for request in requests]
     if not have_grpc():
-        raise NeedsWireError(ui_text("agent.socket"))
+        raise NeedsGrpcError(ui_text("agent.socket"))
     from kubedev.wire.rpc.pod_resources import ask_pod_resources, pod_resources_path  # grpc is waited for
 
     return ask_pod_resources(pod_resources_path(directory), *requests)

@@ -18,7 +18,7 @@ from kubedev.compat.old_views.devices.registration import Attempt
 from kubedev.core.plugin import Plugin, make_devices
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.events import Ask, ListReceived, OpenStream
-from kubedev.lab.needs_grpc import NeedsWireError
+from kubedev.lab.needs_grpc import NeedsGrpcError
 from kubedev.lab.session import Lab
 from kubedev.views.texts import ui_text
 from kubedev.wire.rpc.codec import METHODS
@@ -146,14 +146,14 @@ class HandMade:
     def answer(self) -> str:
         """The last answer to Register."""
         if self._missing:
-            raise NeedsWireError(self._missing)
+            raise NeedsGrpcError(self._missing)
         return self._answer
 
     def serve_later(self, seconds: float) -> None:
         """Begin to serve when so many seconds have gone by: real ones, since a kubelet dials in real time."""
         if not self._lab.real:
             self._missing = ui_text("hand.later")
-            raise NeedsWireError(self._missing)
+            raise NeedsGrpcError(self._missing)
         threading.Timer(seconds, self.serve).start()
 
     def serve(self) -> None:

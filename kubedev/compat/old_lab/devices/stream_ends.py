@@ -16,7 +16,7 @@ from kubedev.compat.old_views.devices.stream_ends import StreamEnd, stream_ends_
 from kubedev.compat.old_views.devices.timeline import Sample
 from kubedev.core.plugin import make_devices
 from kubedev.kubelet.events import StreamEnded
-from kubedev.lab.run.lookup import plugin_key
+from kubedev.lab.run.lookup import find_plugin_key
 from kubedev.lab.session import Lab
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
@@ -50,7 +50,7 @@ def _killed(lab: RegistrationLab) -> Callable[[], object]:
 
 def _stopped(lab: RegistrationLab) -> Callable[[], object]:
     _process(lab)
-    return lab.world.plugin(*plugin_key(lab.state, RESOURCE, "")).stop
+    return lab.world.plugin(*find_plugin_key(lab.state, RESOURCE, "")).stop
 
 
 def _too_long(lab: RegistrationLab) -> Callable[[], object]:

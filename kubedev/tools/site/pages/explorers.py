@@ -51,7 +51,7 @@ def precompute(spec: ExplorerSpec, values: Values) -> dict[str, Any]:
     """
     explorer = Explorer(spec, values)
     start = explorer.values
-    controls = {name: control for name, control in spec.controls.items() if not control.more}
+    controls = {name: control for name, control in spec.controls.items() if not control.advanced}
     choices = {name: _values_to_precompute(control, start[name]) for name, control in controls.items()}
     complete = math.prod(map(len, choices.values())) <= MAX_COMBINATIONS
     if complete:
@@ -116,10 +116,10 @@ def _moves(
     moves: dict[str, dict[str, int]] = {name: {} for name in controls}
     for name, control in controls.items():
         for pick in _picks(control, choices[name]):
-            value = control.pick(state[name], pick)
+            value = control.apply_input(state[name], pick)
             candidates = [state | {name: value}, start | {name: value}]
             if isinstance(control, Selection):
-                candidates.append(start | {name: control.pick(start[name], pick)})
+                candidates.append(start | {name: control.apply_input(start[name], pick)})
             if indexes := [states.index(candidate) for candidate in candidates if candidate in states]:
                 moves[name][pick] = indexes[0]
     return moves

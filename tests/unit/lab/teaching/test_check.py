@@ -8,7 +8,7 @@ from itertools import islice
 import pytest
 
 from kubedev.lab import Exercise, Lesson, Mistake, find_problems
-from kubedev.lab.teaching import calling
+from kubedev.lab.teaching import safe_call
 from kubedev.lab.teaching.lesson import STUDENT_MARKER
 from kubedev.lab.teaching.source import body_source, format_value, solution_source
 
@@ -49,7 +49,7 @@ def check(function, **changes):
 
 
 def fact(result, label):
-    return next(each for each in result.facts if each.label == label)
+    return next(each for each in result.details if each.label == label)
 
 
 def test_correct_function_is_found_by_name_and_passes_every_case():
@@ -226,7 +226,7 @@ def test_prints_are_shown_for_one_case_only_and_escaped(capsys):
     ],
 )
 def test_endless_loop_is_stopped(body, monkeypatch):
-    monkeypatch.setattr(calling, "MAX_STEPS", 5000)
+    monkeypatch.setattr(safe_call, "MAX_LINES", 5000)
     namespace, tracer = {}, sys.gettrace()
     exec(f"def looping(numbers, count):\n {body}", namespace)
     result = check(namespace["looping"])

@@ -143,7 +143,7 @@ def test_invalid_value_changes_nothing(lesson, bad):
     ],
 )
 def test_controls_turn_clicks_into_values(control, picked, expected):
-    assert control.pick(control.value, picked) == expected
+    assert control.apply_input(control.value, picked) == expected
 
 
 def test_error_while_redrawing_is_shown_and_keeps_the_old_values():
@@ -155,9 +155,9 @@ def test_error_while_redrawing_is_shown_and_keeps_the_old_values():
     bundle = explorer._repr_mimebundle_()
     assert "Each gets 4" in bundle["text/plain"]
     assert "Each gets 4" in bundle["text/html"]
-    explorer._receive({"control": "n", "pick": "down"})
+    explorer._receive({"control": "n", "input": "down"})
     assert "by zero" in explorer._widget.html
-    explorer._receive({"control": "n", "pick": "up"})
+    explorer._receive({"control": "n", "input": "up"})
     assert "by zero" not in explorer._widget.html
     assert len(explorer.graph) == 2
 

@@ -1,4 +1,4 @@
-"""Call the student's function so that its errors, prints and endless loops don't disturb the notebook."""
+"""CallOutcome the student's function so that its errors, prints and endless loops don't disturb the notebook."""
 
 import dis
 import io
@@ -13,15 +13,15 @@ from functools import lru_cache
 from types import CodeType, FrameType
 from typing import Any
 
-__all__ = ["MAX_STEPS", "Call", "EndlessLoopError", "call"]
+__all__ = ["MAX_LINES", "CallOutcome", "EndlessLoopError", "call_safely"]
 
-MAX_STEPS = 1_000_000
+MAX_LINES = 1_000_000
 """The number of lines that one call may run.
 
 We count lines instead of seconds, because that needs no threads or signals and doesn't depend on the machine's load.
 """
 
-_MAX_PRINTED = 2000
+_MAX_OUTPUT_LENGTH = 2000
 
 
 class EndlessLoopError(BaseException):
@@ -32,7 +32,7 @@ class EndlessLoopError(BaseException):
 
 
 @dataclass(frozen=True)
-class Call:
+class CallOutcome:
     """The outcome of one call of the student's function.
 
     `arguments` holds the arguments as they were after the call, so it shows whether the function changed them. If the
@@ -46,11 +46,11 @@ class Call:
     line: str = ""
 
 
-class _Output(io.StringIO):
+class _LimitedOutput(io.StringIO):
     def write(self, text: str) -> int:
-        room = _MAX_PRINTED - self.tell()
-        if room > 0:
-            super().write(text if len(text) < room else text[:room] + "\n…")
+        remaining = _MAX_OUTPUT_LENGTH - self.tell()
+        if remaining > 0:
+            super().write(text if len(text) < remaining else text[:remaining] + "\n…")
         return len(text)
 
 
@@ -63,24 +63,24 @@ def _jumps_to_itself(code: CodeType) -> bool:
     )
 
 
-def _step_counter() -> Callable[[FrameType, str, object], Any]:
-    """Return a trace function that raises EndlessLoopError once the code has run more than `MAX_STEPS` lines."""
-    steps = 0
+def _line_counter() -> Callable[[FrameType, str, object], Any]:
+    """Return a trace function that raises EndlessLoopError once the code has run more than `MAX_LINES` lines."""
+    lines_run = 0
     positions: dict[FrameType, int] = {}
 
     def trace(frame: FrameType, event: str, _argument: object) -> Any:
-        nonlocal steps
+        nonlocal lines_run
         if event == "call":
             if frame.f_code.co_filename == __file__:
                 return None
             if _jumps_to_itself(frame.f_code):
                 frame.f_trace_opcodes = True
-        steps += 1
-        if steps > MAX_STEPS:
+        lines_run += 1
+        if lines_run > MAX_LINES:
             # Python stops tracing once we raise, so we only get one chance. Raise at the top of a loop, where a
             # bare `except:` in the loop's body can't swallow the error.
             looped = event in ("line", "opcode") and frame.f_lasti <= positions.get(frame, -1)
-            if looped or steps > 2 * MAX_STEPS:
+            if looped or lines_run > 2 * MAX_LINES:
                 raise EndlessLoopError
             if event in ("line", "opcode"):
                 positions[frame] = frame.f_lasti
@@ -89,28 +89,30 @@ def _step_counter() -> Callable[[FrameType, str, object], Any]:
     return trace
 
 
-def call(function: Callable[..., Any], arguments: Sequence[Any]) -> Call:
-    """Call a function with a copy of the arguments. Capture its output and errors, and stop it if it loops forever."""
-    copies, output = deepcopy(list(arguments)), _Output()
+def call_safely(function: Callable[..., Any], arguments: Sequence[Any]) -> CallOutcome:
+    """Call a function with a copy of the arguments. Capture its output and errors, and stop any endless loop."""
+    copies, output = deepcopy(list(arguments)), _LimitedOutput()
     previous = sys.gettrace()
     try:
         with redirect_stdout(output), redirect_stderr(output):
-            sys.settrace(_step_counter())
+            sys.settrace(_line_counter())
             try:
                 value = function(*copies)
             finally:
                 sys.settrace(previous)
     except (Exception, SystemExit, EndlessLoopError) as error:
-        return Call(None, copies, output.getvalue(), error, _failing_line(function, error))
-    return Call(value, copies, output.getvalue())
+        return CallOutcome(None, copies, output.getvalue(), error, _failing_line(function, error))
+    return CallOutcome(value, copies, output.getvalue())
 
 
 def _failing_line(function: Callable[..., Any], error: BaseException) -> str:
     """Return the last line of the function's own cell or file that ran before the error."""
     filename = getattr(getattr(function, "__code__", None), "co_filename", "")
-    numbers = [
+    line_numbers = [
         n for frame, n in traceback.walk_tb(error.__traceback__) if frame.f_code.co_filename == filename
     ]
-    if not numbers or not numbers[-1]:
+    if not line_numbers or not line_numbers[-1]:
         return ""
-    return f"Line {numbers[-1]}: {linecache.getline(filename, numbers[-1]).strip()}".removesuffix(": ")
+    return f"Line {line_numbers[-1]}: {linecache.getline(filename, line_numbers[-1]).strip()}".removesuffix(
+        ": "
+    )
