@@ -11,7 +11,8 @@ from kubedev.lab.cluster import Cluster
 from kubedev.lab.run.actions import ACTIONS, Action
 
 if TYPE_CHECKING:
-    from kubedev.lab.panel import Draw, Panel
+    from kubedev.lab.panel import Panel
+    from kubedev.lab.panel_drawing import Draw
     from kubedev.views.path.scene import Log
 
 __all__ = ["OldLabMembers"]
@@ -69,7 +70,7 @@ class OldLabMembers(Cluster):
         title: str = "",
     ) -> "Panel":
         """Return the live diagram in the layout that released notebooks describe."""
-        from kubedev.lab.panel import draw_path
+        from kubedev.lab.panel_drawing import draw_path
 
         return super().show(draw or partial(draw_path, status=status), paced, since, status, title)
 

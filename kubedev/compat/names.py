@@ -78,7 +78,11 @@ RENAMED: dict[str, dict[str, str]] = {
         "is_there": "is_already_applied",
     },
     "kubedev.lab.run.player": {"REST": "QUIET_SECONDS", "SETTLE": "SETTLE_TIMEOUT"},
-    "kubedev.lab.panel": {"BETWEEN": "MIN_WIDTH_FOR_WIDE", "CONTROLS": "SHOW_CONTROLS"},
+    "kubedev.lab.panel": {
+        "BETWEEN": "MIN_WIDTH_FOR_WIDE",
+        "CONTROLS": "kubedev.lab.panel_drawing:SHOW_CONTROLS",
+        "draw_path": "kubedev.lab.panel_drawing:draw_path",
+    },
     "kubedev.lab.progress_file": {
         "answered": "save_answer",
         "checked": "save_check",

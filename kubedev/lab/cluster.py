@@ -52,7 +52,8 @@ from kubedev.wire.backends import create_world
 from kubedev.wire.socket_dir import have_grpc
 
 if TYPE_CHECKING:
-    from kubedev.lab.panel import Draw, Panel
+    from kubedev.lab.panel import Panel
+    from kubedev.lab.panel_drawing import Draw
 
 __all__ = ["Cluster"]
 
@@ -292,7 +293,8 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         Returns:
             A widget that a notebook can display.
         """
-        from kubedev.lab.panel import Panel, draw_cluster
+        from kubedev.lab.panel import Panel
+        from kubedev.lab.panel_drawing import draw_cluster
 
         return Panel(self, draw or partial(draw_cluster, status=status), paced, since, title)
 

@@ -21,65 +21,24 @@ from kubedev.cluster.event_loop import Loop
 from kubedev.cluster.history import History
 from kubedev.cluster.state import ClusterState
 from kubedev.lab.controls.links import Links
+from kubedev.lab.panel_drawing import NARROW, WIDE, Draw, draw_cluster
 from kubedev.lab.run import idle
 from kubedev.lab.run.actions import format_as_code, perform_action
 from kubedev.lab.run.panel_forms import build_forms, note_on_manifest, note_on_plugin
 from kubedev.lab.run.panel_state import PanelState
 from kubedev.lab.run.player import Player
 from kubedev.views.live.captions import timeline_label
-from kubedev.views.live.diagram import cluster_picture
 from kubedev.views.picture import Picture
-from kubedev.views.style import WIDTH
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.stage import Frame, Kind, Mode, Stage
 
-__all__ = ["Draw", "Panel", "draw_cluster", "draw_path"]
+__all__ = ["Panel"]
 
-Draw = Callable[[PanelState, int], Picture]
-"""A function that draws one step of a cluster's history.
+MIN_WIDTH_FOR_WIDE = 820
+"""The smallest page width that gets the wide layout, in pixels."""
 
-If it has a `width` parameter, it gets the width in pixels, either 1080 or 700. If it has a `node` parameter, it gets
-the name of the selected node.
-"""
-
-SHOW_CONTROLS = True
-"""Whether to draw buttons. Slides turn this off, because they have no kernel."""
-
-# The widths of the two layouts in pixels, and the smallest page width that gets the wide one.
-WIDE, NARROW, MIN_WIDTH_FOR_WIDE = WIDTH, 700, 820
-
-
-def draw_cluster(cluster: PanelState, step: int, node: str = "", status: bool = True) -> Picture:
-    """Draw one step of a cluster's history.
-
-    `node` names the node to show in detail. If `status` is false, the capacity and allocatable counts are hidden.
-    """
-    return cluster_picture(cluster.history[step].state, node, show_status=status, interactive=SHOW_CONTROLS)
-
-
-def draw_path(lab: PanelState, step: int, width: int = WIDE, node: str = "", status: bool = True) -> Picture:
-    """Draw one step like `draw_cluster`, but in the layout of `Lab`, the cluster class of earlier releases."""
-    from kubedev.views.path.path import path_picture
-    from kubedev.views.path.scene import path_state
-    from kubedev.views.path.state import PathControls
-
-    state = lab.history[step].state
-    count = len(state.messages)
-    samples = lab._sample_names
-    controls = PathControls(samples, samples[0] if samples else "", True) if SHOW_CONTROLS else None
-    title = ui_text("path.title")
-    scene = path_state(
-        state,
-        title=title,
-        step=count,
-        total=count,
-        mode=lab._shown_mode,
-        node=node,
-        controls=controls,
-        show_status=status,
-    )
-    picture = path_picture(scene, width)
-    return replace(picture, sentence=picture.sentence.partition(": ")[2] or picture.sentence)
+_SKIP_SECONDS = (10, 301)
+"""How far each of the clock's buttons skips ahead. The second one goes just past Kubernetes' 5-minute timeouts."""
 
 
 class Panel(Stage):
@@ -114,7 +73,10 @@ class Panel(Stage):
             play=paced,
             forms=build_forms(lab._sample_texts),
             bar=[
-                *((ui_text("panel.clock", seconds=s), {"do": "advance", "seconds": s}) for s in (10, 301)),
+                *(
+                    (ui_text("panel.clock", seconds=s), {"do": "advance", "seconds": s})
+                    for s in _SKIP_SECONDS
+                ),
                 (ui_text("panel.start-over"), {"do": "start_over"}),
             ],
             on_action=self._handle_action,
@@ -164,9 +126,7 @@ class Panel(Stage):
         steps = self._steps()
         if not self._player.stopped:
             self._send_new_frames()
-        return super().without_kernel(
-            max(sum(s <= self._first_step for s in steps) - 1, 1) if start is None else start
-        )
+        return super().without_kernel(max(_frame_at(self._first_step, steps), 1) if start is None else start)
 
     def link(self, widget: Any, action: Mapping[str, Any], name: str = "") -> None:
         """Keep an ipywidget in sync with an action, as in `link(checkbox, {"do": "set_health", "device": "d0"})`.
@@ -244,9 +204,9 @@ class Panel(Stage):
             "code": self._actions_as_code(),
             "ghost": self._fork_marker(steps),
         }
-        rewound_frame = sum(s <= lab.position for s in steps) - 1 if lab.mode == "replay" else None
+        rewound_frame = _frame_at(lab.position, steps) if lab.mode == "replay" else None
         if unchanged_count == 0:
-            first = max(sum(s <= self._first_step for s in steps) - 1, 0)
+            first = max(_frame_at(self._first_step, steps), 0)
             fields |= {"since": first} if self._history_sent else {"since": first, "begin": first}
             self._history_sent = True
         if rewound_frame is not None and rewound_frame != self._rewound_frame:
@@ -269,7 +229,7 @@ class Panel(Stage):
         """Return the frame at which the fork began, and how many messages the live run has had since then."""
         if self.lab.forked_at is None or (later_messages := self.lab._messages_since_fork) is None:
             return None
-        return {"from": sum(s <= self.lab.forked_at for s in steps) - 1, "count": later_messages}
+        return {"from": _frame_at(self.lab.forked_at, steps), "count": later_messages}
 
     def _draw_graph(self, frame_index: int) -> Picture:
         """Draw the graph of pods, containers and devices at a frame."""
@@ -321,9 +281,8 @@ class Panel(Stage):
             self.report(note or note_on_plugin(self.lab, action), control, error=not note)
         except Exception as error:
             if state is not None and not self.lab._diagram_rewinds:
-                self.lab.seek(
-                    len(self.lab.history) - 1
-                )  # A failed action must not leave the cluster rewound.
+                # A failed action must not leave the cluster rewound.
+                self.lab.seek(len(self.lab.history) - 1)
             text = str(error.args[0]) if isinstance(error, KeyError) else str(error) or repr(error)
             self.report(
                 f"{text}\n{ui_text('panel.fix')}" if isinstance(error, ManifestError) else text, control
@@ -343,7 +302,7 @@ class Panel(Stage):
         lab = self.lab
         if lab.forked_at is None or (lab.forked_at == forked_at and lab.history is history):
             return ""
-        return ui_text("panel.forked", at=sum(step <= lab.forked_at for step in self._steps()) - 1)
+        return ui_text("panel.forked", at=_frame_at(lab.forked_at, self._steps()))
 
     def _rewind_to(self, state: ClusterState | None) -> None:
         history = self.lab.history
@@ -397,6 +356,11 @@ class Panel(Stage):
         """Draw every frame again, because the width or the selected node has changed."""
         with self._lock:
             self.put(0, [self._frame(step) for step in self._frame_steps])
+
+
+def _frame_at(step: int, frame_steps: Sequence[int]) -> int:
+    """Return the index of the last frame at or before a step of the history, or -1 if there is none."""
+    return sum(frame_step <= step for frame_step in frame_steps) - 1
 
 
 def _common_prefix_length(states: Sequence[ClusterState], before: Sequence[ClusterState]) -> int:

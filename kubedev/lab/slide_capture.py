@@ -58,7 +58,7 @@ def start_capture() -> None:
     visuals.for_type(Panel, _panel_data)
     shell.display_formatter.formatters[VISUAL_MIME] = visuals
     magics.listeners.append(_record_kubectl)
-    import_module("kubedev.lab.panel").SHOW_CONTROLS = False  # type: ignore[attr-defined]
+    import_module("kubedev.lab.panel_drawing").SHOW_CONTROLS = False  # type: ignore[attr-defined]
     import_module("kubedev.lab.progress_file").FILE = Path(os.devnull)  # type: ignore[attr-defined]
     # Released notebooks can still be turned into slides.
     import_module("kubedev.compat.old_lab.explore").RECORDS = True  # type: ignore[attr-defined]

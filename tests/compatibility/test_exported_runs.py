@@ -11,7 +11,7 @@ from kubedev.cluster.history import History, HistoryError
 from kubedev.cluster.serialize import decode, encode, field_names, stored_class
 from kubedev.compat.history import RENAMED_FIELDS, stored_name
 from kubedev.lab import Lab
-from kubedev.lab.panel import draw_path
+from kubedev.lab.panel_drawing import draw_path
 from tests.compatibility.releases import RELEASED
 
 RUNS = sorted(RELEASED.glob("*/history-*.json.gz"))

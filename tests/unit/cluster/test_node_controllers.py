@@ -10,7 +10,7 @@ from kubedev.api.selectors import Taint
 from kubedev.cluster import events as e
 from kubedev.cluster.history import History
 from kubedev.cluster.simulation import ClusterError
-from kubedev.lab.panel import draw_path
+from kubedev.lab.panel_drawing import draw_path
 from kubedev.lab.session import Lab
 from tests.support.builders import GPU, pod_yaml
 

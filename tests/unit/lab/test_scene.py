@@ -6,7 +6,7 @@ import pytest
 
 from kubedev.compat.old_lab.node.admin import pod_yaml
 from kubedev.lab import Lab
-from kubedev.lab.panel import draw_path
+from kubedev.lab.panel_drawing import draw_path
 from kubedev.views.path.scene import path_state
 from kubedev.views.path.state import DeviceView
 from kubedev.views.picture import Text

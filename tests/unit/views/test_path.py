@@ -8,7 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubedev.lab import Lab
-from kubedev.lab.panel import draw_path
+from kubedev.lab.panel_drawing import draw_path
 from kubedev.views.patches import render_document
 from kubedev.views.path.path import path_picture
 from kubedev.views.path.state import (

@@ -10,7 +10,7 @@ from kubedev.api.objects import Node
 from kubedev.cluster.state import ClusterState, Message
 from kubedev.compat.old_lab.check import Invariant, Row, invariant
 from kubedev.compat.old_views.devices.timeline import Sample, Timeline, timeline_picture
-from kubedev.lab.panel import Draw
+from kubedev.lab.panel_drawing import Draw
 from kubedev.lab.run.apply_manifest import requested_resources
 from kubedev.lab.run.branches import Branches
 from kubedev.lab.session import Lab
