@@ -37,6 +37,7 @@ from kubedev.lab.run.apply_manifest import (
     new_pods,
     requested_node_resources,
 )
+from kubedev.lab.run.clock import advance_clock
 from kubedev.lab.run.dra import DRAActions
 from kubedev.lab.run.kubelet_config import kubelet_config, kubelet_readers, restart_events
 from kubedev.lab.run.nodes import NodeActions
@@ -253,7 +254,7 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         Raises:
             ValueError: If `seconds` is negative.
         """
-        super().advance(seconds)
+        advance_clock(self, seconds)
 
     def act(self, action: Action) -> Any:
         """Perform an action that is given as data, as the live diagram's buttons do.

@@ -18,12 +18,12 @@ from typing import TYPE_CHECKING, Literal
 from weakref import WeakKeyDictionary
 
 from kubedev.cluster import events as e
-from kubedev.cluster.handlers.clock import next_due
 from kubedev.cluster.history import History, HistoryError, Run
 from kubedev.cluster.simulation import ClusterError, Simulation
 from kubedev.cluster.state import ClusterState
 from kubedev.console import describe_error, read_file
 from kubedev.lab.run.actions import Action, RecordedAction
+from kubedev.lab.run.clock import seconds_until_retry
 from kubedev.views.texts import ui_text
 from kubedev.wire.backends import create_world
 from kubedev.wire.effect_runner import World
@@ -175,36 +175,11 @@ class Branches:
         """
         try:
             self.simulation.wait(until, timeout)
-            while until is None and (seconds := self._seconds_until_retry()):
+            while until is None and (seconds := seconds_until_retry(self.simulation.state)):
                 self.simulation.post(e.ClockAdvanced(seconds, asked=0))
                 self.simulation.wait(timeout=timeout)
         except KeyboardInterrupt:
             print("Stopped waiting. The cluster is still running.")
-
-    def advance(self, seconds: float) -> None:
-        """Advance the simulated clock, firing each timer that comes due on the way."""
-        if seconds < 0:
-            raise ValueError(f"expected 0 seconds or more, got {seconds:g}. To go back in time, use seek()")
-        until, requested_seconds = self.state.now + seconds, seconds
-        while (due := next_due(self.state)) is not None and due < until:
-            self.do(e.ClockAdvanced(due - self.state.now, requested_seconds))
-            requested_seconds = 0
-        remaining = max(until - self.state.now, 0.0)
-        self.do(e.ClockAdvanced(remaining, None if requested_seconds else 0))
-
-    def _seconds_until_retry(self) -> float:
-        """Return the seconds until the next backoff expires or a volume is provisioned, or 0 if neither is pending.
-
-        A backoff only counts if its pod was unschedulable and an event has requeued it. A pod that failed with a
-        scheduler error is retried forever, so waiting for it would never end.
-        """
-        state = self.simulation.state
-        queue = state.scheduler.queue
-        due = [
-            queue.backoff_until(queued) for queued in queue.backoff.values() if queued.unschedulable_plugins
-        ]
-        due += state.provisioning.values()
-        return max(min(due) - state.now, 1.0) if due else 0.0
 
     # Moving through the history
 

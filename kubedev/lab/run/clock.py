@@ -1,0 +1,37 @@
+"""Advance a cluster's simulated clock, which only moves when it is told to."""
+
+from typing import TYPE_CHECKING
+
+from kubedev.cluster import events as e
+from kubedev.cluster.handlers.clock import next_due
+from kubedev.cluster.state import ClusterState
+
+if TYPE_CHECKING:
+    from kubedev.lab.run.branches import Branches
+
+__all__ = ["advance_clock", "seconds_until_retry"]
+
+
+def advance_clock(cluster: "Branches", seconds: float) -> None:
+    """Advance a cluster's simulated clock, firing each timer that comes due on the way."""
+    if seconds < 0:
+        raise ValueError(f"expected 0 seconds or more, got {seconds:g}. To go back in time, use seek()")
+    # Only the first event carries the requested total, so that the message log shows one line for the whole advance.
+    until, requested_seconds = cluster.state.now + seconds, seconds
+    while (due := next_due(cluster.state)) is not None and due < until:
+        cluster.do(e.ClockAdvanced(due - cluster.state.now, requested_seconds))
+        requested_seconds = 0
+    remaining = max(until - cluster.state.now, 0.0)
+    cluster.do(e.ClockAdvanced(remaining, None if requested_seconds else 0))
+
+
+def seconds_until_retry(state: ClusterState) -> float:
+    """Return the seconds until the next backoff expires or a volume is provisioned, or 0 if neither is pending.
+
+    A backoff only counts if its pod was unschedulable and an event has requeued it. A pod that failed with a
+    scheduler error is retried forever, so waiting for it would never end.
+    """
+    queue = state.scheduler.queue
+    due = [queue.backoff_until(queued) for queued in queue.backoff.values() if queued.unschedulable_plugins]
+    due += state.provisioning.values()
+    return max(min(due) - state.now, 1.0) if due else 0.0
