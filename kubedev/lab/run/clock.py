@@ -1,18 +1,24 @@
 """Advance a cluster's simulated clock, which only moves when it is told to."""
 
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from kubedev.cluster import events as e
 from kubedev.cluster.handlers.clock import next_due
 from kubedev.cluster.state import ClusterState
 
-if TYPE_CHECKING:
-    from kubedev.lab.run.branches import Branches
-
 __all__ = ["advance_clock", "seconds_until_retry"]
 
 
-def advance_clock(cluster: "Branches", seconds: float) -> None:
+class _Cluster(Protocol):
+    """The part of `Cluster` that this module needs."""
+
+    @property
+    def state(self) -> ClusterState: ...
+
+    def do(self, *events: e.Event) -> None: ...
+
+
+def advance_clock(cluster: _Cluster, seconds: float) -> None:
     """Advance a cluster's simulated clock, firing each timer that comes due on the way."""
     if seconds < 0:
         raise ValueError(f"expected 0 seconds or more, got {seconds:g}. To go back in time, use seek()")
