@@ -53,7 +53,7 @@ def check_calls_succeeded(results: tuple[CallResult, ...], observed: Observation
     slowest = max(results, key=lambda result: result.seconds)
     if slowest.seconds > SLOW_CALL_SECONDS:
         return warning(
-            f"{_describe_call(slowest)} took {slowest.seconds:.1f} s, and the kubelet admits no other pod meanwhile"
+            f"{_describe_call(slowest)} took {slowest.seconds:.1f} s, and the kubelet can't admit other pods while it waits"
         )
     return passed(
         f"{len(results)} of {len(results)} calls succeeded, the slowest in {slowest.seconds * 1000:.0f} ms"
@@ -259,7 +259,7 @@ CHECKS = (
     ),
     Check(
         "one-answer",
-        "Allocate returns one response for each container, however many devices it gets.",
+        "Allocate returns one response for each container, no matter how many devices the container gets.",
         f"{_MANAGER}: allocateContainerResources (ContainerResponses[0])",
         "Put all of a container's devices in one ContainerAllocateResponse.",
         "calls",
@@ -277,7 +277,8 @@ CHECKS = (
         "cdi-names",
         "CDI devices are named VENDOR/CLASS=NAME.",
         "tags.cncf.io/container-device-interface/pkg/parser/parser.go: ParseQualifiedName",
-        "Write names such as vendor.com/gpu=0: letters, digits, _ . - (and : in NAME), ending in a letter or digit.",
+        "Use names like vendor.com/gpu=0. Each part may contain letters, digits and _ . - (NAME may also contain :), "
+        "and must end in a letter or digit.",
         "calls",
         _check_cdi_names,
     ),

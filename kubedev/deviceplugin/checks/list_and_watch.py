@@ -145,7 +145,7 @@ def _judge_health_changes(observed: Observations) -> Finding:
     failure, *recovery = observed.health_changes
     if not failure.changed:
         return warning(
-            f"{format_ids(list(failure.removed))} left the list instead of becoming unhealthy, "
+            f"{format_ids(list(failure.removed))} disappeared from the list instead of becoming unhealthy, "
             "so the node's capacity shrinks and hides the failure"
         )
     text = f"{format_ids(list(failure.changed))} became unhealthy after {failure.seconds:.1f} s"
@@ -188,10 +188,10 @@ def _check_topology(observed: Observations) -> Finding:
     for device in with_topology:
         nodes = device.numa_nodes or ()
         if len(set(nodes)) < len(nodes):
-            return warning(f"{device.id!r} names a NUMA node twice")
+            return warning(f"{device.id!r} lists a NUMA node twice")
     all_nodes = sorted({node for device in with_topology for node in device.numa_nodes or ()})
     return passed(
-        f"NUMA nodes {', '.join(map(str, all_nodes))}" if all_nodes else "no device names a NUMA node"
+        f"NUMA nodes {', '.join(map(str, all_nodes))}" if all_nodes else "no device lists a NUMA node"
     )
 
 
@@ -235,7 +235,7 @@ CHECKS = (
     Check(
         "device-ids",
         "Every device has a unique ID of at most 63 characters.",
-        f"{_MANAGER}: genericDeviceUpdateCallback (devices are kept by id); v1beta1 api.proto: Device",
+        f"{_MANAGER}: genericDeviceUpdateCallback (devices are stored by ID); v1beta1 api.proto: Device",
         "Make the IDs unique within the resource. A shared device needs one ID for each share.",
         "start",
         _check_device_ids,
@@ -260,7 +260,7 @@ CHECKS = (
         "list-on-change",
         "The list is sent again only when it has changed.",
         f"{_MANAGER}: genericDeviceUpdateCallback, writeCheckpoint",
-        "Compare before sending, rather than sending on a timer.",
+        "Send the list only if it differs from the last one, instead of sending it on a timer.",
         "whole",
         _check_sent_on_change,
     ),

@@ -33,7 +33,7 @@ def _check_registers(observed: Observations) -> Finding:
         method = "appeared in plugins_registry" if attempts[0].watcher else "called Register"
         return passed(f"{method} after {attempts[0].seconds:.1f} s")
     if observed.untestable:
-        return not_tested("the plugin doesn't use our socket directory")
+        return not_tested("the plugin doesn't use the test's socket directory")
     if observed.watcher_errors:
         return failed(f"the kubelet rejected the socket in plugins_registry: {observed.watcher_errors[-1]}")
     if observed.ended:

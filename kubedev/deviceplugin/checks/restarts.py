@@ -45,7 +45,9 @@ def _check_stays_up(observed: Observations) -> Finding:
     if not observed.started:
         return not_tested("the plugin was already running")
     return passed(
-        "the plugin only exited where that is allowed" if observed.ended else "the plugin kept running"
+        "the plugin only exited during tests that allow it to"
+        if observed.ended
+        else "the plugin kept running"
     )
 
 
@@ -89,7 +91,7 @@ def _check_preferred_choice(observed: Observations) -> Finding:
         )
     for result in results:
         if text := _preference_problem(result):
-            return warning(f"{text}, so the kubelet uses what it can and chooses the rest itself")
+            return warning(f"{text}, so the kubelet uses only the valid IDs and chooses the rest itself")
     return passed(f"{len(results)} responses are usable")
 
 
@@ -124,7 +126,7 @@ def _check_memory(observed: Observations) -> Finding:
     errors = [error for result in observed.calls_labeled("many") if (error := call_error(result))]
     if errors:
         return failed(
-            f"after {observed.memory[-1].allocations if observed.memory else 0} calls Allocate failed: {errors[0]}"
+            f"Allocate failed after {observed.memory[-1].allocations if observed.memory else 0} calls: {errors[0]}"
         )
     if len(observed.memory) < 3:
         return not_tested(_why_unmeasured(observed))
@@ -157,11 +159,11 @@ def _check_own_socket_deleted(observed: Observations) -> Finding:
     if exits := [end for end in observed.ended if end.stage == "own socket"]:
         return warning(f"{exits[0]} (in a DaemonSet, it would be restarted)")
     if waited.reacted:
-        return passed(f"noticed that its socket was deleted within {waited.seconds:.1f} s")
-    text = f"the plugin didn't notice that its socket was deleted within {waited.seconds:.0f} s"
+        return passed(f"noticed within {waited.seconds:.1f} s that its socket was deleted")
+    text = f"the plugin didn't notice within {waited.seconds:.0f} s that its socket was deleted"
     restart = observed.wait_result("restart")
     if restart is not None and not restart.reacted:
-        return failed(f"{text}, or the new kubelet.sock within {restart.seconds:.0f} s")
+        return failed(f"{text}, and it didn't notice the new kubelet.sock within {restart.seconds:.0f} s")
     return warning(f"{text}. Its existing connection still works, but no new one can be made")
 
 
@@ -287,7 +289,7 @@ CHECKS = (
     Check(
         "preferred-choice",
         "The preference has the requested size, uses only available devices, and includes the required ones.",
-        f"{_MANAGER}: devicesToAllocate (takes what it can of the preference)",
+        f"{_MANAGER}: devicesToAllocate (uses the valid part of the preference)",
         "Choose from available_deviceIDs, begin with must_include_deviceIDs, and stop at allocation_size.",
         "calls",
         _check_preferred_choice,
@@ -327,7 +329,7 @@ CHECKS = (
     Check(
         "kubelet-renamed",
         "The plugin also notices a new kubelet.sock that was moved into place.",
-        f"{_RESTARTS} (a new kubelet.sock, however it came)",
+        f"{_RESTARTS} (any new kubelet.sock means a restart)",
         "Watch for moves into the directory as well (IN_MOVED_TO), or compare the file's inode.",
         "silent",
         _check_kubelet_socket_renamed,
@@ -358,7 +360,7 @@ CHECKS = (
     ),
     Check(
         "starts-again",
-        "The plugin can start again and register, whatever its last run left behind.",
+        "The plugin can start again and register, even if its last run left files behind.",
         "kubernetes.io, DaemonSet: How Daemon Pods are scheduled (a plugin that exits is restarted)",
         "Delete any old socket before listening.",
         "end",
