@@ -12,7 +12,10 @@ __all__ = ["Rows", "listed"]
 
 
 class Rows:
-    """A table of strings with column headings. It displays as HTML in a notebook, and as aligned text elsewhere."""
+    """A table of strings, which displays as HTML in a notebook and as aligned text elsewhere.
+
+    `heads` holds the column headings.
+    """
 
     def __init__(self, heads: Iterable[str], rows: Iterable[Iterable[str]]) -> None:
         self.heads = tuple(heads)

@@ -63,8 +63,6 @@ class World:
         """Use a custom plugin (a class that the user wrote) whenever the plugin called `name` starts on this node."""
         self._node(node).custom_plugins[name] = own
 
-    answers = set_custom_plugin  # The method's name in earlier releases.
-
     def server(self, node: str, name: str, state: Callable[[], Plugin], methods: Collection[str]) -> Server:
         """Create a plugin server on a node, for a plugin that the user operates by hand in a notebook."""
         return self._backend.create_server(self._node(node).transport, name, state, methods)
@@ -232,6 +230,10 @@ class World:
                 on_exit=lambda code: self._post(e.ContainerEnded(uid, name, code, attempt)),
             ),
         )
+
+    # The names that these methods had in earlier releases.
+    answers = set_custom_plugin
+    go_on = resume_operations
 
 
 def _skip_first(already_posted: int, post: Post) -> Post:

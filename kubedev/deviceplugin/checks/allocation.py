@@ -53,7 +53,8 @@ def check_calls_succeeded(results: tuple[CallResult, ...], observed: Observation
     slowest = max(results, key=lambda result: result.seconds)
     if slowest.seconds > SLOW_CALL_SECONDS:
         return warning(
-            f"{_describe_call(slowest)} took {slowest.seconds:.1f} s, and the kubelet can't admit other pods while it waits"
+            f"{_describe_call(slowest)} took {slowest.seconds:.1f} s, "
+            "and the kubelet can't admit other pods while it waits"
         )
     return passed(
         f"{len(results)} of {len(results)} calls succeeded, the slowest in {slowest.seconds * 1000:.0f} ms"

@@ -108,7 +108,7 @@ class Queries(Branches):
         """Return the process ID of each plugin and container, by name.
 
         Raises:
-            NeedsWireError: If the cluster runs in memory, where there are no processes.
+            NeedsGrpcError: If the cluster runs in memory, where there are no processes.
         """
         if not self.real:
             raise NeedsGrpcError(ui_text("lab.processes"))

@@ -12,7 +12,7 @@ __all__ = ["ServedPlugin"]
 class ServedPlugin:
     """A handle for a plugin that you wrote and that runs on a node. Get one from `Cluster.serve_plugin`.
 
-    `own` wraps your plugin object, and `lab` is the cluster.
+    `lab` is the cluster, and `own` is the adapter that calls your plugin's methods.
     """
 
     def __init__(self, lab: Branches, own: CustomPlugin, node: str, name: str) -> None:
