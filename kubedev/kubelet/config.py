@@ -55,6 +55,9 @@ __all__ = ["KubeletConfig"]
 # The default amount of memory per NUMA node, in bytes.
 DEFAULT_NUMA_MEMORY = 32 << 30
 
+# The distances that Linux assumes if the firmware reports none: within a NUMA node, and between two nodes.
+LOCAL_DISTANCE, REMOTE_DISTANCE = 10, 20
+
 StringPairs = tuple[tuple[str, str], ...]
 
 
@@ -191,11 +194,12 @@ class KubeletConfig:
 
     def topology(self) -> TopologyManager:
         """Create the Topology Manager. If its settings are invalid, raise the error that stops a real kubelet."""
+        options = dict(self.topology_manager_policy_options)
         return TopologyManager.new(
             self.topology_manager_policy,
             self.topology_manager_scope,
-            self.numa,
-            dict(self.topology_manager_policy_options),
+            _with_default_distances(self.numa) if "prefer-closest-numa-nodes" in options else self.numa,
+            options,
             self.gates,
         )
 
@@ -234,3 +238,18 @@ def _enabled_features(
     turned_on = {name for name, on in gates if on and name in OPT_IN_GATES}
     turned_off = {name for name, on in gates if not on}
     return (find_version(version).gates - turned_off) | turned_on | check_switches(switches)
+
+
+def _with_default_distances(numa: NUMAInfo) -> NUMAInfo:
+    """If the machine has no NUMA distances, put all of its nodes equally far apart.
+
+    A real machine always reports distances, and the prefer-closest-numa-nodes option can't start without them.
+    """
+    if numa.distances or not numa.nodes:
+        return numa
+    node_ids = range(max(numa.nodes) + 1)
+    distances = {
+        node: tuple(LOCAL_DISTANCE if other == node else REMOTE_DISTANCE for other in node_ids)
+        for node in numa.nodes
+    }
+    return replace(numa, distances=distances)

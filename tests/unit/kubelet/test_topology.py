@@ -12,6 +12,7 @@ from kubedev.api.objects import Container, Pod
 from kubedev.api.quantity import Quantity
 from kubedev.core.allocation import filter_by_affinity
 from kubedev.core.device_state import DeviceAllocateInfo, DeviceManagerState, by_numa_node
+from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.cpu import cpu_hints, cpu_manager
 from kubedev.kubelet.cpu.cpu_manager import CPUManagerState
 from kubedev.kubelet.cpu.cpu_policy import new_static_policy
@@ -325,6 +326,18 @@ def test_invalid_policy_scope_or_missing_distances_are_rejected() -> None:
         TopologyManager.new(RESTRICTED, "node", TWO_NODES)
     with pytest.raises(TopologyManagerError, match="error getting NUMA distances from cadvisor"):
         TopologyManager.new(RESTRICTED, "pod", TWO_NODES, {"prefer-closest-numa-nodes": "true"})
+
+
+@pytest.mark.parametrize("nodes", [(0, 1), (0, 2, 5)])
+def test_closest_nodes_option_works_on_a_machine_that_was_given_no_distances(nodes):
+    config = KubeletConfig(
+        numa=NUMAInfo(nodes),
+        topology_manager_policy=RESTRICTED,
+        topology_manager_policy_options=(("prefer-closest-numa-nodes", "true"),),
+    )
+    numa = config.topology().numa
+    # Two nodes have the distances 10, 20, 20 and 10.
+    assert numa.average_distance(1 << nodes[0] | 1 << nodes[-1]) == 15
 
 
 # Merge details that the labs display
