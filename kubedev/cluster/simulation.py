@@ -1,5 +1,8 @@
 """A running cluster: an event queue, the loop that applies the events, and the resulting history.
 
+An *event* is anything that happens in the cluster, such as the creation of a pod. Applying one event is a *step*, and
+the *history* records each step's event and the state after it.
+
 gRPC threads, processes and widgets never change the state themselves. They only post events to the queue. The loop
 runs on its own thread, so the API works the same from a script, a test, a notebook cell or a widget callback. On
 platforms without threads, posting an event also runs the loop (see `event_loop`).
@@ -19,7 +22,7 @@ from kubedev.cluster.state import ClusterState
 __all__ = ["ClusterError", "Simulation", "World"]
 
 MAX_TIMEOUTS = 4
-"""If events keep arriving, `Simulation.wait` still gives up after this many times its timeout."""
+"""Even if events keep arriving, `Simulation.wait` gives up after `MAX_TIMEOUTS * timeout` seconds."""
 
 Predicate = Callable[[ClusterState], bool]
 Listener = Callable[[int], None]
@@ -44,7 +47,8 @@ class World(Protocol):
     def resume_operations(self, state: ClusterState, recorded: Sequence[Event] = ()) -> None:
         """Resume the operations that were in progress when `open` was called, if they still apply to `state`.
 
-        The responses to pending calls may be taken from the `recorded` events.
+        When a simulation branches off from another one, `recorded` has the events that came next in the original. If a
+        call is still waiting for a plugin's response, this method may reuse the response from those events.
         """
 
     def carry_out(self, event: Event, state: ClusterState) -> None:

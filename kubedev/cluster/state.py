@@ -1,4 +1,7 @@
-"""The state of a whole cluster as one immutable value. A cluster's history holds one such value for every step."""
+"""The state of a whole cluster as one immutable value.
+
+Each event that is applied to the cluster is one *step*. The cluster's history holds the state after every step.
+"""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
@@ -36,7 +39,11 @@ KUBELET_SOCKET = "kubelet.sock"
 
 
 def process_env(envs: Mapping[str, str]) -> dict[str, str]:
-    """Drop the environment variables that a process can't be given. Also drop LC_CTYPE, which Python sets itself."""
+    """Return the environment variables that can be passed to a process.
+
+    A name must not be empty or contain `=`, and neither a name nor a value may contain a null character. LC_CTYPE is
+    left out too, because Python sets it itself.
+    """
     return {
         name: value
         for name, value in envs.items()
@@ -53,9 +60,15 @@ class PluginState:
     devices: tuple[Device, ...]
     options: DevicePluginOptions
     phase: str = "launched"
-    """One of `launched`, `serving`, `registered`, `forgotten`, `refused` (rejected by the kubelet) and `dead`.
+    """One of these values:
 
-    After a kubelet restart, a plugin goes back to `launched`. One that doesn't register again becomes `forgotten`.
+    - `launched`: The plugin has been started.
+    - `serving`: It is listening on its socket, but hasn't registered with the kubelet yet.
+    - `registered`: The kubelet has accepted it.
+    - `forgotten`: The kubelet has restarted, and this plugin doesn't register again. A plugin that does register again
+      goes back to `launched` instead.
+    - `refused`: The kubelet has rejected it.
+    - `dead`: It has exited.
     """
     socket: str = ""
     pid: int | None = None
@@ -135,7 +148,8 @@ class Message:
     - `api`: a message to or from the API server.
     - `local`: something that a component does by itself, or that the user does to it.
 
-    The text is stored as a `key` into the message catalog plus the `values` to fill in, so that it can be translated.
+    A message doesn't store its final text, so that it can be translated. Instead, `key` names a text template, such as
+    `pod-created`, and `values` fills in the template's placeholders.
     """
 
     number: int
@@ -159,10 +173,13 @@ class ClusterState:
     """The result of the most recent scheduling cycle."""
     kubelets: Mapping[str, KubeletState] = field(default_factory=dict)
     plugins: Mapping[tuple[str, str], PluginState] = field(default_factory=dict)
+    """The device plugins, by node name and `PluginState.name`."""
     drivers: Mapping[tuple[str, str], DriverState] = field(default_factory=dict)
+    """The Dynamic Resource Allocation (DRA) drivers, by node name and driver name."""
     containers: Mapping[tuple[str, str], ContainerState] = field(default_factory=dict)
+    """The containers, by pod UID and container name."""
     sockets: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """The files in each node's socket directory."""
+    """The files in each node's device plugin directory, where the kubelet and the plugins create their sockets."""
     usage: Mapping[tuple[str, str], Usage] = field(default_factory=dict)
     """The resource usage that was set for containers, by pod UID and container name."""
     machine_usage: Mapping[str, MachineUsage] = field(default_factory=dict)
@@ -178,7 +195,7 @@ class ClusterState:
     silent: Mapping[str, float] = field(default_factory=dict)
     """The kubelets that are cut off from the API server, each with the time when it lost the connection."""
     unsent: Mapping[str, Mapping[tuple[str, str], Effect]] = field(default_factory=dict)
-    """The updates that those kubelets will send when they reconnect. Only the latest of each kind is kept."""
+    """The updates that each kubelet in `silent` will send when it reconnects. Only the latest of each kind is kept."""
     messages: Journal[Message] = field(default_factory=Journal)
     pending: tuple[Event, ...] = ()
     """The events that earlier events caused and that haven't been applied yet, in order."""

@@ -1,8 +1,11 @@
-"""The state machine of a plugin's registration.
+"""The state machine that a device plugin follows to register with the kubelet.
 
 The state `away` means that no kubelet is reachable. A plugin starts in that state, and returns to it when its kubelet
-exits. A new kubelet.sock means that the kubelet has restarted and forgotten all plugins, so the plugin restarts its
-server and registers again. If the kubelet rejects the registration, the plugin reports the error and exits.
+exits.
+
+The kubelet listens on the socket file kubelet.sock. If that file is recreated, the kubelet has restarted and forgotten
+all plugins, so the plugin restarts its server and registers again. If the kubelet rejects the registration, the plugin
+reports the error and exits.
 """
 
 __all__ = ["EVENTS", "STATES", "TRANSITIONS"]

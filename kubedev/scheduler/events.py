@@ -58,7 +58,7 @@ class WatchEvent:
 
 @dataclass(frozen=True, slots=True)
 class Bind:
-    """A request to bind the pod to the node. Report the result with `bind_finished`."""
+    """A request to bind the pod to the node. The caller passes the result to the scheduler's `bind_finished`."""
 
     pod: Pod
     node_name: str
@@ -86,7 +86,10 @@ class Reservation:
 
 @dataclass(frozen=True, slots=True)
 class BindClaims:
-    """A request to allocate ResourceClaims and reserve them for the pod. Report the result with `claims_finished`."""
+    """A request to allocate ResourceClaims and reserve them for the pod.
+
+    The caller passes the result to the scheduler's `claims_finished`.
+    """
 
     pod: Pod
     reservations: tuple[Reservation, ...]

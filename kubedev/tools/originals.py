@@ -1,4 +1,6 @@
-"""Keep the original labs of a download that has no git history, such as GitHub's "Download ZIP".
+"""Save unedited copies of the lab notebooks, so that `kubedev reset` can restore them without git.
+
+This is needed if the source was downloaded without its git history, for example with GitHub's "Download ZIP".
 
 `hatch_build.py` runs this file during `pip install -e .`, so it may only import the standard library.
 """

@@ -47,7 +47,10 @@ def _rows(graph: "nx.DiGraph") -> Iterator[tuple[str, str]]:
 
 
 def _columns(graph: "nx.DiGraph") -> dict[str, list[Hashable]]:
-    """Group the nodes into columns by kind, ordered by depth. Sort each column to put nodes near their successors."""
+    """Group the nodes into one column per kind. Kinds that are deeper in the graph go further to the right.
+
+    Within a column, the nodes are sorted so that each one is near its successors in the next column.
+    """
     layers, kinds = assign_layers(graph), dict(graph.nodes(data="kind"))
     deepest_layer: dict[str, int] = {}
     columns: dict[str, list[Hashable]] = {}

@@ -1,7 +1,7 @@
 """The colors, sizes and device states that all diagrams share, and functions that measure and wrap text.
 
-Color is never the only sign of a state. Each state also has its own style (outlined, filled, hatched, dashed or
-starred) and a label. Every color has a light and a dark variant. Text colors have a contrast ratio of at least
+Diagrams never rely on color alone to show a state. Each state also has its own style (outlined, filled, hatched, dashed
+or starred) and a label. Every color has a light and a dark variant. Text colors have a contrast ratio of at least
 4.5:1 on every background that they appear on, and tests/unit/views/test_style.py checks that.
 """
 
@@ -77,7 +77,12 @@ RADIUS_PANEL = 14
 
 
 class DeviceState(Enum):
-    """A device's state in a diagram. The value is the name of its style and color."""
+    """The state of a device or CPU in a diagram. The value is the name of its style and color.
+
+    A REUSABLE device was allocated to an init container, and a later container of the same pod can take it over.
+    RESERVED and WITHHELD both mark CPUs that are reserved for the system. A RESERVED CPU is still in the pool that
+    containers share, and a WITHHELD one isn't.
+    """
 
     FREE = "free"
     ALLOCATED = "allocated"

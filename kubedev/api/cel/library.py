@@ -1,6 +1,9 @@
-"""The complete tables of CEL functions and methods that kubedev supports.
+"""The complete tables of the CEL (Common Expression Language) functions and methods that kubedev supports.
 
 They combine the core functions in `functions.py` with the libraries for strings, lists, sets and optional values.
+
+Each name maps to a list of *overloads*, one for each combination of argument types that the function accepts. In an
+overload, `A` and `B` are type parameters. In an operator's name, each `_` marks an operand, so `_[_]` is indexing.
 
 Go: `cel-go/ext/strings.go`, `ext/sets.go`, `cel/library.go`, `k8s.io/apiserver/pkg/cel/library/{lists,regex}.go`.
 """
@@ -198,7 +201,10 @@ def _is_sorted(values: tuple[Any, ...]) -> bool:
 
 
 def optional_entry(container: Any, key: Any) -> Optional:
-    """Return `container[?key]`. The container may itself be an optional."""
+    """Evaluate `container[?key]`, which gives an empty optional if the key or index is missing.
+
+    `container` is a list, a map, or an optional that may hold one of those.
+    """
     if isinstance(container, Optional):
         return optional_entry(container.value, key) if container.has_value else NONE
     if isinstance(container, Mapping):

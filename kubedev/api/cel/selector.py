@@ -40,7 +40,10 @@ class Selector:
     """A compiled expression.
 
     `unmodeled` names the parts of it that kubedev can't evaluate. `tree` is its syntax tree, or None if kubedev
-    can't even parse it. `cost` is a lower bound for the cost that Kubernetes estimates.
+    can't even parse it.
+
+    Kubernetes estimates how much work an expression takes to evaluate, and rejects expensive ones. `cost` is a lower
+    bound for that estimate.
     """
 
     expression: str
@@ -56,8 +59,8 @@ class Selector:
     def matches(self, view: DeviceValue) -> bool:
         """Return whether a device matches. Use `view_of` to convert the device first. Go: `DeviceMatches`.
 
-        Raises EvaluationError where Kubernetes would fail, and LimitError if the evaluation takes too long. Raises
-        UnmodeledError if the result depends on a part of CEL that kubedev doesn't support.
+        Raises EvaluationError if the evaluation would fail in Kubernetes too, and LimitError if it takes too long.
+        Raises UnmodeledError if the result depends on a part of CEL that kubedev doesn't support.
         """
         if self.tree is None:
             raise UnmodeledError(self.unmodeled[0])
@@ -78,7 +81,7 @@ class Selector:
 
 @lru_cache(maxsize=256)
 def compile_selector(expression: str) -> Selector:
-    """Parse and check an expression. Raises CompileError where Kubernetes would. Go: `CompileCELExpression`."""
+    """Parse and check an expression. Raises CompileError if Kubernetes would reject it. Go: `CompileCELExpression`."""
     try:
         tree = parse(expression)
         if depth_of(tree) > RECURSION_LIMIT:
@@ -122,7 +125,7 @@ def attribute_value(name: str, attribute: DeviceAttribute) -> Any:
 
 
 def group_by_domain(values: Mapping[str, Any], driver: str) -> Domains:
-    """Group values by the domain in their names. A name without a domain belongs to the driver's."""
+    """Turn `{"domain/name": value}` into `{"domain": {"name": value}}`. The default domain is the driver's name."""
     domains = Domains()
     for name, value in values.items():
         domain, short_name = split_qualified_name(name, driver)

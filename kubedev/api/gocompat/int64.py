@@ -48,7 +48,10 @@ def power_of_ten(power: int) -> int:
 
 
 def rescale(number: int, exponent: int, scale: int) -> int:
-    """Return `number * 10**exponent` in units of `10**scale`, rounded away from zero."""
+    """Return `number * 10**exponent / 10**scale`, rounded away from zero.
+
+    For example, 1500 millicores are 2 whole cores after rounding, so `rescale(1500, -3, 0)` is 2.
+    """
     if exponent >= scale:
         return number * power_of_ten(exponent - scale)
     rounded = divmod_power_of_ten(abs(number), scale - exponent)
@@ -80,7 +83,8 @@ def remove_factors(number: int, factor: int) -> tuple[int, int]:
 def wide_scaled_value(number: int, shift: int) -> int:
     """Return `number * 10**shift` as Go's `scaledValue` computes it.
 
-    Every step wraps around on overflow, and a negative number with a fraction can come out one unit too high.
+    Every step wraps around on overflow. A result that isn't a whole number is rounded up, but a negative one can end
+    up too high by 1. For example, -1.5 becomes 0 instead of -1.
     """
     if shift >= 0:
         power = power_of_ten(shift) if shift <= MAX_DIGITS else MIN_INT64

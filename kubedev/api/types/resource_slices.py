@@ -70,7 +70,10 @@ class DeviceAttribute:
 
 @dataclass(frozen=True, slots=True)
 class BasicDevice:
-    """A device's attributes and capacities. A name without a domain belongs to the driver's domain."""
+    """A device's attributes and capacities.
+
+    Their names have the form `domain/name`. If the domain is left out, it defaults to the driver's name.
+    """
 
     attributes: Mapping[str, DeviceAttribute] = field(default_factory=dict)
     capacity: Mapping[str, Quantity] = field(default_factory=dict)
@@ -167,9 +170,10 @@ class ResourceSlice:
 
 
 def is_v1beta1(manifest: Manifest) -> bool:
-    """Return whether a manifest uses the v1beta1 layout.
+    """Return whether a manifest uses the v1beta1 layout, which differs from later versions in two ways.
 
-    In that layout, a device's properties are under `basic`, and a request's fields aren't under `exactly`.
+    In a v1beta1 ResourceSlice, a device's properties are nested under `basic`. In a v1beta1 ResourceClaim, the fields
+    of a device request aren't nested under `exactly`.
     """
     return manifest.get("apiVersion") not in (V1BETA2, V1)
 

@@ -36,7 +36,7 @@ def name_problems(name: str, field: str) -> Problems:
 def consistency_problems(pod: Pod, pod_resources: PodLevelResources) -> Problems:
     """Yield a problem wherever the containers ask for more than the pod-level resources allow."""
     total = pod_requests(replace(pod, overhead={}, gates=frozenset()))
-    # A container's request for huge pages always equals its limit, so the same total serves for both.
+    # A container's huge page request always equals its limit, so `total` is also the total of the huge page limits.
     huge_pages = {
         name: amount for name, amount in pod_resources.limits.items() if is_huge_page_resource_name(name)
     }

@@ -161,7 +161,8 @@ def volume_for(storage: Storage, claim: PersistentVolumeClaim) -> PersistentVolu
     try:
         return find_matching_volume(claim, suitable, None, (), is_delayed(storage, claim))
     except ValueError:
-        return None  # A real cluster reports this as an Event. Here, the scheduler reports it.
+        # A real cluster reports an invalid claim or class as an Event. Here, the scheduler reports it.
+        return None
 
 
 def bind(volume: PersistentVolume, claim: PersistentVolumeClaim) -> tuple[StorageObject, StorageObject]:
@@ -183,7 +184,9 @@ def sorted_by_name(objects: Iterable[PersistentVolume] | Iterable[PersistentVolu
 
 
 def claims_to_provision(storage: Storage) -> Iterator[PersistentVolumeClaim]:
-    """Yield the claims that need a new volume. A claim with delayed binding waits until the scheduler selects a node.
+    """Yield the claims that need a new volume.
+
+    If a claim's StorageClass uses WaitForFirstConsumer, the claim is skipped until the scheduler selects a node.
 
     Go: `provisionClaim`.
     """

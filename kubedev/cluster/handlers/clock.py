@@ -15,9 +15,10 @@ __all__ = ["advance", "next_due"]
 
 
 def _next_grace_expiry(state: ClusterState) -> float | None:
-    """Return the next time at which a kubelet removes the resource of a stopped plugin from its node's capacity.
+    """Return the next time at which a kubelet removes a stopped device plugin's devices from the node's capacity.
 
-    That happens at the first node status update after the plugin's grace period has expired.
+    After a plugin stops, its devices still count for `STOP_GRACE_PERIOD` seconds. The kubelet removes them at the first
+    node status update after that.
     """
     stop_times = (
         connection.stop_time
@@ -34,7 +35,10 @@ NEXT_TIMER_FUNCTIONS: tuple[Callable[[ClusterState], float | None], ...] = (
     stats.next_due,
     _next_grace_expiry,
 )
-"""Each function returns the time of one component's next timer. A long clock advance stops at each of those times."""
+"""Each function returns the time at which one component's next timer expires.
+
+When the clock is advanced past several timers, it stops at each one, so that each timer runs at the right time.
+"""
 
 
 def next_due(state: ClusterState) -> float | None:

@@ -1,7 +1,10 @@
-"""The messages for each type of cluster event. The kubelet's messages are in `kubelet_messages`.
+"""Turn cluster events into entries for the message log, which shows the user what the components say to each other.
 
-A *party* is the sender or receiver of a message. An *effect* is a request that a component sends. A node in
-`state.silent` has a kubelet that is cut off from the API server.
+The entries about the kubelet are in `kubelet_messages`.
+
+A *party* is the sender or receiver of a message. An *effect* is a request that a component sends. A `Line` is the
+tuple (kind, sender, receiver, key of the text template, values for the template). `state.silent` has the nodes whose
+kubelets are cut off from the API server.
 """
 
 from collections.abc import Iterable, Iterator
@@ -139,7 +142,7 @@ def _describe_event(before: "ClusterState", event: e.Event, after: "ClusterState
 
 
 def _describe_claim_changes(before: "ClusterState", after: "ClusterState") -> Iterator[Line]:
-    """Describe the claims that the controller created, deallocated or deleted."""
+    """Describe the ResourceClaims that the ResourceClaim controller created, deallocated or deleted."""
     old, new = before.store.resource_claims, after.store.resource_claims
     for key in dict.fromkeys((*old, *new)):
         old_claim, new_claim = old.get(key), new.get(key)

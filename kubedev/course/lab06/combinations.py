@@ -1,6 +1,9 @@
 """A guided tour that merges the topology hints of `trainer`, the pod that is rejected in lab 06.
 
-Each step merges one combination, which is one CPU hint paired with one GPU hint.
+A *hint* names a set of NUMA nodes (its *mask*) that could satisfy the pod's request for one resource. It is *preferred*
+if no smaller set could do so, even on an empty machine. To *merge* hints, the kubelet intersects their masks.
+
+Each step of the tour merges one combination, which is one CPU hint paired with one GPU hint.
 """
 
 from collections.abc import Sequence
@@ -22,7 +25,7 @@ _ROWS = {"CPU hint": 96, "GPU hint": 152, "Merged": 224}
 
 
 def busy_machine() -> Machine:
-    """Return the notebook's node, where the free CPUs and the free GPUs are on different NUMA nodes."""
+    """Return the machine that lab 06 uses. Its free CPUs and its free GPUs are on different NUMA nodes."""
     machine = build_machine()
     for name, request in (("inference", {"gpu": 2}), ("preprocess", {"cpu": 8})):
         machine, _ = machine.admit(pod_requesting(name, request), "single-numa-node")

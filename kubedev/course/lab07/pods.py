@@ -66,7 +66,10 @@ class Allocation:
         return read_turns(self.pod, GPU, self.states)
 
     def draw(self, columns: int | None = None) -> Diagram:
-        """Draw the GPUs passing from container to container. `columns` limits how many of the steps are revealed."""
+        """Draw the GPUs passing from container to container, from left to right.
+
+        If `columns` is given, only that many columns are drawn, so that a lab can reveal them one at a time.
+        """
         return draw_device_reuse(self.pod, GPU, self.states, self.error, columns=columns)
 
 

@@ -231,7 +231,10 @@ def _find_pod(client: Client, arguments: Arguments) -> Pod:
 
 
 def _default_container(pod: Pod) -> tuple[str, str]:
-    """Return the container to use if `-c` isn't given, and the notice that kubectl prints if there were several."""
+    """Return the container to use if `-c` isn't given, and kubectl's "Defaulted container" notice.
+
+    The notice is empty if the pod has only one container, or if an annotation names the default.
+    """
     names = [container.name for container in pod.containers]
     init_names = [container.name for container in pod.init_containers]
     if pod.annotations.get(DEFAULT_CONTAINER) in (*names, *init_names):

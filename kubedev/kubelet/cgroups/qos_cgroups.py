@@ -45,7 +45,8 @@ UNBOUNDED = 1 << 62  # a huge page limit so large that it never applies
 def new_cgroup_name(base: CgroupName, *components: str) -> CgroupName:
     """Append components to a cgroup name.
 
-    Raises ValueError if a component contains `/` or `_`. The systemd driver reserves `_` for escaping `-`.
+    Raises ValueError if a component contains `/` or `_`. An underscore would be ambiguous, because the systemd driver
+    writes each `-` in a name as `_`.
     """
     for component in components:
         if "/" in component or "_" in component:

@@ -1,5 +1,6 @@
-"""A node's cgroup v2 tree: kubepods, the QoS classes, pods, and containers, along with their files.
+"""A node's cgroup v2 tree, with the files of each cgroup.
 
+The top cgroup is named `kubepods` and contains all pods. Below it are the cgroups for QoS classes, pods and containers.
 The tree shows how the requests and limits in pod specs turn into kernel settings.
 """
 
@@ -27,9 +28,11 @@ __all__ = ["Cgroup", "cgroups_of_node"]
 class Cgroup:
     """One cgroup in the tree. `kind` is `node`, the name of a QoS class, `pod`, or `container`.
 
-    A container has its pod's `path`, because the runtime chooses the last path component. `files` maps each file
-    name to its content. `oom_score_adj` is separate, because it is a property of the container's processes and not
-    a cgroup file. Huge page files are omitted unless the pod requests huge pages.
+    For a container, `path` is the path of its pod's cgroup. The container's own cgroup is one level below that, but its
+    name is up to the container runtime.
+
+    `files` maps each file name to its content. `oom_score_adj` is separate, because it is a property of the container's
+    processes and not a cgroup file. Huge page files are omitted unless the pod requests huge pages.
     """
 
     kind: str

@@ -2,10 +2,12 @@
 
 Every ten seconds, it compares the node's statistics with the eviction thresholds, updates the node conditions,
 and evicts at most one pod to relieve the pressure. A *signal* is one statistic, such as memory.available, and a
-threshold is *met* when its signal falls below it.
+threshold is *met* when its signal falls below it. *Critical* pods, such as those with a system priority, are never
+evicted. The disk signals are about three file systems, which may be the same one: nodefs holds the kubelet's files,
+imagefs holds images, and containerfs holds the containers' writable layers.
 
-`synchronize` runs one such check, and returns the new state
-along with every decision it made. All times are in seconds on the same clock.
+`synchronize` runs one check, and returns the new state along with every decision it made. All times are in seconds on
+the same clock.
 
 Go source: `pkg/kubelet/eviction/eviction_manager.go`.
 """
@@ -52,7 +54,7 @@ class Outcome(StrEnum):
     FAILED = "the node's file system layout couldn't be determined"
     NO_STATS = "no statistics were available"
     LOCAL_LIMITS = "pods that exceeded a local storage limit were evicted"
-    # The name means that no resource is short. It is stored in exported runs, so it can't change.
+    # Read this name as "no resource is in short supply". It can't be renamed, because exported files contain it.
     NOTHING_SHORT = (
         "no threshold is due, because none has both outlasted its grace period and been measured again"
     )
@@ -109,8 +111,8 @@ class EvictionRound:
     """The decisions from one eviction check. `at` is the time of the check, and `state` is the state after it.
 
     - `observations` holds the values of the eviction signals.
-    - `crossed` holds the thresholds that are met now, ignoring grace periods. A threshold that was met earlier
-      stays in this list until its signal is at least evictionMinimumReclaim above it.
+    - `crossed` holds the thresholds that are met now, ignoring grace periods. A threshold that was met earlier stays
+      in this list until the signal has risen back to the threshold plus evictionMinimumReclaim.
     - `acting` holds the thresholds that can trigger an eviction, in priority order. `threshold` is the one that
       was acted on.
     - `reclaimed` names the garbage collectors that ran.

@@ -1,12 +1,12 @@
 """Generate topology hints, which say which NUMA nodes could satisfy a request.
 
-A resource gets one hint for each set of NUMA nodes (a mask) that has enough of the resource available. Two
-things about hints are easy to miss:
+A resource gets one hint for each set of NUMA nodes (a mask) that has enough of the resource available. The kubelet
+later merges the hints of all resources to choose one mask. Two things about hints are easy to miss:
 
 - A hint is *preferred* only if its mask is as small as the smallest mask that could satisfy the request on an
   empty, healthy machine. So if one NUMA node would be enough, wider masks aren't preferred, even when that node
   is full or its devices are unhealthy.
-- A hint doesn't say how much of the resource is left, so the merge can't take that into account.
+- A hint doesn't say how much of the resource is left, so the kubelet can't consider that when it chooses a mask.
 
 Devices and CPUs are counted the same way. `count_mask_by_mask` follows Kubernetes and checks every device for
 every mask. `count_at_once` gets the same result while checking each device only once.
@@ -60,7 +60,7 @@ def hints_as_tuple(hints: Hints) -> tuple[TopologyHint, ...]:
 
 
 def hint_count(hints: Hints) -> int | None:
-    """Return the number of hints, or None if they are too irregular to count without listing them."""
+    """Return the number of hints. For WideHints, return None if counting them would take too long."""
     return hints.count if isinstance(hints, WideHints) else len(hints or ())
 
 
@@ -82,7 +82,11 @@ class MaskCounts:
 
 @dataclass(frozen=True, slots=True)
 class MaskVerdict:
-    """The verdict on one mask. Masks with `too few` or `reusable left out` don't become hints."""
+    """Whether one mask becomes a hint, and whether that hint is preferred.
+
+    Two verdicts rule out a mask. `too few` means that it doesn't have enough free or reusable devices for the request.
+    `reusable left out` means that one of the pod's reusable devices is outside the mask.
+    """
 
     counts: MaskCounts
     verdict: Literal["preferred", "not preferred", "too few", "reusable left out"]

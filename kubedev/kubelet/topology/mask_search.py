@@ -1,8 +1,11 @@
 """A branch-and-bound search for the best set of NUMA nodes of a given size, used by `merge_by_search`.
 
-A *mask* is a set of NUMA nodes, stored as the bits of an int. The search visits nodes from the highest ID to the
-lowest, and tries dropping each node before keeping it. It therefore finds masks in ascending order, and the first
-one that meets the conditions is the lowest.
+A *mask* is a set of NUMA nodes, stored as the bits of an int, so masks can be compared as numbers. For example, {0, 1}
+is 0b011, which is lower than {0, 2} (0b101). The caller supplies the *conditions* that a mask must meet, such as having
+enough free devices.
+
+The search visits nodes from the highest ID to the lowest, and tries dropping each node before keeping it. It therefore
+finds masks in ascending order, so the first match is also the lowest one.
 
 It prunes a branch if the conditions can no longer be met, or if the branch can't lead to a smaller total distance
 between nodes than the best mask so far. If several nodes are interchangeable, it always uses those with the lowest

@@ -1,7 +1,10 @@
 """`Cluster` methods that act on device plugins.
 
-Some of them only work in the live run, which is the cluster's main simulation. They fail if the cluster is rewound, or
-is in a fork (a branch that starts at an earlier step). See `kubedev.lab.run.branches`.
+A cluster's main simulation is called the *live run*. The user can also *rewind* the cluster to look at an earlier step,
+or start a *fork*, which is a separate simulation that branches off at such a step. Some of these methods work only in
+the live run. See `kubedev.lab.run.branches`.
+
+A *manual plugin* is a device plugin that the user operates by hand, one step at a time.
 """
 
 import re
@@ -274,7 +277,7 @@ class PluginActions(Branches):
 
     @contextmanager
     def _releasing_manual_plugins(self) -> Iterator[None]:
-        """Stop the manual plugins after the `with` block, if the block has closed the live run."""
+        """Wrap code that may close the live run. If it does, stop the manual plugins afterward."""
         running = [] if self._live.closed else self._manual_plugins
         sockets: dict[str, list[str]] = {}
         with suppress(OSError):  # The directories are already gone when Python exits.

@@ -79,7 +79,10 @@ def _problem_rows(requirement: Requirement, answer: Callable[..., Any]) -> list[
 
 
 def _student_line(error: BaseException) -> str:
-    """Return the deepest line of the student's own cell or file that ran before the error."""
+    """Return the line of the student's code that was running when the error occurred, or "" if there is none.
+
+    If the traceback passes through the student's cell or file several times, the innermost call is used.
+    """
     frames = [(frame.f_code.co_filename, number) for frame, number in traceback.walk_tb(error.__traceback__)]
     student_frames = [(file, number) for file, number in frames if not Path(file).is_relative_to(_PACKAGE)]
     if not student_frames:

@@ -72,8 +72,8 @@ class ImageLocality:
     def score(self, state: Mapping[str, tuple[ImageShare, ...]], pod: Pod, node_info: NodeInfo) -> Score:
         """Score a node by the total size of the pod's images on it, with each size scaled by its spread.
 
-        The score rises linearly with that total. It is 0 at 23 MiB, and 100 at 1000 MiB times the number of
-        containers. `Score.why` has the node's ImageShares.
+        A total of 23 MiB or less scores 0. From there, the score rises linearly, and it reaches 100 when the total is
+        1000 MiB per container in the pod. The result's `why` field has the node's ImageShares.
         """
         shares = state.get(node_info.node.name)
         if shares is None:

@@ -63,7 +63,7 @@ class NodeResourcesFit:
     def filter(self, state: Resource, pod: Pod, node_info: NodeInfo) -> Status:
         """Filter out the node if any resource is insufficient, with one reason for each such resource.
 
-        `Status.why` has the amounts.
+        The result's `why` field has the details of each shortage, including the amounts.
         """
         insufficient = fits(state, node_info, self.ignored_resources, self.ignored_groups)
         if not insufficient:
@@ -77,7 +77,10 @@ class NodeResourcesFit:
     def pre_score(
         self, pod: Pod, nodes: Sequence[NodeInfo], context: Context
     ) -> tuple[tuple[int, ...], Status]:
-        """Compute the pod's request for each scored resource. Missing requests count as 100m CPU and 200Mi memory."""
+        """Compute the pod's request for each scored resource.
+
+        If a container has no CPU request, it counts as 100m. If it has no memory request, it counts as 200Mi.
+        """
         if pod.resources is not None:
             # In v1.34.3, this plugin filters with the new pod's pod-level requests but scores without them.
             pod = replace(pod, resources=None)

@@ -1,10 +1,11 @@
-"""The vectorized implementation of InterPodAffinity.
+"""A faster version of the InterPodAffinity scheduler plugin, which uses NumPy arrays to handle all nodes at once.
 
 The *incoming* pod is the one being scheduled. For its affinity terms, we count the matching pods on each node and sum
-the counts by domain. For the existing pods' terms, we use the plugin's own node-by-node code, but only on nodes that
-have pods with such terms. The result is cached for later pods with the same namespace and labels.
+the counts by domain. For the existing pods' terms, we use the original plugin's node-by-node code, but only on nodes
+that have pods with such terms. The result is cached for later pods with the same namespace and labels.
 
-A *domain* is the set of nodes that share a label's value, such as one zone. A *row* is a node's index in the
+A *domain* is the set of nodes that share a label's value, such as one zone. During scoring, matching terms add *points*
+to a domain or subtract them, and a node's raw score is the sum of its domains' points. A *row* is a node's index in the
 `Table`, and a *mask* is an array with one boolean per row.
 """
 
@@ -47,10 +48,10 @@ Points = Mapping[str, Ints]
 
 
 class FilterState(Lazy[object]):
-    """The data for the vectorized filter. `resolve` computes the plugin's own state, which only some callers need.
+    """The data for the vectorized filter. `resolve` computes the original plugin's state, which only some callers need.
 
-    `terms` has the incoming pod's terms. `existing` has, for each domain, the number of existing pods' anti-affinity
-    terms that match the incoming pod.
+    `terms` has the incoming pod's terms. The existing pods can have anti-affinity terms too. For each domain,
+    `existing` counts how many of those match the incoming pod.
     """
 
     __slots__ = ("existing", "terms")
@@ -134,7 +135,8 @@ def existing_pod_points(
 def pod_cache_key(pod: Pod, context: Context) -> tuple[Hashable, Mapping[str, str]]:
     """Return a cache key for the pod, and the labels of its namespace.
 
-    The key covers everything that other pods' terms can match.
+    The key consists of the pod's namespace, its labels and its namespace's labels. Affinity terms look at nothing else,
+    so pods with the same key match the same terms.
     """
     labels = context.namespace_labels.get(pod.namespace, {})
     return (pod.namespace, frozenset(pod.labels.items()), frozenset(labels.items())), labels

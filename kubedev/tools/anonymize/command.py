@@ -1,4 +1,8 @@
-"""The `kubedev anonymize` command."""
+"""The `kubedev anonymize` command, which makes a dump safe to share.
+
+A *dump* is a cluster's objects, as printed by `kubectl get`. The *verdict* is the answer of `kubedev why` about whether
+and where a pod fits. It should be the same for the anonymized dump as for the original.
+"""
 
 import gc
 import sys

@@ -62,7 +62,7 @@ class HealthStage(PluginObserver):
             results.append(result)
             self._events.put(())
 
-        # The plugin chose the ID, so it is passed as a variable and never as shell code.
+        # The device ID comes from the plugin and can't be trusted. Pass it in the environment, so it can't run as code.
         variable = "DEVICE_ID=" + device.replace("\0", "")
         shell = Supervisor(["env", variable, "sh", "-c", command], "", on_event)
         try:

@@ -1,5 +1,6 @@
-"""Add the labels that a controller would give to the pods from `-f`, such as `job-name` and `pod-template-hash`.
+"""Add the labels that a controller would give to new pods, such as `job-name` and `pod-template-hash`.
 
+The new pods come from the manifests that the user passes with the `-f` option, so no controller has labeled them yet.
 Affinity and topology spread rules often select pods by these labels, so leaving them out would change the result.
 """
 
@@ -28,7 +29,10 @@ UNSIMULATED_LABELS = {
     "MPIJob": (f"{KUBEFLOW}/",),
     "RayCluster": ("ray.io/",),
 }
-"""For each kind, the labels or label prefixes that its real controller may add but kubedev might not."""
+"""The labels or label prefixes that kubedev doesn't fully simulate, by workload kind.
+
+A real controller can add these labels to its pods, so kubedev warns if a required rule uses one that no pod has.
+"""
 
 
 def with_controller_labels(pods: Sequence[Pod], remarks: Remarks) -> list[Pod]:

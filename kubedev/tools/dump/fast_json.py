@@ -1,4 +1,6 @@
-"""Decode large JSON dumps quickly. msgspec decodes only the fields that scheduling uses, and skips the rest.
+"""Decode large dumps (the output of `kubectl get -o json`) quickly.
+
+The msgspec library decodes only the fields that scheduling uses, and skips the rest.
 
 A field of type `Raw` stays as undecoded bytes, which are cheap to compare. Pods whose specs have the same bytes,
 such as the replicas of a Deployment, are copied from one template pod, so the spec is parsed only once.
@@ -226,7 +228,10 @@ class ObjectBuilder:
         )
 
     def _resize(self, template: Pod, status: Status) -> Resize | None:
-        """Read a pod's unfinished resize. Pods with the same template and container statuses share the result."""
+        """Return the pod's in-place resize that is still in progress, or None if there is none.
+
+        Pods with the same template and container statuses share the parsed result.
+        """
         reported = [
             (one.name, bytes(one.resources), bytes(one.allocatedResources))
             for one in (status.containerStatuses or ()) + (status.initContainerStatuses or ())

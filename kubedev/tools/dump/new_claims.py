@@ -1,6 +1,7 @@
 """Create the ResourceClaims and PersistentVolumeClaims that new pods need, and bind the volume claims.
 
-In a real cluster, controllers do this before the scheduler can place the pods.
+A *dump* is a snapshot of a cluster's objects. The new pods come from the user's manifests, and don't exist in that
+cluster yet. In a real cluster, controllers would create and bind their claims before the scheduler could place them.
 """
 
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""Give Jupyter kernels a private folder for their sockets and files, and clean up the kernels after a signal.
+"""Give Jupyter kernels a private folder for their sockets and files, and clean up if this process is told to stop.
 
 A kernel's channels are Unix sockets in a folder that other users can't access. ipykernel also opens one port on
 127.0.0.1 for the output of processes that a cell forks. On that port, it ignores messages without the kernel's key.
@@ -102,8 +102,8 @@ def _temp_root() -> str:
 def exit_on_signals(message: str = "") -> None:
     """Install a signal handler that kills all kernels, deletes their folders and exits with status 130.
 
-    `message` is a message to print first. The handler exits directly instead of raising an exception, because Jupyter's
-    threads and event loops might catch the exception.
+    The handler prints `message` just before it exits. It exits directly instead of raising an exception, because
+    Jupyter's threads and event loops might catch the exception.
     """
 
     def clean_up_and_exit(*_: object) -> None:

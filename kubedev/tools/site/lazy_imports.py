@@ -54,7 +54,8 @@ class LazyPackageFinder:
         return True
 
 
-# Plotly checks for nbformat before it shows a figure. The package isn't available here and isn't used, so fake it.
+# Plotly checks that nbformat is installed before it shows a figure, but doesn't use it. nbformat isn't available in
+# the browser, so register an empty module under that name.
 nbformat = sys.modules["nbformat"] = types.ModuleType("nbformat")
 nbformat.__version__ = "5.10.0"  # type: ignore[attr-defined]
 sys.meta_path.append(LazyPackageFinder())

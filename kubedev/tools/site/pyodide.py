@@ -1,4 +1,7 @@
-"""Set up Pyodide (Python for the browser) for the site: its core files, and the lock file that lists its packages."""
+"""Set up Pyodide (Python for the browser) for the course's website, where it runs the labs' Jupyter kernel.
+
+Pyodide needs its core files, and a lock file that lists the packages that it can load.
+"""
 
 import json
 import shutil
@@ -84,7 +87,10 @@ def write_lock(target: Path, wheels: Sequence[Wheel]) -> None:
 
 
 def precompile(target: Path, wheels: Sequence[Wheel], node: str) -> None:
-    """Add bytecode for the startup modules, using the Node.js at the path `node`. Raises NotPyodideError."""
+    """Compile the modules that are imported at startup, and add their bytecode so that the labs start faster.
+
+    `node` is the path of the Node.js executable. Raises NotPyodideError if it can't start Pyodide.
+    """
     command = [node, str(Path(__file__).with_name("precompile.mjs")), str(target), *_startup_packages(wheels)]
     result = subprocess.run(command, capture_output=True, text=True)
     if result.returncode:

@@ -44,7 +44,8 @@ class Section:
     """A heading and the cells under it.
 
     Sections are numbered from 1, and the introduction is 0. A subsection has the same `number` as its parent section.
-    `level` is the number of # signs in the heading. `optional` is true for "Going deeper" and its subsections.
+    `level` is the number of # signs in the heading. `optional` is true for a lab's extra material, which is the section
+    with the heading "Going deeper" and its subsections.
     """
 
     number: int
@@ -128,7 +129,10 @@ def split_sections(notebook: NotebookNode) -> list[Section]:
 
 
 def _split_at_headings(cell: NotebookNode) -> Iterator[tuple[re.Match[str] | None, NotebookNode]]:
-    """Split a cell at its headings. Yield each heading (or None) with a copy of the cell that has the text below it."""
+    """Split a cell at its headings, and yield a (heading, cell) pair for each part.
+
+    Each of the new cells holds only the text under its heading. The heading is None for a part that has none.
+    """
     if cell.cell_type != "markdown" or slide_type(cell) == "notes":
         yield None, cell
         return

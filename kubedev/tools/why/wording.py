@@ -1,4 +1,4 @@
-"""Plain-language descriptions and small formatting helpers for the reports of `why` and `place`."""
+"""Plain-language descriptions and formatting helpers for the reports of `kubedev why` and `kubedev place`."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -26,7 +26,7 @@ CAUSE_DESCRIPTIONS: Mapping[str, str] = {
     "in use": "Other pods have already requested too much of the node's allocatable {resource}.",
     "overflow": "An amount of {resource} on the node is so large that the scheduler miscounts it.",
 }
-"""Why a node has too little of a resource, by the `kind` of a `rejection_groups.Cause`."""
+"""Why a node has too little of a resource. The keys are the possible values of `rejection_groups.Cause.kind`."""
 PLUGIN_DESCRIPTIONS: Mapping[str, str] = {
     "NodeUnschedulable": "The node is cordoned, so it doesn't accept new pods.",
     "NodeName": "The pod's spec.nodeName names a different node.",

@@ -89,7 +89,8 @@ def life_cycle_graph() -> "nx.MultiDiGraph[str]":
 def trace_registration(history: History, node: str) -> list[Transition]:
     """Return the transitions of the first registration on a node.
 
-    If the kubelet has restarted since then, follow the entry that it restored from its checkpoint instead.
+    A kubelet that restarts loses its registrations, and creates a disconnected one for each resource in its checkpoint
+    file. If that has happened, return the transitions of that restored registration instead.
     """
     path: list[Transition] = []
     client: int | None = None
@@ -105,7 +106,7 @@ def trace_registration(history: History, node: str) -> list[Transition]:
         events = [event for (start, event), end in PLUGIN_PHASES.items() if (start, end) == (phase, after)]
         if after == phase:
             events = ["list comes"] if isinstance(cause, ListReceived) and cause.client == client else []
-        elif len(events) > 1:  # only the answer to GetDevicePluginOptions replaces a registration
+        elif len(events) > 1:  # Choose "replaced" only if a new plugin just answered GetDevicePluginOptions.
             events = [event for event in events if (event == "replaced") == isinstance(cause, Answered)]
         path += [(phase, event) for event in events if (phase, event) in PLUGIN_PHASES]
         phase = after

@@ -1,4 +1,7 @@
-"""Draw the control plane in the diagram of `Cluster.show`: the API server with its Node and pods, and the scheduler."""
+"""Draw the control plane in the diagram that `Cluster.show` displays.
+
+The API server's box shows the Node object and the pods that it stores. The scheduler's box is below it.
+"""
 
 from kubedev.api.objects import Pod
 from kubedev.views.controls import make_action
@@ -15,7 +18,8 @@ RIGHT = 330
 _CARD_X, _CARD_WIDTH, _TOP = 14, RIGHT - 28, 48
 _ROW_X, _ROW_WIDTH = _CARD_X + 10, _CARD_WIDTH - 20
 _BELOW_SERVER = 96  # The room for two arrows, the scheduler and the panel's margin.
-# The API server grows with the node only up to this height, so the scheduler stays visible.
+# The API server's box stretches to match the node drawn next to it, but only until the control plane is this tall.
+# That keeps the scheduler's box in view.
 _MAX_STRETCH = 420
 _MAX_PODS, _MAX_RESOURCES, _MAX_SEGMENTS = 4, 2, 8
 _PHASE_COLORS: dict[str, Color] = {"Running": "free", "Pending": "reusable", "Failed": "unhealthy"}

@@ -1,5 +1,9 @@
-// Displays a rendered diagram (a document, see patches.py) and updates it in place. Each of its shapes (marks) has a
-// key. A mark that keeps its key and changes its position is animated. live.js or stage.js is appended to this script.
+// Displays a diagram and updates it in place. live.js or stage.js is appended to this script.
+//
+// A "document" is a rendered diagram as JSON, and a "patch" is the difference between two documents (see patches.py).
+// A "mark" is one shape in the diagram. It has a key, a position (`place`) and SVG code (`text`). If a mark keeps its
+// key but changes its position, the move is animated. An "action" is the message that is passed to `onAction` when the
+// user clicks a mark, drags it, or uses a control.
 
 const SVG = "http://www.w3.org/2000/svg";
 const ANIMATION_MS = 320;

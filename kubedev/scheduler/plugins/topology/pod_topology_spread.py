@@ -80,17 +80,18 @@ class PodTopologySpread:
         return count_for_filter(pod, constraints, context.node_infos), SUCCESS, None
 
     def add_pod(self, state: FilterState, pod_to_add: Pod, node_info: NodeInfo) -> FilterState:
-        """Return the state as if a pod were added to the node."""
+        """Return the counts that `pre_filter` would have computed if `pod_to_add` were on the node."""
         return update_with_pod(state, pod_to_add, node_info.node, 1)
 
     def remove_pod(self, state: FilterState, pod_to_remove: Pod, node_info: NodeInfo) -> FilterState:
-        """Return the state as if a pod were removed from the node."""
+        """Return the counts that `pre_filter` would have computed if `pod_to_remove` weren't on the node."""
         return update_with_pod(state, pod_to_remove, node_info.node, -1)
 
     def filter(self, state: FilterState, pod: Pod, node_info: NodeInfo) -> Status:
         """Filter out the node if it lacks a constraint's topology label, or if the skew would exceed `max_skew`.
 
-        `Status.why` has the Constraint in the first case, and the Skew in the second.
+        The result's `why` field has the details of a rejection. It holds the Constraint if the label is missing, and
+        the Skew if the skew is too large.
         """
         labels = node_info.node.labels
         for constraint in state.constraints:
@@ -115,7 +116,7 @@ class PodTopologySpread:
         return count_for_score(pod, constraints, nodes, context.node_infos, require_all), SUCCESS
 
     def score(self, state: ScoreState, pod: Pod, node_info: NodeInfo) -> Score:
-        """Add up the constraints' points and round the sum. `Score.why` has the SpreadPoints of each one."""
+        """Add up the constraints' points and round the sum. The result's `why` field lists their SpreadPoints."""
         labels = node_info.node.labels
         if node_info.node.name in state.ignored:
             return Score(0)
@@ -132,7 +133,10 @@ class PodTopologySpread:
         return Score(round_half_away(sum(points.points for points in why)), tuple(why))
 
     def normalize(self, state: ScoreState, scores: Mapping[str, int]) -> dict[str, int]:
-        """Reverse the scale, so that the lowest raw score becomes 100. Nodes in `state.ignored` get 0."""
+        """Reverse the scale, so that the lowest raw score becomes 100.
+
+        The nodes in `state.ignored` get 0, because they lack a topology label that is required for scoring.
+        """
         counted = [score for node, score in scores.items() if node not in state.ignored]
         lowest, highest = min(counted, default=0), max(counted, default=0)
 

@@ -1,6 +1,8 @@
-"""The VolumeRestrictions plugin, which keeps pods from sharing storage that can't be shared.
+"""The VolumeRestrictions plugin, which keeps pods from sharing storage that can't be shared. It enforces two rules:
 
-Some disks can be used by only one pod per node, and a ReadWriteOncePod claim by only one pod in the cluster.
+- Some disks can be used by only one pod per node. This rule applies to *inline disks*, which are GCE, AWS EBS, iSCSI or
+  RBD volumes that a pod specifies directly instead of through a PersistentVolumeClaim.
+- A claim with the access mode ReadWriteOncePod can be used by only one pod in the whole cluster.
 
 Go source: `pkg/scheduler/framework/plugins/volumerestrictions/volume_restrictions.go`.
 """
@@ -71,18 +73,18 @@ class VolumeRestrictions:
         return UsedClaims(frozenset(exclusive_claims), conflicts), SUCCESS, None
 
     def add_pod(self, state: UsedClaims, pod: Pod, node_info: NodeInfo) -> UsedClaims:
-        """Return the state as if a pod were added to the node."""
+        """Return the state with the conflicts added that `pod` would cause if it were on the node."""
         return replace(state, conflicts=state.conflicts + state.used_by(pod))
 
     def remove_pod(self, state: UsedClaims, pod: Pod, node_info: NodeInfo) -> UsedClaims:
-        """Return the state as if a pod were removed from the node."""
+        """Return the state without the conflicts that `pod` causes, as if it had left the node."""
         return replace(state, conflicts=state.conflicts - state.used_by(pod))
 
     def filter(self, state: UsedClaims, pod: Pod, node_info: NodeInfo) -> Status:
         """Filter out the node if there is a conflict.
 
-        For a disk conflict, `Status.why` has the volume and the other pod. For a ReadWriteOncePod conflict, it has
-        the names of the claims.
+        The result's `why` field has the details. For a disk conflict, it holds the volume and the other pod. For a
+        ReadWriteOncePod conflict, it holds the names of the claims.
         """
         for volume in filter(is_disk, pod.volumes):
             for other in node_info.pods:

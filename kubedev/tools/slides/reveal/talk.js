@@ -1,10 +1,14 @@
 // Fits each slide of a talk into 1280 by 720 pixels. Nothing is cropped: drawings are scaled, and text gets smaller.
+//
+// A talk is a slide deck made from a lab notebook. A slide's visuals are its drawings and its listings (blocks of
+// code or output).
 
 const MAX_DRAWING_SCALE = 1.9; // the most that a drawing is enlarged
 const DRAWING_FONT_SIZE = 14; // the usual font size in a drawing, which a listing next to the drawing matches
 const MAX_FONT_SIZE = 30;
 const MIN_UNWRAPPED_FONT_SIZE = 20; // below this size, long lines wrap instead of shrinking
-// If a listing's longest line is in this range, it shrinks further before it wraps, to preserve columns and indentation.
+// Wrapping breaks up columns and indentation. So if a listing's longest line has this many characters (from, to), its
+// font may shrink below MIN_UNWRAPPED_FONT_SIZE before its lines wrap.
 const UNWRAPPED_LINE_LENGTHS = [90, 118];
 const SHORT_FUNCTION_LINES = 10; // a function this short has room to wrap, so it keeps a larger font
 

@@ -1,4 +1,8 @@
-"""Draw one scheduling cycle. Each node is a horizontal band that runs through filtering and scoring to the pod."""
+"""Draw one scheduling cycle, in which the scheduler picks a node for one pod.
+
+Each node has a row. A colored band runs from the node on the left, through the filters, to the node's score. The band
+stops early if the node is filtered out, and the winner's band continues to the pod on the right.
+"""
 
 from collections.abc import Sequence
 from enum import IntEnum
