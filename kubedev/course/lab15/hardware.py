@@ -50,7 +50,7 @@ def draw_counts() -> Diagram:
     return Diagram(
         canvas,
         f"The scheduler sees only counts, so the job that needs 40Gi gets a GPU with {memory}Gi",
-        "The device plugin offers every GPU under the same name, whatever its size. "
+        "The device plugin offers every GPU under the same name, regardless of its memory. "
         "A PCIe switch is a chip that connects several cards to the rest of the machine.",
         tables=[Table("GPUs", ("Node", "Device", "Model", "Memory", "Switch", "Used by"), tuple(rows))],
     )

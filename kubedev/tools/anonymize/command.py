@@ -75,9 +75,15 @@ def _notes(anonymizer: Anonymizer, left_out: Mapping[str, Counter[str]]) -> Iter
     if anonymizer.unknown_fields:
         yield f"left out unknown fields: {_format_counts(anonymizer.unknown_fields)}"
     if count := anonymizer.precomputed_selectors:
-        yield f"some CEL selectors ({count}) depend on private text, so they were replaced with precomputed results"
+        yield (
+            f"some CEL selectors ({count}) depend on private text, so each was replaced with its precomputed "
+            "result for every device"
+        )
     if doubts := anonymizer.doubts:
-        yield f"the verdict may have changed, and `kubedev why` will say so. {' '.join(doubts)}"
+        yield (
+            "`kubedev why` may reach a different verdict on the copy, and its report will warn about that. "
+            f"{' '.join(doubts)}"
+        )
 
 
 def _format_counts(counts: Counter[str]) -> str:

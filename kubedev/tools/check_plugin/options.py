@@ -56,7 +56,9 @@ def parse_options(arguments: Sequence[str]) -> argparse.Namespace:
     if options.isolate and options.running:
         parser.error("--isolate can't be used with --running, because it has to start the plugin")
     if options.registry is not None and not options.running:
-        parser.error("--registry only works with --running. In a command, use {registry} or --isolate")
+        parser.error(
+            "--registry only works with --running. With -- COMMAND, put {registry} in the command or use --isolate"
+        )
     if options.recover_command and not options.health_command:
         parser.error("--recover-command also needs --health-command")
     return options

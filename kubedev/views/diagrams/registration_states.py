@@ -169,7 +169,7 @@ def draw_registration_states(path: Sequence[Transition], device_count: int = 4, 
         canvas,
         title,
         caption,
-        alt=f"The state graph of a registration. This one went to {visited_states}.",
+        alt=f"The state graph of a registration. States reached: {visited_states}.",
         tables=[Table("Transitions", ("From", "Event", "To", "Taken"), rows)],
         graph=graph,
     )
