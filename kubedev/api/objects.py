@@ -167,9 +167,10 @@ class Pod:
     `resource_claim_statuses` maps each name in `resource_claims` to the claim that was created for it, or to None
     if no claim is needed.
 
-    An empty `node_selector` isn't the same as None. The scheduler's NodeAffinity plugin skips the pod only for None.
+    An empty `node_selector` isn't the same as None. The scheduler's NodeAffinity plugin can skip its filter if the
+    selector is None, but it still runs the filter if the selector is empty.
 
-    `gates` holds the optional features that this pod uses and its cluster supports (see `defaults.apply_gates`).
+    `gates` holds the feature gates that this pod needs and that are on in its cluster (see `defaults.apply_gates`).
     `resources`, `resize`, and the host ports of sidecars are ignored unless their feature is in `gates`.
     """
 

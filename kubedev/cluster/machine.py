@@ -1,7 +1,7 @@
 """An immutable model of a single machine with NUMA nodes, for experimenting with pod admission.
 
-It runs the full kubelet from `kubedev.kubelet`, but skips the setup. Plugins are connected from the start, and you can
-mark devices as in use directly. Every change returns a new `Machine`.
+It uses the same kubelet code as a full cluster (`kubedev.kubelet`), but it is quicker to set up. Device plugins don't
+have to register, and you can mark devices as in use without admitting a pod. Every change returns a new `Machine`.
 
 Resources are given by their short names, such as `gpu` for `example.com/gpu`.
 """
@@ -85,8 +85,8 @@ def full_resource_name(short: str) -> str:
 def pod_requesting(name: str, *containers: Mapping[str, int]) -> Pod:
     """Create a pod with one container (c1, c2, ...) for each mapping of short resource names to amounts.
 
-    Memory is in GiB. A container that requests CPUs also requests memory, so that the pod is Guaranteed and gets
-    exclusive CPUs.
+    Memory is in GiB. A container that requests CPUs also requests memory, because only a pod in the Guaranteed QoS
+    class gets CPUs to itself.
     """
     return Pod(
         name, uid=name, containers=tuple(_container(i, requests) for i, requests in enumerate(containers, 1))
@@ -169,7 +169,8 @@ class Machine:
 
         The kubelet reads the checkpoints of the device, CPU and memory managers. Regular containers and sidecars keep
         running, unless `runs` is false, which simulates a reboot. `config` replaces the kubelet's configuration, and
-        `cpu_file` replaces the CPU manager's checkpoint.
+        `cpu_file` replaces the CPU manager's checkpoint. If `sources_ready` is true, the kubelet believes that it has
+        received all of its pods, so it may free the devices of any other pod.
 
         Raises ValueError with Kubernetes' message if the kubelet fails to start.
         """
@@ -242,7 +243,10 @@ class Machine:
         return tuple(sorted(id_ for id_, owner in self.owners.items() if owner == pod))
 
     def hints(self, **asked: int) -> tuple[ResourceHints, ...]:
-        """Return each resource's topology hints for one container, as in `machine.hints(gpu=2, cpu=4)`."""
+        """Return each resource's topology hints for one container, as in `machine.hints(gpu=2, cpu=4)`.
+
+        A hint is a set of NUMA nodes that could satisfy the request for that resource.
+        """
         pod = pod_requesting("new", asked)
         state, all_hints = _with_pod(self.kubelet, pod, "Admitting"), list[ResourceHints]()
         for provider in PROVIDERS:

@@ -1,4 +1,4 @@
-"""The API server's objects as an immutable value, and the watch events that changing them produces.
+"""The API server's objects, in an immutable `Store`. Each change returns a new store and a watch event.
 
 Only the kinds that matter for devices and scheduling are stored. As in etcd, every change increments the resource
 version.

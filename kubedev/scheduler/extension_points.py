@@ -61,4 +61,7 @@ PARENT_METHODS = {
     "unreserve": "reserve",
     "normalize": "score",
 }
-"""Maps each secondary method to its main one. For example, `unreserve` runs only if `reserve` is enabled."""
+"""The plugin methods that a profile can't enable separately, each mapped to the method that it depends on.
+
+For example, a plugin's `unreserve` runs only if its `reserve` is enabled.
+"""

@@ -49,17 +49,19 @@ INSTRUCTOR_ONLY_PATTERNS = ("answers", "teaching.md", ".*")
 FINGERPRINTS_FILE = ".kubedev-copies.json"
 """The file that records the fingerprint of each file at the time it was copied."""
 RELEASED_FINGERPRINTS_FILE = Path(__file__).parents[1] / "compat" / "released_labs.json"
-"""The fingerprints of the labs in earlier releases, which didn't record what they had copied.
+"""The fingerprints of the lab files in earlier releases of kubedev.
 
-Each file is listed both with and without instructor notes.
+Those releases didn't write `FINGERPRINTS_FILE`, so this file is how we recognize their unedited copies. Each lab file
+is listed both with and without instructor notes.
 """
 
 
 @dataclass
 class UpdateResult:
-    """The result of `update_copy`: how many files were added, which were replaced, and which were kept.
+    """The result of `update_copy`.
 
-    A file is kept if a newer version exists but the user has edited the old one.
+    `added` is the number of new files, and `replaced` names the files that were updated. `kept` names the outdated
+    files that were left alone because the user has edited them.
     """
 
     added: int = 0

@@ -1,6 +1,9 @@
-"""Parse regular expressions in RE2 syntax, which CEL's `matches` uses. Go: `regexp/syntax/parse.go`.
+"""Parse a regular expression in RE2 syntax into a tree of `Node` objects.
 
-We can't use Python's `re`, because it has a different syntax and can backtrack for hours.
+The `matches` function of CEL, the expression language in Kubernetes' API, uses this syntax. We can't use Python's
+`re`, because it has a different syntax and can backtrack for hours.
+
+Go: `regexp/syntax/parse.go`.
 """
 
 import re
@@ -57,7 +60,11 @@ class Char:
 
 @dataclass(frozen=True, slots=True)
 class Anchor:
-    """A test of the characters before and after a position. At the start or end of the text, one of them is ""."""
+    """A condition that matches a position instead of a character, such as `^` or `$`.
+
+    `test` receives the character before the position and the character after it. At the start or end of the text, it
+    receives an empty string for the missing character.
+    """
 
     test: Callable[[str, str], bool]
 
@@ -99,7 +106,11 @@ LINE_ANCHORS = {
 
 
 def parse_regex(pattern: str) -> Node:
-    """Parse a pattern. Raises RegexError, or UnmodeledError for a Unicode script class."""
+    """Parse a pattern. Raises RegexError if it is invalid.
+
+    Raises UnmodeledError if it uses a Unicode script class, such as the one for Greek, because kubedev doesn't support
+    those.
+    """
     parser = _Parser(pattern)
     node = parser.choice()
     if parser.position < len(pattern):

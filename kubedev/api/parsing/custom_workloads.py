@@ -33,10 +33,10 @@ JOBSET, LWS, KUBEFLOW = "jobset.sigs.k8s.io", "leaderworkerset.sigs.k8s.io", "tr
 class PodGroup:
     """Pods that share a template.
 
-    `indexes` maps each key to a range of numbers, such as the replica indexes. There is one pod for each
-    combination of those numbers. For example, a group `train` with two ranges of length 2 has the pods `train-0-0`,
-    `train-0-1`, `train-1-0` and `train-1-1`. If a key contains a slash, the pod also gets it as a label, with the
-    number as its value.
+    The pods are numbered by one or more indexes, such as a replica index and a worker index. `indexes` maps the name of
+    each index to its range, and there is one pod for each combination of numbers. For example, a group `train` with two
+    ranges of length 2 has the pods `train-0-0`, `train-0-1`, `train-1-0` and `train-1-1`. If an index's name contains a
+    slash, each pod also gets a label with that name, and with its number as the value.
     """
 
     name: str
@@ -114,7 +114,10 @@ def _leader_worker_set(name: str, spec: Fields) -> Iterator[PodGroup]:
 
 
 def _kubeflow_job(key: str) -> Callable[[str, Fields], Iterator[PodGroup]]:
-    """Return the function that lists a Kubeflow job's pod groups. `key` is the spec's field that holds the roles."""
+    """Return the function that lists a Kubeflow job's pod groups.
+
+    The job has one group for each role, such as Master or Worker. `key` is the field of `spec` that lists the roles.
+    """
 
     def groups(name: str, spec: Fields) -> Iterator[PodGroup]:
         roles = spec.child(key)

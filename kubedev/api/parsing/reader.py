@@ -22,7 +22,10 @@ CONFIGZ = {
 
 
 def read_documents(text: str, source: str, remarks: Remarks) -> Iterator[Document]:
-    """Yield the documents in a string, numbered from 1. Raises InputError or YAMLError."""
+    """Yield the YAML or JSON documents in a string, numbered from 1. Raises InputError or YAMLError.
+
+    `source` is the name of the input, for use in messages. `remarks` collects notes and warnings for the user.
+    """
     number = 0
     for segment in split_segments(text, source, remarks):
         before = number
@@ -32,7 +35,10 @@ def read_documents(text: str, source: str, remarks: Remarks) -> Iterator[Documen
 
 
 def objects_in(document: Any, source: str, remarks: Remarks) -> Iterator[tuple[str, Values]]:
-    """Yield each object in a document with its path. Raises ValueError for anything that isn't an object."""
+    """Yield a (path, object) pair for each object in a document. Raises ValueError for anything that isn't an object.
+
+    The path says where the object is in the document, such as `[2]` for the third item of a bare list.
+    """
     # A bare list of objects is what `jq .items` prints.
     if isinstance(document, list) and all(isinstance(item, Mapping) for item in document):
         for number, item in enumerate(document):

@@ -48,7 +48,10 @@ def plain_scalar(text: str) -> Scalar:
 
 
 def tagged_scalar(tag: str, text: str) -> Scalar:
-    """Return the value of a tagged scalar. If YAML 1.1 doesn't define the tag, the value is a string."""
+    """Return the value of a scalar that has an explicit type tag, as in `!!int 3`.
+
+    If YAML 1.1 doesn't define the tag, the value is a string.
+    """
     short_tag = f"!!{tag.removeprefix(TAG_PREFIX)}" if tag.startswith(TAG_PREFIX) else tag
     if short_tag == "!!binary":
         return from_base64(text)

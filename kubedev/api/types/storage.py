@@ -40,7 +40,8 @@ DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
 class PersistentVolumeClaim:
     """A request for a volume of at least `storage` bytes.
 
-    `volume_name` is the volume that the claim is bound or pre-bound to. `phase` is Pending, Bound, or Lost.
+    `volume_name` is the volume that the claim is bound to. It can also be set in advance, to ask for a specific volume.
+    `phase` is Pending, Bound, or Lost.
     """
 
     name: str
@@ -108,9 +109,10 @@ class ClaimReference:
 
 @dataclass(frozen=True, slots=True)
 class PersistentVolume:
-    """A volume. To use it, a node must match one of the `node_affinity` terms. If that is None, any node can.
+    """A volume that a claim can be bound to.
 
-    `phase` is Pending, Available, Bound, Released, or Failed.
+    A node can use the volume if it matches one of the terms in `node_affinity`. If `node_affinity` is None, every node
+    can use it. `phase` is Pending, Available, Bound, Released, or Failed.
     """
 
     name: str

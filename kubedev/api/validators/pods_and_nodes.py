@@ -102,7 +102,7 @@ def metadata_problems(name: str, namespace: str, labels: Labels) -> Problems:
 
 
 def container_list_problems(pod: Pod) -> Problems:
-    """Check each app container, and that no two of them share a name or a host port."""
+    """Validate each app container. Also check that no two of them share a name or a host port."""
     seen: set[str] = set()
     for i, container in enumerate(pod.containers):
         path = f"spec.containers[{i}]"
@@ -116,7 +116,7 @@ def container_list_problems(pod: Pod) -> Problems:
 
 
 def init_container_list_problems(pod: Pod) -> Problems:
-    """Check each init container, and that its name is unique.
+    """Validate each init container. Also check that no other container has the same name.
 
     Init containers run one at a time, so two of them may use the same host port.
     """
@@ -183,7 +183,7 @@ def host_network_problems(pod: Pod) -> Problems:
 def resource_problems(
     requests: ResourceList, limits: ResourceList, path: str, is_pod_level: bool = False
 ) -> Problems:
-    """Check requests and limits, and that they are consistent. Go: `validateResourceRequirements`."""
+    """Validate requests and limits, and check each request against its limit. Go: `validateResourceRequirements`."""
     for part, quantities in (("limits", limits), ("requests", requests)):
         for name in sorted(quantities):
             field, quantity = f"{path}.{part}[{name}]", quantities[name]

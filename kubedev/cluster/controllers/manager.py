@@ -1,7 +1,7 @@
-"""Connects the controllers to the rest of the cluster: their watch events, timers and API requests.
+"""Deliver watch events to the controllers, run their timers, and apply their API requests.
 
-A controller doesn't change objects itself. It returns effects, which are requests to the API server. Each is queued as
-a `ControllerRequest` event, and `apply_request` applies it in a later step.
+A controller doesn't change objects itself. It returns *effects*, which are requests to the API server. Each effect is
+queued as a `ControllerRequest` event. When the cluster's event loop reaches that event, `apply_request` applies it.
 """
 
 from collections.abc import Callable, Iterable, Mapping

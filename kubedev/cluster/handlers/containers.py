@@ -1,4 +1,4 @@
-"""Tracks the state of containers, based on what the container runtime reports."""
+"""Track the state of containers, based on what the container runtime reports."""
 
 from typing import Any
 

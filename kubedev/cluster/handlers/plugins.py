@@ -1,4 +1,4 @@
-"""Tracks the state of device plugins, based on the user's actions and on what the plugins report."""
+"""Track the state of device plugins, based on the user's actions and on what the plugins report."""
 
 from collections.abc import Iterable, Sequence
 
@@ -129,7 +129,7 @@ def handle_killed(state: ClusterState, event: e.PluginKilled) -> ClusterState:
 
 
 def handle_exited(state: ClusterState, event: e.PluginExited) -> ClusterState:
-    """Record that a plugin has exited. Its socket is removed unless it was killed."""
+    """Record that a plugin has exited, and remove its socket. A plugin that was killed leaves its socket behind."""
     plugin = state.plugins[event.node, event.resource]
     if not event.killed:
         state = with_sockets(state, event.node, remove=plugin.socket)

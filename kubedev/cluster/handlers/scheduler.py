@@ -1,7 +1,7 @@
-"""Connects the scheduler to the rest of the cluster: its watch events, scheduling cycles and API requests.
+"""Deliver watch events to the scheduler, run its scheduling cycles, and apply its API requests.
 
-The scheduler doesn't change objects itself. It returns effects, such as a request to bind a pod. Each is queued as a
-`SchedulerRequest` event, and `apply_effect` applies it in a later step.
+The scheduler doesn't change objects itself. It returns *effects*, such as a request to bind a pod. Each effect is
+queued as a `SchedulerRequest` event. When the cluster's event loop reaches that event, `apply_effect` applies it.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -69,9 +69,9 @@ def tick(state: ClusterState) -> ClusterState:
 
 
 def next_due(state: ClusterState) -> float | None:
-    """Return the time of the scheduler's next timer, or None if no timer is running.
+    """Return the time at which the scheduler's next timer expires, or None if no timer is running.
 
-    A timer ends either a pod's backoff or its maximum stay in the unschedulable pool.
+    A timer expires when a pod's backoff ends, or when a pod has been unschedulable for so long that it is retried.
     """
     return scheduler.next_due(state.scheduler)
 

@@ -1,6 +1,6 @@
 """Turn events into the messages that `Cluster.messages` lists and the cluster diagram shows.
 
-A message's text is a key into the message catalog in `kubedev/texts`, plus the values to fill in.
+A message doesn't store its text. It stores the key of a text template in `kubedev/texts`, and the values to fill in.
 `kubedev.cluster.state.Message` describes the fields. Start with `event_messages.py`.
 """
 

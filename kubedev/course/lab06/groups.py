@@ -1,4 +1,8 @@
-"""Show how the Topology Manager's merged NUMA mask divides the free devices into three groups."""
+"""Show how a container's NUMA mask divides the free devices into three groups.
+
+The mask is the set of NUMA nodes that the Topology Manager chose for the container. It is stored as an integer with
+one bit per node, so 0b10 means NUMA node 1.
+"""
 
 from kubedev.api.messages import Device
 from kubedev.core.allocation import filter_by_affinity

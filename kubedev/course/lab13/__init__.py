@@ -1,4 +1,8 @@
-"""Lab 13: how containers share CPUs, and which ones get CPUs to themselves."""
+"""Lab 13: how containers share CPUs, and which ones get CPUs to themselves.
+
+With the `static` policy, the kubelet's CPU Manager gives some containers *exclusive CPUs*, which no other container
+may use. All other containers run on the remaining CPUs, which are called the *shared pool*.
+"""
 
 from dataclasses import replace
 

@@ -1,4 +1,8 @@
-"""The exercises of lab 13: count each container's exclusive CPUs, and fix a pod that gets none."""
+"""The exercises of lab 13: count each container's exclusive CPUs, and fix a pod that gets none.
+
+An *exclusive CPU* is one that no other container may use. The kubelet assigns them only if its CPU Manager uses the
+`static` policy.
+"""
 
 from collections.abc import Callable, Mapping
 from random import Random

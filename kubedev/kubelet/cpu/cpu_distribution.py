@@ -1,7 +1,8 @@
-"""The distribute-cpus-across-numa option, which takes an equal number of CPUs from several NUMA nodes.
+"""The CPU Manager's distribute-cpus-across-numa option, which takes an equal number of CPUs from several NUMA nodes.
 
-The algorithm uses as few NUMA nodes as possible. Among the combinations of that size, it picks the one that leaves
-the machine most balanced, measured by the standard deviation of the number of free CPUs per node.
+In this module, "node" always means a NUMA node. The algorithm uses as few nodes as possible. Among the combinations of
+that size, it picks the one that leaves the machine most balanced, measured by the standard deviation of the number of
+free CPUs per node.
 
 Source: `pkg/kubelet/cm/cpumanager/cpu_assignment.go: takeByTopologyNUMADistributed`.
 """
@@ -31,7 +32,8 @@ def take_by_topology_numa_distributed(
 
     CPUs are taken in groups. `group_size` is either 1 or the number of threads per core.
 
-    Falls back to packing if no combination of NUMA nodes allows an even split.
+    If no combination of NUMA nodes allows an even split, fall back to the default algorithm, which takes CPUs that are
+    as close together as possible.
     """
     if count % group_size != 0:
         return take_by_topology_numa_packed(topology, available, count, strategy)
@@ -144,12 +146,12 @@ def _without_remainder(
 
 
 def _combinations(nodes: Sequence[int], size: int) -> Iterator[list[int]]:
-    """Yield all combinations, deliberately overwriting lists that were yielded earlier.
+    """Yield all combinations of `size` nodes, deliberately overwriting some of the lists that were yielded earlier.
 
-    This reproduces slice aliasing in Go, which affects the CPUs that are chosen. Go saves the best combination as a
-    slice, and builds later combinations with `append`. That reuses the underlying array until it is full, at
-    capacities 1, 2, 4, 8, and so on. As a result, the saved combination turns into the last one visited that has
-    the same prefix.
+    This reproduces a quirk of the Go code that affects which CPUs are chosen. Go saves the best combination as a slice
+    without copying it, and builds later combinations with `append`. `append` reuses the slice's array until it is full,
+    which happens at lengths 1, 2, 4, 8, and so on. So a later combination that starts with the same nodes can overwrite
+    the saved one. For example, with five nodes and a size of 4, a saved [0, 1, 2, 3] turns into [0, 1, 2, 4].
     """
     shared_prefix = 1 + max((power for power in (1, 2, 4, 8, 16, 32) if power < size), default=0)
     current: list[int] = []

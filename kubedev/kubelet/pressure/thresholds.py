@@ -3,6 +3,9 @@
 A *signal* is one statistic of the node, such as memory.available. A threshold is *met* when its signal falls below
 it. All times are in seconds on the same clock.
 
+The disk signals refer to three filesystems, which may all be the same one. `nodefs` is the node's main filesystem,
+`imagefs` holds container images, and `containerfs` holds the containers' writable layers.
+
 Go source: `pkg/kubelet/eviction/helpers.go`, `pkg/kubelet/eviction/api/types.go`.
 """
 
@@ -90,7 +93,7 @@ class ThresholdValue:
 class Threshold:
     """A rule that triggers eviction when a signal stays below `value` for `grace_period` seconds.
 
-    Once it has triggered, the signal must rise `min_reclaim` above `value` before eviction stops.
+    Eviction then continues until the signal reaches `value` plus `min_reclaim`.
 
     `origin` is the threshold's position in the configuration, which distinguishes equal thresholds. When a
     threshold is copied for another signal, the copy has the same origin.
@@ -110,9 +113,10 @@ class Threshold:
 
     @property
     def key(self) -> tuple[object, ...]:
-        """A key that is equal for two thresholds whenever Go would treat them as the same map key.
+        """A dict key for this threshold. Two thresholds have equal keys whenever they would be the same map key in Go.
 
-        Go compares quantities by pointer, so `origin` stands in for the pointer. A NaN percentage equals nothing.
+        Go's thresholds hold pointers to their quantities, and a map compares those pointers instead of the amounts.
+        Here, `origin` plays the role of the pointer. As in Go, a key with a NaN percentage never equals another key.
         """
         has_quantities = self.value.quantity is not None or self.min_reclaim is not None
         share = self.value.percentage
@@ -223,7 +227,10 @@ def node_conditions(thresholds: Iterable[Threshold]) -> tuple[str, ...]:
 
 
 def add_conditions(conditions: Iterable[str], last: Mapping[str, float], now: float) -> dict[str, float]:
-    """Return when each condition was last observed, given those observed now. Go: `nodeConditionsLastObservedAt`."""
+    """Return a copy of `last` in which each of `conditions` has the time `now`.
+
+    `last` maps each node condition to the time when it was last observed. Go: `nodeConditionsLastObservedAt`.
+    """
     return {**last, **dict.fromkeys(conditions, now)}
 
 

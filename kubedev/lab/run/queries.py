@@ -1,4 +1,4 @@
-"""`Cluster` methods that read its state."""
+"""The methods of `Cluster` that read the cluster's state."""
 
 from typing import TYPE_CHECKING
 
@@ -18,7 +18,7 @@ __all__ = ["Queries"]
 
 
 class Queries(Branches):
-    """Look up objects, devices, logs and processes at the current step."""
+    """Look up objects, devices, logs and processes. If the cluster was rewound, these use the earlier state."""
 
     def node(self, name: str = "") -> Node:
         """Return a Node from the API server.
@@ -119,7 +119,7 @@ class Queries(Branches):
 
 
 def _as_output(text: str) -> str:
-    """Return the same string, but one that a notebook displays without quotes and escapes."""
+    """Wrap text in a `str` subclass that a notebook displays without quotes or escape sequences."""
     from kubedev.kubectl.commands import Output
 
     return Output(text)

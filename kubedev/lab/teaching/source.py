@@ -1,4 +1,8 @@
-"""Extract the source code of solutions, and format values, so that they can be shown to the student."""
+"""Format source code and values so that they can be shown to the student.
+
+The solution to each exercise is ordinary Python code in this project. This module extracts its source, so that the
+student can read it or paste it into a notebook cell.
+"""
 
 import ast
 import inspect

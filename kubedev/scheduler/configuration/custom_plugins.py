@@ -10,12 +10,16 @@
 
     configuration = load_configuration(text, custom_plugin_registry(QuietNodes))
 
-The class can implement any of the methods in `EXTENSION_POINTS`, with a few shortcuts. Instead of a Status, a
-method can return None for success, or a string that gives the reason for a rejection. A score can be a plain
-integer. `state` is the value from the class's own `pre_filter` or `pre_score`, or None if it has no such method.
+Here, `text` is the YAML of a KubeSchedulerConfiguration that enables the plugin.
+
+The class can implement any of the methods that `kubedev.scheduler.extension_points` lists, with a few shortcuts.
+Instead of a Status, a method can return None for success, or a string that gives the reason for a rejection. A score
+can be a plain integer. `state` is the value from the class's own `pre_filter` or `pre_score`, or None if it has no
+such method.
 
 The `args` in the profile's `pluginConfig` are passed to the class as keyword arguments. The class shouldn't keep
-any state between calls, because the same instance is still used after you rewind or copy the cluster.
+any state between calls. If you copy the simulated cluster or rewind it to an earlier point, the scheduler keeps using
+the same instance, so that state would be wrong.
 
 If a method raises an exception or returns the wrong type, the scheduler treats that as a plugin error and retries
 the pod later.

@@ -71,7 +71,7 @@ def with_defaults(decoded: Values, gates: Collection[str] = ()) -> Values:
     values = {**TOP_LEVEL_DEFAULTS, **decoded}
     values.setdefault("enableContentionProfiling", values["enableProfiling"])
     profiles = values.get("profiles") or [{}]
-    # The name has a default only if there is a single profile.
+    # `schedulerName` gets a default value only if there is exactly one profile.
     name = DEFAULT_SCHEDULER if len(profiles) == 1 else ""
     profiles = [{"schedulerName": name, **profile} for profile in profiles]
     values["profiles"] = [profile_with_defaults(profile, gates) for profile in profiles]
@@ -133,7 +133,7 @@ def empty_args(name: str) -> Values:
 
 
 def merge_plugin_set(default: list[Values], custom: Values) -> Values:
-    """Merge the plugins that the file lists at an extension point (`custom`) with the default plugins.
+    """Merge the default plugins for one extension point with the user's `enabled` and `disabled` lists (`custom`).
 
     Default plugins keep their position unless they are disabled, and all other enabled plugins follow them.
 

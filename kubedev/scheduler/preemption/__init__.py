@@ -1,4 +1,4 @@
-"""Preemption, which deletes lower-priority pods to make room for a pending pod.
+"""Preemption, which deletes lower-priority pods from a node to make room for a pending pod.
 
-The pending pod is then *nominated* to that node, so that pods of equal or lower priority don't take the room.
+The pending pod is then *nominated* to that node, which keeps pods of equal or lower priority from taking the room.
 """

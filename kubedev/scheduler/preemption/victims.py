@@ -1,9 +1,9 @@
 """Choose the *victims* on one node, which are the pods to preempt. No pod is actually removed here.
 
-The scheduler simulates removing all lower-priority pods. If the incoming pod then fits, the scheduler adds back
-(*reprieves*) as many of them as it can. It first tries the pods whose removal would violate a disruption budget, and
-then the others. Within each group, the more *important* pods come first: those with a higher priority, or with the
-same priority and an earlier start.
+The *incoming pod* is the pending pod that needs room. The scheduler simulates removing all pods that have a lower
+priority. If the incoming pod then fits, the scheduler adds back (*reprieves*) as many of them as it can. It first
+tries the pods whose removal would violate a disruption budget, and then the others. Within each group, the more
+*important* pods come first: those with a higher priority, or with the same priority and an earlier start.
 
 Go source: `pkg/scheduler/framework/plugins/defaultpreemption/default_preemption.go`.
 """
@@ -59,8 +59,8 @@ class NodeTrial:
     """The result of simulating preemption on one node.
 
     - `status` is a success if preemption helps. Otherwise, it explains why not.
-    - `potential` has the potential victims, which are all lower-priority pods, most important first.
-    - `reprieves` has the attempts to add them back.
+    - `potential` has every pod on the node with a lower priority than the incoming pod, most important first.
+    - `reprieves` has the attempts to add those pods back.
     - `victims` has the pods to remove, most important first.
     - `num_pdb_violations` is the number of victims whose removal violates a PodDisruptionBudget.
     """
@@ -88,7 +88,7 @@ def select_victims_on_node(
 ) -> NodeTrial:
     """Choose the pods to remove so that the incoming pod fits, sparing the most important ones first.
 
-    Go: `SelectVictimsOnNode`.
+    `checker` holds the incoming pod, and runs the filter plugins to see whether it fits. Go: `SelectVictimsOnNode`.
     """
     name, preemptor_priority = node_info.name, priority_of(checker.pod)
     lower_priority = [info for info in node_info.pods if priority_of(info.pod) < preemptor_priority]
@@ -117,7 +117,7 @@ def select_victims_on_node(
 
 
 def no_victim_error(node_name: str) -> Status:
-    """Return the error for a trial in which the pod fits even after every removed pod was added back."""
+    """Return the error to report if the incoming pod fits even after every removed pod was added back."""
     return Status(Code.ERROR, (f'expected at least one victim pod on node "{node_name}"',))
 
 

@@ -1,8 +1,11 @@
 """A faster way to choose the pods to preempt (the *victims*) on one node.
 
-It applies when NodeResourcesFit is the only filter that looks at the node's pods. Instead of running the filters again
-for each pod, it adds and subtracts resource requests. The result is the same as that of the general algorithm in the
-`victims` module. If a caller reads `NodeTrial.reprieves`, the general algorithm computes them on demand.
+The general algorithm in the `victims` module removes all lower-priority pods. It then adds them back one at a time,
+and runs the filters after each one. If NodeResourcesFit is the only filter that looks at the node's pods, this module
+gets the same result by adding and subtracting resource requests.
+
+It doesn't record the attempts to add each pod back (`NodeTrial.reprieves`). If a caller reads that field, the general
+algorithm computes it on demand.
 """
 
 from collections.abc import Sequence
@@ -70,7 +73,10 @@ def required_resources(checker_key: IdentityKey[NodeChecker]) -> tuple[tuple[str
 
 @dataclass(frozen=True, slots=True)
 class NodeTotals:
-    """A lightweight substitute for a NodeInfo. `pods` is a range, because the filters only need its length."""
+    """A lightweight substitute for a NodeInfo.
+
+    The filters only call `len(pods)`, so `pods` is a range of the right length instead of the actual pods.
+    """
 
     node: Node
     allocatable: Resource

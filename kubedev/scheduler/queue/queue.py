@@ -1,9 +1,16 @@
 """The scheduling queue, which holds pending pods and decides when to retry them.
 
-A pod waits in the active queue, in the backoff queue or among the unschedulable pods. While the scheduler is trying
-to place it, the pod is *in flight*. `queue_transitions` defines these places and the moves between them.
+A pod waits in one of three places:
 
-The queue is immutable, so each operation returns a new queue. The operation logs its moves in that queue's `moves`.
+- The *active queue* has the pods that are ready to be scheduled.
+- The *backoff queue* has the pods that must wait out a delay after a failed attempt.
+- The *unschedulable pods* wait for a *cluster event*, which is a change that might help them, such as a new node.
+  A plugin's *queueing hint* is a function that says whether an event might help a pod that the plugin rejected.
+
+While the scheduler is trying to place a pod, the pod is *in flight*. `queue_transitions` defines these places and the
+moves between them.
+
+The queue is immutable, so each operation returns a new queue. Its `moves` field records which pods moved, and where.
 
 Go source: `pkg/scheduler/backend/queue/scheduling_queue.go` and `active_queue.go`.
 """
@@ -111,9 +118,9 @@ class SchedulingQueue(QueueState):
     ) -> "SchedulingQueue":
         """Put a pod back in the queue after a failed scheduling attempt.
 
-        `unschedulable` and `pending` name the plugins that rejected the pod, and are empty after an error. A
-        rejected pod waits for a cluster event that might help, unless such an event already happened while it
-        was in flight.
+        `unschedulable` and `pending` name the plugins that rejected the pod, with an Unschedulable or a Pending status
+        respectively. Both are empty after an error. A rejected pod waits for a cluster event that might help, unless
+        such an event already happened while it was in flight.
 
         Go: `PriorityQueue.AddUnschedulableIfNotPresent`.
         """

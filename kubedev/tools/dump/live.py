@@ -16,8 +16,8 @@ from kubedev.tools.dump.sources import DumpError
 
 __all__ = ["Kubectl", "LiveCluster", "fetch_cluster"]
 
-# These limit the whole process, in seconds. Passing --request-timeout instead would make kubectl ignore the service
-# account when it runs inside a pod.
+# How long a kubectl process may run, in seconds. We don't use kubectl's --request-timeout, because that flag makes
+# kubectl ignore the service account when it runs inside a pod.
 CONNECT_TIMEOUT, LIST_TIMEOUT = 60, 600
 PARALLEL_REQUESTS = 4
 LOG_LINE = re.compile(r"[EWI]\d{4} \d\d:\d\d:\d\d|Warning:", re.IGNORECASE)
@@ -89,7 +89,7 @@ def fetch_cluster(kubectl: Kubectl, namespace: str = "") -> LiveCluster:
     def fetch(kind: Kind) -> KubectlResult:
         return list_kind(kubectl, kind, namespace)
 
-    # These two come first, so that an expired login fails once instead of once for every kind.
+    # Fetch nodes and pods before the rest, so that an expired login fails once instead of once for every kind.
     kubectl_results = {}
     for name in ("Node", "Pod"):
         kubectl_result = kubectl_results[name] = fetch(KINDS[name])

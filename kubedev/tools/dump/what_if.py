@@ -1,7 +1,7 @@
 """Simulate `kubectl apply` for the manifests that were passed with `-f`.
 
-The manifests' objects are added to the dump, which is the saved copy of the cluster, and their workloads are
-expanded into pods.
+A *dump* is a saved copy of a cluster's objects. This module adds the manifests' objects to the dump, and works out
+the pods that their workloads, such as Deployments, would create.
 """
 
 from collections.abc import Iterable, Sequence
@@ -81,9 +81,9 @@ def _load(dump: Dump, paths: Sequence[str], recursive: bool, namespace: str) -> 
 
 
 def _check_admin_access(dump: Dump, loaded: Manifests) -> None:
-    """Raise DumpError if a claim asks for adminAccess in a namespace that doesn't allow it.
+    """Raise DumpError if a ResourceClaim or its template asks for adminAccess in a namespace that doesn't allow it.
 
-    If the namespace isn't in the dump, mark the result as uncertain instead.
+    If the namespace isn't in the dump, we can't check that, so add a warning to `dump.uncertain` instead.
     """
     labels = {one.name: one.labels for one in dump.of("Namespace")}
     for obj in loaded.objects:

@@ -1,6 +1,7 @@
 """Shorten manifests and command output to what fits on a slide, and highlight the lines that matter.
 
-A line matters if it mentions a key term, which is a word that the surrounding text formats as code or in bold.
+The result is a *listing*, which is a block of code or terminal output on a slide. A line matters if it mentions a
+*key term*, which is a word that the surrounding text formats as code or in bold.
 """
 
 import re

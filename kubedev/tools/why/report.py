@@ -1,4 +1,7 @@
-"""Build the report of `kubedev why` as JSON values. `--json` prints them, and `text_report` formats them as text.
+"""Build the report of `kubedev why`, the command that explains why a pod is or isn't scheduled.
+
+The input is a *dump*, which is a saved copy of a cluster's objects, and a *view*, which is the scheduler's state for
+that dump. The report consists of JSON values. `--json` prints them, and `text_report` formats them as text.
 
 A full report explains each pod in detail. A brief report, which you get when you don't name a pod, has only the
 result and the message for each one. labs/docs/why-json.md describes every key. The keys are a public format, so
@@ -263,7 +266,10 @@ def decision_report(
 
 
 def differing_condition(pod: Pod, message: str) -> Values | None:
-    """Return the failure that the real scheduler recorded on the pod, unless its message equals kubedev's `message`."""
+    """Return the reason and message of the pod's PodScheduled condition, if the real scheduler disagrees with kubedev.
+
+    `message` is kubedev's own result. Return None if the real scheduler recorded the same message, or no failure.
+    """
     condition = next((one for one in pod.conditions if one.type == "PodScheduled"), None)
     if condition is None or condition.status == "True" or condition.message == message:
         return None

@@ -42,9 +42,10 @@ _MAX_DEVICES = 8
 
 
 def handshake_graph(handshake: Handshake) -> "nx.DiGraph[str]":
-    """Return a graph with the steps in order, followed by one node per device.
+    """Return a graph with a node for each step, in order, followed by a node for each device.
 
-    Each step has the attributes `layer` (its number), `kind` (its sender), `socket`, `explanation` and `failed`.
+    A step's attributes include `layer` (its number), `kind` (who acts, either "plugin" or "kubelet"), `socket`,
+    `explanation` and `failed`.
     """
     graph: nx.DiGraph[str] = nx.DiGraph()
     failed_step, steps = handshake.failed_step, _explanations(handshake)

@@ -14,7 +14,7 @@ from kubedev.views.texts import ui_text
 __all__ = ["placing_picture"]
 
 MAX_NODE_CARDS = 36
-"""The maximum number of nodes that get a card. The others appear only in the table."""
+"""The maximum number of nodes that get a card, which is a box with usage bars. The rest are only in the table."""
 MAX_BARS = 4
 """The maximum number of resources that get a usage bar on each card."""
 

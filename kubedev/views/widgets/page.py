@@ -52,12 +52,16 @@ def page_sheet() -> str:
 
 
 def page_script() -> str:
-    """Return the script that displays diagrams and steps through frames."""
+    """Return the script that displays diagrams. It can also step through *frames*, which are a series of diagrams."""
     return _read("picture.js") + _read("live.js")
 
 
 def frames_script() -> str:
-    """Return the `<script>` element that unpacks recorded frames and runs the `page_script` packed with them."""
+    """Return the `<script>` element that shows recorded frames on a page that has no Jupyter kernel.
+
+    The page holds the frames and a copy of `page_script` in compressed form. This script decompresses both, and then
+    runs `page_script` to show the frames.
+    """
     return f'<script type="module">{_read("frames.js")}</script>'
 
 
@@ -67,7 +71,10 @@ def _read(name: str) -> str:
 
 
 def loader_script(*names: str) -> str:
-    """Return the script to use as a widget's `_esm`. It loads the named scripts from those that all widgets share."""
+    """Return a script that loads the named scripts from the ones that all widgets share.
+
+    Assign it to a widget's `_esm`, which is the attribute where anywidget looks for the widget's JavaScript.
+    """
     return f"const NAMES = {json.dumps([*names, 'restored.js'])};\n{_read('page.js')}"
 
 
@@ -85,7 +92,7 @@ class SharedAssetsWidget(anywidget.AnyWidget):
 
     @traitlets.default("shared")
     def _default_shared(self) -> _SharedAssets:
-        # If the user has closed all widgets, the shared one has lost its comm and must be created again.
+        # Closing all widgets also closes the shared one's connection to the browser (`comm`), so create a new one.
         if SharedAssetsWidget._shared_assets is None or SharedAssetsWidget._shared_assets.comm is None:
             style = page_sheet() + _read("stage.css") + _read("question.css")
             scripts = {name: _read(name) for name in _SCRIPTS}

@@ -1,4 +1,4 @@
-"""Lets a plugin detect a kubelet restart by watching for a new kubelet.sock."""
+"""Detect a kubelet restart from inside a device plugin, by watching for a new kubelet.sock."""
 
 import os
 import threading
@@ -50,7 +50,7 @@ class KubeletWatch:
             self._stopping.wait(0.5)
 
     def _watch(self, inode: int) -> None:
-        from watchfiles import watch  # Imported here so that it doesn't delay the first registration.
+        from watchfiles import watch  # Imported late so that the plugin can register sooner.
 
         changes = watch(
             self._directory,

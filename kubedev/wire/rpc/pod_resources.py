@@ -1,4 +1,6 @@
-"""A gRPC server and client for the PodResources API. The client also works with a real kubelet.
+"""A gRPC server and client for the kubelet's PodResources API, which reports each container's devices and CPUs.
+
+The client also works with a real kubelet.
 
 Go source: `pkg/kubelet/server/server.go: ListenAndServePodResources` and `pkg/kubelet/apis/podresources/client.go`.
 """
@@ -37,7 +39,7 @@ _OPTIONS = [*CHANNEL_OPTIONS, ("grpc.max_receive_message_length", 16 * 1024 * 10
 
 
 def pod_resources_path(directory: str) -> str:
-    """Return the default path of the PodResources socket, which is in a subdirectory of the socket directory."""
+    """Return the default path of the PodResources socket. `directory` is where device plugins put their sockets."""
     return os.path.join(directory, POD_RESOURCES, KUBELET_SOCKET)
 
 

@@ -43,8 +43,8 @@ class DomainPoints(NamedTuple):
 class InterPodAffinity:
     """Filter and score nodes based on the pods that run in the same topology domain.
 
-    If the new pod matches an existing pod's required affinity term, that pod's domain gains `hard_pod_affinity_weight`
-    points.
+    An existing pod's required affinity also affects the scores. If one of its terms matches the new pod, the nodes in
+    the existing pod's domain gain `hard_pod_affinity_weight` points.
     """
 
     hard_pod_affinity_weight: int = 1

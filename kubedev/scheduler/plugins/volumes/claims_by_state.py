@@ -37,8 +37,8 @@ class PodVolumeClaims:
     - `bound` has the claims that already have a volume.
     - `unbound_delayed` has those that use WaitForFirstConsumer, and so are bound when the pod is scheduled.
     - `unbound_immediate` has those that must be bound before the pod can be scheduled.
-    - `volumes` has the volumes of each StorageClass that a delayed claim uses, by class name. It reflects the
-      scheduler's own changes, even if the API server hasn't confirmed them yet.
+    - `volumes` maps the name of each StorageClass that is used in `unbound_delayed` to the volumes of that class. It
+      reflects the scheduler's own changes, even if the API server hasn't confirmed them yet.
     """
 
     storage: Storage
@@ -51,7 +51,8 @@ class PodVolumeClaims:
 def why_claims_are_unusable(storage: Storage, pod: Pod) -> str:
     """Return the reason why one of the pod's claims is unusable, or "" if they are all usable.
 
-    A claim is unusable if it is missing, lost or being deleted, or if it is ephemeral and the pod doesn't own it.
+    A claim is unusable if it is missing, lost or being deleted. The claim for an `ephemeral` volume is created for one
+    specific pod, so it is also unusable if this pod doesn't own it.
 
     Go: `podHasPVCs`.
     """

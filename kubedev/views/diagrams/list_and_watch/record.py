@@ -19,8 +19,10 @@ __all__ = ["Moment", "ResourceRecord", "read_record"]
 MomentKind = Literal["list", "end", "removed", "restart"]
 """The type of an event.
 
-"list" is a device list from the plugin, and "end" is the end of its stream. "removed" means that the grace period
-after that has expired, so the kubelet removed the devices. "restart" is a kubelet restart.
+- "list": The plugin sent a device list.
+- "end": The plugin's ListAndWatch stream ended.
+- "removed": The plugin didn't come back within the five-minute grace period, so the kubelet removed its devices.
+- "restart": The kubelet restarted.
 """
 
 
@@ -44,7 +46,10 @@ class Moment:
 
 @dataclass(frozen=True, repr=False)
 class ResourceRecord:
-    """The events (moments) that changed one resource on one node. `now` is the cluster's current time in seconds."""
+    """The history of one resource on one node.
+
+    `moments` has the events that affected the resource, oldest first. `now` is the cluster's current time in seconds.
+    """
 
     node: str
     resource: str
@@ -58,7 +63,10 @@ class ResourceRecord:
 
     @property
     def graph(self) -> "nx.DiGraph[str]":
-        """A graph with one layer per moment. Each layer has nodes for the event, the Node's status and the devices."""
+        """The record as a graph. For each moment, it has nodes for the event, the Node's status and each device.
+
+        A graph node's `layer` attribute is the index of its moment.
+        """
         import networkx as nx
 
         graph: nx.DiGraph[str] = nx.DiGraph()
