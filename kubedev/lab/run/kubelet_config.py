@@ -34,7 +34,7 @@ def kubelet_config(
     if config_version not in (cluster_version, DEFAULT_VERSION):
         raise ValueError(
             f"the cluster's version is {cluster_version}, but its config is for {config_version}. "
-            "Remove one of the two."
+            "Use the same version for both, or set the version in only one place."
         )
     machine_config = replace(base_config, version=cluster_version.name)
     if config and not isinstance(config, str | Path | KubeletConfig):

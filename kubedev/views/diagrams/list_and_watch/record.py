@@ -154,7 +154,7 @@ def read_record(history: History, node: str, resource: str = "") -> ResourceReco
     if not resource and len(known) == 1:
         resource = known[0]
     if resource not in known:
-        raise ValueError(f"choose a resource of {node} from {', '.join(known)}, got {resource!r}")
+        raise ValueError(f"expected one of the resources on {node} ({', '.join(known)}), got {resource!r}")
     return ResourceRecord(node, resource, tuple(moments_by_resource[resource]), history.state.now)
 
 
