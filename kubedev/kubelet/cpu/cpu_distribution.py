@@ -163,9 +163,9 @@ def _combinations(nodes: Sequence[int], size: int) -> Iterator[list[int]]:
 
 
 def _standard_deviation(numbers: Iterable[int]) -> float:
-    xs = list(numbers)
-    mean = _round(sum(xs) / len(xs))
-    return _round(math.sqrt(sum((x - mean) ** 2 for x in xs) / len(xs)))
+    values = list(numbers)
+    mean = _round(sum(values) / len(values))
+    return _round(math.sqrt(sum((x - mean) ** 2 for x in values) / len(values)))
 
 
 def _round(x: float) -> float:

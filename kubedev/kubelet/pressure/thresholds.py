@@ -120,12 +120,12 @@ class Threshold:
         """
         has_quantities = self.value.quantity is not None or self.min_reclaim is not None
         share = self.value.percentage
-        never_equal = object() if share != share else share
+        percentage_key = object() if share != share else share
         return (
             self.signal,
             self.operator,
             self.grace_period,
-            never_equal,
+            percentage_key,
             self.origin if has_quantities else None,
         )
 
