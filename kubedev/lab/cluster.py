@@ -92,7 +92,8 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
 
     Raises:
         TypeError: If `nodes` is a string, or `config` has the wrong type.
-        ValueError: If the number of nodes is out of range, the version is unknown, or a configuration is invalid.
+        ValueError: If the number of nodes is out of range, `transport`, `plugins` or `version` has an unknown
+            value, or a configuration is invalid.
     """
 
     def __init__(
@@ -111,6 +112,10 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
             raise TypeError(
                 f"nodes must be a number or a list of nodes. Did you mean Cluster(name={nodes!r})?"
             )
+        if transport not in ("auto", "grpc", "memory"):
+            raise ValueError(f"unknown transport {transport!r} (choose from auto, grpc, memory)")
+        if plugins not in ("process", "thread"):
+            raise ValueError(f"unknown value {plugins!r} for plugins (choose from process, thread)")
         count = nodes if isinstance(nodes, int) else len(nodes)
         default_transport: Literal["grpc", "memory"] = "grpc" if count <= MAX_REAL_NODES else "memory"
         chosen_transport = default_transport if transport == "auto" else transport

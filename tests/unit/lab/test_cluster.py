@@ -69,6 +69,12 @@ def test_a_large_cluster_runs_in_memory_unless_grpc_is_required(new_cluster):
         Cluster(nodes=24, transport="grpc")
 
 
+@pytest.mark.parametrize("argument", ["transport", "plugins"])
+def test_an_unknown_transport_or_plugin_mode_is_rejected(argument):
+    with pytest.raises(ValueError, match=r"'typo'.*choose from"):
+        Cluster(**{argument: "typo"})
+
+
 def test_a_name_in_place_of_the_nodes_is_rejected():
     with pytest.raises(TypeError, match="name='demo'"):
         Cluster("demo")
