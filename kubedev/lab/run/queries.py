@@ -107,15 +107,22 @@ class Queries(Branches):
     def pids(self) -> dict[str, int]:
         """Return the process ID of each plugin and container, by name.
 
+        If several processes have the same name, the last one keeps it. The others are listed as `NODE/NAME` for a
+        plugin, or `NAMESPACE/POD/NAME` for a container.
+
         Raises:
             NeedsGrpcError: If the cluster runs in memory, where there are no processes.
         """
         if not self.real:
             raise NeedsGrpcError(ui_text("lab.processes"))
         self.resume()
-        plugins = {process.name: process.pid for process in self.state.plugins.values()}
-        all_pids = plugins | {process.name: process.pid for process in self.state.containers.values()}
-        return {name: pid for name, pid in all_pids.items() if pid is not None}
+        state = self.state
+        pod_names = {pod.uid: f"{pod.namespace}/{pod.name}" for pod in state.store.pods.values()}
+        processes = [(plugin.node, plugin.name, plugin.pid) for plugin in state.plugins.values()]
+        processes += [(pod_names.get(c.pod_uid, c.pod_uid), c.name, c.pid) for c in state.containers.values()]
+        started = [(owner, name, pid) for owner, name, pid in processes if pid is not None]
+        last_owner = {name: owner for owner, name, _ in started}
+        return {name if owner == last_owner[name] else f"{owner}/{name}": pid for owner, name, pid in started}
 
 
 def _as_output(text: str) -> str:

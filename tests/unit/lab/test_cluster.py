@@ -75,6 +75,18 @@ def test_an_unknown_transport_or_plugin_mode_is_rejected(argument):
         Cluster(**{argument: "typo"})
 
 
+def test_pids_lists_every_process_when_names_repeat(new_cluster):
+    cluster = new_cluster(nodes=2)
+    for node in ("gpu-node-1", "gpu-node-2"):
+        cluster.start_plugin(GPU, devices=1, node=node)
+        cluster.apply("one-gpu", rename=True)
+
+    pids = cluster.pids()
+
+    assert pids.keys() == {f"gpu-node-1/{GPU}", GPU, "default/trainer/main", "main"}
+    assert len(set(pids.values())) == 4
+
+
 def test_a_name_in_place_of_the_nodes_is_rejected():
     with pytest.raises(TypeError, match="name='demo'"):
         Cluster("demo")
