@@ -4,9 +4,15 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from kubedev.api.field_errors import Problems, forbidden
+from kubedev.api.field_reader import Fields
 from kubedev.api.types.resource_claims import DeviceClass, ResourceClaim, ResourceClaimTemplate
 from kubedev.api.types.resource_slices import ResourceSlice
-from kubedev.api.validators.resource_features import unmodeled_features
+from kubedev.api.validators.resource_features import (
+    EXTENDED_RESOURCES,
+    IMPLICIT_RESOURCE_PREFIX,
+    Feature,
+    unmodeled_features,
+)
 from kubedev.api.versions import DRA_ADMIN_ACCESS, resource_api_versions
 
 __all__ = ["ADMIN_ACCESS_LABEL", "admin_access_problems", "dra_object_notes"]
@@ -35,7 +41,9 @@ def admin_access_problems(obj: object, namespace_labels: Mapping[str, str]) -> P
 
 
 def dra_object_notes(values: Mapping[str, Any], gates: Collection[str] = ()) -> Iterator[str]:
-    """Yield a note for each part of a valid DRA object that has no effect. Yield nothing for any other kind."""
+    """Yield a note for each part of a valid DRA object that has no effect, and for a pod's unmodeled use of DRA."""
+    if values["kind"] == "Pod":
+        yield from _implicit_resource_notes(Fields.of(values))
     if values["kind"] not in _KINDS:
         return
     obj = _KINDS[values["kind"]].parse(values)
@@ -47,4 +55,25 @@ def dra_object_notes(values: Mapping[str, Any], gates: Collection[str] = ()) -> 
     if DRA_ADMIN_ACCESS not in gates and any(request.admin_access is not None for request in requests):
         yield f"{what} asks for adminAccess, which is dropped because the feature gate {DRA_ADMIN_ACCESS} is off"
     for feature in unmodeled_features(obj):
-        yield f"{what} uses {feature}, which kubedev doesn't model, so a real cluster may decide differently"
+        yield _unmodeled_note(what, feature)
+
+
+def _implicit_resource_notes(pod: Fields) -> Iterator[str]:
+    spec = pod.child("spec")
+    names = {
+        name
+        for container in (*spec.children("initContainers"), *spec.children("containers"))
+        for name in {
+            **container.child("resources").child("requests").values,
+            **container.child("resources").child("limits").values,
+        }
+        if name.startswith(IMPLICIT_RESOURCE_PREFIX)
+    }
+    for name in sorted(names):
+        metadata = pod.child("metadata")
+        subject = f"Pod {metadata.text('name') or metadata.text('generateName')}"
+        yield _unmodeled_note(subject, Feature(EXTENDED_RESOURCES.name, name))
+
+
+def _unmodeled_note(subject: str, feature: Feature) -> str:
+    return f"{subject} uses {feature}, which kubedev doesn't model, so a real cluster may decide differently"

@@ -11,7 +11,14 @@ from kubedev.api.cel import CompileError, compile_selector
 from kubedev.api.types.resource_claims import ALL, EXACT_COUNT, DeviceClass, DeviceObject
 from kubedev.api.types.resource_slices import Device, ResourceSlice
 
-__all__ = ["Feature", "device_features", "slice_features", "unmodeled_features"]
+__all__ = [
+    "EXTENDED_RESOURCES",
+    "IMPLICIT_RESOURCE_PREFIX",
+    "Feature",
+    "device_features",
+    "slice_features",
+    "unmodeled_features",
+]
 
 _FEATURES = {
     "device taints and tolerations": ("taints", "tolerations"),
@@ -34,6 +41,11 @@ class Feature:
 
     def __str__(self) -> str:
         return f"{self.name} ({self.field})"
+
+
+IMPLICIT_RESOURCE_PREFIX = "deviceclass.resource.kubernetes.io/"
+"""The prefix of the extended resource that each DeviceClass has while the DRAExtendedResource gate is on."""
+EXTENDED_RESOURCES = Feature("extended resources backed by DRA", "extendedResourceName")
 
 
 def unmodeled_features(obj: DeviceObject) -> tuple[Feature, ...]:

@@ -10,6 +10,8 @@ from kubedev.api.objects import Pod
 from kubedev.api.types.resource_claims import DeviceClass, DeviceRequest, ResourceClaim
 from kubedev.api.types.resource_slices import DeviceID
 from kubedev.api.validators.resource_features import (
+    EXTENDED_RESOURCES,
+    IMPLICIT_RESOURCE_PREFIX,
     Feature,
     device_features,
     slice_features,
@@ -25,10 +27,6 @@ from kubedev.tools.why.claims import claims_in_view
 from kubedev.tools.why.wording import abbreviate
 
 __all__ = ["claim_doubts"]
-
-IMPLICIT_RESOURCE_PREFIX = "deviceclass.resource.kubernetes.io/"
-"""The prefix of the extended resource that each DeviceClass has while the DRAExtendedResource gate is on."""
-EXTENDED_RESOURCES = Feature("extended resources backed by DRA", "extendedResourceName")
 
 
 def claim_doubts(

@@ -87,6 +87,20 @@ def test_pids_lists_every_process_when_names_repeat(new_cluster):
     assert len(set(pids.values())) == 4
 
 
+def test_apply_notes_a_pod_that_requests_a_device_class_as_an_extended_resource(new_cluster):
+    resource = "deviceclass.resource.kubernetes.io/gpu"
+    applied = new_cluster(transport="memory", version="1.34").apply(f"""
+apiVersion: v1
+kind: Pod
+metadata: {{name: trainer}}
+spec:
+  containers: [{{name: main, image: trainer, resources: {{limits: {{{resource}: 1}}}}}}]
+""")
+
+    [note] = applied.notes
+    assert resource in note
+
+
 def test_a_name_in_place_of_the_nodes_is_rejected():
     with pytest.raises(TypeError, match="name='demo'"):
         Cluster("demo")
