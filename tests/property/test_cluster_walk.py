@@ -501,3 +501,59 @@ def test_overlapping_registrations_on_one_socket_all_end_when_the_plugin_is_kill
         run.step()
     run.settle()
     assert run.state.idle, run.state.under_way()
+
+
+def run_with_gpus() -> Run:
+    run = a_run(1, KubeletConfig())
+    run.post(e.PluginLaunched("n1", GPU, make_devices(4, 2)))
+    run.settle()
+    return run
+
+
+def bound_gpu_pod(name: str) -> Pod:
+    return replace(device_pod(name, [(1, 0)], [], "Always"), node_name="n1")
+
+
+@pytest.mark.parametrize("silent", [False, True], ids=["connected", "deleted while silent"])
+@pytest.mark.parametrize("arrival", ["scheduled", "behind another admission", "kubelet reconnects"])
+def test_force_deleting_a_pod_at_any_step_of_its_startup_leaves_nothing_on_the_node(
+    arrival: str, silent: bool
+) -> None:
+    """The kubelet must hear of the deletion even if it hasn't yet processed the pod's arrival."""
+    run = run_with_gpus()
+    events: list[e.Event] = {
+        "scheduled": [e.PodCreated(device_pod("victim", [(1, 0)], [], "Always"))],
+        "behind another admission": [e.PodCreated(bound_gpu_pod(name)) for name in ("first", "victim")],
+        "kubelet reconnects": [
+            e.KubeletSilenced("n1", True),
+            e.PodCreated(bound_gpu_pod("victim")),
+            e.KubeletSilenced("n1", False),
+        ],
+    }[arrival]
+    for event in events:
+        run.post(event)
+    run.settle()
+    uid = "default/victim"
+    assert (uid, "c0") in run.running()
+
+    for step in [step for step, entry in enumerate(run.history) if uid in entry.state.store.pods]:
+        fork = run.fork(step, *[e.KubeletSilenced("n1", True)] * silent, e.PodDeletionRequested(uid, 0))
+        fork.post(e.KubeletSilenced("n1", False))
+        fork.settle()
+        assert list(find_problems(fork.state)) == [], f"deleted at step {step}"
+        assert (uid, "c0") not in fork.running(), f"deleted at step {step}"
+
+
+def test_reconnecting_at_any_step_of_admission_starts_each_container_once() -> None:
+    """A kubelet that reconnects must not get a second copy of a pod that is already on its way."""
+    run = run_with_gpus()
+    first_step = len(run.history)
+    for name in ("first", "second"):
+        run.post(e.PodCreated(bound_gpu_pod(name)))
+    run.settle()
+
+    for step in range(first_step, len(run.history)):
+        fork = run.fork(step, e.KubeletSilenced("n1", True), e.KubeletSilenced("n1", False))
+        fork.settle()
+        assert fork.running() == {(uid, "c0") for uid in fork.state.store.pods}, f"reconnected at step {step}"
+        assert list(find_extra_restarts(fork.history)) == [], f"reconnected at step {step}"

@@ -3,7 +3,7 @@
 Go: `staging/src/k8s.io/apiserver/pkg/registry/generic/registry/store.go: Create, Update, Delete`.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 from kubedev.api.defaults import apply_gates
 from kubedev.api.field_reader import Fields
@@ -20,7 +20,7 @@ from kubedev.cluster.controllers.tainteviction import no_execute_taints
 from kubedev.cluster.handlers.pod_conditions import with_gated_condition
 from kubedev.cluster.state import ClusterState, enqueue
 from kubedev.cluster.store import WatchEvent
-from kubedev.kubelet.events import NodeStatusDue, NodeUpdated
+from kubedev.kubelet.events import NodeStatusDue, NodeUpdated, PodBound
 
 __all__ = [
     "DAEMONSET_CONTROLLER",
@@ -38,6 +38,7 @@ __all__ = [
     "handle_pod_deletion",
     "handle_pod_ungated",
     "handle_workload_recorded",
+    "pods_sent_to_kubelet",
     "remove",
     "write",
 ]
@@ -99,13 +100,12 @@ def _pod_watchers(state: ClusterState, pod: Pod, change: WatchEvent) -> Iterable
     """Yield the watch events for a change to a bound pod.
 
     Its kubelet is notified when the pod is bound or marked for deletion. It is also notified when the pod is
-    removed, if it still knows about the pod. On a node with NoExecute taints, the taint eviction controller is
-    notified of new pods and new tolerations.
+    removed, if it has the pod or is about to get it. On a node with NoExecute taints, the taint eviction controller
+    is notified of new pods and new tolerations.
     """
     old = change.old if isinstance(change.old, Pod) else None
     if change.type == "DELETED":
-        kubelet = state.kubelets.get(pod.node_name)
-        if kubelet is not None and pod.uid in kubelet.pods:
+        if pod.node_name in state.kubelets and pod.uid in pods_sent_to_kubelet(state, pod.node_name):
             yield e.Watched(pod.node_name, change)
         return
     bound = old is None or not old.node_name
@@ -115,6 +115,23 @@ def _pod_watchers(state: ClusterState, pod: Pod, change: WatchEvent) -> Iterable
     recheck_taints = bound or (old is not None and old.tolerations != pod.tolerations)
     if recheck_taints and no_execute_taints(state.store.nodes.get(pod.node_name)):
         yield e.Watched(TAINT_EVICTION_CONTROLLER, change)
+
+
+def pods_sent_to_kubelet(state: ClusterState, node: str) -> Iterator[str]:
+    """Yield the UIDs of the pods that a kubelet has, has queued for admission, or is about to receive.
+
+    The kubelet must be told when one of these pods is removed, or it would run the pod forever. It must not be sent
+    one of them again, or it would start the containers twice. A UID may appear more than once.
+    """
+    kubelet = state.kubelets[node]
+    yield from kubelet.pods
+    yield from (event.pod.uid for event in kubelet.waiting if isinstance(event, PodBound))
+    for pending in state.pending:
+        match pending:
+            case e.OnKubelet(receiver, PodBound(pod)) if receiver == node:
+                yield pod.uid
+            case e.Watched(receiver, WatchEvent("ADDED" | "MODIFIED", Pod() as pod)) if receiver == node:
+                yield pod.uid
 
 
 def _concerns_claims(obj: api.Object, change: WatchEvent) -> bool:

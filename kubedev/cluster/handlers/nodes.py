@@ -6,7 +6,7 @@ from dataclasses import replace
 from kubedev.cluster import events as e
 from kubedev.cluster.controllers.effects import SwapTaints
 from kubedev.cluster.controllers.manager import swap_taints
-from kubedev.cluster.handlers.apiserver import remove, write
+from kubedev.cluster.handlers.apiserver import pods_sent_to_kubelet, remove, write
 from kubedev.cluster.handlers.kubelets import (
     claims_changed_event,
     node_as_seen_by_kubelet,
@@ -61,17 +61,17 @@ def resync_kubelet(state: ClusterState, node: str) -> ClusterState:
 
 def _sync_events(state: ClusterState, node: str) -> Iterator[k.KubeletEvent]:
     """Yield the events that bring a kubelet up to date with its Node object and its new and deleted pods."""
-    kubelet = state.kubelets[node]
     if node in state.store.nodes:
         yield k.NodeUpdated(node_as_seen_by_kubelet(state, state.store.nodes[node]))
     pods = state.store.pods_on(node)
     uids = {pod.uid for pod in pods}
-    for uid in (uid for uid in kubelet.pods if uid not in uids):
+    sent = dict.fromkeys(pods_sent_to_kubelet(state, node))
+    for uid in (uid for uid in sent if uid not in uids):
         yield k.PodRemoved(uid)
     for pod in pods:
         if pod.deletion_timestamp is not None:
             yield k.PodDeleted(pod.uid)
-        elif pod.uid not in kubelet.pods:
+        elif pod.uid not in sent:
             yield pod_bound_event(state, pod)
         elif pod.resource_claims:
             yield claims_changed_event(state, pod)
