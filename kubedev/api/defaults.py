@@ -18,6 +18,7 @@ from kubedev.api.selectors import LabelSelectorRequirement, TopologySpreadConstr
 from kubedev.api.types.cluster_objects import Namespace, PriorityClass
 from kubedev.api.types.pod_resources import PodLevelResources, is_pod_level_resource
 from kubedev.api.versions import (
+    CONTAINER_RESTART_FIELDS,
     IN_PLACE_RESIZE,
     POD_LEVEL_RESOURCES,
     SIDECAR_HOST_PORTS,
@@ -35,6 +36,7 @@ __all__ = [
     "is_from_api_server",
     "resolve_priority",
     "without_claims",
+    "without_restart_policies",
 ]
 
 SYSTEM_PRIORITY_CLASSES = (
@@ -69,11 +71,30 @@ def default_pod(pod: Pod, gates: Collection[str] = ()) -> Pod:
         init_containers=default_containers(IdentityKey(pod.init_containers), pod.host_network),
         overhead=round_up_list(pod.overhead) if pod.overhead else pod.overhead,
     )
-    return apply_gates(pod, gates) if gates else pod
+    return apply_gates(without_restart_policies(pod, gates), gates) if gates else pod
+
+
+def without_restart_policies(pod: Pod, gates: Collection[str]) -> Pod:
+    """Remove the `restartPolicy` of each container that isn't a sidecar, in the versions that don't reject it.
+
+    Go: `dropContainerRestartRules`.
+    """
+    init_containers = [one for one in pod.init_containers if not one.restartable]
+    if CONTAINER_RESTART_FIELDS not in gates or all(
+        one.restart_policy is None for one in (*pod.containers, *init_containers)
+    ):
+        return pod
+    return replace(
+        pod,
+        containers=tuple(replace(one, restart_policy=None) for one in pod.containers),
+        init_containers=tuple(
+            one if one.restartable else replace(one, restart_policy=None) for one in pod.init_containers
+        ),
+    )
 
 
 def apply_gates(pod: Pod, gates: Collection[str]) -> Pod:
-    """Record in `pod.gates` which optional features the pod uses, counting only those that are on in the cluster.
+    """Set `pod.gates` to the optional features that the pod uses and that are also turned on in the cluster.
 
     The optional features are pod-level resources, in-place resize, and host ports on sidecars. The rest of kubedev
     ignores a feature unless it is in `pod.gates`.
@@ -132,7 +153,7 @@ def default_pod_level_resources(pod: Pod, resources: PodLevelResources) -> PodLe
     """
     if not resources.requests and not resources.limits:
         return resources
-    # A container's request for huge pages always equals its limit, so this total serves for both.
+    # A container's request for huge pages always equals its limit, so their total request is also their total limit.
     total = pod_requests(replace(pod, overhead={}, gates=frozenset()))
     huge_pages = {name: amount for name, amount in total.items() if is_huge_page_resource_name(name)}
     limits = {

@@ -44,6 +44,14 @@ OMIT_NULL_CREATION_TIME = "OmitNullCreationTimestamp"
 OVERSIZED_IS_UNRESOLVABLE = "OversizedRequestIsUnresolvable"  # 131345
 SIDECAR_HOST_PORTS = "SidecarHostPorts"  # 132040
 
+# Fields that the API server accepts from some version on. Their feature gates are still off, so it then drops them.
+CONTAINER_RESTART_FIELDS = "AcceptsContainerRestartRules"
+CSI_UPDATE_PERIOD_FIELD = "AcceptsNodeAllocatableUpdatePeriod"
+HOSTNAME_OVERRIDE_FIELD = "AcceptsHostnameOverride"
+
+NEWER_POD_FIELDS = "AcceptsNewerPodFields"
+"""No modeled version has this. The tools add it for a real cluster that is newer than every modeled version."""
+
 # CPU manager policy options that reached a new stage.
 FULL_CORES_OPTION_STABLE = "full-pcpus-only=stable"
 NUMA_SPREAD_OPTION_BETA = "distribute-cpus-across-numa=Beta"
@@ -63,6 +71,7 @@ _RELEASES: tuple[tuple[str, str, set[str]], ...] = (
         "v1.33.4",
         {
             BALANCE_SKIPS_BEST_EFFORT,
+            CSI_UPDATE_PERIOD_FIELD,
             FULL_CORES_OPTION_STABLE,
             NUMA_SPREAD_OPTION_BETA,
             STRICT_RESERVATION_OPTION_BETA,
@@ -82,6 +91,7 @@ _RELEASES: tuple[tuple[str, str, set[str]], ...] = (
         "1.34",
         "v1.34.3",
         {
+            CONTAINER_RESTART_FIELDS,
             DELETE_NAMES_NAMESPACE,
             DESCRIBE_NAMES_PORTS,
             DRA_ADMIN_ACCESS,
@@ -89,6 +99,7 @@ _RELEASES: tuple[tuple[str, str, set[str]], ...] = (
             DRA_PRIORITIZED_LIST,
             DRA_V1,
             DYNAMIC_RESOURCE_ALLOCATION,
+            HOSTNAME_OVERRIDE_FIELD,
             OMIT_NULL_CREATION_TIME,
             OVERSIZED_IS_UNRESOLVABLE,
             POD_LEVEL_RESOURCES,

@@ -97,7 +97,7 @@ def read_custom_workload(values: Values, dra_enabled: bool, gates: Collection[st
             unknown = (
                 ()
                 if is_from_api_server(values)
-                else unknown_fields(template.values, "PodTemplate", template.path)
+                else unknown_fields(template.values, "PodTemplate", template.path, gates=gates)
             )
             _reject_if_any(values, (*unknown, *problems))
             pods += group.numbered_pods(pod)
@@ -120,13 +120,13 @@ def with_defaults(obj: Object, gates: Collection[str] = ()) -> Object:
 def _problems(obj: Object, values: Values, dra_enabled: bool, gates: Collection[str]) -> Iterator[Problem]:
     # An object from a real API server may be newer than kubedev, so its unknown fields aren't typos.
     if values["kind"] in FIELDS and not is_from_api_server(values):
-        yield from unknown_fields(values, values["kind"])
+        yield from unknown_fields(values, values["kind"], gates=gates)
     if isinstance(obj, Pod):
         yield from validate_pod(obj)
     elif isinstance(obj, Node):
         yield from validate_node(obj)
     elif isinstance(obj, Workload):
-        yield from validate_workload(obj, dra_enabled)
+        yield from validate_workload(obj, dra_enabled, gates)
     elif isinstance(obj, StorageObject):
         yield from validate_storage(obj)
     elif isinstance(obj, DeviceObject):
@@ -168,7 +168,20 @@ def object_notes(values: Values, dra_enabled: bool, gates: Collection[str] = ())
         yield f"{subject} names the service account {account}, which kubedev doesn't check"
     if values["kind"] == "Pod" and spec.has("resources") and POD_LEVEL_RESOURCES not in gates:
         yield f"{subject} has pod-level resources, which don't count before Kubernetes 1.34"
+    if values["kind"] == "Pod" and spec.has("hostnameOverride"):
+        yield f"{subject} has a hostnameOverride, which kubedev ignores"
+    if values["kind"] == "Pod" and _has_restart_rules(spec):
+        yield f"{subject} has a container with its own restart policy or rules, which kubedev ignores"
     if values["kind"] == "PodDisruptionBudget" and not status.has("disruptionsAllowed"):
         yield f"{subject} has no status.disruptionsAllowed, so kubedev assumes that it allows no disruptions"
     if values["kind"] == "DaemonSet":
         yield f"{subject} creates one pod on each node that it can run on"
+
+
+def _has_restart_rules(spec: Fields) -> bool:
+    """Return whether a container has restart settings other than the `restartPolicy: Always` of a sidecar."""
+    return any(
+        one.has("restartPolicyRules") or one.text("restartPolicy") not in usual
+        for part, usual in (("containers", ("",)), ("initContainers", ("", "Always")))
+        for one in spec.children(part)
+    )

@@ -7,12 +7,20 @@ they are.
 Go source: `k8s.io/api/core/v1/types.go`.
 """
 
-from collections.abc import Iterator, Mapping
+import re
+from collections.abc import Collection, Iterator, Mapping
 from difflib import get_close_matches
 from typing import Any
 
 from kubedev.api.field_errors import Problem
 from kubedev.api.types.resource_slices import is_v1beta1
+from kubedev.api.versions import (
+    CONTAINER_RESTART_FIELDS,
+    CSI_UPDATE_PERIOD_FIELD,
+    HOSTNAME_OVERRIDE_FIELD,
+    NEWER_POD_FIELDS,
+    first_version_with,
+)
 
 __all__ = ["FIELDS", "unknown_fields"]
 
@@ -123,6 +131,19 @@ TYPES = {
     "DeviceV1": f"name {DEVICE}",
 }
 
+ADDED_FIELDS = {
+    ("PodSpec", "hostnameOverride"): HOSTNAME_OVERRIDE_FIELD,
+    ("Container", "restartPolicyRules"): CONTAINER_RESTART_FIELDS,
+    ("CSIDriverSpec", "nodeAllocatableUpdatePeriodSeconds"): CSI_UPDATE_PERIOD_FIELD,
+}
+"""The fields that 1.32 doesn't have, by type and name, and the feature of the versions that accept each one."""
+
+OFTEN_MISPLACED = ("cpu", "memory", "gpu", "labels", "annotations", "namespace", "replicas", "template")
+"""Names that belong to no type in `TYPES`, but that are valid elsewhere in a manifest."""
+
+TYPO_SIMILARITY = 0.8
+"""How similar a name must be to a valid one to count as a typo, even if the cluster is newer than kubedev."""
+
 MOVED_FIELD_ADVICE = {
     "DeviceRequest": "after v1beta1, this field goes under `exactly`",
     "Device": "after v1beta1, attributes and capacity go directly under the device",
@@ -131,14 +152,20 @@ MOVED_FIELD_ADVICE = {
 FIELDS = {name: dict(field.partition(":")[::2] for field in fields.split()) for name, fields in TYPES.items()}
 
 
-def unknown_fields(value: Any, type_name: str, path: str = "", suffix: str = "") -> Iterator[Problem]:
+def unknown_fields(
+    value: Any, type_name: str, path: str = "", suffix: str = "", gates: Collection[str] = ()
+) -> Iterator[Problem]:
     """Yield a problem for each field of `value` that its type doesn't have, with a suggestion for what was meant.
 
     `suffix` is only for recursive calls. It is "V1" inside an object that has the layout of resource.k8s.io/v1.
+    `gates` are the features of the Kubernetes version. With `NEWER_POD_FIELDS`, a pod's spec may have fields that
+    kubedev doesn't know, unless they look like mistakes. `api.unmodeled` reports those fields instead.
     """
+    if not path and type_name != "Pod":
+        gates = frozenset(gates) - {NEWER_POD_FIELDS}
     if isinstance(value, list):
         for i, item in enumerate(value):
-            yield from unknown_fields(item, type_name, f"{path}[{i}]", suffix)
+            yield from unknown_fields(item, type_name, f"{path}[{i}]", suffix, gates)
     if not isinstance(value, Mapping):
         return
     if not path and not is_v1beta1(value):
@@ -146,7 +173,13 @@ def unknown_fields(value: Any, type_name: str, path: str = "", suffix: str = "")
     fields = FIELDS.get(type_name + suffix) or FIELDS[type_name]
     for key, child in value.items():
         field_path = f"{path}.{key}" if path else str(key)
-        if key not in fields:
+        if gate := ADDED_FIELDS.get((type_name, key)):
+            if gate not in gates:
+                advice = f"this field needs Kubernetes {first_version_with(gate)} or newer"
+                yield Problem(field_path, "unknown field", advice)
+        elif key not in fields:
+            if NEWER_POD_FIELDS in gates and _could_be_newer(type_name, str(key)):
+                continue
             suggestions = get_close_matches(str(key), fields, 1)
             advice = (
                 f"did you mean {suggestions[0]}?"
@@ -159,4 +192,16 @@ def unknown_fields(value: Any, type_name: str, path: str = "", suffix: str = "")
                 advice = "this is the layout of resource.k8s.io/v1, but the apiVersion is v1beta1"
             yield Problem(field_path, "unknown field", advice)
         elif fields[key]:
-            yield from unknown_fields(child, fields[key], field_path, suffix)
+            yield from unknown_fields(child, fields[key], field_path, suffix, gates)
+
+
+def _could_be_newer(type_name: str, key: str) -> bool:
+    """Return whether an unknown field in a pod could come from a newer version, rather than being a mistake.
+
+    A field that is spelled almost like a valid one is a typo, and a field of another type is probably misplaced.
+    """
+    if type_name in ("Pod", "PodTemplate") or not re.fullmatch(r"[a-z][A-Za-z0-9]*", key):
+        return False
+    valid = [*FIELDS[type_name], *(name for owner, name in ADDED_FIELDS if owner == type_name)]
+    is_typo = get_close_matches(key.lower(), [name.lower() for name in valid], 1, TYPO_SIMILARITY)
+    return not (is_typo or key in OFTEN_MISPLACED or any(key in fields for fields in FIELDS.values()))

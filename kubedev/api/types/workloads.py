@@ -4,12 +4,12 @@ This module creates only the initial pods, and doesn't replace pods that termina
 a random suffix, but kubedev numbers them so that runs are repeatable.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import lru_cache
 from itertools import product
 from typing import Any
 
-from kubedev.api.defaults import default_pod, without_claims
+from kubedev.api.defaults import default_pod, without_claims, without_restart_policies
 from kubedev.api.field_errors import Problem, Problems, invalid, required, unsupported
 from kubedev.api.field_reader import Fields
 from kubedev.api.immutable import IdentityKey, replace
@@ -62,17 +62,19 @@ def template_path(workload: Workload) -> str:
     return "spec.jobTemplate.spec.template" if workload.kind == "CronJob" else "spec.template"
 
 
-def validate_workload(workload: Workload, dra_enabled: bool = False) -> tuple[Problem, ...]:
+def validate_workload(
+    workload: Workload, dra_enabled: bool = False, gates: Collection[str] = ()
+) -> tuple[Problem, ...]:
     """Return the reasons why the API server would reject a workload or its pods.
 
     `dra_enabled` says whether Dynamic Resource Allocation is on. If it is off, the pods' resource claims aren't
-    checked.
+    checked. `gates` are the features of the Kubernetes version.
     """
     path = template_path(workload)
     template = workload_spec(workload).child("template").values
-    pod = default_pod(pod_from_template(workload, 0))
+    pod = without_restart_policies(default_pod(pod_from_template(workload, 0)), gates)
     pod = pod if dra_enabled else without_claims(pod)
-    problems = [*unknown_fields(template, "PodTemplate", path), *pod_count_problems(workload)]
+    problems = [*unknown_fields(template, "PodTemplate", path, gates=gates), *pod_count_problems(workload)]
     if workload.kind in KINDS_WITH_SELECTOR and workload.selector is None:
         problems.append(required("spec.selector", advice="repeat the template's labels under matchLabels"))
     elif workload.selector and not workload.selector.match_labels.items() <= pod.labels.items():

@@ -7,6 +7,7 @@ from functools import cached_property
 from kubedev.api.defaults import apply_gates
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
+from kubedev.api.versions import NEWER_POD_FIELDS
 from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.cache.cache import Cache
 from kubedev.scheduler.cache.snapshot import Snapshot
@@ -97,7 +98,8 @@ class LoadedCluster:
     kubectl_results: Mapping[str, KubectlResult] = field(default_factory=dict, repr=False)
 
     def __post_init__(self) -> None:
-        self.dump.gates = self.rules.gates  # manifests that are loaded later need the gates
+        # Manifests that are loaded later need the gates.
+        self.dump.gates = self.rules.gates | ({NEWER_POD_FIELDS} if self.rules.cluster_is_newer else set())
 
     def scheduler_view(self, pods: Iterable[Pod] = ()) -> SchedulerView:
         """Build the scheduler's view. `pods` are the pods that will be scheduled, as in `build_view`."""

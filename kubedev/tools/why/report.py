@@ -48,6 +48,7 @@ from kubedev.tools.why.rejection_groups import (
 )
 from kubedev.tools.why.remedies.search import find_remedies, preemption_of
 from kubedev.tools.why.requeue_events import events_waited_for
+from kubedev.tools.why.unmodeled_input import describe_unmodeled_input
 from kubedev.tools.why.wording import abbreviate, format_port
 
 __all__ = ["VERSION", "build_report", "explain_pod"]
@@ -84,6 +85,8 @@ def build_report(
         if awaits_scheduler(one.pod)
     ]
     doubts = [] if brief else check_combined_fit(dump, view, selected, pods)
+    bypassing = [one.pod for one, pod in zip(selected, pods, strict=True) if pod.get("bypasses_scheduler")]
+    doubts += describe_unmodeled_input(dump, view, [(pod, pod.node_name) for pod in bypassing])
     caveats = collect_caveats(dump, view, verdicts, doubts).as_json()
     blocked_by_affinity = [one.pod for one in verdicts if "didn't match pod affinity rules" in one.message]
     caveats["uncertain"] += warn_about_pending_affinity(
