@@ -148,6 +148,9 @@ class _Planner:
         for index, cell in enumerate(section.cells):
             if slide_type(cell) == "skip":
                 continue
+            if cell.cell_type == "code" and slide_type(cell) == "notes":
+                (current.notes if current else pending_notes).append(f"```\n{cell.source}\n```")
+                continue
             tags = _tags(cell)
             self._warn_about_unmatched_tag(index)
             skips_cell = "talk:skip" in tags or (is_exercise and planned and self.code != "all")

@@ -64,6 +64,14 @@ def test_each_step_gets_a_slide_and_the_text_goes_in_the_notes():
     assert "Ask this." not in talk_html([second], notes=False)
 
 
+@pytest.mark.parametrize("mode", ["read", "all"])
+def test_a_code_cell_for_instructors_goes_in_the_notes_and_gets_no_slide(mode):
+    cells = text("## Story"), tour("One"), code("reveal_the_fix()", "fixed", slide="notes")
+    slides = plan_talk(notebook(*cells), HERE, mode).slides
+    assert "reveal_the_fix()" in talk_html(slides)
+    assert not any(word in talk_html(slides, notes=False) for word in ("reveal_the_fix", ">fixed<"))
+
+
 def test_a_manifest_takes_the_sentence_before_it_and_output_the_one_after_it():
     assert headlines(
         text("## Pods\n\nFirst. A pod needs `v1.2` here."),
