@@ -11,7 +11,14 @@ from kubedev.views.texts import ui_text
 
 __all__ = ["BROWSERS", "find_browser", "print_pdf", "run_browser"]
 
-BROWSERS = ("chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome")
+BROWSERS = (
+    "chromium",
+    "chromium-browser",
+    "google-chrome",
+    "google-chrome-stable",
+    "chrome",
+    "microsoft-edge",
+)
 _TIMEOUT_SECONDS = 180
 
 

@@ -116,6 +116,7 @@ def test_check_plugin_kills_a_plugins_orphans_without_proc_or_adoption(tmp_path)
     ("variable", "program"),
     [
         ("HOME", "Applications/Google Chrome.app/Contents/MacOS/Google Chrome"),
+        ("PATH", "microsoft-edge"),
         ("PROGRAMFILES", "Google/Chrome/Application/chrome.exe"),
         ("LOCALAPPDATA", "Google/Chrome/Application/chrome.exe"),
         ("PROGRAMFILES(X86)", "Microsoft/Edge/Application/msedge.exe"),
@@ -126,6 +127,6 @@ def test_a_browser_is_found_where_its_installer_puts_it(tmp_path, monkeypatch, v
     monkeypatch.setenv(variable, str(tmp_path))
     assert find_browser() is None
     file = tmp_path / program
-    file.parent.mkdir(parents=True)
+    file.parent.mkdir(parents=True, exist_ok=True)
     file.touch(0o755)
     assert Path(find_browser()) == file
