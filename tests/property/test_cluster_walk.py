@@ -557,3 +557,17 @@ def test_reconnecting_at_any_step_of_admission_starts_each_container_once() -> N
         fork.settle()
         assert fork.running() == {(uid, "c0") for uid in fork.state.store.pods}, f"reconnected at step {step}"
         assert list(find_extra_restarts(fork.history)) == [], f"reconnected at step {step}"
+
+
+@pytest.mark.parametrize("reboot", [False, True], ids=["restart", "reboot"])
+def test_restarted_kubelet_reports_the_capacity_that_it_lost_while_silent(reboot: bool) -> None:
+    run = run_with_gpus()
+    for event in (e.KubeletSilenced("n1", True), e.PluginKilled("n1", GPU), e.ClockAdvanced(301)):
+        run.post(event)
+        run.settle()
+    assert run.state.store.nodes["n1"].capacity[GPU].value() == 4
+
+    run.post(e.KubeletStopped("n1", reboot))
+    run.settle()
+    node = run.state.store.nodes["n1"]
+    assert (node.capacity[GPU].value(), node.allocatable[GPU].value()) == (0, 0)

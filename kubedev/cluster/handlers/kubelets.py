@@ -158,7 +158,9 @@ def handle_restart(state: ClusterState, event: e.KubeletStopped) -> ClusterState
         *_stop_deleted_pods(state, node),
         k.SourcesReady(),
     ]
-    state = reconnect(state, node)
+    # The new kubelet only reports changes to the old one's node status, so that status must reach the API server first.
+    unsent = [effect for effect in state.unsent.get(node, {}).values() if isinstance(effect, k.NodeStatus)]
+    state = enqueue(reconnect(state, node), (e.FromKubelet(node, effect) for effect in unsent))
     for kubelet_event in startup_events:
         state = deliver_to_kubelet(state, e.OnKubelet(node, kubelet_event))
     if node in state.store.nodes:
