@@ -15,7 +15,7 @@ __all__ = ["NAME", "limits_from", "parse_options"]
 NAME = "kubedev check-plugin"
 MIN_ALLOCATIONS = 5
 MAX_TIMEOUT = 86_400
-_CHECK_IDS = [duty.key for duty in CHECKS]
+_CHECK_IDS = [check.key for check in CHECKS]
 
 _DESCRIPTION = """\
 Test a device plugin, written in any language, without a cluster. This command

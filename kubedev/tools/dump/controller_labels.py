@@ -58,7 +58,7 @@ def with_controller_labels(pods: Sequence[Pod], remarks: Remarks) -> list[Pod]:
 
 def _labels_for(pod: Pod, selected_keys: set[str]) -> dict[str, str]:
     """Return the labels that a new pod's controller would add. `selected_keys` are the keys that the rules use."""
-    owner = next((one for one in pod.owner_references if one.controller), None)
+    owner = next((reference for reference in pod.owner_references if reference.controller), None)
     if owner is None or pod.resource_version:
         return {}
     # This is a stand-in for a new revision hash or UID. All that matters is that no existing pod has the same value.
@@ -88,4 +88,8 @@ def _selected_keys(pod: Pod) -> Iterator[str]:
 
 
 def _keys_of(selector: LabelSelector | None) -> tuple[str, ...]:
-    return (*selector.match_labels, *(one.key for one in selector.match_expressions)) if selector else ()
+    return (
+        (*selector.match_labels, *(requirement.key for requirement in selector.match_expressions))
+        if selector
+        else ()
+    )

@@ -233,9 +233,13 @@ class ObjectBuilder:
         Pods with the same template and container statuses share the parsed result.
         """
         reported = [
-            (one.name, bytes(one.resources), bytes(one.allocatedResources))
-            for one in (status.containerStatuses or ()) + (status.initContainerStatuses or ())
-            if one.resources is not ABSENT
+            (
+                container_status.name,
+                bytes(container_status.resources),
+                bytes(container_status.allocatedResources),
+            )
+            for container_status in (status.containerStatuses or ()) + (status.initContainerStatuses or ())
+            if container_status.resources is not ABSENT
         ]
         if not reported:
             return None
@@ -317,15 +321,15 @@ def _parse_template(spec: Spec, parts: list[bytes], owners: bytes) -> Pod:
     for name in ("containers", "initContainers"):
         spec_values[name] = [
             {
-                "name": one.name,
-                "image": one.image,
+                "name": container.name,
+                "image": container.image,
                 **{
                     part: _decode(raw)
                     for part in ("resources", "ports", "restartPolicy")
-                    if (raw := bytes(getattr(one, part)))
+                    if (raw := bytes(getattr(container, part)))
                 },
             }
-            for one in getattr(spec, name)
+            for container in getattr(spec, name)
         ]
     for name in ("priority", "priorityClassName", "preemptionPolicy", "schedulerName", "hostNetwork"):
         spec_values[name] = getattr(spec, name)
@@ -335,7 +339,7 @@ def _parse_template(spec: Spec, parts: list[bytes], owners: bytes) -> Pod:
 
 def _parse_volumes(volumes: tuple[Any, ...]) -> tuple[Volume, ...]:
     """Parse the volumes that affect scheduling, and drop the others."""
-    relevant = [msgspec.structs.asdict(one) for one in volumes if one != PodVolume(one.name)]
+    relevant = [msgspec.structs.asdict(volume) for volume in volumes if volume != PodVolume(volume.name)]
     return (
         tuple(map(Volume.read, Fields.of({"volumes": relevant}, "spec").children("volumes")))
         if relevant

@@ -81,7 +81,9 @@ def describe_eviction(eviction: Mapping[str, Any], priority: int) -> str:
 
     `eviction` has the report's `node` and `evicts` fields. `priority` is that of the pod that needs the room.
     """
-    victims = [f"{one['pod']} (priority {one['priority']} < {priority})" for one in eviction["evicts"]]
+    victims = [
+        f"{victim['pod']} (priority {victim['priority']} < {priority})" for victim in eviction["evicts"]
+    ]
     return f"{abbreviate(victims, 8)} from {eviction['node']}"
 
 
