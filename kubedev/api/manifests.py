@@ -120,7 +120,7 @@ def load(
         source: The file name to use in errors and notes.
         readers: Functions that read configuration files, such as a KubeletConfiguration, by apiVersion and kind.
             A configuration without a reader is skipped.
-        gates: The features that are on beyond those of Kubernetes 1.32. See `api.versions`.
+        gates: The features to turn on in addition to the defaults of Kubernetes 1.32. See `api.versions`.
 
     Returns:
         A `Manifests`, with the `objects` in order and shortcuts to the `pods` and `nodes`. Its `skipped` lists the
@@ -175,14 +175,15 @@ class _Location:
 
 
 class Loader:
-    """Collects the objects of one or more manifests. Call `add` for each file, and then `finish`.
+    """Collects the objects of one or more manifests. Call `add` for each file, and then call `finish`.
 
     Args:
         remarks: Collects the notes and warnings about the input.
         readers: Functions that parse configuration files, as for `load`.
         gates: The features that are on, as for `load`.
         what_if: Whether the objects are only used to predict where pods would run. If so, suspended workloads are
-            treated as resumed. An object whose controller is also in the input is left out, to avoid counting it twice.
+            treated as resumed. Also, if the input has both a workload and an object that it controls, such as a
+            ReplicaSet and one of its pods, that object is left out so that it isn't counted twice.
         namespace: The namespace for objects that don't name one.
     """
 
@@ -228,7 +229,7 @@ class Loader:
     def finish(self) -> Manifests:
         """Return everything that was loaded, or raise ManifestError.
 
-        Notes go to `remarks`, and aren't in the result.
+        The result's `notes` field is empty, because the notes are in the `remarks` that were passed to the constructor.
         """
         present = {*self._loaded, *(_key_of(values) for _, values in self._controlled)}
         for location, values in self._controlled:
@@ -245,7 +246,7 @@ class Loader:
     def _objects(self) -> Iterator[Object]:
         """Yield the objects, renaming a workload's pod if its name is taken.
 
-        That can happen because workloads of different kinds can share a name.
+        For example, a Deployment and a Job can have the same name, so the names of their pods can collide.
         """
         taken = {(namespace, name) for kind, namespace, name in self._loaded if kind == "Pod"}
         for (kind, _, _), (_, objects) in self._loaded.items():

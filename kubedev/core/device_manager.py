@@ -94,8 +94,8 @@ def allocate(
 ) -> Conversation[DeviceManagerState, AllocationDecision]:
     """Allocate a container's devices: choose them, call the plugin's Allocate, and record the response.
 
-    `active_pods` are the pods that may hold devices, and must include this pod. `affinity` is the topology
-    manager's NUMA mask.
+    `active_pods` are the pods that may hold devices, and must include this pod. `affinity` is a bit mask of the
+    NUMA nodes that the Topology Manager chose for the container.
 
     Go: `manager.go: Allocate`.
     """
@@ -200,7 +200,10 @@ def _allocate_from_plugin(
 
 
 def _rebuild_allocated_devices(state: DeviceManagerState) -> DeviceManagerState:
-    """Rebuild `allocated_devices` from the allocation records, releasing devices that were only reserved."""
+    """Rebuild `allocated_devices` from the allocation records.
+
+    This releases any *reserved* devices, which were chosen for a container but never recorded as allocated to it.
+    """
     return replace(state, allocated_devices=allocated_by(state.pod_devices))
 
 
@@ -288,7 +291,7 @@ def restart(
     reports as running, by pod UID.
 
     Each resource in the file starts with no devices. Its plugin counts as stopped until it registers again, and the
-    five-minute grace period starts at `now`.
+    five-minute grace period starts at `now`. If the plugin doesn't register in that time, the resource is removed.
 
     If the file can't be parsed, the device manager starts empty and the state's `read_error` says why. The file
     itself is left alone until the next write.

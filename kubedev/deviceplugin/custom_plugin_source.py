@@ -34,8 +34,9 @@ def plugin_source(cls: type) -> str:
 def program_source(main: Callable[..., object], replacements: Mapping[ModuleType, str]) -> str:
     """Return the source of a program that calls `main`. It includes everything that `main` uses from the notebook.
 
-    The program must run without kubedev. So `replacements` can map a module to code that takes the place of its import
-    statement. In that code, `{name}` stands for the name under which the notebook imported the module.
+    The program must run without kubedev, so it can't import kubedev's modules. `replacements` maps such a module to
+    the code to write instead of its import statement. In that code, `{name}` stands for the name that the notebook
+    uses for the module.
 
     Raises ValueError if `main` uses something that can't be written to a file.
     """

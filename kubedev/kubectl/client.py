@@ -32,7 +32,7 @@ class Cluster(Protocol):
 
     @property
     def position(self) -> int:
-        """The index of the current step in `history`. This is the last step, unless the cluster was rewound."""
+        """The current step's index in `history`. It is the last one, unless the user rewound to an earlier step."""
 
     def do(self, *events: Event) -> None:
         """Apply simulator events (see `cluster.events`), and wait until everything that they trigger has happened."""

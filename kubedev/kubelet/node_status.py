@@ -75,12 +75,12 @@ def restart(
 ) -> StepResult:
     """Restart the kubelet, restoring its state from its checkpoint files and the container runtime.
 
-    All plugin connections are closed, and unanswered calls to plugins are abandoned. Plugins then register again
-    and pods are delivered again, in later events.
+    All plugin connections are closed, and unanswered calls to plugins are abandoned. The plugins register again
+    later, and the kubelet receives its pods again later. Neither is part of this function.
 
     If a new `config` is given, the CPU Manager's and Memory Manager's checkpoints are deleted first, as an
-    administrator must do when changing a policy. The exception is a checkpoint that still assigns CPUs or memory to
-    a container. If such a checkpoint conflicts with the new configuration, this function raises ValueError with the
+    administrator must do when changing a policy. However, a checkpoint is kept if it still assigns CPUs or memory to
+    a container. If that checkpoint conflicts with the new configuration, this function raises ValueError with the
     kubelet's message.
     """
     cpus_file: str | None = state.cpus.checkpoint

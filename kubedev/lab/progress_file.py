@@ -70,11 +70,11 @@ def running_cell_key() -> str:
 
 
 def _find_notebook(cell_id: str, code: str) -> str:
-    """Return the file name of the lab that contains a cell, for kernels that aren't told their notebook's name.
+    """Return the file name of the lab that contains a cell.
 
-    That is the case in the browser-only version of the course. There we must search the original labs instead of the
-    student's copies. JupyterLite rewrites every file that we read, and the student could then no longer save that
-    notebook.
+    We need this in JupyterLite, the browser-only version of the course, because its kernel doesn't know its
+    notebook's name. We search the original labs instead of the student's copies, because JupyterLite rewrites every
+    file that we read. If it rewrote the student's copy, the student could no longer save that notebook.
     """
     folder = SHIPPED_LABS if SHIPPED_LABS.is_dir() else Path()
     for path in sorted(folder.glob("[0-9][0-9]-*.ipynb")) if cell_id else ():

@@ -1,7 +1,9 @@
 """Find the nodes that a pod fits on.
 
-This module checks one node at a time. Together with `scoring`, it is called the *reference implementation*, because
-it defines the correct result. The `vectorized` package gives the same result faster.
+This module and `scoring` check one node at a time. We call them the *reference implementation*, because they define
+the correct result. The `vectorized` package gives the same result faster.
+
+A node is *feasible* if it passes all filter plugins.
 
 Go source: `pkg/scheduler/schedule_one.go: findNodesThatFitPod`.
 """

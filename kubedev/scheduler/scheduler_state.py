@@ -47,7 +47,7 @@ class SchedulerState:
     - `permit_waiting` has the assumed pods that are waiting for a Permit plugin.
     - `bindings` tracks the assumed pods whose volumes aren't bound yet.
     - `claim_bindings` tracks the assumed pods that use ResourceClaims, until those pods are bound.
-    - `backoff_flush_due` is when the queue next checks for expired backoffs, in seconds.
+    - `backoff_flush_due` is the time, in seconds, at which the queue next looks for pods whose backoff has ended.
     - `unschedulable_flush_due` is when it next checks for pods that have been unschedulable for too long.
     """
 
@@ -62,7 +62,10 @@ class SchedulerState:
     unschedulable_flush_due: float = 0
 
     def with_claims(self, claims: Claims) -> "SchedulerState":
-        """Return a copy with new ResourceClaims, DeviceClasses and ResourceSlices in the listers and all profiles."""
+        """Return a copy with new ResourceClaims, DeviceClasses and ResourceSlices.
+
+        This updates both `listers` and the profiles, because the profiles keep their own reference to these objects.
+        """
         if claims == self.listers.claims:
             return self
         first, *others = (profile_with_claims(profile, claims) for profile in self.queue.profiles)

@@ -1,4 +1,7 @@
-"""The status that a plugin returns. It has a code, such as Unschedulable, and the reasons in Kubernetes' words."""
+"""The status that a scheduler plugin returns.
+
+It has a code, such as Unschedulable, and a list of reasons. The reasons use the same wording as Kubernetes.
+"""
 
 from dataclasses import dataclass
 from enum import Enum
@@ -22,7 +25,10 @@ class Code(Enum):
     WAIT = "Wait"
     """A Permit plugin wants the pod to wait before it is bound."""
     SKIP = "Skip"
-    """The plugin doesn't apply to this pod. If PreFilter returns this, Filter isn't called. PreScore skips Score."""
+    """The plugin doesn't apply to this pod.
+
+    If a plugin's PreFilter returns this, its Filter isn't called. If its PreScore does, its Score isn't called.
+    """
     PENDING = "Pending"
     """The pod must wait for something outside the scheduler. When that happens, it is retried without a backoff."""
 

@@ -63,8 +63,8 @@ def packaged_labs_dir() -> Path:
 def original(notebook: Path) -> str | None:
     """Return a lab's text without the user's edits. Return None for other notebooks, or if the original is unavailable.
 
-    The text comes from the installed package or the last git commit. A ZIP download has neither, so it uses the copy
-    that `keep_originals` saved.
+    The text comes from the installed package or the last git commit. If the user downloaded the source as a ZIP file,
+    neither exists, so the text comes from the copy that `keep_originals` saved.
     """
     if not any(notebook.name == lab.name for lab in all_labs(packaged_labs_dir())):
         return None
@@ -117,7 +117,7 @@ def _unknown_lab_error(lab: str, folder: Path) -> UnknownLabError:
 
 
 def section_cell(notebook: Path, where: str) -> str:
-    """Return the ID of the cell that `where` refers to, which is either a cell ID or a heading's slug.
+    """Return the ID of the cell that `where` refers to. `where` is a cell ID or a heading, such as `going-deeper`.
 
     Raises UnknownLabError with a list of the notebook's sections if nothing matches.
     """

@@ -50,7 +50,11 @@ class Part:
     __slots__ = ()
 
     def layout(self, width: float, key: str) -> Block:
-        """Lay out the part for `width`. The keys of its marks start with `key`."""
+        """Lay out the part for `width`.
+
+        Each mark has a key, which identifies it from one step of an animation to the next. The keys of this part's
+        marks start with `key`.
+        """
         raise NotImplementedError
 
     def min_width(self) -> float:

@@ -1,8 +1,9 @@
 """Decode and encode JSON as Go's encoding/json does, in the cases where Python's json module differs.
 
 Go's decoder is lenient, and fills in an existing value rather than creating a new one. Keys match fields
-case-insensitively, and unknown keys are skipped. If a key repeats, its second value is decoded on top of the first.
-A null clears a slice, map, or pointer, and leaves other values unchanged.
+case-insensitively, and unknown keys are skipped. A null clears a slice, map, or pointer, and leaves other values
+unchanged. If a key repeats, its second value is decoded *on top of* the first, which means that it overwrites only the
+parts that it mentions. For example, `{"a": {"x": 1}, "a": {"y": 2}}` sets both `x` and `y` in the struct `a`.
 
 To reproduce this, we keep each object's members in order. Each Go type has a reader, which is a function that decodes
 a JSON value on top of an existing value of that type. You combine readers to describe a type, as in
@@ -113,7 +114,9 @@ def list_of(reader: Reader, zero: Any) -> Reader:
 
 
 def map_of(reader: Reader, key: Callable[[str], Any] = str) -> Reader:
-    """Return a reader that decodes a Go map of slices or maps into a dict, or None for nil.
+    """Return a reader that decodes a Go map into a dict, or None for nil.
+
+    `reader` decodes the map's values. Each value starts out as None, which suits slices, maps and pointers.
 
     `key` converts each key, and raises ValueError if it is invalid.
     """
@@ -206,5 +209,5 @@ def quote(source: str) -> str:
 def _escape(match: re.Match[str]) -> str:
     char = match[0]
     if char >= "\ud800":
-        return "\\ufffd"  # a surrogate, since the other escaped characters are all lower
+        return "\\ufffd"  # It must be a surrogate, because all other escaped characters are below U+D800.
     return SHORT_ESCAPES.get(char) or f"\\u{ord(char):04x}"

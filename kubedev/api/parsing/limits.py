@@ -36,9 +36,10 @@ MAX_DEPTH = 500
 """How deeply lists and objects may be nested."""
 
 MAX_ALIAS_RATIO, MIN_ALIAS_RATIO = 0.99, 0.10
-"""The fraction of a YAML document that may come from aliases, as in kubectl.
+"""The largest fraction of a YAML document that may come from expanding aliases (`*name`). kubectl has the same limit.
 
-It falls from `MAX_ALIAS_RATIO` for a small document to `MIN_ALIAS_RATIO` for a very large one.
+The limit depends on the document's size. It is `MAX_ALIAS_RATIO` for a small document, and falls to `MIN_ALIAS_RATIO`
+for a very large one.
 """
 
 MAX_PODS = 10_000

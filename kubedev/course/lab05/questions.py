@@ -1,4 +1,9 @@
-"""The questions of lab 05, which ask for the topology hints of a request. A mask is a set of NUMA nodes."""
+"""The questions of lab 05, which ask for the topology hints of a request.
+
+A *mask* is a set of NUMA nodes, and a *hint* is a mask that has enough free devices for the request. The *minimum* is
+the number of NUMA nodes that the request would need if every device were free and healthy. A hint is *preferred* if it
+has exactly that many nodes.
+"""
 
 from kubedev.cluster.machine import Machine
 from kubedev.course.lab05.machines import QUESTION_WIDTH, build_machine, draw_machine

@@ -1,4 +1,8 @@
-"""Lab 07: how a pod's init containers, sidecars and app containers share its devices."""
+"""Lab 07: how a pod's init containers, sidecars and app containers share its devices.
+
+This module defines the lab's interactive parts. A *tour* is a series of diagrams, an *explorer* is a diagram with
+controls, and a *scenario* is a broken cluster for the student to repair.
+"""
 
 from dataclasses import replace
 

@@ -36,7 +36,7 @@ def restore_allocations(entries: Entries, registered: Registered) -> Restored:
 
 
 def _ask_kubelet(entries: Entries, registered: Registered) -> Restored:
-    """Write the case as a real checkpoint, start a device manager from it, and return (allocated, healthy)."""
+    """Turn the arguments into a checkpoint, start a device manager from it, and return (allocated, healthy)."""
     records = tuple(
         PodDevicesEntry(
             entry["PodUID"],

@@ -1,5 +1,8 @@
 """The CPU Manager's topology hints, which list the sets of NUMA nodes that can supply exclusive CPUs.
 
+*Exclusive* CPUs are those that a container doesn't share with other containers. A hint must include the NUMA nodes of
+any *reusable* CPUs. Those are CPUs that the pod already holds, for example for an earlier init container.
+
 Source: `pkg/kubelet/cm/cpumanager/policy_static.go: GetTopologyHints, GetPodTopologyHints`.
 """
 

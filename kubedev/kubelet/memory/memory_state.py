@@ -41,7 +41,10 @@ MEMORY_MANAGER_STATE_PATH = "/var/lib/kubelet/memory_manager_state"
 
 
 class MemoryManagerError(ValueError):
-    """An error that stops the kubelet from starting or fails an allocation. It uses Kubernetes' message, if any."""
+    """An error that stops the kubelet from starting or fails an allocation.
+
+    If Kubernetes has a message for the error, this is the same message.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,9 +65,11 @@ class MemoryTable:
 class NUMANodeState:
     """The memory of one NUMA node by type (such as `memory` or `hugepages-2Mi`), and the group that it belongs to.
 
-    A group is a set of nodes that together supply a container's memory. `cells` lists the nodes in the group,
-    including this one. A node that isn't in a group lists only itself. In `number_of_assignments`, each `Block`
-    counts as one, so a container with two memory types counts twice.
+    A group is a set of NUMA nodes that together supply a container's memory. `cells` lists the nodes in the group,
+    including this one. A node that isn't in a group lists only itself.
+
+    `number_of_assignments` is the number of `Block` objects that use this node. Each memory type has its own block,
+    so a container with two memory types counts twice.
     """
 
     number_of_assignments: int
@@ -91,7 +96,8 @@ MachineState = Mapping[int, NUMANodeState]
 Assignments = Mapping[str, Mapping[str, tuple[Block, ...]]]
 
 
-# Writing. The file and its checksum are both built from JSON values, because Go distinguishes null from empty.
+# Writing. We first convert the dataclasses to JSON values, and build both the file and its checksum from those.
+# The checksum needs JSON values because Go hashes null and an empty list differently, and a dataclass loses that.
 
 
 def write_state(policy: str, machine: MachineState, assignments: Assignments) -> str:

@@ -42,8 +42,9 @@ class Ranked:
     """A pod with the values that determine its place in the eviction order.
 
     `usage` is in bytes or is a count, and is None if the pod has no statistics. `over_request` says whether the
-    usage exceeds the request, and `over` says by how much. `over` is in billionths, because a request can be a
-    fraction of a byte. Pods can't request process IDs, so for those `over` is the whole count.
+    usage exceeds the request, and `over` says by how much. `over` is multiplied by 10^9 to keep it an integer,
+    because a request can be a fraction of a byte. Pods can't request process IDs, so when ranking by process IDs,
+    all of a pod's processes count toward `over`.
     """
 
     pod: Pod
@@ -124,6 +125,9 @@ def _ranked(pod: Pod, stats: PodStats | None, by: RankBy) -> Ranked:
 
 def rank_by_signal(signal: str, image_fs: bool, split_fs: bool) -> RankBy | None:
     """Return how to rank pods for an eviction signal, given the node's file system layout.
+
+    A signal is a measurement such as `memory.available`. `image_fs` is true if container images have their own file
+    system. That file system also holds the containers' writable layers, unless `split_fs` is true.
 
     Returns None if the signal has no ranking. Go: `buildSignalToRankFunc`.
     """

@@ -1,1 +1,1 @@
-"""Links between ipywidgets and the actions on a cluster."""
+"""Connect ipywidgets to a simulated cluster, so that operating a widget performs an action on the cluster."""

@@ -12,7 +12,7 @@ __all__ = ["Player"]
 SETTLE_TIMEOUT = 0.05
 """How long to wait for the cluster to become idle, in seconds, so that an event and its effects are drawn together."""
 QUIET_SECONDS = 0.1
-"""Once the cluster hasn't changed for this long, the frames that were skipped are drawn."""
+"""How long the cluster must stay unchanged before `Player` goes back and draws the frames that it skipped."""
 
 
 class Player:
@@ -21,8 +21,8 @@ class Player:
     A diagram has one frame for each message in the cluster's history. `redraw(True)` should draw all new frames, and
     `redraw(False)` only the newest one.
 
-    If `paced` is true, the page plays every frame in order, so all frames are always drawn. Otherwise, the newest frame
-    is drawn first, and the skipped frames follow once the cluster stops changing.
+    If `paced` is true, the browser plays the frames one by one as an animation, so no frame is skipped. Otherwise, the
+    newest frame is drawn first, and the skipped frames follow once the cluster stops changing.
     """
 
     def __init__(self, cluster: Branches, redraw: Callable[[bool], None], paced: bool) -> None:

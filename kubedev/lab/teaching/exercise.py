@@ -45,7 +45,7 @@ class Exercise:
         ordered: Whether the order of the items in a result matters.
         judge: For exercises with several correct results. `judge(case, result)` returns None to accept a result, or a
             sentence that says what is wrong with it.
-        judge_note: The sentence that follows the expected result if there is a judge.
+        judge_note: If `judge` is set, the feedback on a failing case shows this sentence next to the expected result.
         describe: `describe(case, result)` explains a result in a sentence.
         diagram: `diagram(case, expected, actual)` draws a failing case.
         sort_key: Orders the cases so that simpler ones come first. The default is the length of a case's repr.

@@ -1,7 +1,8 @@
 """Preemption removes lower-priority pods to make room for a pod that doesn't fit on any node.
 
 The pods to remove are called *victims*. A *trial* simulates preemption on one node, and a node where the trial
-succeeds is a *candidate*. The pod is *nominated* to the best candidate, which holds the room until the victims exit.
+succeeds is a *candidate*. The best candidate becomes the pod's *nominated* node. The scheduler saves room there for
+the pod while the victims exit.
 
 Go source: `pkg/scheduler/framework/preemption/preemption.go` and
 `framework/plugins/defaultpreemption/default_preemption.go`.
@@ -132,7 +133,8 @@ class DefaultPreemption:
 
         The search also continues until at least one candidate violates no disruption budget.
 
-        Go: `Evaluator.DryRunPreemption`. Unlike this method, it returns those candidates first.
+        Go: `Evaluator.DryRunPreemption`. Go lists the candidates that violate no budget first, whereas this method
+        returns the trials in the order in which they ran.
         """
         potential_nodes = cycle.statuses.nodes_for_status_code(cycle.snapshot.node_infos, Code.UNSCHEDULABLE)
         if not potential_nodes:
@@ -176,8 +178,8 @@ class DefaultPreemption:
 def why_not_eligible(cycle: FailedCycle) -> str:
     """Return the reason why the pod can't preempt others right now, or "" if it can.
 
-    A pod has to wait while an earlier victim is still terminating on its nominated node, unless preemption can
-    no longer make the pod fit there.
+    If a victim of an earlier preemption is still terminating on the pod's nominated node, the pod has to wait for it.
+    The pod doesn't wait if removing pods can no longer make it fit on that node.
 
     Go: `PodEligibleToPreemptOthers`.
     """

@@ -1,8 +1,11 @@
 """Anonymize the CEL selectors of ResourceClaims and DeviceClasses so that they still select the same devices.
 
 Renaming the strings keeps `==` and `in` working, but breaks `startsWith`, `matches`, `<` and the like. So we evaluate
-each selector on each device before and after renaming. If any result differs, we precompute the selector: we store
-its original result in a new boolean attribute on each device, and replace it with a test of that attribute.
+each selector on each device before and after renaming. If any result differs, we *precompute* the selector. That
+means that each device gets a new boolean attribute, which says whether the original selector matched it. The new
+selector just reads that attribute.
+
+The input is a *dump*, which is the saved output of `kubectl get` for a real cluster.
 """
 
 import json
@@ -65,7 +68,7 @@ class Selectors:
                 yield token.kind
 
     def _rename_literal(self, value: Any, function: str) -> str:
-        """Anonymize a literal. If it directly follows a function's opening parenthesis, `function` is that name."""
+        """Anonymize a literal. If it is a call's first argument, `function` names the function, such as "quantity"."""
         rules = self._rules
         if isinstance(value, str):
             if function == "quantity" and AMOUNT.fullmatch(value):
@@ -97,7 +100,7 @@ class Selectors:
                 )
 
     def finish(self) -> None:
-        """Check each selector against each device. Call this after the names have been chosen."""
+        """Check each selector against each device. Call this once all anonymized names have been chosen."""
         names = self._rules.names
         for text, placeholder in self._placeholders.items():
             names.resolve(placeholder, self._verify_or_precompute(text, names.fill(self._renamed[text])))

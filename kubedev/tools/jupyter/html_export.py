@@ -1,8 +1,10 @@
 """Make the diagrams in JupyterLab's HTML exports work offline.
 
 A widget's output has two formats: the live widget and an HTML fallback. nbconvert prefers the live widget, which
-needs scripts from the internet. This preprocessor makes it use the fallback instead, updated with the animation
-steps that were saved in the notebook. `exported.json` enables the preprocessor for `kubedev lab` and Binder.
+needs scripts from the internet. This preprocessor makes nbconvert use the fallback instead. It also copies the
+animation steps that were saved in the notebook into the fallback.
+
+The configuration file `exported.json` enables the preprocessor for `kubedev lab` and Binder.
 """
 
 from typing import Any

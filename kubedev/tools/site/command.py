@@ -1,7 +1,7 @@
 """`kubedev site`: build the course's website.
 
-It has a landing page, an article (a read-only page) and slides for each lab, the manual, and a JupyterLab that runs
-entirely in the browser.
+The site has a landing page, the manual, and a JupyterLab that runs entirely in the browser. Each lab also gets slides
+and an *article*, which is a read-only page with the lab's text and outputs.
 """
 
 import io
@@ -92,8 +92,8 @@ def build(
 ) -> None:
     """Build the site in the folder `out`. If the build fails, that folder isn't changed.
 
-    `pyodide` is a folder with a copy of Pyodide to include, and `node` is the path of Node.js. `on_lab` is called
-    with each lab's name after that lab has run.
+    `pyodide` is a folder with a copy of Pyodide (Python for the browser) to include. `node` is the path of Node.js,
+    which precompiles the Python modules for that copy. `on_lab` is called with each lab's name after that lab has run.
     """
     if out.exists() and (not out.is_dir() or any(out.iterdir())):
         raise SiteError(f"{out}: the output folder must be new or empty. Remove it or choose another one")

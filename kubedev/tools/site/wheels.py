@@ -1,6 +1,7 @@
-"""Build wheels for the browser from the installed packages.
+"""Build the wheels that the course's website needs to run the labs in a browser.
 
-This way, the browser runs the same code as the local Python, and the build downloads no packages.
+We build them from the locally installed packages. This way, the browser runs the same code as the local Python, and
+the build downloads no packages.
 """
 
 import hashlib

@@ -1,4 +1,7 @@
-"""Explain pods that a kubelet rejected or terminated."""
+"""Explain why a kubelet rejected or terminated a pod.
+
+The input is a *dump*, which is the saved output of `kubectl get` for a real cluster.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -137,7 +140,8 @@ class Rejection:
         next_step: What the user should check.
         lab: The lab that covers the topic, if any.
         usages: The node's numbers for each resource that the pod requests.
-        holders: The pods on the node that request the same devices, or the resource that ran out.
+        holders: The pods on the node that compete with this pod. They request the same kind of device, or they request
+            the resource that ran out.
         current_rejection: Why the kubelet would reject the pod now, or "" if it would admit it. It is None if the
             node isn't in the dump.
         replacement_node: The node that a new copy of the pod would get, or "" if the copy would stay Pending. It is

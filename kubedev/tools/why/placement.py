@@ -39,7 +39,7 @@ class Placement:
         before: The scheduler's view of the cluster without the new pods.
         after: The same view, with the pods that were scheduled.
         placed: The node of each pod that was scheduled.
-        left: The scheduler's message for each pod that was left without a node.
+        left: For each pod that couldn't be scheduled, the scheduler's message that says why.
         resources: The names of the resources that the pods request.
         evictions: For each unscheduled pod that preemption would help, the preemption and the pod's priority.
         twins: For each new pod that has the same name as a running pod, the node of the running pod.
@@ -74,7 +74,7 @@ class Placement:
 
     @property
     def others(self) -> tuple[NodeInfo, ...]:
-        """The nodes that received no pods, sorted by how much of the requested resources they have free, most first."""
+        """The nodes that received no pods. Those with the most room for the requested resources come first."""
 
         def most_free_first(info: NodeInfo) -> tuple[object, ...]:
             names = sorted(self.resources, key=lambda name: "/" not in name)  # devices first
@@ -102,7 +102,10 @@ class Placement:
 
 
 def place_with_caveats(dump: Dump, view: SchedulerView, pods: Sequence[Pod]) -> Placement:
-    """Schedule the pods as `place` does, and add the reasons why the result might be wrong."""
+    """Schedule the pods as `place` does, and add the reasons why the result might be wrong.
+
+    `dump` holds the objects that were read from a real cluster's `kubectl get` output.
+    """
     placement = place(view, pods)
     verdicts = [
         Verdict(pod, placement.placed.get(key, ""), placement.left.get(key, ""), key in placement.evictions)

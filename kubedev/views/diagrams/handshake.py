@@ -32,7 +32,11 @@ class Handshake:
 
     @property
     def failed_step(self) -> str | None:
-        """The step that failed, which is "check", "dial", "options" or "list". It is None if all steps succeeded."""
+        """The step that failed, or None if all steps succeeded.
+
+        The kubelet validates the request ("check"), connects to the plugin ("dial"), calls GetDevicePluginOptions
+        ("options"), and then waits for the first device list ("list").
+        """
         if self.error is None:
             return "list" if self.devices is None else None
         return ("check", "dial", "options")[len(self.calls)]
@@ -41,8 +45,8 @@ class Handshake:
 def read_handshake(history: History, node: str, sockets: Collection[str] = ()) -> Handshake:
     """Return the latest Register call that a node's kubelet has answered.
 
-    `sockets` lists the files in the kubelet's socket directory. Pass it for an external plugin, because the history
-    doesn't record when such a plugin creates its socket.
+    `sockets` lists the files in the kubelet's socket directory. Pass it if the plugin runs outside the simulator,
+    because the history doesn't record when such a plugin creates its socket.
     """
     # Unanswered Register calls by ID, each with the ID of the client that the kubelet created for the plugin.
     open_calls: dict[int, tuple[int, Handshake]] = {}
@@ -54,7 +58,8 @@ def read_handshake(history: History, node: str, sockets: Collection[str] = ()) -
                 serving = request.endpoint in (*sockets, *state.sockets.get(node, ()))
                 open_calls[register_id] = state.kubelets[node].next_client - 1, Handshake(request, serving)
             case FromKubelet(event_node, Ask(call_id, call)) if event_node == node:
-                # A conversation is a series of calls to a plugin, and `about` is the event that started it.
+                # `talks` holds the kubelet's conversations. A conversation is a series of calls to a plugin, and
+                # its `about` field is the event that started it.
                 conversation = state.kubelets[node].talks.get(call_id)
                 if (
                     conversation

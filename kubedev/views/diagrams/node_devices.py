@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 __all__ = ["DeviceUse", "NodeDevices", "draw_node_devices"]
 
-_CARD_STEP = 104  # the room that a graphics card and its note need
+_CARD_STEP = 104  # the width, in pixels, of one GPU drawing and the label below it
 _MARK_STEP = 34
 
 
@@ -85,7 +85,7 @@ def draw_node_devices(
 
     Args:
         show_counts: Whether to draw brackets under the devices that count as free, allocatable and capacity.
-        control: In an interactive diagram, the name of the control that a click on a device sets.
+        control: For an interactive diagram, the name of one of its controls. Clicking a device sets that control.
         show_requestable: Whether to add a line that shows how many more devices the scheduler can hand out.
     """
     height = (300 if show_counts else 170) + (40 if show_requestable else 0)

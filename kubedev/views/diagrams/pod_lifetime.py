@@ -1,6 +1,7 @@
 """Draw what a pod's containers request in each phase of the pod's life.
 
-The largest total of any phase is the pod's effective request, which the scheduler reserves for the whole time.
+Here, a *phase* is a period in which the same containers are running. It has nothing to do with `status.phase`. The
+pod's *effective request* is the largest total of any phase. The scheduler reserves that much for the pod's whole life.
 """
 
 import math

@@ -152,7 +152,7 @@ def _draw_header(canvas: Canvas, restart: Restart, columns: int, bottom: float) 
 def _draw_bar(
     canvas: Canvas, y: float, start: int, end: int, columns: int, label: str, color: Color | None
 ) -> None:
-    """Draw a bar from the column `start` up to the column `end`, which is excluded.
+    """Draw a bar that covers the columns from `start` to `end - 1`. Only the first `columns` columns are visible.
 
     A bar without a color is dashed, to show that something is absent.
     """

@@ -1,1 +1,4 @@
-"""Reusable diagram parts, in addition to the rows, columns and cards in `layout.py`. None of them depends on a lab."""
+"""Reusable building blocks for diagrams. None of them is specific to one lab.
+
+The basic ones, which are rows, columns and cards, are in `kubedev.views.layout`.
+"""

@@ -1,4 +1,4 @@
-"""Count the cluster's pods for the PodTopologySpread plugin. This happens once per cycle, and not once per node.
+"""Count the cluster's pods for the PodTopologySpread plugin, once per scheduling cycle instead of once per node.
 
 Pods are counted per *topology domain*, which is the set of nodes that share a label's value, such as one zone. That
 label's name is the *topology key*. The *smallest* domain is the one with the fewest matching pods.
@@ -158,7 +158,7 @@ def count_for_score(
 def _domains(
     constraints: Sequence[Constraint], nodes: Sequence[NodeInfo]
 ) -> tuple[dict[str, dict[str, int]], tuple[float, ...]]:
-    """Return a count of 0 for each of the nodes' domains, and the constraints' weights.
+    """Return the initial pod counts, which are 0 for every domain of these nodes, and the weight of each constraint.
 
     A constraint's weight is ln(number of domains + 2).
     """

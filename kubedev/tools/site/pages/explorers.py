@@ -4,8 +4,8 @@ An explorer is a diagram with controls such as sliders. If it has few combinatio
 Otherwise, we vary one control at a time and keep the others at their starting values. The controls under
 "More options" are left out.
 
-A state has one value for each control. A pick is the string that the page sends when the user operates a control,
-such as "up" or an option's label.
+A *state* has one value for each control, and a *card* is the explorer's HTML in one state. A *pick* is the string that
+the page sends when the user operates a control, such as "up" or an option's label.
 """
 
 import ast
@@ -110,7 +110,8 @@ def _moves(
 ) -> dict[str, dict[str, int]]:
     """Map each control and pick to the index of the state that it leads to from `state`.
 
-    If the exact result wasn't precomputed, use the state in which the other controls have their starting values.
+    If that state wasn't precomputed, the pick still changes its own control, but it resets the other controls to their
+    starting values.
     """
     start = states[0]
     moves: dict[str, dict[str, int]] = {name: {} for name in controls}

@@ -46,7 +46,11 @@ class SearchStep:
 
 
 def search_steps(pod: Pod, node: NodeInfo, trial: NodeTrial) -> list[SearchStep]:
-    """Return the steps of the scheduler's search for victims on one node, starting with the node's current pods."""
+    """Return the steps of the scheduler's search for victims on one node, starting with the node's current pods.
+
+    The scheduler simulates removing all lower-priority pods. Then it adds them back one at a time, and keeps each one
+    that still leaves room for `pod`. `trial` is its record of this search.
+    """
     running = tuple(info.pod for info in node.pods)
     steps = [SearchStep("Start", node.name, running, False, f"No room for {pod.name}")]
     removed = {item.uid for item in trial.potential}
@@ -181,7 +185,8 @@ def draw_node_choice(
 ) -> Diagram:
     """Draw each node's victims, and how the scheduler chooses between the nodes.
 
-    A band runs from each node through the scheduler's comparisons, and stops at the one that eliminates the node.
+    Each node has a row, and the scheduler's comparisons are columns. A colored band runs along the row, and ends at the
+    comparison that eliminates the node.
     """
     trials = {trial.node_name: trial for trial in preemption.trials}
     shown_names = {
