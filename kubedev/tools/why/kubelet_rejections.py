@@ -189,14 +189,14 @@ def explain_rejection(dump: Dump, view: SchedulerView, pod: Pod) -> Rejection:
     if pod.reason.startswith("OutOf") and pod.reason.removeprefix("OutOf") == PODS:
         requests = {**requests, PODS: 1}
     usages = []
-    for name, number in requests.items():
+    for name, amount in requests.items():
         capacity, allocatable = info.node.capacity.get(name), info.node.allocatable.get(name)
         scale = MILLI if name == CPU else 0
         used = len(info.pods) if name == PODS else info.requested.get(name)
         usages.append(
             ResourceUsage(
                 name,
-                number,
+                amount,
                 None if capacity is None else capacity.scaled_value(scale),
                 None if allocatable is None else allocatable.scaled_value(scale),
                 used,
@@ -205,7 +205,7 @@ def explain_rejection(dump: Dump, view: SchedulerView, pod: Pod) -> Rejection:
         )
     from kubedev.kubelet.predicates import admit_by_predicates  # the kubelet package is slow to import
 
-    others = [one.pod for one in info.pods if one.pod.uid != pod.uid]
+    others = [pod_info.pod for pod_info in info.pods if pod_info.pod.uid != pod.uid]
     settings: tuple[str, ...] = ()
     if dump.kubelet is not None:
         config = dump.kubelet.config

@@ -65,7 +65,7 @@ class Placement:
         """Each node that received pods, as (before, after, number of new pods). The node with the most comes first."""
         counts = Counter(self.placed.values())
         rows = []
-        for name, count in sorted(counts.items(), key=lambda one: (-one[1], one[0])):
+        for name, count in sorted(counts.items(), key=lambda item: (-item[1], item[0])):
             before, after = self.before.node(name), self.after.node(name)
             assert before is not None
             assert after is not None
@@ -126,9 +126,9 @@ def _reserve(view: SchedulerView, decision: Decision) -> SchedulerView:
         )
     if claim_binding := plan_claim_binding(framework, decision):
         allocated = (
-            replace(one.claim, allocation=one.allocation)
-            for one in claim_binding.reservations
-            if one.allocation
+            replace(reservation.claim, allocation=reservation.allocation)
+            for reservation in claim_binding.reservations
+            if reservation.allocation
         )
         state = state.with_claims(claim_binding.written_in(state.listers.claims, tuple(allocated)))
     return view if state is view.state else SchedulerView(state, view.rules, view.kubectl_results)
@@ -164,7 +164,7 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
     resource_names: dict[str, None] = {}
     pods = list(map(view.apply_feature_gates, pods))
     new_keys = set(map(key_of, pods))
-    running = ((key_of(one.pod), info.name) for info in view.nodes for one in info.pods)
+    running = ((key_of(pod_info.pod), info.name) for info in view.nodes for pod_info in info.pods)
     existing_with_same_name = {key: node for key, node in running if key in new_keys}
     for pod in _in_scheduling_order(pods, placed):
         resource_names.update(dict.fromkeys(amounts_by_name(compute_pod_resource_request(pod))))

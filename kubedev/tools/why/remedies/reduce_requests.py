@@ -30,9 +30,12 @@ def rename_resource(pod: Pod, name: str, new_name: str) -> Pod:
     def edit_containers(containers: tuple[Container, ...]) -> tuple[Container, ...]:
         return tuple(
             replace(
-                one, requests={new_name if key == name else key: value for key, value in one.requests.items()}
+                container,
+                requests={
+                    new_name if key == name else key: value for key, value in container.requests.items()
+                },
             )
-            for one in containers
+            for container in containers
         )
 
     return replace(
@@ -45,8 +48,10 @@ def without_resource(pod: Pod, name: str) -> Pod:
 
     def edit_containers(containers: tuple[Container, ...]) -> tuple[Container, ...]:
         return tuple(
-            replace(one, requests={key: value for key, value in one.requests.items() if key != name})
-            for one in containers
+            replace(
+                container, requests={key: value for key, value in container.requests.items() if key != name}
+            )
+            for container in containers
         )
 
     return replace(
@@ -71,7 +76,7 @@ def lower_request(pod: Pod, name: str, reduction: int) -> Pod | None:
             resources=replace(pod_level, requests={**pod_level.requests, name: to_quantity(name, remaining)}),
         )
     containers = [*pod.containers, *pod.init_containers]
-    largest = max(containers, key=lambda one: container_request(one, name), default=None)
+    largest = max(containers, key=lambda container: container_request(container, name), default=None)
     if largest is None or container_request(largest, name) <= reduction:
         return None
     reduced = replace(
@@ -80,7 +85,7 @@ def lower_request(pod: Pod, name: str, reduction: int) -> Pod | None:
     )
 
     def edit_containers(originals: tuple[Container, ...]) -> tuple[Container, ...]:
-        return tuple(reduced if one is largest else one for one in originals)
+        return tuple(reduced if container is largest else container for container in originals)
 
     return replace(
         pod, containers=edit_containers(pod.containers), init_containers=edit_containers(pod.init_containers)
