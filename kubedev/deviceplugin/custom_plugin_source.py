@@ -64,7 +64,7 @@ def program_source(main: Callable[..., object], replacements: Mapping[ModuleType
             values.append(replacements[value].replace("{name}", name))
         elif (line := _definition(used_by, name, value)).startswith(("import kubedev", "from kubedev")):
             raise ValueError(
-                f"{used_by} uses {name}, which is part of kubedev, so it wouldn't run without it"
+                f"{used_by} uses {name}, which is part of kubedev, but the program must run without kubedev"
             )
         else:
             (imports if line.startswith(("import ", "from ")) else values).append(line)

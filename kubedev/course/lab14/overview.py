@@ -16,7 +16,7 @@ _STEPS = (
     ),
     (
         "Register",
-        "The plugin serves a socket and registers",
+        "The plugin listens on a socket and registers",
         "The plugin sends its resource name. The kubelet connects back and asks which optional calls are supported.",
     ),
     (

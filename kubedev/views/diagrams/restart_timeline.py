@@ -100,7 +100,7 @@ def _title_and_caption(restart: Restart) -> tuple[str, str]:
     if not holders:
         return (
             f"No running pod held a device during {event}",
-            "The new kubelet has no pod's devices to check.",
+            "The new kubelet has no allocated devices to check.",
         )
     return (
         f"The pods keep running and keep their devices through {event}",
