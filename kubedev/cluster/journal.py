@@ -34,7 +34,8 @@ class Journal(Sequence[T], Generic[T]):
     def with_more(self, items: Iterable[T]) -> "Journal[T]":
         """Return a journal with `items` appended.
 
-        The first call on a journal shares its storage with the result. Further calls on the same journal copy it.
+        The result normally shares its underlying list with this journal. If this journal has already been extended,
+        that list ends with other items, so the result gets a copy instead.
         """
         added = list(items)
         if not added:

@@ -38,7 +38,7 @@ def list_and_watch(state: DeviceManagerState, resource: str, devices: Sequence[D
 def with_plugin(
     state: DeviceManagerState, resource: str, devices: Sequence[Device], *, preferred: bool = False
 ) -> DeviceManagerState:
-    """Add a plugin that is already connected and has sent its devices, skipping registration.
+    """Return the state as if a plugin had already connected and sent `devices`. This skips the registration steps.
 
     Set `preferred` if the plugin supports GetPreferredAllocation.
     """

@@ -21,7 +21,7 @@ __all__ = ["back_off_message", "build_status", "evict", "finish_eviction", "repo
 
 
 def with_pod(state: KubeletState, record: PodRecord) -> KubeletState:
-    """Return the state with a pod's record added or replaced."""
+    """Return the state with `record` added or replaced. A record holds what the kubelet knows about one pod."""
     return replace(state, pods={**state.pods, record.pod.uid: record})
 
 

@@ -70,7 +70,10 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def plans(labs: Sequence[Outline]) -> dict[str, list[list[Outline]]]:
-    """Return the sessions of each plan. "half" (a day) has one session, "day" has two, and "weeks" has five."""
+    """Return the sessions of each plan.
+
+    The half-day plan ("half") has one session, the full-day plan ("day") has two, and the "weeks" plan has five.
+    """
     half, day = ([lab for lab in labs if lab.number in numbers] for numbers in (SHORTEST_PATH, FULL_DAY_LABS))
     return {
         "half": [half],

@@ -29,16 +29,23 @@ from kubedev.api.cel.types import TYPE_NAMES, Optional, has_type, type_of
 __all__ = ["COST_EXCEEDED", "evaluate_expression"]
 
 Scope = Mapping[str, Any]
+"""The variables that an expression can use, by name."""
 NO_SUCH_OVERLOAD = "no such overload"
 COST_EXCEEDED = "operation cancelled: actual cost limit exceeded"
 MAX_STEPS = 50_000
-"""The maximum number of evaluation steps per device. Kubernetes allows more, but that would take Python seconds."""
+"""The maximum number of evaluation steps per device.
+
+Kubernetes allows more, but in Python that many steps would take several seconds.
+"""
 STEPS_KEY = "@steps"
 """The key under which a scope stores the step counter. It can't clash with a CEL variable, because of the `@`."""
 
 
 def evaluate_expression(node: Expression, variables: Scope) -> Any:
-    """Evaluate a checked expression. Raises EvaluationError, UnmodeledError or LimitError."""
+    """Evaluate an expression that has been type-checked. Raises EvaluationError, UnmodeledError or LimitError.
+
+    UnmodeledError means that the expression uses a part of CEL that Kubernetes supports but kubedev doesn't.
+    """
     try:
         return evaluate(node, {**variables, STEPS_KEY: [0]})
     except CostError:
@@ -144,7 +151,7 @@ def short_circuit(operands: Iterable[Callable[[], Any]], deciding_value: bool) -
                 return deciding_value
         except EvaluationError as caught:
             error = error or caught
-        except UnmodeledError as caught:  # Kubernetes might not fail here, so this outranks other errors
+        except UnmodeledError as caught:  # Keep this error, because Kubernetes might not fail at all.
             error = caught
     if error is not None:
         raise error

@@ -259,7 +259,7 @@ class Parser:
         return self.expression_list(")")
 
     def expression_list(self, end: str) -> tuple[Expression, ...]:
-        """Parse comma-separated expressions up to the closing bracket. Only a list may have a trailing comma."""
+        """Parse a list's items or a call's arguments, up to the closing bracket. Only a list can end with a comma."""
         items: list[Expression] = []
         while not self.skip(end):
             if items:

@@ -84,7 +84,7 @@ AdmissionPolicy = PriorityClass | RuntimeClass | LimitRange
 def merge_policies(*groups: Iterable[object]) -> tuple[AdmissionPolicy, ...]:
     """Return the admission policies among these objects.
 
-    If two have the same kind, namespace and name, the later wins.
+    If several policies have the same kind, namespace and name, only the last one is kept.
     """
     policies = (obj for group in groups for obj in group if isinstance(obj, AdmissionPolicy))
     return tuple(

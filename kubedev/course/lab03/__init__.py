@@ -31,7 +31,7 @@ def _capacity_and_allocatable(cluster: Cluster, node: str = "") -> tuple[int, in
 
 
 def _start_manual_plugin(cluster: Cluster) -> ManualPlugin:
-    """Start a manual plugin with four GPUs, and register it with the kubelet."""
+    """Start and register a plugin with four GPUs. It is "manual" because the caller operates it step by step."""
     plugin = cluster.manual_plugin(GPU, devices=4)
     plugin.serve()
     plugin.register()

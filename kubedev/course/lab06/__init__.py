@@ -1,4 +1,8 @@
-"""Lab 06: how the Topology Manager merges hints, and when its policy rejects a pod."""
+"""Lab 06: how the Topology Manager merges hints, and when its policy rejects a pod.
+
+A hint is a set of NUMA nodes that can satisfy a request for one resource. An explorer is a diagram with controls, such
+as sliders, that the student can change. `trainer` is the lab's example pod.
+"""
 
 from kubedev.cluster.machine import POLICIES, Machine, pod_requesting
 from kubedev.course.lab05.machines import build_machine, gpu_names

@@ -1,4 +1,8 @@
-"""The exercises of lab 11: choose preemption victims, and fix a high-priority pod that preempts nothing."""
+"""The exercises of lab 11: choose preemption victims, and fix a high-priority pod that preempts nothing.
+
+The victims are the pods that the scheduler evicts to make room for a new pod. To choose them, it pretends to remove all
+lower-priority pods from a node. Then it adds back each one that still fits, starting with the highest priority.
+"""
 
 from collections.abc import Callable, Mapping, Sequence
 from random import Random

@@ -1,6 +1,10 @@
 """Lab 12: when the kubelet evicts pods because memory is low, and which pod it picks.
 
-The lab's story is that `trainer` was evicted overnight, when its memory usage spiked.
+In the lab's story, a pod named `trainer` was evicted overnight, when its memory usage spiked.
+
+The kubelet evicts a pod if available memory stays below the soft threshold (4 GiB here) for the grace period
+(90 seconds here). It ranks the pods by three rules. Pods that use more than they request come first. Ties go to the
+pod with the lowest priority, and then to the pod whose usage minus request is largest.
 """
 
 from kubedev.course.lab12.exercises import eviction_order_exercise, next_night

@@ -65,7 +65,10 @@ class Conditions(Protocol[S]):
         ...
 
     def accepts(self, mask: int) -> bool:
-        """Check a finished mask against the conditions that adding nodes could break."""
+        """Run the final checks on a finished mask.
+
+        These are for conditions that a mask can meet while a larger mask doesn't, such as spanning exactly two sockets.
+        """
         ...
 
 
@@ -115,7 +118,10 @@ class SatisfiesCovers:
 
 
 def _contribution(cover: Cover, node: int) -> tuple[int, tuple[int, ...]]:
-    """Return the amount that belongs only to this node, and the indexes of the `cover.amounts` that it shares."""
+    """Return how much of the resource belongs to this node alone, and what the node shares with other nodes.
+
+    The shared amounts are given as indexes into `cover.amounts`.
+    """
     exclusive = sum(amount for nodes, amount in cover.amounts if nodes == 1 << node)
     shared = tuple(p for p, (ns, _) in enumerate(cover.amounts) if ns >> node & 1 and ns != 1 << node)
     return exclusive, shared

@@ -19,7 +19,10 @@ __all__ = [
 
 
 def key_of(pod: Pod) -> str:
-    """Return the pod's `namespace/name`. Waiting pods are identified by this key, and in-flight pods by UID."""
+    """Return the pod's `namespace/name`, which identifies it while it waits in the queue.
+
+    A pod that is being scheduled or bound ("in flight") is identified by its UID instead.
+    """
     return f"{pod.namespace}/{pod.name}"
 
 

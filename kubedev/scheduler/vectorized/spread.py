@@ -1,4 +1,6 @@
-"""The vectorized implementation of PodTopologySpread, which counts matching pods per node and sums them by domain.
+"""A fast version of the PodTopologySpread plugin, which uses NumPy arrays to process all nodes at once ("vectorized").
+
+It counts the matching pods on each node, and then sums the counts by domain.
 
 A *domain* is the set of nodes that share a label's value, such as one zone. A *row* is a node's index in the
 `Table`, and a *mask* is an array with one boolean per row. *Hard* constraints (DoNotSchedule) filter the nodes, and
@@ -32,7 +34,10 @@ __all__ = ["HardState", "SoftState", "filter_nodes", "pre_filter", "pre_score", 
 
 
 class HardState(Lazy[object]):
-    """The hard constraints. `resolve` computes the plugin's own filter state, which only some callers need."""
+    """The pod's hard constraints, which are all that `filter_nodes` needs.
+
+    Some callers also need the state that the regular plugin's `pre_filter` returns. `resolve` computes it on demand.
+    """
 
     __slots__ = ("constraints",)
 

@@ -1,4 +1,4 @@
-"""Choose a made-up replacement for every private string.
+"""Choose a made-up replacement for every private string in a dump, which is a saved copy of a cluster's objects.
 
 Each string is registered with a role, which says what it names. The role becomes the start of the replacement, so a
 node might become `node07`.
@@ -96,7 +96,10 @@ class Names:
         self._unresolved.clear()
 
     def add_public_driver(self, text: str) -> None:
-        """Register a driver that keeps its name, so that the private drivers stay in order with it."""
+        """Register a well-known driver, which isn't renamed.
+
+        A private driver that sorts before or after this one gets a replacement that sorts the same way.
+        """
         self._roles["driver"].add(text)
 
     def _keep_driver_order(self) -> None:

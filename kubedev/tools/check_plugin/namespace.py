@@ -94,7 +94,7 @@ def _main(folder: str, *command: str) -> None:
             os.makedirs(target, exist_ok=True)
             _mount(os.path.join(folder, name), target, MS_BIND)
         if command:
-            # Python ignores these signals, and the plugin would inherit that.
+            # Python ignores these signals. Restore the defaults, or the plugin would ignore them too.
             for number in (signal.SIGPIPE, signal.SIGXFSZ):
                 signal.signal(number, signal.SIG_DFL)
             os.execvp(command[0], command)

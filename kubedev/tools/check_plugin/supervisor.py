@@ -65,7 +65,10 @@ class Supervisor:
         return tuple(self._output)
 
     def close(self) -> None:
-        """Kill the program and its descendants, remove the folder, and wait for both. Safe to call twice."""
+        """Kill the program and its descendants, and remove the temporary folder.
+
+        This blocks until the cleanup is done. It is safe to call twice.
+        """
         assert self._process.stdin
         with suppress(OSError):
             self._process.stdin.close()

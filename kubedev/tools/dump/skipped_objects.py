@@ -1,7 +1,7 @@
-"""Keep track of the objects in a dump that kubedev doesn't use.
+"""Keep track of the objects that kubedev doesn't use in a dump, which is a saved copy of a cluster's objects.
 
-Harmless ones are only counted in a note. If an object could change whether a pod fits, it gets a doubt, which is a
-sentence that the report shows as a warning.
+Harmless objects are only counted in an informational note. If an object could change whether a pod fits, the report
+shows a warning about it. The code calls such a warning a "doubt".
 """
 
 from collections import Counter
@@ -86,7 +86,10 @@ class SkippedObjects:
             self._check_config_map(entry, source)
 
     def expect_pods(self, entry: Entry) -> None:
-        """Record a handwritten workload. If the dump has none of its pods, `report` suggests passing it with -f."""
+        """Record a workload, such as a Deployment, that seems to come from a manifest instead of an API server.
+
+        If the dump has none of its pods, `report` suggests passing the manifest with -f.
+        """
         if len(self._handwritten_workloads) < MAX_WORKLOADS_REPORTED:
             self._handwritten_workloads.append(entry)
 

@@ -194,7 +194,10 @@ def _devices(state: ClusterState, kubelet: KubeletState, resource: str) -> tuple
 
 
 def _owner(state: ClusterState, uid: str, container: str) -> tuple[str, str, bool]:
-    """Return (pod name, container name, whether the pod was deleted). The container is "" if it is the only one."""
+    """Return (pod name, container name, whether the pod was deleted).
+
+    The container name is "" if the pod was deleted or has only one container.
+    """
     pod = state.store.pods.get(uid)
     if pod is None:
         return ui_text("owner.gone"), "", True

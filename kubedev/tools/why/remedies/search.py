@@ -1,7 +1,10 @@
 """Search for the least disruptive changes that make a pod fit.
 
+Each proposed change has a cost, which says how disruptive it is. For example, adding a toleration is cheap (10), and
+adding a node is expensive (70).
+
 The search applies each proposed change to a copy of the cluster and runs the scheduler again. A sequence of changes
-is an attempt, and an attempt that gets the pod a node becomes a remedy. If no cheap change works alone, the search
+is an attempt, and an attempt that gets the pod scheduled becomes a remedy. If no cheap change works alone, the search
 extends the failed attempts with a second change, and then a third.
 """
 

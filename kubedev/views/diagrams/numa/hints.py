@@ -108,7 +108,7 @@ def draw_hint_list(
 def draw_hints(hardware: Hardware, hints: ResourceHints, *, control: str | None = None) -> Diagram:
     """Draw every mask, and show which of them one resource offers as hints.
 
-    In an interactive diagram, `control` names the control that a click on a device sets.
+    In an interactive diagram, clicking a device changes one of the diagram's inputs. `control` is that input's name.
     """
     canvas = Canvas()
     graph = draw_lattice(canvas, LATTICE_WIDTH, LATTICE_HEIGHT, hardware, [hints], control=control)

@@ -37,7 +37,7 @@ def count_text(count: int, resource: str) -> str:
 
 
 def mask_label(nodes: Iterable[int], separator: str = ", ") -> str:
-    """Return a set of NUMA nodes as `{0, 1}`, with a run of four or more shortened to `{0-7}`."""
+    """Format a set of NUMA nodes, as in `{0, 1}`. Four or more consecutive nodes become a range, as in `{0-7}`."""
     runs: list[list[int]] = []
     for node in sorted(nodes):
         if not runs or runs[-1][-1] != node - 1:
