@@ -35,7 +35,7 @@ def to_utf8(data: bytes, limit: int) -> bytes:
             return data.decode(encoding).encode()
         except UnicodeDecodeError as error:
             raise InputError(
-                f"the file starts as {encoding.upper()}, but byte {error.start} isn't valid in that encoding. "
+                f"the file looks like {encoding.upper()}, but byte {error.start} isn't valid in that encoding. "
                 "Save it as UTF-8"
             ) from None
     return data.removeprefix(codecs.BOM_UTF8)

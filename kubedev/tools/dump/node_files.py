@@ -68,7 +68,7 @@ def read_node_file(data: Any, source: str) -> NodeFile | None:
             return NodeFile(source, tuple(read_devices_output(values["numa_nodes"])))
     except (KeyError, TypeError, ValueError, OverflowError):
         raise DumpError(
-            f"{source}: a field in this list of devices is missing or invalid. Create it again"
+            f"{source}: a field in this list of devices is missing or invalid. Create the file again"
         ) from None
     return None
 

@@ -85,7 +85,7 @@ def send_to_kubelets(view: SchedulerView, pods: Iterable[Pod]) -> tuple[Schedule
         failures.setdefault(problem, []).append(key_of(pod))
     sentences = []
     for problem, (first, *others) in failures.items():
-        replicas_note = f" (like {format_count(len(others), 'other pod')})" if others else ""
+        replicas_note = f" (along with {format_count(len(others), 'other pod')})" if others else ""
         sentences.append(f"{first}{replicas_note} sets nodeName, so it skips the scheduler. {problem}")
     return view, sentences
 
