@@ -65,23 +65,25 @@ def device_run_container_options(
     resources = pods.get(pod_uid, {}).get(container)
     if resources is None:
         return None
-    answers = [(resource, info.alloc_resp) for resource, info in sorted(resources.items())]
+    responses = [(resource, info.alloc_resp) for resource, info in sorted(resources.items())]
     conflicts: list[Conflict] = []
     return DeviceRunContainerOptions(
-        _keep_first("env", ((r, k, v, (k, v)) for r, a in answers for k, v in a.envs), conflicts),
+        _keep_first("env", ((r, k, v, (k, v)) for r, a in responses for k, v in a.envs), conflicts),
         _keep_first(
-            "mount", ((r, m.container_path, m.host_path, m) for r, a in answers for m in a.mounts), conflicts
-        ),
-        _keep_first(
-            "device",
-            ((r, d.container_path, d.host_path, d) for r, a in answers for d in a.devices),
+            "mount",
+            ((r, m.container_path, m.host_path, m) for r, a in responses for m in a.mounts),
             conflicts,
         ),
         _keep_first(
-            "annotation", ((r, k, v, (k, v)) for r, a in answers for k, v in a.annotations), conflicts
+            "device",
+            ((r, d.container_path, d.host_path, d) for r, a in responses for d in a.devices),
+            conflicts,
         ),
         _keep_first(
-            "CDI device", ((r, name, name, name) for r, a in answers for name in a.cdi_devices), conflicts
+            "annotation", ((r, k, v, (k, v)) for r, a in responses for k, v in a.annotations), conflicts
+        ),
+        _keep_first(
+            "CDI device", ((r, name, name, name) for r, a in responses for name in a.cdi_devices), conflicts
         ),
         tuple(conflicts),
     )

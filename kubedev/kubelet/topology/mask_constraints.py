@@ -123,7 +123,9 @@ def _contribution(cover: Cover, node: int) -> tuple[int, tuple[int, ...]]:
     The shared amounts are given as indexes into `cover.amounts`.
     """
     exclusive = sum(amount for nodes, amount in cover.amounts if nodes == 1 << node)
-    shared = tuple(p for p, (ns, _) in enumerate(cover.amounts) if ns >> node & 1 and ns != 1 << node)
+    shared = tuple(
+        index for index, (mask, _) in enumerate(cover.amounts) if mask >> node & 1 and mask != 1 << node
+    )
     return exclusive, shared
 
 
