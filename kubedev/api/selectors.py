@@ -47,7 +47,10 @@ class LabelSelectorRequirement:
 
 @dataclass(frozen=True, slots=True)
 class LabelSelector:
-    """Labels and expressions that must all match. An empty selector matches everything, and None matches nothing."""
+    """Labels and expressions that must all match.
+
+    An empty selector matches everything. A missing selector, which is stored as None, matches nothing.
+    """
 
     match_labels: Mapping[str, str] = field(default_factory=dict)
     match_expressions: tuple[LabelSelectorRequirement, ...] = ()
@@ -106,8 +109,11 @@ class PreferredSchedulingTerm:
 class NodeAffinity:
     """The nodes that a pod requires and prefers.
 
-    A node must match one of the `required` terms, so an empty tuple matches no node. None means no requirement.
-    If `preferred` is None, scoring is skipped. If it is empty, every node scores 0.
+    None and an empty tuple mean different things in both fields:
+
+    - A node must match at least one of the `required` terms, so no node matches an empty tuple. If `required` is None,
+      every node is allowed.
+    - If `preferred` is empty, every node scores 0. If it is None, scoring is skipped.
     """
 
     required: tuple[NodeSelectorTerm, ...] | None = None

@@ -1,7 +1,10 @@
-"""The events that can happen in a cluster. Each event is one step of the history.
+"""The events that can happen in a simulated cluster.
+
+The cluster records them in its *history*, with one step for each event. The user can *rewind* the cluster, which means
+going back to an earlier step.
 
 External events come from the user, a plugin, a container or the clock. Internal events are the consequences of other
-events. Each of them carries a single message between components, so that you can step through every message.
+events. Each internal event carries a single message between components, so that you can step through every message.
 """
 
 from collections.abc import Mapping
@@ -86,7 +89,10 @@ class ObjectDeleted:
 
 @dataclass(frozen=True, slots=True)
 class WorkloadRecorded:
-    """The user applies a workload that no simulated controller watches, such as a Deployment."""
+    """The user applies a workload, such as a Deployment, for which kubedev doesn't simulate a controller.
+
+    The workload is only stored so that kubectl can show it. Its pods are created by separate events.
+    """
 
     workload: Workload
 
@@ -184,7 +190,7 @@ class PluginLaunched:
 
 @dataclass(frozen=True, slots=True)
 class DriverLaunched:
-    """The user starts a DRA driver on a node.
+    """The user starts a Dynamic Resource Allocation (DRA) driver on a node.
 
     The driver gets its devices from the device plugin that `resource` identifies. `devices` holds the same devices in
     their DRA form, with attributes and capacities.
@@ -332,9 +338,11 @@ class MachineUsageSet:
 class ClockAdvanced:
     """The simulated clock advances by `seconds`.
 
-    A long advance is split into several events, so that it stops at each timer. `asked` lets the message log show a
-    single line for the whole advance. The first event holds the total number of seconds that the user asked for,
-    and the others hold 0, which means "don't log this". None means the same as `seconds`.
+    A long advance is split into several events, so that the clock stops whenever a timer is due. The message log still
+    shows a single line for the whole advance, and `asked` is the number of seconds to show in that line.
+
+    For example, if the user asks for 25 seconds and a timer is due after 10, the events are `ClockAdvanced(10, 25)` and
+    `ClockAdvanced(15, 0)`. An event whose `asked` is 0 isn't logged. If `asked` is None, the log shows `seconds`.
     """
 
     seconds: float

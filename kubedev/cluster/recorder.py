@@ -1,10 +1,11 @@
 """Derive Kubernetes Events, creation times and container runs from a cluster's history.
 
-An Event with a capital E is the API object that `kubectl get events` shows. The simulator's own events, which make up
-the history, are a different thing.
+The history is a list of steps, each with one simulator event and the cluster state that resulted from it. An Event with
+a capital E is a different thing. It is the API object that `kubectl get events` shows.
 
-None of this is stored in the cluster state. Because it is computed from the history, a rewound cluster shows the Events
-of that moment, and an exported run doesn't have to contain them.
+The data in this module is computed from the history instead of being stored in the cluster state. So if the user goes
+back to an earlier step, the cluster shows the Events of that moment. A history that is exported to a file doesn't have
+to contain them, either.
 
 Go: `pkg/kubelet/events/event.go`, `client-go/tools/record/events_cache.go`.
 """
@@ -208,7 +209,7 @@ class Recording:
             return
         runs = self.runs.setdefault(key, [])
         if not runs or runs[-1].attempt != container.attempt:
-            # The kubelet keeps one dead container.
+            # Keep only the previous run and the new one, because a real kubelet keeps only one exited instance.
             runs[:] = [*runs[-1:], ContainerRun(container.attempt, self.now)]
             pod = state.store.pods.get(key[0])
             if pod is not None and container.phase == "running" and container.node not in state.silent:

@@ -12,8 +12,8 @@ from kubedev.api.messages import HEALTHY, ContainerPreferredAllocationRequest, D
 
 __all__ = ["Preference", "PreferenceStep", "preferred_allocation"]
 
-# A "place" is the NUMA nodes that a device is attached to, or None if it has no topology. Devices in the same
-# place are interchangeable.
+# A device's "place" is the tuple of NUMA nodes that it is attached to, such as (0,). The place is None if the device
+# reports no topology. Devices in the same place are interchangeable.
 Place = tuple[int, ...] | None
 
 

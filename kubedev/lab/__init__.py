@@ -1,6 +1,9 @@
-"""The parts that labs are built from: `Cluster`, and the tours, questions, explorers and checks of a `Lesson`.
+"""The parts that labs are built from: the simulated `Cluster`, and the interactive parts of a `Lesson`.
 
-See labs/docs/writing-a-lab.md. Each name is imported on first use, so that a notebook's first cell runs quickly.
+Those parts are tours (diagrams with several steps), explorers (diagrams with controls), questions, and checks of the
+student's work. See labs/docs/writing-a-lab.md.
+
+Each name is imported on first use, so that a notebook's first cell runs quickly.
 """
 
 from importlib import import_module

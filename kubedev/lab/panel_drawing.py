@@ -1,4 +1,7 @@
-"""The functions that draw one step of a cluster's history, for the interactive diagram in `kubedev.lab.panel`."""
+"""The functions that draw one step of a cluster's history, for the interactive diagram in `kubedev.lab.panel`.
+
+The history is the list of everything that has happened in the cluster. Each step is one event and the resulting state.
+"""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -12,10 +15,10 @@ from kubedev.views.texts import ui_text
 __all__ = ["NARROW", "WIDE", "Draw", "draw_cluster", "draw_path"]
 
 Draw = Callable[[PanelState, int], Picture]
-"""A function that draws one step of a cluster's history.
+"""A function that takes a cluster and a step number, and draws that step.
 
-If it has a `width` parameter, it gets the width in pixels, either 1080 or 700. If it has a `node` parameter, it gets
-the name of the selected node.
+The function may have two more parameters, which the caller fills in if they exist. `width` is the width in pixels,
+either 1080 or 700, and `node` is the name of the selected node.
 """
 
 SHOW_CONTROLS = True

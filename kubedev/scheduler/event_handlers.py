@@ -1,8 +1,11 @@
 """Apply watch events to the scheduler's cache and queue.
 
+The cache holds the nodes and the pods that are assigned to them. The queue holds the pods that still need a node. When
+something changes, the queue gets a *cluster event*, such as "a node was added", and retries the pods that it may help.
+
 A handler takes the object before the change (`old`) and after it (`new`). `old` is None for an addition, and `new`
 is None for a deletion. Some handlers also return *effects*, which are requests for the caller to carry out (see
-`events`).
+`kubedev.scheduler.events`).
 
 Go source: `pkg/scheduler/eventhandlers.go`.
 """
@@ -165,7 +168,7 @@ def pod_changed(state: SchedulerState, old: Pod | None, new: Pod | None, now: fl
 
 
 def is_responsible_for(state: SchedulerState, pod: Pod) -> bool:
-    """Return whether the pod's `schedulerName` matches one of our profiles. Go: `responsibleForPod`."""
+    """Return whether the pod's `schedulerName` is one that this scheduler handles. Go: `responsibleForPod`."""
     return state.queue.handles(pod.scheduler_name)
 
 

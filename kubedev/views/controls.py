@@ -100,8 +100,8 @@ ControlSpec = Button | Choice | Slider | Entry
 class Control:
     """A control that has been placed in a diagram.
 
-    `what` is the button, list, slider or text field itself, and (`x`, `y`) is its top left corner. `key` identifies
-    it from one step of the diagram to the next.
+    `what` is the button, list, slider or text field itself, and (`x`, `y`) is its top left corner. `key` stays the
+    same when the diagram is redrawn, so that the page can tell that it is still the same control.
     """
 
     key: str

@@ -1,11 +1,13 @@
 """Temporary folders that get cleaned up even after a crash.
 
-If a process is killed before it can remove its folder, the next process that creates one removes it. To tell which
-folders are still in use, each process holds a lock on its own. The operating system releases that lock no matter how
-the process ends. Process IDs wouldn't work for this, because containers that share one TMPDIR each number their
-processes separately. The ID in a folder's name is only there for people to read.
+If a process is killed before it can remove its folder, the next process that creates a folder removes the old one.
+Each process locks its folders, so that other processes can tell which folders are still in use. The operating system
+releases the locks no matter how the process ends.
 
-Windows can't lock folders, so there a process removes only its own folders.
+Checking process IDs wouldn't work, because containers that share one TMPDIR each number their processes separately.
+The ID in a folder's name is only there for people to read.
+
+Windows can't lock folders, so on Windows a process removes only its own folders.
 """
 
 import os
@@ -21,7 +23,8 @@ __all__ = ["MAX_FOLDER_NAME_LENGTH", "create_temp_folder", "remove_abandoned_fol
 MAX_FOLDER_NAME_LENGTH = len("kubedev-3fffff-tmp123456")
 """The maximum length of a folder's name. Process IDs on Linux are at most 0x3fffff."""
 
-# Earlier releases didn't lock their folders, so those would always look abandoned. Their names must not match this.
+# This pattern must not match the folders of earlier kubedev releases. Those releases didn't lock their folders, so the
+# folders would look abandoned even while they are in use.
 _FOLDER_NAME = re.compile("kubedev-[0-9a-f]+-tmp[0-9a-f]{6}")
 
 _own_folders: dict[str, tuple[int, int | None]] = {}
@@ -41,7 +44,7 @@ def create_temp_folder(base: str) -> str:
         except FileExistsError:
             continue
         _own_folders[path] = (os.getpid(), None)
-        # Until we hold the lock, another run may remove the new folder as abandoned. In that case, try again.
+        # Until we hold the lock, another process may remove the new folder as abandoned. In that case, try again.
         with suppress(BlockingIOError, FileNotFoundError):
             _own_folders[path] = (os.getpid(), _lock(path))
             if os.path.isdir(path):

@@ -1,8 +1,9 @@
 """The interfaces through which a kubelet accepts registrations, calls plugins and watches their device lists.
 
 There are two implementations, which produce the same events in the same order. `rpc/transport.py` uses gRPC over Unix
-sockets. `memory.py` is used in the browser, on platforms without Unix sockets, and after the user rewinds a cluster
-and continues from an earlier step.
+sockets. `memory.py` passes the messages in memory. It is used when kubedev runs in a browser or on another platform
+without Unix sockets. It is also used when the user rewinds a cluster to an earlier point in its history and continues
+from there, because real processes can't be rewound.
 
 With gRPC, callbacks run on gRPC's threads. In memory, they run on the caller's thread. Either way, a callback
 should only queue an event and return.

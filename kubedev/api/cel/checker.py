@@ -1,5 +1,6 @@
-"""Type-check a CEL expression before it is evaluated. Go: `cel-go/checker/checker.go`.
+"""Type-check a Common Expression Language (CEL) expression before it is evaluated. Go: `cel-go/checker/checker.go`.
 
+In this module, a `node` is a node of the expression's syntax tree, and `scope` maps each variable's name to its type.
 Errors point to `node.at`, which is the node's character offset in the expression.
 """
 
@@ -96,7 +97,7 @@ def check_select(node: Select, scope: Scope) -> Type:
 def check_call(node: Call, scope: Scope) -> Type:
     if node.function not in FUNCTION_NAMES:
         if node.member:
-            type_of_expression(node.args[0], scope)  # an error in the target comes earlier in the text
+            type_of_expression(node.args[0], scope)  # In `x.f()`, report an error in `x` first.
         raise CompileError(f"undeclared reference to '{node.function}' (in container '')", node.at)
     args = [type_of_expression(arg, scope) for arg in node.args]
     if node.function in ("_&&_", "_||_"):

@@ -1,4 +1,4 @@
-"""Split a CEL expression into tokens. Go: `cel-go/parser/gen/CEL.g4`, `unescape.go`."""
+"""Split a Common Expression Language (CEL) expression into tokens. Go: `cel-go/parser/gen/CEL.g4`, `unescape.go`."""
 
 import re
 from collections.abc import Iterator

@@ -52,7 +52,11 @@ def handle_silenced(state: ClusterState, event: e.KubeletSilenced) -> ClusterSta
 
 
 def resync_kubelet(state: ClusterState, node: str) -> ClusterState:
-    """Reconnect a kubelet. It lists its pods again and sends the updates that it couldn't send in the meantime."""
+    """Reconnect a kubelet to the API server.
+
+    The kubelet catches up on the changes to its Node and its pods. Then it sends the updates that it couldn't send
+    while it was disconnected.
+    """
     unsent = state.unsent.get(node, {}).values()
     state = reconnect(state, node)
     state = enqueue(state, (e.OnKubelet(node, event) for event in _sync_events(state, node)))

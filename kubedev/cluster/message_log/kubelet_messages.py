@@ -1,6 +1,10 @@
-"""The messages that a kubelet exchanges with its plugins, its containers and the API server.
+"""Describe the messages that a kubelet exchanges with its plugins, its containers and the API server.
 
-A *party* is the sender or receiver of a message. An *effect* is a request that the kubelet sends.
+These descriptions go into the cluster's message log. Each one is a `Line`, which is a tuple of (kind, sender, receiver,
+key, values). The key, such as "register", selects a text template, and the values fill it in.
+
+A *party* is the sender or receiver of a message. An *effect* is a request that the kubelet sends. `before` is the
+cluster's state just before the message is handled.
 """
 
 from collections import Counter

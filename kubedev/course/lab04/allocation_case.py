@@ -1,4 +1,7 @@
-"""Describe a GPU request and a node with a few sets of device IDs, and ask the simulated kubelet what it picks."""
+"""A short way to write a GPU allocation problem for lab 04, and to see which GPUs the simulated kubelet picks.
+
+For example, `AllocationCase(2, in_use=["d0"])` requests two GPUs on a node where the GPU d0 is already taken.
+"""
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace

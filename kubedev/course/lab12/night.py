@@ -1,4 +1,7 @@
-"""Lab 12's node and pods, and the overnight memory spike that gets `trainer` evicted. Memory is in GiB."""
+"""Lab 12's node and pods, and the overnight memory spike that gets the pod `trainer` evicted.
+
+In this module, the numbers for memory requests and usage are in GiB.
+"""
 
 import json
 from collections.abc import Mapping
@@ -100,7 +103,7 @@ def start_node(pods: Pods = PODS, *, name: str = "cluster", age: int = 0) -> Clu
 def run_night(cluster: Cluster, peak: int = PEAK_USAGE, seconds: int = 180) -> None:
     """Simulate ten minutes in which the memory usage of `trainer` rises to a peak and then drops again.
 
-    `peak` is the highest usage, and `seconds` is how long it lasts.
+    The usage stays at `peak` GiB for `seconds` seconds.
     """
     cluster.advance(30)
     rising_usages = range(NORMAL_USAGE + 1, min(peak, PEAK_USAGE))

@@ -1,7 +1,10 @@
 """Per-NUMA-node memory accounting: allocating and releasing memory, and tracking groups of nodes.
 
-When a container's memory spans several NUMA nodes, those nodes form a *group*, which each node lists in its `cells`
-field. A *block* is the memory of one type that is assigned to one container.
+In this module, a node is always a NUMA node. When a container's memory spans several nodes, those nodes form a *group*.
+Each node's `cells` field lists the members of its group.
+
+A *block* is the memory of one type, such as `memory` or `hugepages-2Mi`, that is assigned to one container. Memory that
+is assigned to containers is called *reserved*.
 
 Source: `pkg/kubelet/cm/memorymanager/policy_static.go`.
 """
@@ -61,7 +64,7 @@ def machine_states_match(one: MachineState, other: MachineState) -> bool:
 
 
 def free_bytes(machine: MachineState, mask: int, resource: str) -> int:
-    """Return the free bytes of one memory type on the mask's nodes."""
+    """Return the free bytes of one memory type on the nodes in `mask`, which has one bit for each node."""
     return sum(machine[node].memory_map[resource].free for node in nodes_of(mask))
 
 
@@ -93,9 +96,11 @@ def reserve_memory(machine: MachineState, nodes: tuple[int, ...], resource: str,
 
 
 def release_memory(machine: MachineState, block: Block) -> MachineState:
-    """Release a block, returning as much as possible to each of its nodes before moving on to the next.
+    """Release a block's memory.
 
-    A node that has no assignments left leaves its group.
+    A block doesn't record how much it took from each node. So this goes through the block's nodes in order, and frees
+    up to all of the reserved memory on each one, until it has freed the block's size. A node that has no blocks left
+    leaves its group.
 
     Source: `policy_static.go: RemoveContainer`.
     """

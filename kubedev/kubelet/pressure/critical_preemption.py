@@ -1,12 +1,18 @@
 """Preemption by the kubelet, which evicts pods when a critical pod doesn't fit on the node.
 
-The kubelet spares the higher QoS classes as far as it can. It first picks the Guaranteed pods that would have to
-be evicted even if all lower-class pods were gone. It then does the same for Burstable pods, and covers the rest
-with BestEffort pods.
+A critical pod is one that the node needs, such as a static pod or a pod with the priority class `system-node-critical`
+(see `is_critical_pod`). The *shortfall* is the amount of each resource that still has to be freed for it.
 
-The *shortfall* is the amount of each resource that still has to be freed. Within a class, the kubelet repeatedly
-picks the pod whose requests come closest to covering it (see `distance_of`). Ties go to the smaller memory request,
-then the smaller CPU request, then the pod that is later in the list.
+The kubelet avoids evicting pods in the higher QoS classes, so it chooses its victims in three rounds:
+
+1. It assumes that all BestEffort and Burstable pods are gone, and chooses Guaranteed pods for any shortfall that
+   remains.
+2. It assumes that those victims and all BestEffort pods are gone, and chooses Burstable pods in the same way.
+3. It chooses BestEffort pods for the shortfall that remains without the victims of the first two rounds.
+
+Within a round, the kubelet repeatedly picks the pod whose requests come closest to covering the shortfall (see
+`distance_of`). Ties go to the smaller memory request, then the smaller CPU request, then the pod that is later in the
+list.
 
 Go source: `pkg/kubelet/preemption/preemption.go`.
 """
@@ -92,7 +98,11 @@ class PredicateFailure:
 
 @dataclass(frozen=True, slots=True)
 class FailureHandling:
-    """The result of `handle_admission_failure`: the failures that remain, and the preemption that resolves the rest."""
+    """The result of `handle_admission_failure`.
+
+    If preemption doesn't apply, `remaining` has the reasons to reject the pod. Otherwise, `remaining` is empty, and
+    `preemption` says which pods to evict.
+    """
 
     remaining: tuple[InsufficientResource | PredicateFailure, ...] = ()
     preemption: Preemption = field(default_factory=Preemption)
@@ -101,7 +111,10 @@ class FailureHandling:
 def handle_admission_failure(
     pod: Pod, reasons: Sequence[InsufficientResource | PredicateFailure], pods: Iterable[Pod]
 ) -> FailureHandling:
-    """Choose pods to preempt if `pod` is critical and failed only for lack of resources. Otherwise, return failures.
+    """Decide what to do about a pod that failed the kubelet's admission checks for these `reasons`.
+
+    If the pod is critical and only lacks resources, choose which of `pods` to preempt. Otherwise, return the reasons to
+    reject it.
 
     After a preemption, the kubelet admits the pod without checking again that it fits, even if an eviction fails.
     """

@@ -1,4 +1,6 @@
-"""Local storage limits. The kubelet evicts every pod that exceeds one of its limits, so no ranking is needed.
+"""Check whether a pod exceeds one of its local storage limits.
+
+The kubelet evicts every pod that does. Unlike with memory pressure, it doesn't have to rank the pods and pick one.
 
 Go source: `pkg/kubelet/eviction/eviction_manager.go: localStorageEviction`.
 """

@@ -1,7 +1,11 @@
-"""Suspend a notebook's clusters after ten minutes without activity.
+"""Suspend a notebook's simulated clusters after ten minutes without activity.
 
-This only happens in a kernel that a Jupyter server started for a notebook. Three things count as activity: a
-heartbeat that a visible page sends every two minutes (see `stage.js`), a running cell, and an action on a cluster.
+Suspending a cluster stops its processes until the cluster is used again. This only happens in a kernel that a Jupyter
+server started for a notebook. Three things count as activity:
+
+- a heartbeat, which the notebook's page sends every two minutes while it is visible (see `stage.js`)
+- a running cell
+- an action on a cluster
 """
 
 import os

@@ -38,7 +38,10 @@ def devices_of(state: ClusterState, pod: Pod) -> tuple[str, ...]:
 
 
 def resolve_kubelet_name(state: ClusterState, node: str) -> str:
-    """Return the name of a node that has a kubelet, by default the first one. Raises ValueError if it is unknown."""
+    """Return `node`, or the name of the first node with a kubelet if `node` is empty.
+
+    Raises ValueError if there is no such node, or if it has no kubelet.
+    """
     if not state.kubelets or (node and node not in state.kubelets):
         names = ", ".join(state.kubelets) or "none"
         raise ValueError(f"there is no node named {node!r} (existing nodes: {names})")
@@ -73,7 +76,10 @@ TAINT_EFFECTS = ("NoSchedule", "PreferNoSchedule", "NoExecute")
 
 
 def resolve_node_name(state: ClusterState, node: str) -> str:
-    """Return the name of a Node in the API server, by default the first one. Raises ValueError if it is unknown."""
+    """Return `node`, or the name of the first Node object if `node` is empty.
+
+    Raises ValueError if the API server has no such Node.
+    """
     nodes = state.store.nodes
     if not nodes or (node and node not in nodes):
         raise ValueError(f"there is no node named {node!r} (existing nodes: {', '.join(nodes) or 'none'})")

@@ -1,7 +1,8 @@
 """Track a pod's ResourceClaims while the scheduler writes their allocations and reservations to the API server.
 
-An *assumed* pod is one that the scheduler treats as bound, although the API server hasn't confirmed that yet. An
-allocation is *in flight* if its devices have been chosen but not yet written to the API server.
+A claim's *allocation* lists the devices that it got, and a *reservation* lets a particular pod use the claim. An
+allocation is *in flight* if its devices have been chosen but not yet written to the API server. An *assumed* pod is one
+that the scheduler treats as bound, although the API server hasn't confirmed that yet.
 
 Go source: `pkg/scheduler/framework/plugins/dynamicresources/dynamicresources.go: Reserve, Unreserve, PreBind,
 bindClaim`.
@@ -25,9 +26,10 @@ FINALIZER = "resource.kubernetes.io/delete-protection"
 
 @dataclass(frozen=True, slots=True)
 class ClaimBinding:
-    """The claims that must be reserved for an assumed pod, with an allocation for each one that needs it.
+    """The claims that must be reserved for an assumed pod.
 
-    `reserved` becomes true once the API server has responded to the writes.
+    If a claim has no devices yet, its entry in `reservations` also holds the allocation to write. `reserved` becomes
+    true once the API server has responded to the writes.
     """
 
     pod: Pod

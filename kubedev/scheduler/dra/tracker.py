@@ -1,4 +1,7 @@
-"""The scheduler's cache of ResourceClaims, DeviceClasses and ResourceSlices.
+"""The scheduler's cache of the objects that Dynamic Resource Allocation (DRA) uses.
+
+A ResourceSlice lists the devices that a driver offers, a DeviceClass describes a kind of device, and a ResourceClaim
+requests devices for pods.
 
 Go: `pkg/scheduler/framework/plugins/dynamicresources/dra_manager.go`, `pkg/scheduler/util/assumecache`,
 `k8s.io/dynamic-resource-allocation/resourceclaim/resourceclaim.go`.
@@ -40,9 +43,10 @@ class Claims:
         return found
 
     def in_use(self) -> frozenset[DeviceID]:
-        """Return the devices that are allocated or about to be, other than those allocated for admin access.
+        """Return the devices that are allocated or about to be.
 
-        Go: `ListAllAllocatedDevices`.
+        An allocation with `adminAccess`, such as one for monitoring, doesn't count, because other claims can still use
+        that device. Go: `ListAllAllocatedDevices`.
         """
         claims = {**self.claims, **self.assumed, **self.in_flight}
         return frozenset(
@@ -60,8 +64,8 @@ class Claims:
     def seen(self, old: DeviceObject | None, new: DeviceObject | None) -> "Claims":
         """Apply a watch event. `new` is None for a deletion. ResourceClaimTemplates are ignored.
 
-        An assumed claim is kept until the watch event for that version arrives, because events for older versions
-        may arrive first.
+        After the scheduler writes a claim, events for older versions of that claim may still arrive. So the claim stays
+        in `assumed` until an event shows the version that the scheduler wrote, or until the claim is deleted.
         """
         obj = new or old
         if isinstance(obj, ResourceClaim):

@@ -1,4 +1,4 @@
-"""The plugins of the default profile, in order.
+"""The plugins of the default scheduler profile, in order. A profile is a list of plugins with their settings.
 
 PrioritySort and DefaultBinder aren't listed, because the queue does its own sorting, and the scheduler's caller
 does the binding.

@@ -57,9 +57,10 @@ class NodeResourcesBalancedAllocation:
         return requests, Status(Code.SKIP) if skip else SUCCESS
 
     def score(self, state: tuple[int, ...], pod: Pod, node_info: NodeInfo) -> Score:
-        """Return 100 minus the standard deviation of the resources' utilizations, in percent.
+        """Score a node by how evenly its resources would be used if the pod ran there.
 
-        `Score.why` has a Fraction for each resource.
+        The score is `100 * (1 - d)`, where `d` is the standard deviation of the utilizations. For example, 75% of the
+        CPU and 25% of the memory give `d = 0.25` and a score of 75. `Score.why` has a Fraction for each resource.
         """
         why = []
         for (name, _), request in zip(self.resources, state, strict=True):

@@ -1,5 +1,8 @@
 """Run the PostFilter plugins, which try to make room for a pod that fits no node.
 
+A *cycle* is one attempt to schedule one pod. A plugin that makes room on a node, for example by preempting other pods,
+*nominates* that node. The pod's `status.nominatedNodeName` then records where the pod is expected to run.
+
 Go source: `pkg/scheduler/framework/runtime/framework.go: RunPostFilterPlugins`.
 """
 
@@ -56,8 +59,8 @@ class PostFilterResult:
 def run_post_filters(cycle: FailedCycle) -> PostFilterResult | None:
     """Run the PostFilter plugins until one returns a code other than Unschedulable.
 
-    If they all return Unschedulable, the result has all of their reasons, and the last `nominated_node_name` that isn't
-    None. If the profile has no PostFilter plugins, return None.
+    If they all return Unschedulable, the result combines their reasons. Its `nominated_node_name` comes from the last
+    plugin that set that field. If there are no PostFilter plugins, return None.
     """
     combined: PostFilterResult | None = None
     earlier_details: tuple[object, ...] = ()

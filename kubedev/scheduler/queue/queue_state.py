@@ -54,9 +54,15 @@ class QueueState:
     in_flight: tuple[InFlight, ...] = ()
     nominator: Nominator = field(default_factory=Nominator)
     moves: tuple[Move, ...] = ()
-    """A log of the moves since the last call to `without_moves`."""
+    """A log of how pods have moved between the parts of the queue, such as from `backoff` to `active`.
+
+    `without_moves` clears it.
+    """
     asked: tuple[HintResult, ...] = ()
-    """A log of whether each event requeued each waiting pod, and why. `without_moves` clears it too."""
+    """A log of the queue's decisions about cluster events, such as a new node. `without_moves` clears it too.
+
+    Each entry says whether one event requeued one waiting pod, and why.
+    """
     more_profiles: tuple[Framework, ...] = ()
 
     @property

@@ -56,7 +56,7 @@ class Move:
 WAITING_PLACES = (Place.ACTIVE, Place.BACKOFF, Place.UNSCHEDULABLE, Place.GATED)
 """The places that hold a pod between scheduling attempts."""
 ACTIVATION_TARGETS = frozenset({Place.ACTIVE, Place.GATED})
-"""Where a pod can end up when it is sent to the active queue, since a PreEnqueue plugin may block it."""
+"""Where a pod can end up when it is sent to the active queue. It ends up in GATED if a PreEnqueue plugin blocks it."""
 REQUEUE_TARGETS = frozenset({Place.ACTIVE, Place.BACKOFF, Place.GATED})
 """Where a pod can end up when it is requeued."""
 

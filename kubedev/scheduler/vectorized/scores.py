@@ -1,7 +1,7 @@
-"""Vectorized versions of the default score plugins.
+"""Vectorized versions of the default score plugins, which use NumPy to score many nodes at once.
 
-Each scorer returns the raw and normalized scores of the nodes that passed the filters. These nodes are given as
-*rows*, which are their indexes in the `Table`.
+A `Table` holds the cluster's nodes as NumPy columns, with one row for each node. Each scorer takes `rows`, which has
+the row indexes of the nodes that passed the filters. It returns the raw and normalized scores of those nodes.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -36,10 +36,10 @@ Scorer = Callable[[Table, Any, Any, Pod, Ints], Scored | None]
 def requested_and_allocatable(table: Table, name: str, request: int, kind: str) -> tuple[Ints, Ints] | None:
     """Return two columns for a resource: the total requests including the new `request`, and the allocatable amount.
 
-    `kind` chooses between the table's "requested" and "non-zero" columns for CPU and memory. The latter include a
-    default amount for each container that sets no request. Return None if the resource doesn't affect any node's score.
+    `kind` only matters for CPU and memory. If it is "requested", the total is the sum of the actual requests. If it is
+    "non-zero", a container that sets no request counts as requesting a default amount.
 
-    Go: `calculateResourceAllocatableRequest`.
+    Return None if the resource doesn't affect any node's score. Go: `calculateResourceAllocatableRequest`.
     """
     if name in (CPU, MEMORY):
         requested, allocatable = table.columns[f"{kind}/{name}"], table.columns[f"allocatable/{name}"]

@@ -1,7 +1,10 @@
-"""Copy the allowed fields of an object, and anonymize each one.
+"""Copy the allowed fields of a Kubernetes object, and anonymize each one.
 
-The allow-list names a rule for each field. A rule is a function that takes the field's value and returns an
-anonymized copy. The final names can't be chosen until the whole dump has been read, so the copy has a temporary
+The objects come from a *dump*, which is a saved copy of a real cluster's objects. The allow-list in `allow_list.py`
+says which fields to keep, and names a rule for each one. A rule is a function that takes the field's value and returns
+an anonymized copy. A *string rule* is one that takes a single string, such as a node's name.
+
+The replacement names can't be chosen until the whole dump has been read. Until then, the copy has a temporary
 placeholder, such as `~17~`, in place of each private string.
 """
 
@@ -120,7 +123,7 @@ class Copier:
             except WrongValueError as error:
                 error.path.insert(0, field)
                 raise
-            # the cache can't hash a list or a dict, so one was found where a string belongs
+            # This means that a field has a list or a dict instead of a string, because `CachedRule` can't hash those.
             except TypeError:
                 wrong_type = WrongValueError("a string")
                 wrong_type.path.append(field)

@@ -1,6 +1,10 @@
 """The fake kubelet of `kubedev check-plugin`. It registers plugins as a real kubelet does, and restarts on demand.
 
-It only reports what happens, as events. The checks in `kubedev.deviceplugin.checks` decide whether the plugin passes.
+A device plugin can register in two ways. It can call Register on kubelet.sock. Or it can create a socket in the
+plugins_registry directory, where the kubelet finds it and calls GetInfo on it.
+
+The fake kubelet only reports what happens, as events. The checks in `kubedev.deviceplugin.checks` decide whether the
+plugin passes.
 """
 
 import os
@@ -247,7 +251,7 @@ class FakeKubelet:
 
 
 def _publish_by_link(temp_path: str, path: str) -> None:
-    """Publish the socket with a hard link, which a file watcher sees as a creation."""
+    """Put the socket at `path` with a hard link, so that a plugin that watches the directory sees a "create" event."""
     remove_sockets(os.path.dirname(path), temp_path)
     try:
         os.link(temp_path, path)
@@ -258,6 +262,6 @@ def _publish_by_link(temp_path: str, path: str) -> None:
 
 
 def _publish_by_rename(temp_path: str, path: str) -> None:
-    """Publish the socket by renaming it, which a file watcher sees as a move."""
+    """Put the socket at `path` by renaming it, so that a plugin that watches the directory sees a "move" event."""
     remove_sockets(os.path.dirname(path), temp_path)
     os.rename(temp_path, path)

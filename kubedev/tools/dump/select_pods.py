@@ -1,4 +1,7 @@
-"""Choose the pods to explain: one pod by name, the pods in manifests, or all pods that are Pending or were rejected.
+"""Choose the pods that a command such as `kubedev why` reports on.
+
+The user can choose one pod by name, the pods in some manifests, or all pods that are waiting for a node or were
+rejected by one. Existing pods come from a *dump*, which is a saved copy of a cluster's objects.
 
 Pods that differ only in name, such as replicas, are grouped so that they are explained only once.
 """
@@ -27,7 +30,7 @@ __all__ = [
 ]
 
 RECENT_GROUPS = 20
-"""Each pod is compared with only this many of the latest groups, which keeps grouping fast.
+"""How many groups to search for a pod's match. Only the newest groups are searched, which keeps grouping fast.
 
 That is enough, because identical pods are usually next to each other.
 """
@@ -106,7 +109,8 @@ def all_waiting(dump: Dump) -> list[SelectedPod]:
     for pod in dump.pods.values():
         if (not pod.node_name and pod.phase in ("", "Pending")) or was_rejected(pod.phase, pod.reason):
             owners = tuple((owner.kind, owner.name) for owner in pod.owner_references)
-            # Only a group's first pod is compared with the real scheduler's result, so group by that result too.
+            # The report compares kubedev's result with the real scheduler's, but only for the first pod in a group.
+            # So a pod that the real scheduler has marked as not scheduled can't share a group with an unmarked pod.
             has_recorded_failure = any(
                 (one.type, one.status) == ("PodScheduled", "False") for one in pod.conditions
             )
@@ -138,8 +142,11 @@ def differ_only_in_name(one: Pod, other: Pod) -> bool:
 
 
 def _without_identity(pod: Pod) -> Pod:
-    # Each new pod gets its own copy of a claim template, so ignore the names of those claims.
-    """Return the pod without the fields that differ between replicas, so that it can be compared."""
+    """Return the pod without the fields that differ between replicas, so that it can be compared.
+
+    A pod that has no phase hasn't been created yet. Each such pod gets its own ResourceClaims from its
+    ResourceClaimTemplates, so the names of those claims are removed too.
+    """
     statuses = pod.resource_claim_statuses if pod.phase else dict.fromkeys(pod.resource_claim_statuses)
     return replace(
         pod,

@@ -1,4 +1,8 @@
-"""Recognize common situations that the scheduler's message doesn't reveal, such as a stuck rolling update."""
+"""Recognize common situations that the scheduler's message doesn't reveal, such as a stuck rolling update.
+
+`kubedev why` works on a *dump*, which is a saved copy of a cluster's objects. In this module, `view` is the scheduler's
+view of that cluster, and `groups` has the nodes that can't run the pod, grouped by the reason.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,7 @@
 """Point out resource amounts that are too large for the scheduler's 64-bit integers.
 
-kubedev overflows in the same way as Kubernetes, so a request for 50E of memory counts as 0. The verdict is still what
-the real scheduler would decide, but the numbers in the report make no sense without an explanation.
+kubedev overflows in the same way as Kubernetes, so a request for 50E of memory counts as 0. `kubedev why` therefore
+reaches the same decision as the real scheduler, but the numbers that it prints make no sense without an explanation.
 """
 
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,10 @@
 """Format the report of `kubedev why` as text.
 
-The input is the JSON form of the report, which `report` builds and labs/docs/why-json.md describes. Its keys are a
-public format, so they can't be renamed. These are the least obvious:
+The report explains why pods aren't running, based on a *dump*, which is a saved copy of a cluster's objects. A *remedy*
+is a set of changes that would make a pod fit.
+
+The input is the JSON form of the report, which the `report` module builds and labs/docs/why-json.md describes. Its keys
+are a public format, so they can't be renamed. These are the least obvious:
 
 - `same`: the pods that are identical to this one
 - `sums`: a node's resource shortages

@@ -1,7 +1,10 @@
 """The allocation diagram, which shows how the kubelet narrows a node's devices down to the ones that it allocates.
 
-Each set of devices in `devices_to_allocate`, such as the healthy ones, is drawn as a vertical stack. Each device
-is a band (ribbon) that runs from left to right through the sets that contain it.
+The kubelet's `devices_to_allocate` function builds a series of device sets, such as "Healthy" and "Available". Each set
+is drawn as a vertical stack. Each device is a band (ribbon) that runs from left to right through the sets that contain
+it. That list of sets is the device's *route*.
+
+The kubelet then picks devices in *steps*. For example, one step takes the devices that the plugin prefers.
 """
 
 from collections.abc import Mapping

@@ -31,7 +31,7 @@ class ContainerCPUs:
 
 
 def read_cpusets(kubelet: KubeletState) -> list[ContainerCPUs]:
-    """Return the app containers and sidecars of the node's active pods."""
+    """Return the cpuset of each app container and sidecar in the node's active pods."""
     found = []
     for uid, record in kubelet.pods.items():
         pod = record.pod
@@ -75,7 +75,7 @@ def draw_cpusets(
     """Draw one row of CPUs per container, and highlight the containers of the pod `pod_uid`.
 
     If the machine is small, its hardware is drawn too. If `narrow` is true, the hardware is left out and the diagram is
-    narrow enough to go next to a question.
+    narrow enough to fit beside a quiz question in a lab.
     """
     rows = sorted(read_cpusets(kubelet), key=lambda row: (row.pod_uid != pod_uid, not row.exclusive))
     cores, hardware = _cores(kubelet), read_hardware(kubelet, pod_uid)

@@ -100,10 +100,11 @@ def spread(count: int, start: float, end: float, max_step: float | None = None) 
 
 
 def layers_of(graph: "nx.Graph[Any]") -> list[list[Hashable]]:
-    """Group a graph's nodes into layers.
+    """Group a graph's nodes into layers. A layer is one column or row of the drawing.
 
     If every node has a `layer` attribute, group by that, and keep the nodes in the order in which they were added.
-    Otherwise, derive the layers from the edges, and sort each node close to its neighbors in earlier layers.
+    Otherwise, derive the layers from the edges. Each layer is then sorted so that its nodes are drawn near their
+    neighbors in the earlier layers.
     """
     import networkx as nx
 

@@ -1,4 +1,7 @@
-"""Build the HTML for a lab's interactive cards, such as its questions. The cards work with or without a kernel."""
+"""Build the HTML for a lab's interactive cards. A card is a box that holds something like a quiz question.
+
+The cards work whether or not a Jupyter kernel is running.
+"""
 
 from functools import cache
 from html import escape

@@ -1,4 +1,5 @@
 """The path diagram, which follows a pod from the API server to its device.
 
-It is shown by `Lab`, the class that notebooks of earlier releases use. `scene.py` extracts its data from a cluster.
+`Lab` shows this diagram. `Lab` is the cluster class that the notebooks of earlier kubedev releases use. `scene.py`
+reads a cluster's state and collects the data that the diagram needs.
 """

@@ -1,8 +1,11 @@
 """Draw a pod's path from the API server to its device, as a pure function of a `PathState`.
 
-The control plane is at the top, and the active node is below it. The pods and the message log are on the right,
-or at the bottom in a narrow layout. Each step shows one message between two components, which are called its
-parties. The message is animated, and both parties are highlighted. The party "store" is the API server.
+The control plane is at the top, and the selected node is below it. The pods and the message log are on the right,
+or at the bottom in a narrow layout.
+
+The user steps through the cluster's messages one at a time. The two components that send and receive a message are
+called its *parties*. The current message is animated, and both parties are highlighted. The party "store" is the API
+server, and the party "you" is the user.
 """
 
 from functools import lru_cache
@@ -127,7 +130,7 @@ def _component_card(
     party: str, text: str, controls: PathControls | None, highlighted: bool, decision: MessageView | None
 ) -> Card:
     line: Part = Label(text, "muted")
-    # Keep the controls visible even while the current message is the user's own action.
+    # The user's card shows its controls, if there are any, even when it has a message that it could show instead.
     if party == "you" and controls is not None:
         line = _user_controls(controls)
     elif decision is not None:

@@ -1,4 +1,7 @@
-"""Container runtimes, which run `container_program` as a real process or simulate it in memory."""
+"""Two container runtimes: one runs each container as a real process, and the other simulates it in memory.
+
+Neither uses the container's image. Every container runs the same small stand-in program, `container_program`.
+"""
 
 import subprocess
 import sys
@@ -87,8 +90,8 @@ class ProcessRuntime:
                 stderr=subprocess.STDOUT,
                 encoding="utf-8",
                 errors="backslashreplace",
-                # Only the parent should get Ctrl-C or signals from an exiting Jupyter kernel, which would otherwise
-                # kill the container and trigger a restart.
+                # Use a new session, so that Ctrl-C and the signals from an exiting Jupyter kernel reach only the
+                # parent. Otherwise, they would kill the container, and the kubelet would restart it.
                 start_new_session=True,
             )
         except OSError as error:  # For example, the environment is too large.

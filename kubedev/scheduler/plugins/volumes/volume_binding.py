@@ -1,7 +1,8 @@
-"""The VolumeBinding plugin, which places a pod where it can use its bound volumes and get the ones it still needs.
+"""The VolumeBinding plugin, which only allows the nodes where all of a pod's PersistentVolumeClaims can be satisfied.
 
-Claims whose StorageClass uses WaitForFirstConsumer are bound when the pod is scheduled. For each node, the filter
-works out which existing volumes those claims would get, and which volumes would have to be provisioned.
+If a claim is already bound to a volume, the node must be able to use that volume. An unbound claim whose StorageClass
+uses WaitForFirstConsumer is bound when the pod is scheduled. For each node, the filter works out which existing volumes
+those claims would get, and which volumes would have to be provisioned.
 
 Go source: `pkg/scheduler/framework/plugins/volumebinding/{volume_binding,binder}.go`.
 """
@@ -93,7 +94,10 @@ class VolumeBinding:
         return claims, SUCCESS, None
 
     def filter(self, state: PodVolumeClaims, pod: Pod, node_info: NodeInfo) -> Status:
-        """Filter out the node unless every claim can have a volume there. `Status.why` has the PodVolumes."""
+        """Filter out the node unless every claim can have a volume there.
+
+        If the node is filtered out, `Status.why` holds the `PodVolumes` that explains it.
+        """
         try:
             found = find_pod_volumes(state, node_info.node, self.gates)
         except ValueError as error:

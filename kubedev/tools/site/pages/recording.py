@@ -17,7 +17,10 @@ _PARALLEL_KERNELS = 2
 
 
 def run_labs(notebooks: Sequence[Path], *, student: bool) -> Iterator[tuple[NotebookNode, str]]:
-    """Yield each notebook with its outputs, and the HTML of its deck. Raises SiteError if a lab fails."""
+    """Run the notebooks, and yield a pair for each one: the notebook with its outputs, and the HTML of its slides.
+
+    If `student` is true, the slides have no speaker notes. Raises SiteError if a lab fails.
+    """
     with ThreadPoolExecutor(_PARALLEL_KERNELS) as pool:
         yield from pool.map(lambda notebook: _run_lab(notebook, student=student), notebooks)
 

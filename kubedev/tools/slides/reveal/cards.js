@@ -4,7 +4,10 @@
 const CARD_AREA = { width: 1232, height: 636 }; // leaves room for the slide number
 const CARD_WIDTHS = [680, 760, 860, 960, 1060, 1160, 1300, 1500, 1800];
 
-/** Fit a card to its slide. A tour keeps its first step, and the other steps are returned as blocks of their own. */
+/**
+ * Fit a card to its slide. `block` is the element that wraps the card.
+ * If the card is a tour, `block` keeps only the first step, and this returns a copy of `block` for each later step.
+ */
 function layOutCard(block) {
   const card = block.querySelector(".kdl");
   for (const handler of ["onclick", "onkeydown"]) card.removeAttribute(handler);

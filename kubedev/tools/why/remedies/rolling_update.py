@@ -1,4 +1,8 @@
-"""Recognize a rolling update whose new pod needs the room that an old pod occupies."""
+"""Recognize a rolling update that is stuck because the new pod can't fit until an old pod is removed.
+
+`kubedev why` works on a *dump*, which is a saved copy of a cluster's objects. In this module, `view` is the scheduler's
+view of that cluster.
+"""
 
 import json
 from collections.abc import Iterator

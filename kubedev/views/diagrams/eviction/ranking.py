@@ -1,4 +1,11 @@
-"""Draw the order in which the kubelet evicts pods under memory pressure, and the rules that determine that order."""
+"""Draw the order in which the kubelet evicts pods under memory pressure, and the rules that determine that order.
+
+There are three rules, and each one only breaks the ties of the rule before it:
+
+1. Pods that use more memory than they requested go first.
+2. Pods with a lower priority go first.
+3. Pods with a larger value of usage minus request go first.
+"""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
@@ -29,7 +36,10 @@ _REASONS = {
 
 
 def draw_ranking(ranking: Ranking, title: str = "") -> Diagram:
-    """Draw a ranking, which must have at least one pod. An arrow marks the rule that puts each pod before the next."""
+    """Draw a ranking, which must have at least one pod.
+
+    Each pod has a row, and each rule has a column. An arrow between two rows marks the rule that decided their order.
+    """
     shown, canvas = ranking.ranked[:_MAX_ROWS], Canvas()
     victim = next((ranked_pod for ranked_pod in ranking.ranked if not is_critical_pod(ranked_pod.pod)), None)
     canvas.text(14, 12, "Eviction order", bold=True)
@@ -84,7 +94,7 @@ def draw_ranking(ranking: Ranking, title: str = "") -> Diagram:
 def draw_pod_memory(pods: Sequence[Ranked], title: str, *, numbered: bool = False) -> Diagram:
     """Draw a few pods' requests, usage and priorities, in the given order.
 
-    The diagram is narrow enough to go next to a question.
+    The diagram is narrow enough to fit beside a quiz question in a lab.
     """
     canvas, left = Canvas(496), 42 if numbered else 14
     for index, ranked_pod in enumerate(pods):

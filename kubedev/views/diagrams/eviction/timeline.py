@@ -1,4 +1,8 @@
-"""Draw a node's available memory over time, with the eviction thresholds and what the kubelet did."""
+"""Draw a node's available memory over time, with the eviction thresholds and what the kubelet did.
+
+Every ten seconds, the kubelet compares the available memory with the thresholds and decides whether to evict a pod.
+Each of those comparisons is called an *eviction check*.
+"""
 
 import math
 from collections.abc import Callable, Sequence
