@@ -1,7 +1,8 @@
 """The messages of the v1 PodResources API, which monitoring agents use to ask a kubelet what its pods were given.
 
-The names and fields follow `k8s.io/kubelet/pkg/apis/podresources/v1/api.proto`, except that a topology is a tuple of
-NUMA node IDs. Only the `wire` package converts them to protobuf.
+The names and fields follow `k8s.io/kubelet/pkg/apis/podresources/v1/api.proto`, except that `numa_nodes`, a tuple of
+NUMA node IDs, replaces the `topology` field. They are plain dataclasses. Only `kubedev.wire`, the package that does
+the I/O, converts them to protobuf.
 """
 
 from dataclasses import dataclass

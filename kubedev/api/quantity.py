@@ -36,7 +36,7 @@ MAX_LENGTH = 10_000
 WRAPPING_SHIFTS = (1, 2, 3, 6, 9)
 """The exponents n for which multiplying by 10^n wraps around on overflow.
 
-For others, Go's `positiveScaleInt64` gives 0.
+For any other exponent, an overflow gives 0. Go: `positiveScaleInt64`.
 """
 
 QUANTITY = re.compile(r"([+-]?)0*([0-9]*)(?:\.([0-9]*))?([eEinumkKMGTP]*[-+]?[0-9]*)", re.ASCII)
@@ -254,7 +254,7 @@ class Quantity:
         text, exponent = format_all_digits(number * power_of_ten(exponent % 3)), exponent - exponent % 3
         if self.format is Format.DECIMAL_EXPONENT:
             return f"{text}e{exponent}" if exponent else text
-        return f"{text}{DECIMAL_NAMES.get(exponent, '')}"  # Go drops exponents larger than E
+        return f"{text}{DECIMAL_NAMES.get(exponent, '')}"  # Go prints no suffix beyond E (10^18)
 
     def _is_binary(self) -> bool:
         """Return whether a binary suffix can be used. That takes a whole number whose magnitude is at least 1024."""
@@ -280,8 +280,8 @@ class Quantity:
     def _plus(self, other: "Quantity", narrow: int, mantissa: int) -> "Quantity":
         """Return the sum of this quantity and `mantissa * 10**other.exponent`.
 
-        `narrow` is the same mantissa as Go's int64 arithmetic computes it, and is used if the sum fits in an int64.
-        The two differ only when negating a number overflows.
+        `narrow` is `mantissa` wrapped to an int64, as Go would compute it. It is used if the sum fits in an int64. The
+        two differ only in a subtraction, when negating the other quantity's mantissa overflows.
         """
         format = self.format if self.mantissa else other.format
         exponent = min(self.exponent, other.exponent)

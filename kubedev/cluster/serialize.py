@@ -1,7 +1,7 @@
 """Convert the simulator's values to JSON and back.
 
-A class is written under its name in `stored_types.py`, never under its module path. Reading a file can therefore
-create only the classes in that table.
+The JSON identifies a class by the name that the table in `stored_types.py` gives it, never by its module path. Reading
+a file can therefore create only the classes in that table.
 """
 
 import dataclasses
@@ -20,7 +20,7 @@ from kubedev.scheduler.queue.active import ActiveQueue
 __all__ = ["decode", "encode", "field_names", "stored_class"]
 
 _NAMES = {location: name for name, location in STORED_TYPES.items()}
-# For a field that is declared with one of these types, the types of value that a file may give it.
+# Maps a field's declared type to the types that we accept for its value when we read a file.
 _PLAIN_TYPES: dict[object, tuple[type, ...]] = {str: (str,), int: (int, float), float: (int, float)}
 
 

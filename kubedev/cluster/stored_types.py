@@ -1,7 +1,7 @@
-"""The classes that an exported run can contain.
+"""The classes that can appear in the JSON file that `Cluster.export` writes.
 
-To add a class, add a line. If a class moves or is renamed, change only the right side of its line: the name on the
-left is part of the file format.
+To add a class, add a line. If a class moves or is renamed, change only the right side of its line, because the name on
+the left is part of the file format.
 """
 
 __all__ = ["STORED_TYPES"]
@@ -359,4 +359,4 @@ STORED_TYPES: dict[str, str] = {
     "Code": "scheduler.status:Code",
     "Status": "scheduler.status:Status",
 }
-"""Name in a file -> `module:Class`, where the module is relative to `kubedev`."""
+"""Maps the name that files use for a class to its location, as `module:Class`. The module is relative to `kubedev`."""

@@ -25,8 +25,9 @@ Phase = Literal["absent", "dialing", "asking options", "connected", "superseded"
 # the labs draw their diagram from this table.
 #
 # A connection is "superseded" once a newer one has replaced it. It is "dead unnoticed" if its ListAndWatch stream has
-# ended but the kubelet still treats it as connected. With the switch FIX_SUPERSEDED_CONNECTION, device lists from a
-# "superseded" connection are ignored, and "dead unnoticed" is never reached.
+# ended but the kubelet still treats it as connected. That is a Kubernetes bug, and users can turn on a fix for it
+# (FIX_SUPERSEDED_CONNECTION in `kubedev.api.switches`). With the fix, device lists from a "superseded" connection are
+# ignored, and "dead unnoticed" is never reached.
 PLUGIN_PHASES: Mapping[tuple[Phase, str], Phase] = {
     ("absent", "Register"): "dialing",
     ("absent", "kubelet restarts"): "stopped",
@@ -98,9 +99,10 @@ def call_plugin(
     response_type: type[A],
     timeout: float | None = None,
 ) -> Conversation[S, A | str]:
-    """Call the plugin, and return its response or an error message.
+    """Call the plugin, and return the caller's state with the plugin's response or an error message.
 
-    This is a `Conversation`, which is a generator that yields the call and receives the response. If the
+    This function does no I/O. It is a generator (a `Conversation`) that yields `(state, call)`. The code that runs it
+    makes the call and sends back `(state, response)`, because the state may have changed during the call. If the
     plugin has stopped, the result is an error message and no call is made.
 
     Go: `endpoint.go: allocate, getPreferredAllocation, preStartContainer`.

@@ -84,9 +84,10 @@ class StreamEnded:
 
 @dataclass(frozen=True, slots=True)
 class StreamDiscarded:
-    """A newer connection replaced `client`, so the caller stopped reading its stream. No `StreamEnded` will follow.
+    """A newer connection replaced `client`, so nothing reads its stream anymore. No `StreamEnded` will follow.
 
-    A real kubelet has no such event. Unlike `StreamEnded`, this event doesn't disconnect the resource's current plugin.
+    A real kubelet has no such event. We can't use `StreamEnded` here, because that event would make the kubelet
+    disconnect the plugin that now serves the resource.
     """
 
     client: int
@@ -124,7 +125,7 @@ class PodDeleted:
 
 @dataclass(frozen=True, slots=True)
 class PodRemoved:
-    """A pod is gone from the API server. It becomes inactive immediately, before its containers have stopped."""
+    """A pod is gone from the API server. It gives up its devices immediately, before its containers have stopped."""
 
     uid: str
 
@@ -145,9 +146,10 @@ class NodeStatusDue:
 
 @dataclass(frozen=True, slots=True)
 class StatsCollected:
-    """New usage statistics are ready for an eviction check, which runs every ten seconds.
+    """New usage statistics are ready. Every ten seconds, the kubelet uses them to decide whether to evict a pod.
 
-    `summary` is the current usage. `after_reclaim` is the usage if dead containers and unused images were removed.
+    `summary` is the current usage. `after_reclaim` is what the usage would be after deleting dead containers and
+    unused images.
     """
 
     summary: Summary

@@ -10,7 +10,7 @@ __all__ = ["NeedsGrpcError"]
 
 
 class NeedsGrpcError(Exception):
-    """Raised when a feature needs real sockets or processes, but the cluster runs in memory.
+    """Raised when a feature needs real sockets or processes, but the cluster only simulates them in memory.
 
     `what` names the feature. In a notebook, the cell prints the message without a traceback and doesn't count as
     failed.

@@ -1,8 +1,11 @@
 """The interactive diagram that `Cluster.show` returns.
 
-It draws steps of the cluster's history, and sends each drawing (a frame) to the browser page. It also turns the user's
-clicks into actions on the cluster. An action on an earlier frame forks the cluster's history at that step, while the
-original simulation (the live run) continues. See `kubedev.lab.run.branches`.
+A cluster keeps a history of its states, and a *step* is an index into that history. The diagram draws some of these
+steps. It sends each drawing, called a *frame*, to the *page*, which is the notebook in the user's browser.
+
+The diagram also turns the user's clicks into actions on the cluster. If the user acts on an earlier frame, the cluster
+is first *rewound* to that step. The action then starts a *fork*, which is a new branch of the history. The original
+simulation, called the *live run*, continues in the meantime. See `kubedev.lab.run.branches`.
 
 In this module, `lab` is always the cluster.
 """
@@ -44,8 +47,8 @@ _SKIP_SECONDS = (10, 301)
 class Panel(Stage):
     """A diagram that updates as its cluster changes. Its base class, `Stage`, is the widget that plays the frames.
 
-    If a cluster has several diagrams, only the most recently created or used one is updated.
-    `Cluster.show` describes the arguments.
+    If a cluster has several diagrams, only the most recently created or used one is updated. A `paced` diagram plays
+    new frames one by one, instead of jumping to the newest. `Cluster.show` describes the other arguments.
     """
 
     def __init__(
@@ -119,7 +122,7 @@ class Panel(Stage):
             self.put(len(self.frames), (), mode="closed" if self.lab._shown_as_closed else "paused")
 
     def without_kernel(self, start: int | None = None) -> dict[str, str]:
-        """Return the frames as HTML that works without a kernel.
+        """Return the frames as HTML that works without a running Jupyter kernel, as in a saved notebook.
 
         `start` is the index of the frame to show first. The default is the frame at which this diagram started.
         """
@@ -141,7 +144,8 @@ class Panel(Stage):
     def _steps(self) -> list[int]:
         """Return the history steps to draw, one for each message between components.
 
-        The last message is drawn with the newest state, so that any changes after that message are visible too.
+        The cluster may have changed since the last message. To show those changes, the last frame uses the newest step
+        instead of the step at which that message was sent.
         """
         steps, history = self.lab.message_steps(), self.lab.history
         if len(steps) > 1 and len(history[steps[-1]].state.messages) == len(
@@ -181,6 +185,9 @@ class Panel(Stage):
         """Draw the new frames and send them to the page.
 
         Return False without sending anything if the cluster's history was replaced in the meantime.
+
+        `fields` goes to `Stage.put`, which explains `at`, `begin` and `resume`. `since` is the frame at which the
+        diagram starts, and `ghost` says where the fork left the live run.
         """
         lab, history = self.lab, self.lab.history
         try:

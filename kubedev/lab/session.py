@@ -22,8 +22,8 @@ _open_labs: dict[str, "Lab"] = {}
 class Lab(OldLabMembers):
     """A `Cluster` that is identified by its name, and that also has the method names of earlier releases.
 
-    Creating a lab closes any open lab with the same name. If there is none and four labs are open, it closes the
-    oldest one.
+    Creating a lab closes any open lab with the same name. At most four labs can be open, so creating a fifth one
+    closes the oldest.
     """
 
     def __init__(
@@ -48,7 +48,7 @@ class Lab(OldLabMembers):
         _open_labs[name] = self
 
     def suspend(self) -> None:
-        """Stop the lab's processes until it is used again. A lab in memory keeps running."""
+        """Stop the lab's processes until it is used again. This does nothing if the lab has no real processes."""
         if self.real:
             super().suspend()
 

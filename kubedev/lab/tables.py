@@ -42,8 +42,8 @@ class Rows:
 def listed(title: str, sentence: str, heads: str, rows: Iterable[Sequence[Any]]) -> LivePicture:
     """Return a table as a diagram.
 
-    `sentence` is the caption, and `heads` has the column headings, separated by `|`. A float from 0 to 1 is drawn
-    as a bar.
+    `sentence` is the caption, and `heads` has the column headings, separated by `|`. If a cell's value is a float, it
+    is drawn as a bar, and should be between 0 and 1. Any other value is shown as text.
     """
     entries = [
         ListingRow(tuple(value if isinstance(value, float) else str(value) for value in row)) for row in rows

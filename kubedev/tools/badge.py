@@ -17,14 +17,17 @@ _ADDRESS = re.compile(r"(?:https://github\.com/|git@github\.com:)([\w-]+)/([\w.-
 
 
 def with_address(readme: str, address: str) -> str:
-    """Return the README with two links added below its title: the Binder badge and the website."""
+    """Return the README with two links added below its title: the Binder badge and the website.
+
+    `address` is the repository's GitHub URL.
+    """
     title, _, rest = readme.partition("\n\n")
     rest = re.sub(r"^\[!\[Open lab 00 on Binder\].*\n\n", "", rest, flags=re.M)
     return f"{title}\n\n{badge(address)} {github_pages_link(address)}\n\n{rest}"
 
 
 def with_install_url(text: str, address: str) -> str:
-    """Return the page for plugin authors, with its CI recipe changed to install from this address."""
+    """Return the text of plugin-authors.md, with its example CI job changed to install kubedev from `address`."""
     text, replacements = re.subn(r'"git\+https://github\.com/[^"\s]+"', f'"git+{address}"', text)
     if not replacements:
         raise ValueError(

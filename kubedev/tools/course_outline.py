@@ -21,7 +21,10 @@ PARTS = {
 """Maps the number of a lab to the title of the part of the course that starts with it."""
 FIRST_SECTION_TITLE = "Introduction"
 OPTIONAL_SECTION_TITLE = "Going deeper"
-"""The title of a lab's first optional section. Optional sections don't count toward the lab's stated time."""
+"""The section whose title starts with this is optional, and so are all sections after it.
+
+Optional sections don't count toward the lab's stated time.
+"""
 _WORDS_PER_MINUTE = 150
 _CELL_MINUTES = ((r"\bcheck\w*\(", 5.0), (r"\b(tour|ask|predict|explore)\(", 1.5), ("", 0.5))
 """Pairs of a regular expression and the estimated minutes for a code cell. The first match applies."""
@@ -96,7 +99,10 @@ def read_outline(name: str, notebook: NotebookNode) -> Outline:
 
 
 def _parse_time_line(intro: str) -> dict[str, object]:
-    """Read the time and prerequisites from a line like `*30 minutes. Lab 00 first.*`, which earlier releases used."""
+    """Read the time and prerequisites from a lab's first cell.
+
+    Notebooks from earlier releases have them there, in a line like `*30 minutes. Lab 00 first.*`.
+    """
     line = re.search(r"^\*(\d+) minutes[^.*]*\. ?([^*]*)\*", intro, re.M)
     return {"minutes": int(line[1]), "prerequisites": re.findall(r"\b\d\d\b", line[2])} if line else {}
 

@@ -108,7 +108,8 @@ def _parser() -> Parser:
 def _from_file(location: str) -> Plugin:
     """Load the plugin class from `FILE` or `FILE:NAME`. Raises ValueError unless exactly one class matches.
 
-    A plugin class is defined in the file, has a `resource` attribute, and isn't the base of another candidate.
+    A class matches if it is defined in the file and has a `resource` attribute. Without `NAME`, a class is skipped if
+    another class in the file inherits from it.
     """
     path, _, class_name = location.partition(":")
     try:

@@ -1,6 +1,7 @@
 """The repository's GitHub URL, and the links derived from it.
 
-The URL is called `address` here. It is stored only in pyproject.toml.
+The code calls this URL the repository's *address*. It is read from pyproject.toml, so that it is defined in only one
+place. Some of the links go to Binder (mybinder.org), a service that runs a repository's notebooks in the cloud.
 """
 
 import tomllib

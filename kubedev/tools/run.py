@@ -89,7 +89,8 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _run_all(notebooks: Sequence[Path], jobs: int, progress: Progress) -> Iterator[Outcome]:
     """Run up to `jobs` labs at a time, and yield their outcomes in the order of `notebooks`.
 
-    Labs aren't queued in the thread pool, because a queued lab could start while the signal handler cleans up.
+    A lab is submitted to the thread pool only when a thread is free. If labs waited in the pool's own queue, one could
+    start after Ctrl-C, while the signal handler is cleaning up.
     """
     futures: list[Future[Outcome]] = []
     with private_folder(), ThreadPoolExecutor(jobs) as pool:

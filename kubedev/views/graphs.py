@@ -34,10 +34,14 @@ __all__ = [
 def holdings_graph(state: ClusterState) -> "nx.DiGraph":
     """Return a graph that links pods to containers, containers to devices, and devices to NUMA nodes.
 
-    The kinds of nodes, with their main attributes, are `pod` (phase, node), `container` (role), `device`
-    (resource, node, condition) and `numa node` (node). A container's role is "init", "sidecar" or "app", or
-    "gone" if its pod was deleted. An edge from a container has a `resource`. Free devices are included, and
-    have no incoming edge.
+    Each graph node has one of these kinds. The attribute `node` is always the name of a Kubernetes node.
+
+    - `pod` has the attributes `phase` and `node`.
+    - `container` has a `role`, which is "init", "sidecar" or "app". It is "gone" if the pod was deleted.
+    - `device` has `resource`, `node` and `condition`, which is "healthy", "unhealthy" or "not listed".
+    - `numa node` has `node`.
+
+    An edge from a container has a `resource`. Free devices are included, and have no incoming edge.
     """
     import networkx as nx
 
@@ -112,14 +116,15 @@ def life_cycle_graph(transitions: Mapping[tuple[str, str], str]) -> "nx.MultiDiG
 def allocation_graph(decision: DevicesToAllocate) -> "nx.DiGraph":
     """Return a graph of the sets of devices that the kubelet narrows down during an allocation.
 
-    Each node is a set, with the attributes `layer` and `devices`. An edge joins two sets that overlap, and its
+    Each graph node is a set, with the attributes `layer` and `devices`. An edge joins two sets that overlap, and its
     `devices` attribute has the devices that they share. The layers are:
 
-    0. all
-    1. healthy
-    2. reusable, available
-    3. aligned, unaligned, no_affinity
-    4. taken
+    0. `all`
+    1. `healthy`
+    2. `reusable` (left over from the pod's init containers) and `available` (not in use)
+    3. `aligned` (on the container's NUMA nodes), `unaligned` (on others) and `no_affinity` (the device or the
+       container has no NUMA nodes)
+    4. `taken` (given to the container)
     """
     import networkx as nx
 

@@ -1,6 +1,12 @@
-"""Analyze a CEL expression without evaluating it, to find its depth, its cost, and its unmodeled parts.
+"""Analyze a CEL (Common Expression Language) expression without evaluating it.
 
-A part is unmodeled if Kubernetes supports it but kubedev doesn't.
+This module finds three things:
+
+- The expression's *depth*, which is how deeply it is nested.
+- Its *cost*, which is Kubernetes' estimate of how much work it takes to evaluate.
+- Its *unmodeled* parts, which are the features that Kubernetes supports but kubedev doesn't.
+
+A `node` here is a node of the expression's syntax tree.
 """
 
 from collections.abc import Iterator
@@ -87,8 +93,8 @@ def depth_of(node: Expression) -> int:
 def estimate_cost(node: Expression) -> int:
     """Return a lower bound for Kubernetes' estimate of an expression's cost. Go: `cel-go/checker/cost.go`.
 
-    A variable or a call costs 1, and a list literal costs 10. Literals, comparisons for equality, `&&` and `||`
-    are counted as free. A loop costs its body plus 1 for each item, or plus 3 for `all`.
+    A variable or a call costs 1, and a list literal costs 10. Other literals, `==`, `!=`, `&&` and `||` are counted as
+    free. Each iteration of a loop costs as much as the loop's body, plus 3 for `all` or 1 for any other loop.
     """
     if isinstance(node, Comprehension):
         body = sum(estimate_cost(part) for part in (node.test, node.transform) if part is not None)

@@ -58,7 +58,11 @@ class EvaluationError(ValueError):
 
 
 class CostError(Exception):
-    """An evaluation exceeded Kubernetes' cost limit. `||` and `&&` can ignore other errors, but not this one."""
+    """An evaluation exceeded Kubernetes' cost limit.
+
+    This always stops the evaluation. Other errors may not, because in CEL, `error || true` is true and
+    `error && false` is false.
+    """
 
 
 MAX_COST = 1_000_000

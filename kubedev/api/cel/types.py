@@ -1,4 +1,9 @@
-"""CEL's types, and how Python values map to them. Go: `cel-go/common/types/types.go`, `checker/types.go`."""
+"""The types of the Common Expression Language (CEL), and how Python values map to them.
+
+The type `dyn` is like Python's `Any`. It means that a value's actual type is only known at run time.
+
+Go: `cel-go/common/types/types.go`, `checker/types.go`.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -126,7 +131,10 @@ def has_type(value: Any, wanted: Type) -> bool:
 
 
 def join_types(first: Type, second: Type) -> Type | None:
-    """Return the type that covers both types, or None if they are incompatible."""
+    """Return a type that can hold values of both types, or None if they are incompatible.
+
+    For example, `list(int)` and `list(dyn)` give `list(dyn)`, but `int` and `string` give None.
+    """
     if first.is_dynamic or second.is_dynamic:
         return first if first.is_dynamic else second
     if NULL in (first, second) and {first.name, second.name} & {OPTIONAL.name, QUANTITY.name, SEMVER.name}:

@@ -1,4 +1,6 @@
-"""The parts of a pod's volumes that affect scheduling: claims, and disks that can't be attached to just any node.
+"""The parts of a pod's volumes that affect scheduling.
+
+These are PersistentVolumeClaims, and disks that limit which nodes the pod can run on.
 
 Go source: `k8s.io/api/core/v1/types.go: Volume, VolumeSource`.
 """
@@ -28,7 +30,7 @@ SETTINGS = {
 }
 """The volume sources that affect scheduling, and their settings.
 
-Each setting is written as `name:method`, where `method` is the `Fields` method that reads it.
+Each setting is written as `name:method`. For example, `readOnly:boolean` is read with `fields.boolean("readOnly")`.
 """
 
 

@@ -41,7 +41,11 @@ def build_machine(
     unhealthy: Iterable[str] = (),
     without_topology: Iterable[str] = (),
 ) -> Machine:
-    """Return a machine whose GPUs are spread evenly over its NUMA nodes. The keyword arguments list GPU IDs."""
+    """Return a machine with `nodes` NUMA nodes, and `gpus` GPUs that are spread evenly over them.
+
+    `in_use`, `unhealthy` and `without_topology` list GPU IDs, such as "d0". They name the GPUs that another pod has,
+    that have failed, and that report no NUMA node.
+    """
     distances = {
         node: [LOCAL_DISTANCE if node == other else REMOTE_DISTANCE for other in range(nodes)]
         for node in range(nodes)

@@ -1,7 +1,8 @@
 """Two diagrams of the kubelet's allocation records, which say which container has which device.
 
 One compares the records with what the kubelet reports to monitoring agents. The other shows when the kubelet clears
-`devicesToReuse`, its list of the init containers' devices that later containers in the pod may take.
+`devicesToReuse`. That is where the kubelet keeps track of the devices of a pod's init containers, so that it can give
+them to later containers in the same pod.
 """
 
 from collections.abc import Collection, Sequence

@@ -1,7 +1,8 @@
 """The exercise in which the student writes the generator behind the ListAndWatch stream.
 
 The generator takes the plugin and a function `wait`, which pauses and then returns whether the kubelet is still
-connected. The checks pass in a fake `wait` that changes a card's status instead of pausing.
+connected. The checks pass in a fake `wait`. Instead of pausing, it changes the status of one of the plugin's devices,
+which this lab calls cards.
 """
 
 from collections.abc import Callable, Iterator
@@ -40,8 +41,8 @@ class _NeverStopsError(BaseException):
 class _Recording:
     """A record of one run of the student's generator.
 
-    `waits_before_yields` has one number for each list that was yielded, which is how often `wait` had been called by
-    then. For the correct solution, it's [0, 2, 4].
+    Each time the generator yields a list, the number of calls to `wait` so far is added to `waits_before_yields`. The
+    correct solution gives [0, 2, 4], because it yields at the start and after the second and fourth calls.
     """
 
     waits_before_yields: list[int] = field(default_factory=list)

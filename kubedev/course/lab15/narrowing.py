@@ -52,7 +52,7 @@ class Route:
 
 @dataclass(frozen=True)
 class Narrowing:
-    """The rules of a claim for `count` GPUs, and the route of every device through them."""
+    """How a claim for `count` GPUs narrowed down the devices. `routes` says how far each got through the `rules`."""
 
     count: int
     rules: tuple[Rule, ...]
@@ -71,7 +71,7 @@ def trace_allocation(
     `same_switch` requires the GPUs to share a PCIe switch. If `with_trainer` is true, the pod `trainer` already
     holds one GPU.
     """
-    selectors = {}  # Maps each selector, in the claim's order, to a format string for the property it tests.
+    selectors = {}  # Selector -> format string for the GPU property that it tests, in the claim's order.
     if memory:
         selectors[Rule("Selector", f"memory ≥ {memory}Gi")] = "{0.memory}Gi"
     if model:
@@ -86,7 +86,8 @@ def trace_allocation(
         cluster.apply(pod_with_claim("llm", "gpus"))
         taken, gates = allocated_devices(cluster, "llm"), cluster.state.gates
 
-    # The scheduler keeps only its result, so repeat its search on the state from before the pod existed.
+    # The scheduler doesn't record why it skipped a device, so run its search again. `store` has the cluster's objects
+    # from before the pod was created.
     claims = store.resource_claims.values()
     allocator = Allocator(
         tuple(resource_claim for resource_claim in claims if resource_claim.allocation is None),

@@ -1,5 +1,9 @@
 """Checks of a plugin's startup: serving, registering and reporting its options.
 
+A plugin can register in two ways. It can call Register on kubelet.sock. Or it can create a socket in the kubelet's
+plugins_registry directory, where the kubelet's *plugin watcher* finds it. In that case, the attempt's `watcher` field
+is true.
+
 `CHECKS`, at the end of the file, lists the checks. Each one has a function that examines what was observed while the
 plugin ran (see `observations.py`).
 """

@@ -61,7 +61,9 @@ def delete(client: Client, arguments: Arguments, stdin: str) -> str:
 
 
 def _grace_period(arguments: Arguments) -> int | None:
-    """Return the grace period in seconds, or None to use each pod's own.
+    """Return the grace period in seconds, or None if each pod's own grace period applies.
+
+    Only `--force` gives 0. Without it, `--grace-period=0` means 1 second.
 
     Go: `k8s.io/kubectl/pkg/cmd/delete/delete.go: Complete, Validate`.
     """

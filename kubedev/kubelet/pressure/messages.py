@@ -20,7 +20,7 @@ TERMINATION_BY_KUBELET = "TerminationByKubelet"
 
 @dataclass(frozen=True, slots=True)
 class EvictionEvent:
-    """A warning event. `object` is either `pod NAMESPACE/NAME` or `node`."""
+    """A Kubernetes Event of type Warning. `object` says what it is about, such as "pod default/web" or just "node"."""
 
     object: str
     reason: str

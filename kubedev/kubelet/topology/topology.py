@@ -1,8 +1,11 @@
 """The topology manager, which tries to place a pod's CPUs and devices on the same NUMA nodes.
 
-During admission, each hint provider (such as the CPU manager or the device manager) reports which NUMA nodes
-could satisfy the pod. The topology manager merges these hints, and its policy admits or rejects the result. The
-merged hint is stored as the container's *affinity*. The providers then allocate resources, staying within that
+During admission, each hint provider (such as the CPU manager or the device manager) reports *hints*. A hint is a set of
+NUMA nodes that could satisfy the pod's request. It is normally *preferred* if it uses as few NUMA nodes as the request
+could ever need. The topology manager *merges* the hints, which means that it picks the best set of NUMA nodes for all
+resources together. Its policy then admits or rejects the result.
+
+The merged hint is stored as the container's *affinity*. The providers then allocate resources, staying within that
 affinity if they can.
 
 With the `container` scope, this happens for one container at a time, so earlier containers keep their
@@ -170,7 +173,8 @@ def _single_numa_hints(resource: FilteredHints) -> FilteredHints:
 
     listed = resource.hints
     if isinstance(listed, WideHints):
-        # There are at most 64 single-node masks, so `first` includes all of them.
+        # WideHints stands for more hints than we could list. Its `first` has the 64 smallest, which includes every
+        # single-node hint, because a machine has at most 64 NUMA nodes.
         listed = listed.first
     hints = tuple(filter(fits, listed))
     return FilteredHints(resource.provider, resource.resource, hints, resource.reason)
@@ -232,7 +236,7 @@ class Allocated:
 
 
 class HasAffinities(Protocol):
-    """A state that contains an AffinityStore."""
+    """Any immutable state, such as the kubelet's, that can store each container's affinity."""
 
     def with_affinity(self, pod_uid: str, container: str, hint: TopologyHint) -> Self:
         """Return a copy of the state with the container's affinity set to `hint`."""

@@ -24,7 +24,10 @@ Amount = str | int
 
 
 class ResourceUsageActions(Branches):
-    """Make a node run short of memory, disk space, inodes or process IDs."""
+    """The `Cluster` methods that make a node run short of memory, disk space, inodes or process IDs.
+
+    `Cluster` is built from a chain of base classes. This class is one of them, and so is `Branches`.
+    """
 
     @action
     def set_usage(
@@ -119,6 +122,7 @@ class ResourceUsageActions(Branches):
         Raises:
             ValueError: If the node doesn't exist.
         """
+        # The kubelet stores its latest eviction check in `look`.
         return self.state.kubelets[resolve_kubelet_name(self.state, node)].look
 
     def memory_timeline(self, node: str = "") -> "Diagram":

@@ -1,4 +1,4 @@
-"""The result of `lab.check`, which is displayed as HTML or as plain text."""
+"""The result of `lab.check`, which a student calls to check their work. It is displayed as HTML or as plain text."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -45,7 +45,8 @@ class DetailRow:
 class CheckResult:
     """The result of `lab.check`. It displays itself in a notebook, and `passed` says whether the exercise is solved.
 
-    `cases` says whether each test case passed, and `goals` pairs the text of each goal with whether it is met.
+    Work is checked against either test cases or goals. A test case is one call to the student's function, and `cases`
+    says whether each one passed. A goal is a requirement in words, and `goals` holds (text, whether it is met) pairs.
     `details` describes the one case that is shown in detail.
     """
 
@@ -72,7 +73,8 @@ class CheckResult:
     def _shows_first_hint(self) -> bool:
         """Whether the first hint is visible without a click.
 
-        It is only visible after a real attempt has failed, so that Run All doesn't spoil the exercise.
+        It is visible only after a real attempt has failed. Otherwise, a student who ran all of the notebook's cells
+        would see the hint before trying the exercise.
         """
         return self.status == "failed" and bool(self.hints)
 

@@ -64,7 +64,7 @@ class NodeTree:
         return NodeTree(tuple((name, names) for name, names in remaining if names))
 
     def update(self, old: Node, new: Node) -> "NodeTree":
-        """Return the tree with the node moved, if its zone changed."""
+        """Return a copy with the node moved to its new zone. If its zone hasn't changed, return the same tree."""
         return self if zone_key(old) == zone_key(new) else self.remove(old).add(new)
 
     def names(self) -> tuple[str, ...]:
@@ -74,7 +74,7 @@ class NodeTree:
 
 @lru_cache(maxsize=8)
 def interleave_zones(zones_key: IdentityKey[Zones]) -> tuple[str, ...]:
-    """Interleave the zones' nodes. The result is cached, because every cycle needs it and it rarely changes."""
+    """Interleave the zones' nodes. This is cached, because every scheduling attempt needs it and it rarely changes."""
     zones = zones_key.value
     longest = max((len(names) for _, names in zones), default=0)
     return tuple(names[i] for i in range(longest) for _, names in zones if i < len(names))

@@ -36,7 +36,7 @@ class Configuration:
 
     @property
     def durations(self) -> Durations:
-        """The queue's wait times, with the configured backoff."""
+        """How long pods wait in the scheduling queue. Only the backoff times come from the configuration."""
         initial, longest = self.values["podInitialBackoffSeconds"], self.values["podMaxBackoffSeconds"]
         return Durations(initial, longest)
 

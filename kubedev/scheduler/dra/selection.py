@@ -26,9 +26,11 @@ __all__ = ["RequestData", "find_selector_mismatch", "new_request_data"]
 
 @dataclass(slots=True)
 class RequestData:
-    """A request or subrequest, with what the allocator has worked out about it. Go: `requestData`.
+    """A device request, with what the allocator has worked out about it. Go: `requestData`.
 
-    - `name` is its full name, such as `gpu/large`.
+    It can also be a *subrequest*, which is one of the alternatives in a request's `firstAvailable` list.
+
+    - `name` is its full name, such as `gpu/large` for the subrequest `large` of the request `gpu`.
     - `error_prefix` names the claim and the request in error messages.
     - `count` is the number of devices that it needs.
     - `all_matches` lists the matching devices if the request asks for all of them (`All` mode).
@@ -53,7 +55,10 @@ def new_request_data(
     classes: Mapping[str, DeviceClass],
     gates: Collection[str] = (),
 ) -> RequestData:
-    """Check a request and look up its class. The caller fills in the name and count. Raises AllocationError."""
+    """Validate a request and look up its DeviceClass. Raises AllocationError if either step fails.
+
+    `gates` are the enabled feature gates. The caller has to set `name` and `count` on the result.
+    """
     where = f"claim {claim.key}, request {request.name}"
     for i, selector in enumerate(request.selectors):
         if selector is None:
@@ -89,8 +94,9 @@ def find_selector_mismatch(request_data: RequestData, candidate: PoolDevice) -> 
                 if not selector.matches(view):
                     return SelectorMismatch(name, i, text)
             except UnmodeledError as error:
-                # The selector uses a CEL feature that kubedev doesn't implement. If that was detected at compile
-                # time, the user gets a warning, and we ignore the selector. Otherwise, we give up.
+                # The selector uses a CEL feature that kubedev doesn't implement. If we noticed that at compile time,
+                # the user gets a warning, and we treat the selector as a match. If it only came up during evaluation,
+                # we stop searching for devices.
                 if not selector.unmodeled:
                     raise SearchLimitError(f"a selector of {where} needs {error}") from None
             except LimitError as error:

@@ -24,7 +24,11 @@ Q = TypeVar("Q", bound=QueueState)
 
 
 class QueueOperation(Generic[Q]):
-    """A mutable working copy of the queue for one operation. `result` turns it back into an immutable queue."""
+    """A mutable working copy of the queue for one operation. `result` turns it back into an immutable queue.
+
+    `nominator` tracks the nodes where preemption has made room for waiting pods. `moves` logs each move of a pod, with
+    its *trigger*, which is what caused it. `asked` logs whether each event requeued each waiting pod, and why.
+    """
 
     def __init__(self, before: Q, now: float) -> None:
         self.before, self.now = before, now
@@ -121,7 +125,10 @@ class QueueOperation(Generic[Q]):
             self.in_flight.append(InFlight(event=event, old=old, new=new))
 
     def record_if_in_flight(self, events: Iterable[ClusterEvent], old: Pod | None, new: Pod) -> bool:
-        """Return whether the pod is in flight. If it is, also record the events and any new version of the pod.
+        """Return whether the pod `new` is in flight.
+
+        If it is, record the events, so that `replay_events` can check them if the attempt fails. If `old` is given, the
+        pod was updated, so also replace the queue's copy of it with `new`.
 
         Go: `activeQueue.addEventsIfPodInFlight`.
         """

@@ -43,7 +43,11 @@ class Hint(NamedTuple):
 
 
 HintFunction = Callable[[Pod, Any, Any], Hint]
-"""A hint's arguments are the rejected pod and the changed object's old and new versions, which may be None."""
+"""A function `hint(pod, old, new)`, where `pod` is the rejected pod.
+
+`old` and `new` are the changed object before and after the event. Either may be None, as when an object is created or
+deleted.
+"""
 
 
 def always_requeue(pod: Pod, old: Any, new: Any) -> Hint:
@@ -74,7 +78,7 @@ EVERY_EVENT = tuple(
         "DeviceClass",
     )
 )
-"""The default for a plugin that doesn't register for any events. Go: `UnrollWildCardResource`."""
+"""All events. A plugin that doesn't say which events it cares about gets these. Go: `UnrollWildCardResource`."""
 
 
 class PluginHint(NamedTuple):

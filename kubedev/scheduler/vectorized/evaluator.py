@@ -52,7 +52,10 @@ class NotVectorizableError(Exception):
 
 
 class LazyStates(Mapping[str, Any]):
-    """The plugins' states by name. A state that the vectorized code didn't need is computed on first access."""
+    """The data that each plugin's PreFilter step prepares for its Filter step, by plugin name.
+
+    Data that the vectorized code didn't need is computed on first access.
+    """
 
     def __init__(self, states: Mapping[str, Any]) -> None:
         self.states = states
@@ -69,15 +72,16 @@ class LazyStates(Mapping[str, Any]):
 
 
 class FilterProgress:
-    """The mutable filter results while a cycle is in progress.
+    """The filter results so far for one pod. They are updated in place.
 
     - `statuses` lists the distinct rejection statuses.
     - `rejected` is 0 for a row that has passed so far. A value of n means that the row's status is `statuses[n - 1]`.
-    - `filter_index` has the index of the first vectorized filter that rejected each row, or the number of filters if
-      none did. It is -1 once `record` has set the row's final result.
+    - `filter_index` says, for each row, which vectorized filter rejected it first. If none did, it is the number of
+      filters. `record` sets it to -1 to mark the row's result as final.
 
-    Some filters aren't vectorized. Those that come before a row's `filter_index` still have to run on that row. If one
-    of them rejects it, that status wins.
+    `filter_index` is needed because some filters aren't vectorized and run later, one row at a time. For example, if
+    filter 3 rejected a row, filter 1 may still have to run on it. If filter 1 rejects the row too, its status replaces
+    that of filter 3, because the scheduler reports the first filter that fails.
     """
 
     def __init__(self, rejected: Ints, statuses: Sequence[Status], filter_index: Ints) -> None:
@@ -116,7 +120,10 @@ class VectorizedEvaluator:
     # Filtering
 
     def find(self, start: int) -> tuple[FilterResult, int]:
-        """Filter the nodes, with the same result as `filtering.find_nodes_that_fit_pod`."""
+        """Filter the nodes, with the same result as `filtering.find_nodes_that_fit_pod`.
+
+        `start` is the index of the first node to check. Return the result, and the `start` to use for the next pod.
+        """
         try:
             return self._find(start)
         except NotVectorizableError:
@@ -196,7 +203,10 @@ class VectorizedEvaluator:
         return vectorized(self.table, plugin, state, self.pod)
 
     def _rows_with_nominated_pods(self) -> list[int]:
-        """Return the rows that other pods are nominated to. They may need two filter passes."""
+        """Return the rows of the nodes where preemption has made room for other pods.
+
+        Such a node may have to be filtered twice, with and without those pods, so it is checked on its own.
+        """
         nominations = self.snapshot.nominator.nominations.values()
         rows = (self.table.row_of.get(node) for pod, node in nominations if pod.uid != self.pod.uid)
         return sorted({row for row in rows if row is not None})

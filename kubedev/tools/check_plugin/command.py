@@ -1,4 +1,9 @@
-"""`kubedev check-plugin`: test a device plugin, written in any language, in a terminal or in CI."""
+"""`kubedev check-plugin`: test a device plugin, written in any language, in a terminal or in CI.
+
+The plugin has to find the test kubelet, whose socket is in a temporary directory. The user can arrange that in two
+ways. One is to put a placeholder such as `{dir}` in the plugin's command line. The other is `--isolate`, which gives
+the plugin a private /var/lib/kubelet. With `--running`, the test uses the directory of a plugin that is already up.
+"""
 
 import argparse
 import errno
@@ -73,7 +78,11 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def fill_placeholders(command: Sequence[str], directory: str, registry: str = "") -> list[str]:
-    """Return the command with `{dir}`, `{socket}` and `{registry}` replaced by their paths."""
+    """Return the command with its placeholders replaced by paths.
+
+    `{dir}` is the socket directory, `{socket}` is kubelet.sock in that directory, and `{registry}` is the
+    plugins_registry directory.
+    """
     paths = {"dir": directory, "socket": os.path.join(directory, KUBELET_SOCKET), "registry": registry}
     return [_PLACEHOLDER.sub(lambda match: paths[match[1]], word) for word in command]
 

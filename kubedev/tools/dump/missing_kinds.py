@@ -1,6 +1,9 @@
 """Find the kinds of objects that are needed to schedule a pod but that aren't in the dump.
 
-If a file has no objects of some kind, we can't tell whether the user left the kind out or the cluster has none. To
+A *dump* is a saved copy of a cluster's objects, such as the output of `kubectl get`. A *gap* is something that is
+missing from it.
+
+If a dump has no objects of some kind, we can't tell whether the user left the kind out or the cluster has none. To
 avoid false alarms, a kind is reported only if one of its objects could change the result for this pod.
 """
 
@@ -32,7 +35,8 @@ class Gap(NamedTuple):
 class Inventory:
     """Knows which kinds a dump has, and describes the missing ones that matter for a pod.
 
-    With --live, `kubectl_results` says exactly which lists are incomplete, so an empty list doesn't count as missing.
+    With `kubedev why --live`, kubedev runs kubectl itself, and `kubectl_results` says which kinds it couldn't list
+    completely. There is no need to guess then, so a kind doesn't count as missing just because it has no objects.
     """
 
     def __init__(self, dump: Dump, kubectl_results: Mapping[str, KubectlResult] | None = None) -> None:
@@ -70,7 +74,8 @@ class Inventory:
     def for_pod(self, pod: Pod, fits: bool, is_new: bool = False) -> Iterator[Gap]:
         """Yield the gaps that matter for a pod that has no node.
 
-        `fits` is kubedev's result for the pod. `is_new` means that the pod comes from a manifest, not from the dump.
+        `fits` is whether kubedev found a node for the pod. `is_new` means that the pod comes from a manifest, not from
+        the dump.
         """
         if self._kubectl_results:
             yield from self.find_gaps("Pod", "count what the other pods use")
@@ -148,7 +153,7 @@ class Inventory:
         limit = self._attach_limits.get(driver)
         if limit is None:
             return
-        # The limit can only be exceeded if the driver has more volumes than that in the whole cluster.
+        # No node can exceed the limit unless the driver's volumes in the whole cluster exceed it.
         if self._volume_counts.get(driver, 0) + new_volumes > limit:
             yield from self.find_gaps("VolumeAttachment PersistentVolumeClaim", task)
         elif self._kubectl_results:
@@ -226,7 +231,10 @@ def selects_namespaces(pod: Pod, anti_affinity_only: bool = False) -> bool:
 
 
 def missing_kinds(dump: Dump, pods: Sequence[Pod], answers: Sequence[dict[str, Any]]) -> Iterator[str]:
-    """Yield a sentence for each gap that matters for these pods. `answers` has each pod's entry in the report."""
+    """Yield a sentence for each gap that matters for these pods.
+
+    `answers` has the result that `kubedev why` reports for each pod, as JSON data.
+    """
     inventory = Inventory(dump)
     pending = [pair for pair in zip(pods, answers, strict=True) if pair[1]["state"] in ("pending", "gated")]
     gaps = (gap for pod, answer in pending for gap in inventory.for_pod(pod, answer["scheduled"]))

@@ -28,7 +28,10 @@ _SCRIPT = Path(__file__).with_name("reveal") / "images.js"
 
 
 def save_figures(cells: Sequence[NotebookNode], folder: Path, image_format: Format = "svg") -> list[Path]:
-    """Write an image of every step of every diagram to `folder`, and return the files. The cells must have run."""
+    """Write an image of every diagram to `folder`, and return the files. The cells must have been run.
+
+    A diagram that the reader steps through gets one image for each step.
+    """
     pictures_by_name: dict[str, str | Chart] = {}
     for index, cell in enumerate(cells):
         stem = re.sub(r"[^\w-]", "-", cell.get("id", f"cell-{index + 1}"))
@@ -62,7 +65,7 @@ def bare_svg(figure: Figure) -> str:
     box = re.search(r'viewBox="(\S+ \S+ (\S+) (\S+))"', opening_tag)
     assert box is not None
     attributes = f'xmlns="http://www.w3.org/2000/svg" viewBox="{box[1]}" width="{box[2]}" height="{box[3]}"'
-    if 'class="kd"' in opening_tag:  # a live diagram is styled by classes
+    if 'class="kd"' in opening_tag:  # an interactive diagram gets its styles from CSS classes
         sheet = style_sheet("light").replace(".kd text{", ".kd text:where(:not([fill])){")
         return resolve_colors(f'<svg class="kd" {attributes}><style>{sheet}</style>{content}', "light")
     return resolve_colors(f"<svg {attributes}>{content}", "light")

@@ -55,6 +55,11 @@ def write_pptx(slides: Sequence[Slide], file: Path, *, notes: bool = True) -> Pa
 
 
 def _fill_slide(shapes: Any, slide: Slide, images: Iterator[bytes]) -> None:
+    """Add a slide's content, from top to bottom.
+
+    That is the headline, the sentence below it (`lead`), the diagrams, code or text (`visuals`), and the possible
+    answers to a question (`choices`). `images` supplies the PNG for each diagram or chart, in order.
+    """
     if slide.kind == "title":
         _move(shapes.title, (_LEFT, 150, _WIDTH, 170))
         _set_text(shapes.title, [slide.headline], 60, bold=True)
@@ -126,6 +131,7 @@ def _new_paragraphs(shape: Any, count: int) -> list[Any]:
 
 
 def _add_run(paragraph: Any, text: str, size: float, color: str, *, bold: bool, mono: bool) -> None:
+    """Add text to a paragraph. A *run* is PowerPoint's term for a piece of text that has a single style."""
     run = paragraph.add_run()
     run.text = text
     run.font.size, run.font.bold, run.font.color.rgb = (
@@ -186,7 +192,10 @@ def _paragraphs(html: str) -> list[str]:
 
 
 def _add_prose(shapes: Any, html: str, box: Box) -> None:
-    """Add the image in some HTML to a slide. If there is none, add its table, or else its text."""
+    """Add HTML content to a slide.
+
+    If the HTML has an image, only that image is added. Otherwise, it is added as a table if it has one, or as text.
+    """
     if image := re.search(r'src="data:image/(png|jpeg|svg\+xml);base64,([^"]+)"', html):
         content = base64.b64decode(image[2])
         _add_picture(shapes, render([content.decode()], "png")[0] if "svg" in image[1] else content, box)

@@ -1,7 +1,9 @@
-"""Explain why a pod's ResourceClaims can't be allocated.
+"""Explain why a pod's ResourceClaims can't be allocated. This is part of the report that `kubedev why` prints.
 
 For the request that fails, the explanation says how many devices each obstacle rules out. An obstacle is a
 selector, a constraint, or the fact that a device is already taken.
+
+In this module, `view` is a snapshot of the cluster as the scheduler sees it.
 """
 
 from collections.abc import Iterator, Sequence
@@ -142,7 +144,7 @@ def _dra_plugin(view: SchedulerView, pod: Pod) -> DynamicResources | None:
 
 
 def _claims_holding_devices(claims: Claims, counts: Shortfall) -> tuple[str, ...]:
-    """Return the claims that hold the devices that this request found in use."""
+    """Return the claims that have already been given devices that the failed request could have used."""
     devices_in_use = set(counts.in_use)
     claim_keys = (
         claim.key

@@ -1,4 +1,8 @@
-"""Group nodes by why they were filtered out, and find the node in each group that comes closest to fitting."""
+"""Group nodes by why they were filtered out, and find the node in each group that comes closest to fitting.
+
+The report of `kubedev why` describes these groups. In this module, `decision` is the result of trying to schedule
+one pod, and `view` is a snapshot of the cluster as the scheduler sees it.
+"""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -108,7 +112,8 @@ def group_rejected_nodes(decision: Decision, view: SchedulerView) -> tuple[Group
     for info in view.nodes if statuses else ():
         status = statuses[info.name]
         causes = tuple(cause_of(shortage, info.node) for shortage in shortages_in(status))
-        # Since 1.34 the reason doesn't name the taint, but each taint needs its own fix.
+        # Since Kubernetes 1.34, the scheduler's message doesn't name the taint. We group by the taint itself, because
+        # the user needs a different fix for each one.
         taint = next((why for why in status.why if isinstance(why, Taint)), None)
         members.setdefault((status.plugin, status.reasons, causes, taint), []).append((info, status))
     groups = [build_group(view, decision.pod, *key, nodes) for key, nodes in members.items()]
@@ -171,7 +176,11 @@ def shortages_in(status: Status) -> tuple[InsufficientResource, ...]:
 
 
 def distance_from_fitting(shortages: Iterable[InsufficientResource]) -> float:
-    """Measure how far a node is from fitting, by adding up the missing fraction of each request."""
+    """Measure how far a node is from fitting the pod.
+
+    For each resource that is short, add the fraction of the request that the node can't provide. For example, a pod
+    that requests 4 CPUs on a node with 3 free CPUs gives 0.25.
+    """
     return sum(
         (shortage.requested - shortage.free) / shortage.requested
         for shortage in shortages

@@ -1,6 +1,10 @@
 // The card that asks the reader for a prediction in notebooks of earlier releases (compat/old_views/question.py). Each
 // row is a radio group. The card's state goes from "choose" to "locked" (the answer is final) to "seen" (the result is
-// shown). In a row's result, `said` is the reader's choice and `is` lists the correct choices.
+// shown).
+//
+// Python sends the card's data. Its `words` field has the text of the labels and buttons. Its `seen` field is set once
+// the result is shown, and has a result for each row. There, `said` is the reader's choice and `is` lists the correct
+// choices.
 
 const ICONS = {
   right: '<circle cx="9" cy="9" r="9"/><path d="M5 9.5l3 3 5.5-6.5" class="line"/>',
@@ -26,8 +30,8 @@ const CARD_WIDTH = 688; // the full width of a two-column card, in pixels
 
 /**
  * Return each row's CSS class in a two-column card. A short row takes one column. A long row takes the full width,
- * next to its label if there is room. In a card that has long rows, a short row without a neighbor is treated as
- * long.
+ * next to its label if there is room. If a card has both kinds, a short row also takes the full width when the column
+ * to its right would be empty.
  */
 function rowClasses(rows, labelWidth) {
   const widths = rows.map(([, , choices]) => choices.reduce((sum, text) => sum + Math.max(72, 50 + 9 * text.length) + 8, -8));
@@ -120,7 +124,7 @@ class Card {
       const line = element("div", "kd-then", el);
       const open = element("button", "", line, words.why);
       open.onclick = () => (open.hidden = !this.explain());
-      open.hidden = el.isConnected && !why; // a new card isn't in its cell yet, so it can't look for one
+      open.hidden = el.isConnected && !why; // a new card isn't on the page yet, so assume there is an explanation
       if (why && previousState && previousState !== state && seen.some((row) => !row.right)) why.open = true;
       element("button", "", line, words.again).onclick = () => this.model.send({ lock: false });
     } else this.drawFooter(rows, answers, locked, words);

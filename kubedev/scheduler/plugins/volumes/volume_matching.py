@@ -1,8 +1,9 @@
-"""Choose a PersistentVolume for a claim.
+"""Choose a PersistentVolume for a PersistentVolumeClaim.
 
-A *pre-bound* volume, whose `claimRef` already refers to the claim, wins. Otherwise, the smallest matching volume wins.
+A volume is *pre-bound* if its `claimRef` already refers to the claim. Such a volume is chosen first. If there is
+none, the smallest matching volume is chosen.
 
-The scheduler calls this for a specific node, and the PersistentVolume controller calls it without a node.
+The scheduler looks for a volume that a specific node can use. The PersistentVolume controller has no node in mind.
 
 Go source: `k8s.io/component-helpers/storage/volume/pv_helpers.go: FindMatchingVolume`.
 """
@@ -41,8 +42,11 @@ def find_matching_volume(
 ) -> PersistentVolume | None:
     """Return the best volume for a claim, or None. `excluded` names the volumes that are already taken.
 
-    A pre-bound volume wins regardless of its phase, access modes and labels. If its node affinity doesn't match the
-    node, no other volume is tried. If `node` is None and `delay_binding` is true, only a pre-bound volume can match.
+    A pre-bound volume is chosen regardless of its phase, access modes and labels. If its node affinity doesn't match
+    the node, no other volume is tried.
+
+    `delay_binding` means that the claim shouldn't be bound until its pod has a node (WaitForFirstConsumer). If it is
+    true and `node` is None, only a pre-bound volume can match.
 
     Raises ValueError with Kubernetes' message.
     """

@@ -1,4 +1,7 @@
-"""Keep suggestions safe to follow: quote commands, avoid false node labels, and leave system pods alone."""
+"""Make sure that the fixes that `kubedev why` suggests are safe to follow.
+
+Commands are quoted for the shell, no node gets a label that might be false, and system pods are left alone.
+"""
 
 import re
 import shlex
@@ -23,8 +26,8 @@ HARDWARE_VALUE = re.compile(
 def kubectl_command(command: str, operands: Sequence[str], *flags: str) -> str:
     """Build a kubectl command line for the user to copy.
 
-    Names come from the dump, so they are quoted for the shell. If one starts with a hyphen, the names go after `--`
-    so that kubectl can't mistake it for a flag.
+    The `operands` are names from a file of cluster objects, which we can't trust, so they are quoted for the shell. If
+    one starts with a hyphen, they all go after `--` so that kubectl can't mistake it for a flag.
     """
     if any(operand.startswith("-") for operand in operands):
         return f"kubectl {command} {shlex.join([*flags, '--', *operands])}"
@@ -35,7 +38,8 @@ def can_add_label(pod: Pod, node: Node, key: str, value: str) -> bool:
     """Return whether it is safe to suggest adding this label to the node.
 
     A label such as `team=ml` is safe. A label such as `gpu=a100` isn't, because it would claim something about the
-    hardware that may be false. Overwriting a label or changing the pod's topology domains isn't safe either.
+    hardware that may be false. It also isn't safe to overwrite a label, or to add one that the pod's topology spread
+    constraints use as their `topologyKey`.
     """
     if key in node.labels or qualified_name_problems(key) or label_value_problems(value):
         return False

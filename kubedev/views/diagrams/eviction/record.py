@@ -1,4 +1,8 @@
-"""Read a node's eviction checks from a cluster's history."""
+"""Read a node's eviction checks from a cluster's history.
+
+In an eviction check, the kubelet measures the node's resources and decides whether to evict a pod. It records the
+result as an `EvictionRound`. `EvictionCheck` wraps that record, and picks out the facts about memory.
+"""
 
 from dataclasses import dataclass
 
@@ -100,7 +104,8 @@ class EvictionCheck:
             return None
         (kill,) = self.round.kills
         name = next(item.pod.name for item in ranking.ranked if item.pod.uid == kill.uid)
-        # A hard threshold applies to both the node and the pods' cgroup. If both are crossed, report the node's.
+        # The kubelet checks a hard threshold twice, once for the whole node and once for the cgroup that contains all
+        # pods. If memory is too low in both, report the threshold for the whole node.
         node_thresholds = (
             item for item in self.round.acting if (item.signal, item.hard) == (MEMORY_SIGNAL, threshold.hard)
         )

@@ -28,11 +28,16 @@ def draw_hardware(
     only_node: int | None = None,
     control: str | None = None,
 ) -> Box:
-    """Draw the machine, with the path from the pod's memory to its devices. `width` must be at least 492.
+    """Draw the machine. `width` must be at least 492.
+
+    `hardware` describes the machine from one pod's point of view. The drawing shows the path that this pod's data takes
+    from its memory to its devices.
 
     A machine with one or two NUMA nodes is drawn as circuit boards, and `only_node` can select a single node to show.
-    A larger machine is drawn as compact cards along the interconnect. In an interactive diagram, `control` names the
-    control that a click on a device sets.
+    A larger machine is drawn as compact cards along the interconnect.
+
+    `control` makes the devices clickable. It is the name of one of an interactive diagram's inputs, and clicking a
+    device passes the device's name to that input.
     """
     if len(hardware.nodes) > MAX_DETAILED_NODES:
         return _draw_large_machine(canvas, x, y, width, hardware, control)
@@ -292,7 +297,8 @@ def _draw_without_topology(
 def _device_sizes(components: Sequence[Component]) -> list[float]:
     """Return the sizes to try for the devices' squares, largest first.
 
-    The list includes a size that is large enough to show labels only if all labels fit.
+    The two largest sizes, 28 and 34, leave room for a name inside the square. The list starts with the smaller of
+    those that fits every device's name. If neither does, both are left out.
     """
     needed = max(
         (text_width(component.name, 13, bold=True) for component in components if component.resource != CPU),

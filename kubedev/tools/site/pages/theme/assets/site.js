@@ -1,4 +1,5 @@
-// Runs the landing page's animation, and loads explorers and charts when the reader scrolls near them.
+// Runs the landing page's animation, and loads explorers and charts when the reader scrolls near them. An explorer is a
+// diagram with controls such as sliders.
 
 const SECONDS_PER_STEP = 3.5;
 
@@ -14,6 +15,7 @@ function whenNear(element, load) {
   observer.observe(element);
 }
 
+/** Play the figures in the `tour` element one after another, in a loop. */
 function animate(tour) {
   const steps = [...tour.querySelectorAll("figure")];
   const dots = [...tour.querySelectorAll(".home-dots button")];
@@ -40,7 +42,11 @@ function animate(tour) {
   play(true);
 }
 
-/** Make the controls of an explorer (an interactive diagram) switch between the versions that explorers.py computed. */
+/**
+ * Make an explorer's controls work. The site has no Python, so explorers.py computed each version of the diagram ahead
+ * of time. `cards` has the HTML of each version. `moves[current][control][value]` is the version to show next when the
+ * reader picks that value.
+ */
 async function enableExplorer(explorer) {
   const { cards, moves } = await (await fetch(explorer.dataset.settings)).json();
   let current = 0;
