@@ -54,8 +54,7 @@ _ALL = (
         "A superseded plugin connection",
         "When an old connection closes, the kubelet disconnects the newer one. A device list from the old stream "
         "overwrites the newer list, and a rejected second registration makes the kubelet forget the first.",
-        "The kubelet ignores an old connection's device lists and its closing, and a rejected registration "
-        "changes nothing.",
+        "Nothing changes when an old connection sends a device list or closes, or when a registration is rejected.",
     ),
     Switch(
         FIX_LEAKED_ALLOCATION,
@@ -74,14 +73,15 @@ _ALL = (
     Switch(
         FIX_QUANTITY_OVERFLOW,
         "Quantities that overflow int64",
-        "Sums and milli-units of huge quantities wrap around, so a pod that requests 50E of memory "
-        "can be scheduled.",
+        "Huge quantities wrap around when they are added up or converted to milli-units, so a pod that "
+        "requests 50E of memory can be scheduled.",
         "Nothing overflows, so such a pod never fits.",
     ),
     Switch(
         FIX_FULL_CORES_AFTER_RESTART,
         "Exclusive CPUs with full-pcpus-only after a kubelet restart",
-        "A running pod is admitted like a new one, so it is rejected if fewer whole cores are free than it holds.",
+        "The kubelet checks a running pod as if it were new, so it rejects the pod unless there are enough "
+        "free whole cores for a second copy.",
         "A container keeps the CPUs that it already has.",
     ),
     Switch(

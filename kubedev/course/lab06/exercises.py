@@ -147,7 +147,8 @@ def merge_hints_exercise() -> Exercise:
         describe=describe_hints,
         hints=[
             "Which NUMA nodes suit both resources? Python's `&` operator gives the intersection of two sets.",
-            "Three things must be true of a preferred result. Two are about the flags, and one is about the masks.",
+            "A merged hint is preferred only if three conditions hold. Two are about the hints' `preferred` flags, "
+            "and one is about their masks.",
         ],
         mistakes=[
             Mistake(
@@ -266,7 +267,7 @@ def idle_node() -> Scenario:
                 lambda cluster: (
                     cluster.pod("trainer").phase == "Running" and len(cluster.devices_of("trainer")) == 3
                 ),
-                "The GPUs prefer only {0, 1}. How many CPUs must you request to need two NUMA nodes?",
+                "The only preferred mask for the GPUs is {0, 1}. How many CPUs are too many for one NUMA node?",
             ),
             Goal(
                 "`trainer` requests at least 4 CPUs.", _requests_enough_cpu, "The job needs at least 4 CPUs."
@@ -278,7 +279,8 @@ def idle_node() -> Scenario:
             ),
         ],
         hints=[
-            "Each NUMA node has eight CPUs. The reserved CPU also counts when the kubelet works out the minimum.",
+            "Each NUMA node has eight CPUs. The kubelet counts all eight, even a reserved one, when it works out "
+            "how many NUMA nodes a request needs.",
             "There is a second way. Which containers get no CPU hints at all?",
         ],
         solution=solution,

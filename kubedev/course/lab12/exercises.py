@@ -112,7 +112,7 @@ def eviction_order_exercise() -> Exercise:
             sorted_by(lambda excess, priority, _: (priority, -excess), "Is priority the first rule?"),
             sorted_by(
                 lambda excess, priority, _: (excess > 0, priority, -excess),
-                "`False` sorts before `True`. Which pods does the first value in your key put in front?",
+                "`False` sorts before `True`. Look at the first value in your key. Which pods come first?",
             ),
             sorted_by(
                 lambda excess, priority, _: (excess < 0, priority, -excess),

@@ -89,7 +89,7 @@ def detect_rolling_update(view: SchedulerView, pod: Pod) -> Iterator[Finding]:
         lines = (
             f"The Deployment {deployment_of(view, pod)} is in the middle of a rolling update.",
             f"This pod needs the room that {key_of(old)}, from another revision, occupies on {old.node_name}.",
-            "If maxUnavailable keeps the old pod running until the new one is ready, each waits for the other.",
+            "If maxUnavailable keeps the old pod running until the new one is ready, the update is stuck.",
         )
         yield Finding("rolling update", lines)
 

@@ -124,7 +124,7 @@ class ReportFormatter:
                 and recorded
                 and reasons_in(recorded["message"]) != reasons_in(pod["message"])
             )
-            qualifier = ", but your cluster recorded a different reason than kubedev finds" if differs else ""
+            qualifier = ", but your cluster and kubedev give different reasons" if differs else ""
             yield f"{name} {self.style(verdict, 'bad')}{qualifier}."
             yield from self.format_waiting_pod(pod, report)
 
@@ -296,7 +296,7 @@ class ReportFormatter:
         if rejection["now"] and lacks_room:
             yield "  The node doesn't have room for the pod now."
         elif rejection["now"]:
-            yield f"  The kubelet would reject the pod now with {rejection['now']}"
+            yield f"  The kubelet would reject the pod now, with the reason {rejection['now']}"
         elif rejection["now"] == "":
             yield (
                 "  The pod fits on the node now, but the dump can't show whether its devices and CPUs "

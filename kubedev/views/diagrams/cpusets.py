@@ -100,7 +100,7 @@ def draw_cpusets(
     if partly_owned_cores(kubelet, pod_uid):
         x, y = (4, legend_box.bottom + 14) if narrow else (legend_box.right + 22, legend_box.cy)
         canvas.rect(x, y - 8, 16, 16, stroke="unhealthy", stroke_width=2.4, radius=4)
-        canvas.text(x + 26, y, "a core that the pod only has part of", size=13, color="muted")
+        canvas.text(x + 26, y, "the pod has only part of this core", size=13, color="muted")
 
     default_title, caption = _describe(kubelet, rows, pod_uid)
     if len(rows) > _MAX_ROWS:

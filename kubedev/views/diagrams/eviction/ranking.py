@@ -82,7 +82,7 @@ def draw_ranking(ranking: Ranking, title: str = "") -> Diagram:
     canvas.line((612, bottom - 9), (612, bottom + 10), color="accent", width=3, arrow=True)
     canvas.text(626, bottom, "the rule that puts a pod before the next one", size=13, color="muted")
     if hidden := len(ranking.ranked) - len(shown):
-        canvas.text(14, bottom + 24, f"The table also lists the last {hidden}.", size=13, color="muted")
+        canvas.text(14, bottom + 24, f"The table lists {hidden} more.", size=13, color="muted")
     default_title = (
         f"`{victim.pod.name}` is first in line for eviction" if victim else "Every pod is critical"
     )
