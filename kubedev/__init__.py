@@ -1,7 +1,8 @@
 """kubedev: an interactive course on how Kubernetes manages devices.
 
-The simulator behaves like Kubernetes `KUBERNETES_VERSION` with its default feature gates. Start with `Cluster` to
-experiment, or read `kubedev.core` to see how it works. labs/docs/architecture.md describes the other packages.
+The simulator behaves like the Kubernetes release named in `KUBERNETES_VERSION`, with its default feature gates. Start
+with `Cluster` to experiment, or read `kubedev.core` to see how the simulator works. labs/docs/architecture.md describes
+the other packages.
 
 Each public name is imported on first use, so that `import kubedev` stays fast.
 """

@@ -1,7 +1,8 @@
 """Compute a pod's quality of service (QoS) class: Guaranteed, Burstable or BestEffort.
 
 Only CPU and memory amounts above 0 count. Init containers count like any other container, so a single init
-container without limits keeps the pod from being Guaranteed. If the pod has pod-level resources, they alone decide.
+container without limits keeps the pod from being Guaranteed. If the pod sets pod-level resources (`spec.resources`),
+the class depends only on those, and the containers' resources are ignored.
 
 Go source: `pkg/apis/core/v1/helper/qos/qos.go`.
 """

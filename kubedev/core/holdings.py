@@ -1,6 +1,8 @@
-"""List which container holds which device, as flat rows for tables, checks and graphs.
+"""List which container holds which device.
 
-The rows come from the device manager's allocation records, which are nested by pod, container and resource.
+The kubelet's device manager keeps an *allocation record* for each container and resource, which lists the devices that
+the container got. The records are nested by pod, container and resource. This module flattens them into one row per
+device, which is easier to search or to show in a table or graph.
 """
 
 from collections.abc import Iterator

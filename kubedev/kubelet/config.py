@@ -162,7 +162,7 @@ class KubeletConfig:
 
     @property
     def reserves(self) -> bool:
-        """Whether any setting reserves resources. If none does, the node's allocatable is used as given."""
+        """Whether any setting reserves resources. If not, kubedev leaves the node's `status.allocatable` unchanged."""
         amounts = (self.kube_reserved, self.system_reserved, self.reserved_system_cpus, self.eviction_hard)
         return any(amounts)
 
@@ -193,7 +193,7 @@ class KubeletConfig:
         return {resource: reservation.total for resource, reservation in reserved.items()}
 
     def topology(self) -> TopologyManager:
-        """Create the Topology Manager. If its settings are invalid, raise the error that stops a real kubelet."""
+        """Create the Topology Manager. If its settings are invalid, raise the same error as a real kubelet would."""
         options = dict(self.topology_manager_policy_options)
         return TopologyManager.new(
             self.topology_manager_policy,
@@ -204,7 +204,10 @@ class KubeletConfig:
         )
 
     def cpus(self, checkpoint: str | None = None) -> CPUManagerState:
-        """Start the CPU Manager from its checkpoint. Raises CPUManagerError if a real kubelet would fail to start."""
+        """Start the CPU Manager. `checkpoint` is the text of its saved state file, if there is one.
+
+        Raises CPUManagerError if a real kubelet would fail to start.
+        """
         policy = new_cpu_policy(
             self.cpu_manager_policy,
             self.cpus_of_machine,
@@ -217,15 +220,18 @@ class KubeletConfig:
         return cpu_manager.start(policy, checkpoint, switches=self.all_switches)
 
     def memory(self, checkpoint: str | None = None) -> MemoryManagerState:
-        """Start the Memory Manager from its checkpoint. Raises MemoryManagerError if a kubelet would fail to start."""
+        """Start the Memory Manager. `checkpoint` is the text of its saved state file, if there is one.
+
+        Raises MemoryManagerError if a real kubelet would fail to start.
+        """
         policy = new_memory_policy(
             self.memory_manager_policy, self.memory_of_machine, self.reservation(), self.reserved_memory
         )
         return memory_manager.start(policy, checkpoint)
 
 
-# The gates that `featureGates` can enable in versions where they are off by default.
-# That setting can also disable any gate that is on by default.
+# The feature gates that the `featureGates` setting can turn on, in a version where they are off by default.
+# A gate that is on by default can always be turned off, so it doesn't have to be listed here.
 OPT_IN_GATES = frozenset(
     {CLAIMS_GATE, DRA_ADMIN_ACCESS, DRA_PRIORITIZED_LIST, POD_RESOURCES_GET, "ResourceHealthStatus"}
 )

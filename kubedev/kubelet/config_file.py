@@ -183,7 +183,7 @@ FIELDS: Mapping[str, tuple[str, Callable[[Fields, str], Any]]] = {
 
 MERGE_FIELD = "mergeDefaultEvictionSettings"
 
-# Feature gates that the simulated kubelet reads directly.
+# Other feature gates that kubedev simulates, in addition to OPT_IN_GATES and each version's default gates.
 DIRECTLY_READ_GATES = frozenset(
     {
         "CPUManagerPolicyAlphaOptions",
@@ -221,7 +221,7 @@ IGNORED_FIELDS = frozenset(_IGNORED_FIELDS.split())
 # Checks
 
 
-# For each field that has a fixed set of values: what error messages call the value, and the valid choices.
+# The fields that have a fixed set of values. Each maps to (the noun to use in error messages, the valid values).
 FIELD_CHOICES = {
     "topologyManagerPolicy": ("policy", (NONE, BEST_EFFORT, RESTRICTED, SINGLE_NUMA_NODE)),
     "topologyManagerScope": ("scope", ("container", "pod")),

@@ -1,7 +1,7 @@
 """The kubelet's part of Dynamic Resource Allocation (DRA), which passes claimed devices to containers.
 
-The DRA driver is simulated by a plain function instead of a gRPC service. The kubelet can call that function again
-at any time, so it doesn't need a checkpoint to survive a restart.
+The DRA driver is simulated by a plain function instead of a gRPC service. The simulated kubelet doesn't save the
+driver's responses in a checkpoint file, because it can simply call that function again after a restart.
 
 A container's *run options* are the environment variables, mounts, and devices that the runtime starts it with.
 

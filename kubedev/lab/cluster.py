@@ -1,10 +1,10 @@
-"""`Cluster`, the simulated cluster that notebooks and programs drive.
+"""`Cluster`, the simulated cluster that you control from a notebook or a program.
 
-Its methods are grouped by topic into independent mixins in `kubedev.lab.run`. Their shared base class is in
-`kubedev.lab.run.branches`.
+Most of its methods come from mixins in `kubedev.lab.run`, one per topic. The mixins' base class is in `branches.py`.
 
-A cluster records its history as numbered steps. You can rewind it to an earlier step and perform an action there, which
-forks the history. A cluster's live diagram is an interactive widget that updates whenever the cluster changes.
+An *action* is a method that changes the cluster, such as `apply`. A cluster records its history as numbered steps. You
+can rewind it to an earlier step and perform an action there, which forks the history. A cluster's *live diagram* is an
+interactive widget that updates whenever the cluster changes.
 """
 
 from collections.abc import Sequence
@@ -69,8 +69,8 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         cluster.start_plugin("nvidia.com/gpu", devices=4)
         print(cluster.kubectl("get nodes"))
 
-    Each action waits until the cluster has settled, so the next line can read the result. Actions on a closed
-    cluster raise ClusterError. A `with` block closes the cluster when it ends.
+    Each action waits until the cluster has finished reacting, so the next line can read the result. Actions on a
+    closed cluster raise ClusterError. A `with` block closes the cluster when it ends.
 
     Creating a cluster never closes another one. A cluster that hasn't been used for a while suspends its
     processes, and resumes when you use it again.
@@ -82,7 +82,7 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         transport: With "grpc", plugins and containers are real processes, and there can be up to 4 nodes. With
             "memory", no process starts, and there can be up to 5,000 nodes. "auto" picks "grpc" for up to 4
             nodes. In the browser-only version, which has no gRPC, every cluster runs in memory.
-        plugins: With "process", each gRPC plugin runs in its own process. With "thread", it runs in yours.
+        plugins: Whether each gRPC device plugin runs in its own "process", or on a "thread" of the current process.
         config: The configuration of every kubelet, as a KubeletConfig, or as the path or YAML text of a
             KubeletConfiguration. The cluster's `notes` attribute lists the settings that have no effect.
         scheduler: The path or YAML text of a KubeSchedulerConfiguration.
@@ -179,7 +179,7 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         a pod can gain tolerations and lose scheduling gates.
 
         A Node that lists devices gets a matching device plugin, because a kubelet can only allocate devices that
-        a plugin reports. A resource with more than 10,000 devices gets no plugin and is only counted.
+        a plugin reports. A resource with more than 10,000 devices gets no plugin, but the scheduler still counts them.
 
         Applying a KubeSchedulerConfiguration restarts the scheduler, and applying a KubeletConfiguration restarts
         all kubelets.
@@ -262,7 +262,7 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         advance_clock(self, seconds)
 
     def act(self, action: Action) -> Any:
-        """Perform an action that is given as data, as the live diagram's buttons do.
+        """Perform an action that is described by a dict. The live diagram's buttons use this method.
 
         Args:
             action: The name of a method under the key "do", plus the method's arguments. For example,
@@ -321,12 +321,12 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         return self.show(draw, paced=True, since=since, status=status, title=title)
 
     def post(self, *events: e.Event) -> None:
-        """Post events without waiting for their effects, and resume the cluster if it is suspended.
+        """Send events to the simulation, and return without waiting for it to process them.
 
-        If the cluster has been rewound to an earlier step, the history forks there.
+        A suspended cluster resumes. If the cluster has been rewound to an earlier step, the history forks there.
 
         Args:
-            *events: Events from `kubedev.cluster.events`.
+            *events: Simulator inputs from `kubedev.cluster.events`, such as `PodCreated` (not Kubernetes Events).
 
         Raises:
             ClusterError: If the cluster is closed.

@@ -40,7 +40,7 @@ def load(ipython: Any) -> None:
             cluster = _find_cluster(ipython.user_ns, context)
             _warn_if_rewound(cluster, context or DEFAULT_CONTEXT)
             output: str = run(cluster, words, cell or "")
-        except KubectlError as error:  # Labs show failing commands on purpose, so don't stop Run All.
+        except KubectlError as error:  # Don't raise, because labs run failing commands on purpose.
             if error.output:
                 print(error.output.removesuffix("\n"), flush=True)
             print(error, file=sys.stderr, flush=True)
@@ -55,7 +55,11 @@ def load(ipython: Any) -> None:
 
 
 def _warn_if_rewound(cluster: Cluster, name: str) -> None:
-    """Print a warning if the cluster has been rewound to an earlier step, or has continued from an earlier step."""
+    """Print a warning if kubectl won't see the cluster's live state.
+
+    That happens if the user has rewound the cluster to an earlier step of its history, or has started a new branch of
+    the history from such a step.
+    """
     if cluster.mode != "live":
         note = ui_text(f"lab.kubectl.{cluster.mode}", step=cluster.position, name=name)
         print(note, file=sys.stderr, flush=True)

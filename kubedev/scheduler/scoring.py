@@ -33,7 +33,10 @@ class ScoreError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class PluginScores:
-    """One plugin's weight and its scores by node name. `normalized` has the `raw` scores scaled to 0 to 100."""
+    """One plugin's weight, and the scores that it gave, by node name.
+
+    `raw` has the plugin's original scores. `normalized` has the same scores on a scale from 0 to 100.
+    """
 
     plugin: str
     weight: int
@@ -88,9 +91,12 @@ def pre_score(
     context: Context,
     ask: PreScoreRunner = lambda plugin, pod, nodes, context: plugin.pre_score(pod, nodes, context),
 ) -> tuple[dict[str, Any], tuple[str, ...]]:
-    """Run PreScore, and return each plugin's state and the names of the plugins to skip.
+    """Run each plugin's PreScore step, in which it prepares the data that it needs to score nodes.
 
-    The vectorized evaluator passes `ask` to change how each plugin is called. Go: `RunPreScorePlugins`.
+    Return that data by plugin name, and the names of the plugins to skip. `ask` is the function that calls one plugin.
+    The NumPy implementation in `scheduler.vectorized` passes its own.
+
+    Go: `RunPreScorePlugins`.
     """
     states: dict[str, Any] = {}
     skipped: list[str] = []

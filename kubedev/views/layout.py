@@ -1,8 +1,8 @@
-"""Automatic layout for diagrams, which are described as trees of parts.
+"""Automatic layout for diagrams. A diagram is described as a tree of *parts*, such as rows, cards and labels.
 
-Each part is laid out for a given width and then reports its height. No position is set by hand, so parts can't
-overlap or be cut off. Parts that don't fit side by side are stacked. `build_picture` turns a tree into a
-`Picture`, and derives its tables and alt text from the same tree.
+Each part is given a width and reports the height that it needs. No position is set by hand, so parts can't overlap or
+be cut off. Parts that don't fit side by side are stacked. `build_picture` turns a tree into a `Picture`. From the same
+tree, it also builds the alt text, and tables that show the diagram's data as text.
 
     build_picture(title, caption, Column(Grid(Card("web", Label("...")), Card("db", Label("..."))), Legend(...)))
 
@@ -209,7 +209,7 @@ class Grid(Part):
         return stack_blocks(rows, self.gap)
 
     def _with_aligned_cards(self, width: float, columns: int) -> Iterator[Part]:
-        """Yield the parts. If a row has only cards, all with equally many children, align their contents."""
+        """Yield the parts. If a row has only cards with the same number of children, line those children up."""
         for first in range(0, len(self._parts), columns):
             row = self._parts[first : first + columns]
             cards = [part for part in row if isinstance(part, Card)]
@@ -289,9 +289,9 @@ def _fields(part: Part) -> Iterator["Field"]:
 
 
 class Field(Wrapper):
-    """A part of a card whose text also appears in the table of the surrounding `Grid`, in the column `heading`.
+    """A named section of a card. Its text also appears in the surrounding `Grid`'s table, in the column `heading`.
 
-    If `show_heading` is true, the heading is also drawn above the part.
+    If `show_heading` is true, the heading is also drawn above the section.
     """
 
     def __init__(self, heading: str, *parts: Part, show_heading: bool = False) -> None:
@@ -309,7 +309,7 @@ class Card(CachedPart):
     Args:
         look: The style. "panel" draws a plain background, and any `picture.Look` draws a box with a border.
         corner: Parts for the right end of the title line.
-        key: Identifies the card for arrows, and from one step to the next.
+        key: The card's ID. Arrows refer to it, and animations use it to find the card in the next frame.
         name: Replaces the title in the alt text.
         action: The action that a click on the box triggers. A panel ignores it.
     """

@@ -1,8 +1,11 @@
 """Render a diagram as SVG. The output is deterministic, has no IDs or scripts, and uses one small style sheet.
 
-Each of the diagram's shapes (marks, see `picture.py`) becomes a `<g>` fragment. It is drawn around its own origin
-and positioned with a translation, so moving a mark changes only one attribute. `standalone_svg` produces a file,
-such as an image for a README. `inline_svg` produces an element that follows the theme of its page.
+A diagram consists of shapes, which are called *marks* (see `picture.py`). Each mark becomes a `<g>` element. Most marks
+are drawn at (0, 0) and then moved into place with `transform="translate(x y)"`, so moving a mark changes only that
+attribute.
+
+`standalone_svg` produces a file, such as an image for a README. `inline_svg` produces an element that follows the theme
+of its page.
 """
 
 import json
@@ -75,7 +78,7 @@ def translation(mark: Mark) -> str:
 
 
 def fragment(mark: Mark) -> str:
-    """Return the SVG for a mark, drawn around its own origin."""
+    """Return the `<g>` element for a mark, without the translation that moves it into place."""
     match mark:
         case Panel():
             content = _panel(mark)

@@ -1,4 +1,8 @@
-"""The two backends that a cluster can run on: real sockets and processes, or everything in memory."""
+"""The two backends that a cluster can run on. One uses real sockets and processes, and the other runs in memory.
+
+A backend creates the sockets, device plugins and container runtime for each node. The in-memory backend can also
+*adopt* a plugin from a saved cluster state, which means recreating the plugin without making it register again.
+"""
 
 import os
 import time

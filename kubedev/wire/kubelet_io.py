@@ -1,10 +1,14 @@
-"""Performs a kubelet's I/O, over gRPC or in memory.
+"""Perform a kubelet's I/O, over gRPC or in memory.
 
-The kubelet itself is a pure function that returns effects, which are requests for I/O. `KubeletIO` performs them. It
-responds to plugins and to PodResources clients, calls plugins, and reads their ListAndWatch streams.
+The simulated kubelet is a pure function. It takes an *event*, such as "a plugin sent a device list", and returns
+*effects*, which are requests for I/O. `KubeletIO` performs the effects. It responds to device plugins and to
+PodResources clients, calls the plugins, and reads their ListAndWatch streams.
 
-Each outcome is reported as an event through the `post` callback, which can run on any thread. The methods `carry_out`,
-`mark_handled`, `restart` and `close` must all be called from the same thread.
+Each outcome is reported as a new event through the `post` callback, which can run on any thread. The methods
+`carry_out`, `mark_handled`, `restart` and `close` must all be called from the same thread.
+
+A cluster can continue from a *saved state*, for example after the user rewinds it. The streams and Register calls that
+were open in that state then have to be recreated. `resume` and `expect_reply` do that.
 """
 
 import posixpath
@@ -40,12 +44,12 @@ MAX_STREAMS = 128
 MAX_STREAMS_PER_RESOURCE = 8
 MAX_IDLE_CONNECTIONS = 32
 FLOOD_PAUSE_SECONDS = 0.1
-"""The seconds to wait between applying two device lists, when a plugin floods the kubelet with them."""
+"""How long to pause between device lists when a plugin floods the kubelet with them."""
 
 
 @dataclass(frozen=True, slots=True)
 class Stream:
-    """A ListAndWatch stream that is open in a saved cluster state.
+    """A ListAndWatch stream that was open when a cluster's state was saved.
 
     `client` is the kubelet's ID for the connection. `last_devices` is the last device list that the kubelet received
     on the stream. `superseded` is true if a newer plugin has taken over the socket, so the stream is about to end.
@@ -155,10 +159,10 @@ class KubeletIO:
                 )
 
     def resume(self, stream: Stream) -> None:
-        """Reopen a stream that is already open in a saved cluster state.
+        """Recreate a stream that was open when the cluster's state was saved.
 
-        The plugin immediately sends its device list. If the kubelet already has that list, it is ignored. If the list
-        is different or the stream has ended, the event is deferred until `post_deferred_events` is called.
+        The plugin immediately sends its device list, which is ignored if the kubelet already has it. If the list is
+        different or the stream has ended, the kubelet isn't told until `post_deferred_events` is called.
         """
         reopening = True
 
@@ -189,7 +193,10 @@ class KubeletIO:
             self._post(event)
 
     def expect_reply(self, register_id: int, reply: Reply) -> None:
-        """Remember to call `reply` when the kubelet responds to a Register call from a saved cluster state."""
+        """Restore a Register call that was still unanswered when the cluster's state was saved.
+
+        `reply` is called when the kubelet responds.
+        """
         self._replies[register_id] = reply
 
     def _start_stream(self, client_id: int, connection: "_Connection", post: PostEvent) -> None:
@@ -265,7 +272,10 @@ class KubeletIO:
             raise
 
     def _dial(self, socket: str) -> _Connection:
-        """Open a new connection. First close any idle ones to the same socket, and the oldest if too many are idle."""
+        """Open a new connection to a plugin's socket.
+
+        First, close any idle connections to that socket. If too many connections are idle, also close the oldest ones.
+        """
         idle = [c for c in self._connections if c.client_id is None and c not in self._pending_calls.values()]
         for position, connection in enumerate(idle):
             if connection.socket == socket or position < len(idle) - MAX_IDLE_CONNECTIONS:

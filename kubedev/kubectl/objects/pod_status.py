@@ -31,8 +31,8 @@ def pod_status(pod: Pod, state: ClusterState, recording: Recording) -> Json:
     finished = pod.phase in ("Succeeded", "Failed")
     status: Json = {
         "phase": pod.phase or "Pending",
-        # Until a pod finishes, the simulator uses these two fields to record why a container is waiting.
-        # A real pod doesn't have them, so leave them out.
+        # Until a pod finishes, the simulator uses `reason` and `message` to record why a container is waiting.
+        # Kubernetes doesn't use these fields that way, so we show them only for a finished pod.
         "reason": pod.reason if finished else "",
         "message": pod.message if finished else "",
         "nominatedNodeName": "" if pod.node_name else pod.nominated_node_name,

@@ -58,7 +58,7 @@ class ManifestEntry:
     Attributes:
         source: The name of the file, for messages.
         document: The object as JSON.
-        obj: The parsed object. It is None for a configuration file, and for a kind that kubedev doesn't simulate.
+        obj: The parsed object. It is None for a kubelet or scheduler configuration, or a kind that isn't simulated.
         pods: The pods of a workload, or the object itself if it is a pod.
         update: The changes to the existing object, or None if the object has to be created.
         replaces: The existing object that `--force` deletes before it creates the new one.
@@ -148,7 +148,7 @@ def _decode(client: Client, arguments: Arguments, source: str, document: Json) -
     try:
         check_field_types(document)
         if isinstance(parsed := object_type.parse(document), Workload):
-            pod_from_template(parsed, 0)  # a wrong type in the template is a decoding error too
+            pod_from_template(parsed, 0)  # Raises if a field in the pod template has the wrong type.
         obj, *generated = decode_object(document, object_type, client.dra_enabled, client.state.gates)
         warnings = (
             []
@@ -292,7 +292,7 @@ def _create(client: Client, items: Sequence[ManifestEntry], files: Sequence[Mani
         raise KubectlError(f"error: {error}") from None
     about_one_object = re.compile(
         rf"{re.escape(items[0].source)}, document \d+: "
-    )  # Item.warnings already has the notes about individual objects
+    )  # ManifestEntry.warnings already has the notes about individual objects.
     return [note for note in loaded.notes if not about_one_object.match(note)]
 
 

@@ -78,7 +78,10 @@ def _cpu_and_memory(quantities: ResourceList) -> ResourceList:
 
 
 def _unclaimed_memory_share(pod: Pod, requests: ResourceList) -> int:
-    """Subtract the containers' memory requests from the pod-level one, and return each container's share, in bytes."""
+    """Return each container's share of the memory that the pod requests beyond its containers' requests, in bytes.
+
+    For example, if the pod requests 4 GiB and its two containers request 1 GiB each, the share is 1 GiB.
+    """
     if not requests.get(MEMORY):
         return 0
     container_total = (

@@ -1,9 +1,11 @@
-"""Merge the topology hints of all resources into one NUMA affinity for a container or pod.
+"""Merge the topology hints of all resources to choose the NUMA nodes for a container or pod.
 
-A hint has a *mask*, which is a set of NUMA nodes. A *permutation* is a choice of one hint for each resource.
-Merging it keeps the NUMA nodes that all of its masks have in common, so {0, 1} and {1, 2} merge to {1}. The merged
-hint is preferred only if every hint in the permutation is preferred and all masks are equal. The best merged hint
-wins.
+A *hint* says that a set of NUMA nodes, called its *mask*, has enough of one resource. It is *preferred* if the mask is
+as small as the hardware allows (see `hints.py`). The CPU, memory and device managers are the hint *providers*.
+
+A *permutation* is a choice of one hint for each resource. To merge a permutation, we intersect its masks, so {0, 1}
+and {1, 2} merge to {1}. The merged hint is preferred only if every hint in the permutation is preferred and all masks
+are equal. The best merged hint wins.
 
 Kubernetes tries every permutation, which can be very slow. On 8 NUMA nodes, a resource has up to 255 hints, so
 four resources give 4.2 billion permutations. But on n NUMA nodes, there are only 2^n possible results, and we can
@@ -125,7 +127,7 @@ class Rank(NamedTuple):
 
     For a preferred hint, `nodes_off` is its number of NUMA nodes. For other hints, it is the difference between
     that number and a target. The target is the minimum number of nodes that the most demanding resource needs.
-    Hints that exceed the target (`too_wide`) rank below all hints that don't.
+    A non-preferred hint that exceeds the target is `too_wide`, and loses to every hint that isn't.
     """
 
     not_preferred: bool
@@ -224,7 +226,7 @@ class Permutation:
 def permutation_count(filtered: Sequence[FilteredHints]) -> int:
     """Count the permutations. Check this before iterating over them, because there can be billions.
 
-    A resource whose hints can't be counted is treated as having one hint.
+    If it would take too long to count a resource's hints, that resource is treated as having one hint.
     """
     counts = (hint_count(resource.hints) for resource in filtered)
     return prod(1 if count is None else count for count in counts)
@@ -268,9 +270,9 @@ def merge_by_permutation(
 def merge_at_once(filtered: Sequence[FilteredHints], numa: NUMAInfo, prefer_closest: bool = False) -> Merge:
     """Merge hints without listing the permutations, in about n * 2^n steps per resource on n NUMA nodes.
 
-    A permutation merges to a superset of a mask exactly when each of its hints is a superset of that mask. So
-    the number of such permutations is the product of one count per resource. `superset_differences` turns those
-    products into the number of permutations that merge to exactly each mask.
+    A merged mask contains a mask M if and only if every hint in the permutation contains M. So for each M, we count
+    each resource's hints that contain M, and multiply the counts. That gives the number of permutations whose result
+    contains M. From these numbers, `superset_differences` computes how many permutations have exactly the result M.
 
     With more than 16 NUMA nodes, this falls back to `merge_wide`.
     """

@@ -13,7 +13,11 @@ _MAX_LINES = 10
 
 
 class Applied(Manifests):
-    """The objects that were applied. It prints as one line per object, followed by any notes."""
+    """The objects that were applied.
+
+    Printing it shows one line per object, followed by the `notes`. These are remarks for the user, such as a warning
+    that a setting has no effect.
+    """
 
     __slots__ = ()
 

@@ -52,7 +52,10 @@ __all__ = [
 ]
 
 MAX_DEVICES = 10_000
-"""A node that lists more devices of one resource than this gets no plugin for them. The scheduler still counts them."""
+"""The maximum number of devices that kubedev starts a device plugin for, per node and resource.
+
+If a node's capacity lists more, kubedev starts no plugin for that resource. The scheduler still counts the devices.
+"""
 
 DEFAULT_CAPACITY = {"cpu": "16", "memory": "64Gi", "ephemeral-storage": "200Gi", "pods": "110"}
 """The capacity of a default node."""
@@ -84,11 +87,13 @@ def admit_manifest(
     readers: Mapping[tuple[str, str], Reader],
     gates: Collection[str] = (),
 ) -> Manifests:
-    """Load a manifest, run the API server's admission on it, and return the objects to create.
+    """Load a manifest, run the API server's admission checks on it, and return the objects to create.
 
     Nodes are returned as their kubelets would register them. A DaemonSet's pods aren't included, because its
-    controller creates them. `readers` and `gates` are passed to `kubedev.api.manifests.load`. If `rename` is true,
-    a pod whose name is taken gets a new name.
+    controller creates them. If `rename` is true, a pod whose name is taken gets a new name.
+
+    `readers` has the functions that parse configuration files, such as a KubeletConfiguration. `gates` names the
+    feature gates to turn on. Both are passed to `kubedev.api.manifests.load`.
 
     Raises ManifestError if the manifest is invalid, and ClusterError if a name is taken.
     """
@@ -211,12 +216,15 @@ def _with_unused_names(objects: Iterable[Any], store: Store) -> list[Any]:
 
 
 def new_nodes(loaded: Manifests, store: Store) -> list[Node]:
-    """Return the nodes that don't exist yet. As with kubectl, applying a node again changes nothing."""
+    """Return the manifest's nodes, except those that already exist with the same manifest.
+
+    Those are skipped because, as with kubectl, applying the same node again changes nothing.
+    """
     return [node for node in loaded.nodes if not _same_node(node, store)]
 
 
 def new_pods(loaded: Manifests, store: Store) -> list[Pod]:
-    """Return the pods that don't exist yet."""
+    """Return the manifest's pods, except those that are the same as an existing pod or are a valid update to one."""
     existing = _pods_by_name(store)
     return [pod for pod in loaded.pods if not _same_pod(pod, existing.get((pod.namespace, pod.name)))]
 
@@ -278,8 +286,10 @@ def _immutable_parts(pod: Pod) -> tuple[Any, ...]:
 def changed_pods(loaded: Manifests, store: Store) -> list[Pod]:
     """Return the existing pods that the manifest changes, with the changes applied.
 
-    A pod can only gain tolerations, change their durations, and lose scheduling gates. Go:
-    `pkg/apis/core/validation/validation.go: ValidatePodUpdate`.
+    Only three changes are allowed: adding a toleration, changing a toleration's `tolerationSeconds`, and removing a
+    scheduling gate.
+
+    Go: `pkg/apis/core/validation/validation.go: ValidatePodUpdate`.
     """
     existing = _pods_by_name(store)
     known = [(pod, existing.get((pod.namespace, pod.name))) for pod in loaded.pods]

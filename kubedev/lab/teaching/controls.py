@@ -188,7 +188,10 @@ class Toggle(Options):
 
 
 class Selection(_OptionsControl):
-    """Any number of the options, as a frozenset. Clicking an option adds or removes it."""
+    """A control that lets the student select several options. Its value is a frozenset of the selected options.
+
+    Clicking an option selects or deselects it.
+    """
 
     def __init__(
         self, label: str, options: Iterable[Any], value: Collection[Any] = (), *, advanced: bool = False

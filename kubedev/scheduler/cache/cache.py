@@ -1,9 +1,9 @@
 """The scheduler's cache of nodes and the pods on them.
 
-The scheduler starts on the next pod while the previous one is still being bound. To keep its accounting right,
-it *assumes* that a pod is bound as soon as it has chosen a node (`assume`). The pod is confirmed when a watch event
-shows it as bound (`add_pod`), or removed if binding fails (`forget`). If neither happens, it expires after `ttl`
-seconds. With a `ttl` of 0, which is what Kubernetes uses, it never expires.
+The scheduler starts on the next pod while the previous one is still being bound. To avoid giving out the same resources
+twice, it *assumes* that a pod is bound as soon as it has chosen a node (`assume`). The assumed pod is confirmed when a
+watch event shows it as bound (`add_pod`), or removed if binding fails (`forget`). If neither happens, the assumed pod
+expires after `ttl` seconds. Kubernetes uses a `ttl` of 0, which means that assumed pods never expire.
 
 If a node is deleted while it still has pods, the cache keeps a *ghost* entry for it until those pods are deleted.
 
@@ -157,7 +157,7 @@ class Cache:
         return replace(self, nodes=with_item(self.nodes, new.name, info), tree=tree.update(old, new))
 
     def remove_node(self, node: Node) -> "Cache":
-        """Remove a node. If it still has pods, keep a ghost entry, which snapshots leave out. Go: `RemoveNode`."""
+        """Remove a node. If it still has pods, keep a ghost entry, which `snapshot` ignores. Go: `RemoveNode`."""
         info = self.nodes.get(node.name)
         if info is None:
             raise CacheError(f"node {node.name} is not found")

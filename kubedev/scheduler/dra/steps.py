@@ -1,4 +1,8 @@
-"""A record of the allocator's search: which devices it examined, and what happened to each."""
+"""A record of the scheduler's search for devices: which ones it examined, and what happened to each.
+
+With Dynamic Resource Allocation (DRA), a pod asks for devices through ResourceClaims. A claim has one or more requests,
+and each request names a DeviceClass. `allocator.py` searches a node for devices that satisfy all of the requests.
+"""
 
 from dataclasses import dataclass
 from enum import Enum
@@ -19,7 +23,7 @@ __all__ = [
 
 
 SEARCH_LIMIT_PREFIX = "kubedev gave up allocating devices because"
-"""How the message of a SearchLimitError starts."""
+"""The first words of every SearchLimitError message."""
 
 
 class StepOutcome(Enum):
@@ -89,10 +93,10 @@ class Allocation:
     left_out: int = 0
 
     def looks(self) -> tuple[Step, ...]:
-        """Return one step for each pair of request and device, in the order in which the pairs were first examined.
+        """Summarize the search as one step per (request, device) pair, in the order the pairs were first examined.
 
-        If a pair was examined several times, its last step is normally returned. If the search failed, the first step
-        that ruled the device out takes precedence.
+        The search backtracks, so it can examine a pair several times. If the search succeeded, we keep the pair's last
+        step. If it failed, we keep the first step that ruled the device out, or the last step if none did.
         """
         by_device: dict[tuple[str, str, DeviceID], Step] = {}
         for step in self.steps:

@@ -1,4 +1,4 @@
-"""The result of running one filter on all nodes."""
+"""The result of running one of the scheduler's filter plugins on all nodes at once."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -13,13 +13,14 @@ __all__ = ["PASSED", "Verdict", "first_rejections"]
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """One filter's results for all nodes.
+    """One filter plugin's results for all nodes.
 
-    `codes` has a number for each node. The number is 0 if the node passed, and otherwise it is a key of `statuses`. If
-    all nodes passed, `codes` is None.
+    `codes` has a number for each node. The number is 0 if the node passed. Otherwise, `statuses[number]` says why the
+    node was rejected. If all nodes passed, `codes` is None.
 
-    Many nodes share each status, so the statuses have only the code, reasons and plugin. `Status.why` differs between
-    nodes, and is computed only when a caller reads a node's status.
+    Many nodes share one `Status`, so it holds only the status code, the reasons and the plugin's name. It leaves out
+    `Status.why`, which has node-specific details such as the untolerated taint. Those details are computed only when a
+    caller reads a node's status.
     """
 
     codes: Ints | None = None

@@ -4,9 +4,10 @@ Each definition is a string such as `"key:key operator,effect:enum | timeAdded"`
 
 - `field:rule` keeps a field and says how to anonymize it. `a,b:rule` gives several fields the same rule.
 - A capitalized rule names another entry of `TYPES`. A lowercase rule is a method of `rules.Rules`, or one of the
-  special rules in `copier`, such as `number` and `labels`. If the field is a list, the rule applies to each item.
-- The fields after `|` don't affect scheduling, so they are dropped silently. `*` there means all remaining fields.
-- Any other field is dropped too, but is reported as unknown.
+  special rules in `copier.py`, such as `number` and `labels`. If the field is a list, the rule applies to each item.
+- The fields after `|` don't affect scheduling, so they are dropped silently.
+- A field that the definition doesn't mention is dropped and reported as unknown. If the definition ends with `| *`,
+  such a field is dropped silently instead.
 """
 
 from collections.abc import Mapping

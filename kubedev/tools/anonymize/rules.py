@@ -1,8 +1,11 @@
-"""The rules for anonymizing each kind of string, such as a node name or a label value.
+"""The rules for anonymizing each kind of string in a dump, which is a saved copy of a cluster's objects.
 
-The allow-list refers to a rule by its method name. For example, `nodeName:node` there means that `Rules.node` handles
-the field `nodeName`. A rule either keeps a string or returns a placeholder, which is replaced by a made-up name after
-the whole dump has been read.
+Each rule is a method of `Rules`, and `allow_list.py` refers to it by name. For example, the entry `nodeName:node` means
+that `Rules.node` handles the field `nodeName`. A rule either keeps a string or returns a placeholder. After the whole
+dump has been read, each placeholder is replaced by a made-up name.
+
+Some rules keep part of a string because `kubedev why` needs it. That command reads a dump and explains why a pod can't
+be scheduled.
 """
 
 import re
@@ -33,7 +36,10 @@ INVALID_SUFFIX = "!"
 """Appended to the replacement for an invalid key or value, so that Kubernetes would still reject it."""
 DEVICE_WORDS = public.VALUES | public.KEY_NAMES | public.CEL_WORDS
 LARGE_LABEL = 10_000_000
-"""A number in a hardware label is replaced if it is at least this large, because it might be an identifier."""
+"""The limit for a label that describes hardware, such as a GPU count.
+
+A value that is at least this large might be an identifier, so it is replaced.
+"""
 LARGE_ATTRIBUTE = 100_000
 """An integer device attribute is replaced if it is at least this large, because it might be a serial number."""
 
@@ -62,13 +68,16 @@ class Rules:
         self._address_count = 0
 
     def _rename(self, role: str, text: str, kept: frozenset[str] = public.OBJECT_NAMES) -> str:
-        """Return a placeholder for the string, unless it is empty or is one of the public strings in `kept`."""
+        """Return a placeholder for the string, unless it is empty or is one of the well-known strings in `kept`.
+
+        `role` says what kind of string it is, such as "pod" or "namespace".
+        """
         return text if text in kept or not text else self.names.placeholder(role, text)
 
     # Names of objects
 
     def name(self, text: str) -> str:
-        """Rename anything that has no more specific rule."""
+        """Rename a string. This is the general rule, for fields that don't need a specific one."""
         return self._rename("name", text)
 
     def node(self, text: str) -> str:
@@ -94,11 +103,18 @@ class Rules:
         return self._rename("driver", text, DEVICE_WORDS)
 
     def namespace(self, text: str) -> str:
-        """Rename a namespace. The result matches the renamed value of its `kubernetes.io/metadata.name` label."""
+        """Rename a namespace.
+
+        A namespace's name is also the value of its `kubernetes.io/metadata.name` label, so both get the same new name.
+        """
         return self.value(text) if INTEGER.fullmatch(text) else self._rename("namespace", text, public.VALUES)
 
     def pod(self, text: str) -> str:
-        """Rename a pod. Control plane pods keep their prefix, because `why` uses them to detect the version."""
+        """Rename a pod.
+
+        A name that starts with `kube-scheduler` or `kube-apiserver` keeps that prefix, because `kubedev why` uses these
+        pods to detect the Kubernetes version.
+        """
         match = re.match(CONTROL_PLANE, text)
         return (f"{match[0]}-" if match else "") + self._rename("pod", text)
 
@@ -119,23 +135,26 @@ class Rules:
         return self.names.placeholder("uid", text)
 
     def replica_set(self, text: str) -> str:
-        """Rename a ReplicaSet, keeping the shape `DEPLOYMENT-HASH` by which a rolling update is recognized."""
+        """Rename a ReplicaSet.
+
+        A name of the form `DEPLOYMENT-HASH` keeps that form, so that kubedev can still recognize a rolling update.
+        """
         deployment, _, suffix = text.rpartition("-")
         return f"{self.name(deployment)}-{self.value(suffix)}" if deployment and suffix else self.name(text)
 
     def request_path(self, text: str) -> str:
-        """Rename `REQUEST` or `REQUEST/SUBREQUEST`."""
+        """Rename a reference to a request in a ResourceClaim. It has the form `REQUEST` or `REQUEST/SUBREQUEST`."""
         return "/".join(map(self.name, text.split("/")))
 
     def image(self, text: str) -> str:
         """Rename an image on a node. The new name always has a tag, so that the scheduler doesn't append `:latest`."""
         match = re.search(rf"(?:^|/)({CONTROL_PLANE})[a-z0-9-]*:({VERSION.pattern})", text, re.ASCII)
-        # `why` uses the kube-proxy image to notice that a dump lacks the system pods.
+        # `kubedev why` uses the kube-proxy image to notice that the system pods are missing from a dump.
         ending = "/kube-proxy:tag" if "kube-proxy" in text else ":tag"
         return self.names.placeholder("image", text) + (f"/{match[1]}:{match[2]}" if match else ending)
 
     def pod_image(self, text: str) -> str:
-        """Rename a container's image, so that it matches the same images on nodes as before."""
+        """Rename a container's image. If a node's status lists the same image, both get the same new name."""
         return self.image(normalized_image_name(text))
 
     def volume_id(self, text: str) -> str:
@@ -235,7 +254,7 @@ class Rules:
         return f"{self.device_word(domain, 'domain')}{slash}{self.device_word(name, 'attribute')}"
 
     def attribute_version(self, text: str) -> str:
-        """Keep a version's three numbers, and rename what follows them."""
+        """Keep the `MAJOR.MINOR.PATCH` part of a device's version attribute, and rename any suffix."""
         match = VERSION.match(text)
         rest = text[match.end() :] if match else text
         if match and rest[:1] in ("", "-", "+"):
@@ -267,7 +286,7 @@ class Rules:
         return text if text in public.API_VERSIONS else f"{self.name(text)}.example/v1"
 
     def kubelet_version(self, text: str) -> str:
-        """Keep a version's three numbers, without the vendor's suffix."""
+        """Keep a kubelet's version number, but drop any vendor suffix. `v1.32.1-gke.100` becomes `v1.32.1`."""
         match = VERSION.match(text) or re.match(r"v?\d\.\d{1,3}(?!\d)", text, re.ASCII)
         return match[0] if match else self.name(text)
 

@@ -1,7 +1,7 @@
-"""The main loop of `kubedev kubelet`, which talks to plugins, writes the checkpoint and runs the user's commands.
+"""The main loop of `kubedev kubelet`, a standalone kubelet that real device plugins can connect to.
 
-The kubelet's logic is the pure function `step`. It takes an event and returns the new state and a list of effects,
-which are the I/O actions that this loop has to perform.
+The loop talks to the plugins and runs the user's commands. The kubelet's logic is the pure function `step`, which
+takes an event, such as "a pod was deleted". It returns the new state and the I/O for the loop to perform (*effects*).
 
 The loop doesn't start containers. Instead, it prints the configuration that the container runtime would get. Like a
 real kubelet, it saves its device allocations in a checkpoint file, so you can stop it and start it again.
@@ -259,7 +259,8 @@ class KubeletTool:
 
     def _write_checkpoint(self) -> None:
         """Write the checkpoint if it has changed. A temporary file and a rename make the write atomic."""
-        if self.state.devices.checkpoint is self._last_checkpoint:  # serializing many devices is slow
+        # Return early if nothing has changed, because serializing many devices is slow.
+        if self.state.devices.checkpoint is self._last_checkpoint:
             return
         self._last_checkpoint = self.state.devices.checkpoint
         text = checkpoint_text(self.state.devices)

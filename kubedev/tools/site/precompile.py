@@ -1,7 +1,10 @@
-"""Precompile the modules that every kernel imports at startup. This runs inside the site's Pyodide during the build.
+"""Precompile the modules that each notebook kernel on the course's website imports at startup.
 
-Bytecode is specific to a Python version, so the Python that builds the site can't generate it. The source files
-stay in the wheels and the standard library's ZIP file, so that tracebacks can show them and people can read them.
+The website runs its notebooks on Pyodide, a build of Python for the browser. Bytecode is specific to a Python version,
+so this module has to run inside Pyodide while the website is being built.
+
+The bytecode is added to the wheels and to the standard library's ZIP file. The source files aren't removed, so that
+tracebacks can show them and people can read them.
 """
 
 import py_compile

@@ -1,7 +1,8 @@
 """Describe how the kubelet picked a container's devices, as a graph and in words.
 
-The input is the result of `devices_to_allocate`, which is called the decision. The kubelet narrows the node's
-devices down through a series of sets, such as "Healthy" and "Available". `allocation.py` draws the diagram.
+The input is the *decision*, which is the object that `devices_to_allocate` returns. It records the steps that the
+kubelet took, such as reusing an init container's devices. It also records the sets through which the kubelet narrowed
+down the node's devices, such as "Healthy" and "Available". `allocation.py` draws the diagram.
 """
 
 from collections.abc import Iterable
@@ -67,7 +68,8 @@ def _numa_nodes_text(nodes: Iterable[int]) -> str:
 class AllocationStory:
     """The explanation of one allocation.
 
-    `state` is the device manager's state just before the decision, and `affinity` is the container's NUMA mask.
+    `state` is the state of the kubelet's device manager just before the decision. `affinity` is a bitmask of the NUMA
+    nodes that the container's devices should come from, or None if there is no preference.
     """
 
     decision: DevicesToAllocate
@@ -114,10 +116,10 @@ class AllocationStory:
 
     @cached_property
     def graph(self) -> "nx.DiGraph[str]":
-        """A graph of the sets and their subsets, in which each device hangs below the smallest set that contains it.
+        """A graph that links each set to its subsets. Each device is a child of the smallest set that contains it.
 
-        The only path from "All" to a device lists the sets that the device passed through. A device that was a
-        candidate also has an edge to its outcome, which is "Allocated" or "Not needed".
+        There is only one path from "All" to a device, and it lists the sets that the device passed through. A device
+        that was a candidate also has an edge to its outcome, which is "Allocated" or "Not needed".
         """
         import networkx as nx
 

@@ -1,7 +1,8 @@
-"""The reuse diagram, which shows how the devices of a pod's init containers pass to its later containers.
+"""Draw how a pod's later containers reuse the devices of its init containers.
 
-The kubelet allocates devices to one container at a time. Each of these turns is a column, and a band (ribbon)
-follows each device from left to right.
+The kubelet allocates devices to one container at a time, and we call each container's allocation its *turn*. The
+diagram has a column for each turn. A wide band, called a *ribbon*, follows each device through the columns from left
+to right.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -134,7 +135,7 @@ def draw_device_reuse(
             )
             _draw_sources(canvas, flow, stacks[turn.name], turn)
     edge = min(last_x - 1, flow.stacks[-1].x)
-    for stack in flow.stacks:  # If a ribbon stops before the last column, draw its device at the end.
+    for stack in flow.stacks:  # Show the devices that bypass the last visible container.
         if not stack.boxed and abs(stack.x - edge) < 1:
             flow.draw_stack(canvas, stack, _PASS_THROUGH_MARKS[stack.name])
     for name in _OUTCOMES:

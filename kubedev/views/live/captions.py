@@ -12,7 +12,10 @@ __all__ = ["Caption", "MessageLog", "arrow_label", "caption_of", "node_of", "tim
 
 @dataclass(frozen=True, slots=True)
 class Caption:
-    """A message in words. `source` and `target` are the names of components, and `text` is a whole sentence."""
+    """The description of one message between two components.
+
+    `source` and `target` are the display names of the sender and the receiver. `text` is a complete sentence.
+    """
 
     number: int
     source: str
@@ -33,12 +36,17 @@ def caption_of(state: ClusterState, message: Message, show_status: bool = True) 
     return _caption(message, pod.name if pod else "", show_status)
 
 
-@lru_cache(4096)  # Each message appears again in the table of every later step.
+@lru_cache(4096)  # Cached because the diagram's message table repeats each message at every later step.
 def _caption(message: Message, pod: str, show_status: bool) -> Caption:
-    """Fill in the template `caption.KEY` from en.toml, or one of its variants if it has one that applies.
+    """Build a message's caption from a text template in en.toml.
 
-    The variants are `.hidden` (without the node's status), `.dial` (for a Dial call), `.one` (for a count of 1) and
-    `.plain` (if a value that the template needs is empty).
+    For a message whose key is `pod-created`, the template is `caption.pod-created`. A template can have variants,
+    whose names add a suffix. We use the first variant in this list that exists and applies:
+
+    - `.hidden`, if `show_status` is false.
+    - `.dial`, if the message's method is "Dial", which means that the kubelet is connecting to a plugin.
+    - `.one`, if the message's count is 1.
+    - `.plain`, if a value that the main template needs is empty.
     """
     values = {"node": node_of(message), "pod": pod, **_values(message)}
     key = f"caption.{message.key}"

@@ -1,4 +1,8 @@
-"""Draw a cluster's state at one step of its history. This is the diagram that `Cluster.show` displays."""
+"""Draw the diagram of a simulated cluster that `Cluster.show` displays.
+
+A cluster records its history as numbered steps, and the diagram shows the cluster's state at one of them. The
+functions here draw into a `Scene`, which collects the diagram's shapes.
+"""
 
 from kubedev.cluster.state import ClusterState
 from kubedev.views.drawing import WIDTH
@@ -22,7 +26,8 @@ def cluster_picture(
     """Draw a cluster. The caption describes the latest message between its components.
 
     `node` names the node to draw in detail, and defaults to the node with the most recent activity. If `show_status`
-    is false, the nodes' capacity and allocatable are hidden. If `interactive` is false, there are no buttons.
+    is false, the diagram leaves out each node's `status.capacity` and `status.allocatable`. If `interactive` is false,
+    the diagram has no buttons.
     """
     scene = Scene(state, show_status=show_status, interactive=interactive)
     height = draw_cluster_scene(scene, node)

@@ -1,7 +1,11 @@
-"""The detailed view of one node in the path diagram (see `path.py`), with its plugins, kubelet, containers and devices.
+"""Draw one node in detail, with its device plugins, kubelet, containers and devices.
 
-The `message` arguments are the message that the current step shows. A message that a component sends to itself
-is called a decision, and it appears inside that component's card instead of on an arrow.
+This is part of the path diagram (see `path.py`), which follows a pod from the API server to its device. Each component
+is drawn as a card, which is a box with a title.
+
+The diagram advances in steps, and each step shows one message between two components. The functions here receive it as
+`message`. A message that a component sends to itself is called a *decision*, and it appears inside that component's
+card instead of on an arrow.
 """
 
 from collections.abc import Iterable
@@ -114,22 +118,22 @@ def _other_nodes(state: PathState, node: NodeView) -> Part:
 
 
 def _message_subject(message: MessageView | None, kind: str) -> str:
-    """Return which plugin or container is involved in a message, or "" if there is none.
+    """Identify the plugin or container that sends or receives a message. Return "" if there is none.
 
-    For the `kind` "plugin", the result is the plugin's resource. For "container", it is the name of the pod.
+    If `kind` is "plugin", return the plugin's resource name. If it is "container", return the name of its pod.
     """
     return message.about if message is not None and kind in (message.source, message.target) else ""
 
 
 def _shown_plugins(node: NodeView, message: MessageView | None) -> list[PluginView]:
-    """Return the first few plugins, which get a box. The one involved in the message is always included."""
+    """Return the plugins to draw. These are the first few, but always include the one involved in the message."""
     involved_resource = _message_subject(message, "plugin")
     ranked = sorted(node.plugins, key=lambda plugin: plugin.resource != involved_resource)[:_MAX_BOXES]
     return [plugin for plugin in node.plugins if plugin in ranked]
 
 
 def _shown_containers(node: NodeView, message: MessageView | None) -> list[ContainerView]:
-    """Return the newest few containers, which get a box. The one involved in the message is always included."""
+    """Return the containers to draw. These are the newest few, but always include the one involved in the message."""
     # If some containers are hidden, the note that counts them takes the place of one box.
     max_shown = _MAX_BOXES - (len(node.containers) > _MAX_BOXES)
     newest = node.containers[::-1]
@@ -156,7 +160,11 @@ def _plugin_cards(state: PathState, node: NodeView, message: MessageView | None)
 
 
 def _involvement(message: MessageView | None, is_involved: bool) -> tuple[bool, MessageView | None]:
-    """Return whether to highlight a component, and the message if it is that component's own decision."""
+    """Return `(highlighted, decision)` for a component's card.
+
+    The card is highlighted if the component is involved in the message. `decision` is the message if the component
+    sent it to itself, and None otherwise.
+    """
     highlighted = message is not None and is_involved
     return highlighted, message if highlighted and message and message.source == message.target else None
 
@@ -222,7 +230,7 @@ def _kubelet_card(
     highlighted: bool,
     decision: MessageView | None,
 ) -> Card:
-    """Return the kubelet's card, with its current activity and its socket if that exists."""
+    """Return the kubelet's card. It shows what the kubelet is doing, and lists kubelet.sock if that file exists."""
     socket = [Label("kubelet.sock", "muted", mono=True)] if has_socket else []
     restart = _button(controls, "restart", "restart_kubelet", make_action("restart_kubelet", node=node))
     status_line = _status_line(activity, decision)

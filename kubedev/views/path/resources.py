@@ -1,4 +1,7 @@
-"""The resources and devices at the bottom of a node's card in the path diagram (see `path.py`)."""
+"""Draw the resources and devices at the bottom of a node's box.
+
+This is part of the path diagram (see `path.py`), which follows a pod from the API server to its device.
+"""
 
 from functools import lru_cache
 
@@ -21,7 +24,10 @@ _CELLS_HEIGHT = 60.0
 
 
 def resources_part(state: PathState, node: NodeView, *, status_updated: bool) -> Part:
-    """Return a node's resources side by side, with a legend. `status_updated` highlights their counts."""
+    """Return a node's resources side by side, with a legend.
+
+    If `status_updated` is true, each resource's capacity and allocatable counts are highlighted.
+    """
     if not node.resources:
         return Label(ui_text("path.no-devices"), "muted")
     is_only_one = len(node.resources) == 1
@@ -78,7 +84,7 @@ def _resource(
     return Column(header, *cells, *lines, gap=4)
 
 
-@lru_cache(16)  # Most messages don't change any device.
+@lru_cache(16)  # Cached because the devices rarely change from one step of the diagram to the next.
 def _cells(node: str, resource: str, devices: tuple[DeviceView, ...], *, clickable: bool) -> DeviceCells:
     names = short_names([device.id for device in devices])
     by_numa = sorted(devices, key=lambda device: device.numa)

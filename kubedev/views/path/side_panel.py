@@ -1,4 +1,7 @@
-"""The side panel of the path diagram (see `path.py`), which lists the pods and the latest messages."""
+"""Draw the side panel that lists the pods and the latest messages between the cluster's components.
+
+This is part of the path diagram (see `path.py`), which follows a pod from the API server to its device.
+"""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -33,7 +36,7 @@ def pods_card(state: PathState) -> Card:
     return _pods(state.pods, focus, containers, len(state.nodes) > 1, state.controls)
 
 
-@lru_cache(16)  # Most messages don't change any pod.
+@lru_cache(16)  # Cached because the pods rarely change from one message to the next.
 def _pods(
     pods: tuple[PodView, ...],
     focus: PodView,
@@ -55,7 +58,7 @@ def _pods(
 def _split_pods(pods: tuple[PodView, ...], focus: PodView) -> tuple[list[PodView], list[PodView]]:
     """Split the pods into shown and hidden ones, keeping their order.
 
-    The selected pod has priority, followed by pods that aren't running, and then the oldest pods.
+    The selected pod is always shown. The remaining lines go to pods that aren't running, and then to the oldest pods.
     """
     ranked = sorted(pods, key=lambda pod: (pod is not focus, pod.phase == "Running"))
     shown = ranked[: _MAX_PODS - bool(focus.message)]
@@ -98,7 +101,7 @@ def _details(pod: PodView, containers: tuple[ContainerView, ...], max_lines: int
         if container.pid is not None:
             lines.append(Label(ui_text("path.pod.pid", container=container.name, pid=container.pid), "muted"))
         lines += [Label(line, "muted", mono=True) for line in container.lines]
-    # A note about one omitted line would take as much space as that line.
+    # If only one line would be omitted, show it, because a note about it would take the same space.
     if max_lines and len(lines) == max_lines + 1:
         max_lines += 1
     omitted_note = [Label(ui_text("path.pod.more", count=len(lines) - max_lines), "muted")] * (

@@ -1,4 +1,7 @@
-// Shows recorded frames in a page without a kernel. It decompresses their data and the script that displays them.
+// Shows frames (diagrams that were drawn in advance) on a page that has no Jupyter kernel.
+//
+// The page contains a compressed copy of the frames, along with the script that displays them. This code decompresses
+// both, and then runs that script.
 
 for (const packed of document.querySelectorAll("[data-kubedev-frames] > script[type='application/gzip']")) {
   const root = packed.parentElement;

@@ -1,5 +1,7 @@
-// Appended to picture.js. This script has two uses. It renders the LivePicture widget (anywidget calls `render`), and
-// it shows recorded frames in a page without a kernel.
+// This script is appended to picture.js, whose functions it uses. It displays diagrams in two ways:
+//
+// - In a running notebook, anywidget calls `render` to display the LivePicture widget.
+// - On a page without a Jupyter kernel, `showFrames` displays frames, which are diagrams that were drawn in advance.
 
 /** Show recorded frames with Back and Next buttons and a slider. */
 export function showFrames(root, { first, steps, words }) {

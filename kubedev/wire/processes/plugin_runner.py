@@ -1,4 +1,6 @@
-"""The main loop of a gRPC plugin, which serves, registers, and registers again after each kubelet restart.
+"""The main loop of a device plugin that runs over gRPC.
+
+The plugin starts its gRPC server and registers with the kubelet. It does both again after each kubelet restart.
 
 The loop reads everything from one queue: commands, changes to kubelet.sock, and the kubelet's responses. Its state
 machine is defined in `deviceplugin.life_cycle`. It starts in the state "away", in which no kubelet is reachable.
@@ -26,7 +28,7 @@ UNREACHABLE_CODES = ("Unavailable", "DeadlineExceeded", "Canceled")
 
 @dataclass(frozen=True, slots=True)
 class _Command:
-    """A queued command. `uses_slot` is true if it counts toward the queue's limit, because of `wait=True`."""
+    """A queued command. Only commands posted with `wait=True` count toward the queue's limit, and set `uses_slot`."""
 
     text: str
     uses_slot: bool
@@ -56,7 +58,7 @@ class PluginRunner:
         max_queued_commands: The size of the queue. When it is full, `post(wait=True)` blocks.
         polls_devices: Whether to poll for the device list every second. This only applies to a custom plugin, which is
             a class that the user wrote.
-        restores_socket: Whether to serve and register again if the plugin's socket is deleted.
+        restores_socket: Whether to recreate the plugin's socket and register again if that socket is deleted.
     """
 
     def __init__(

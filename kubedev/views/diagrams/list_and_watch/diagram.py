@@ -1,6 +1,9 @@
-"""Draw the history of a resource on a node: the plugin's messages, each device's health, and the node's status.
+"""Draw a timeline for one device resource, such as `nvidia.com/gpu`, on one node.
 
-Each of these three sections has a function that draws it and returns any notes to print below the diagram.
+The diagram has three sections: the device lists that the plugin sent on its ListAndWatch stream, each device's health,
+and the node's status. Each section is drawn by its own function, which returns any notes to print below the diagram.
+
+A `Moment` is one event on the timeline, such as a new device list or a kubelet restart.
 """
 
 import math
@@ -37,7 +40,7 @@ def draw_timeline(timeline: ResourceRecord, title: str = "", caption: str = "") 
     """Draw a timeline. Large device lists are drawn as counts, and devices with the same history share a row."""
     moments, canvas = timeline.moments, Canvas()
     start = moments[0].at
-    # Continue the axis a little past the present if the latest moment would otherwise have no room.
+    # If the latest event is very recent, extend the time axis past the present so that there is room to draw it.
     end = max(timeline.now, moments[-1].at + (moments[-1].at - start) / 10, start + 30)
 
     def x_of(seconds: float) -> float:

@@ -1,4 +1,8 @@
-"""Show whether a pod's CPUs, memory and devices are on the same NUMA node."""
+"""Show whether a pod is *aligned*, which means that its CPUs, memory and devices are on the same NUMA node.
+
+A pod's *placement* is the CPUs, memory and devices that it got. A `Hardware` object describes a machine along with one
+pod's placement on it.
+"""
 
 from kubedev.views.diagrams.numa.hardware import MAX_DETAILED_NODES, draw_hardware
 from kubedev.views.diagrams.numa.machine import Hardware, nodes_text, resource_label
@@ -68,7 +72,8 @@ def draw_alignment(first: Hardware, second: Hardware) -> Diagram:
 def draw_placement(hardware: Hardware, pod: str, *, control: str | None = None) -> Diagram:
     """Draw one pod's placement on a machine of any size. `pod` is the pod's name.
 
-    In an interactive diagram, `control` names the control that a click on a device sets.
+    In an interactive diagram, `control` is the name of one of the diagram's inputs. Clicking a device changes the
+    value of that input.
     """
     canvas = Canvas()
     height = draw_hardware(Canvas(), 14, 44, WIDTH - 28, hardware).bottom + 42
