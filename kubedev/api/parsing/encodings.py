@@ -55,9 +55,9 @@ def _wide_encoding(data: bytes) -> str:
     for mark, encoding in BYTE_ORDER_MARKS:
         if data.startswith(mark):
             return encoding
-    # YAML and JSON start with ASCII, so without a mark, every other byte of UTF-16 is zero.
+    # YAML and JSON start with ASCII, so without a mark, the zeros in the first four bytes reveal the encoding.
     zeros = "".join("x" if byte else "0" for byte in data[:4])
-    return {"x0x0": "utf-16-le", "0x0x": "utf-16-be"}.get(zeros, "")
+    return {"x0x0": "utf-16-le", "0x0x": "utf-16-be", "x000": "utf-32-le", "000x": "utf-32-be"}.get(zeros, "")
 
 
 def _gunzip(data: bytes, limit: int) -> bytes:

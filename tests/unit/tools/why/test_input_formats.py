@@ -54,6 +54,8 @@ SAVED = {
     "powershell": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
     "utf-16 without a mark": lambda text: text.encode("utf-16-be"),
     "utf-32": lambda text: text.encode("utf-32"),
+    "utf-32 without a mark": lambda text: text.encode("utf-32-le"),
+    "big-endian utf-32 without a mark": lambda text: text.encode("utf-32-be"),
     "gzipped utf-16": lambda text: gzip.compress(text.encode("utf-16")),
 }
 
