@@ -26,7 +26,7 @@ Amount = str | int
 class ResourceUsageActions(Branches):
     """The `Cluster` methods that make a node run short of memory, disk space, inodes or process IDs.
 
-    `Cluster` is built from a chain of base classes. This class is one of them, and so is `Branches`.
+    `Cluster` inherits these methods. The base class, `Branches`, gives them access to the cluster's state and history.
     """
 
     @action
