@@ -92,7 +92,7 @@ def run(cluster: Cluster, command: str | Sequence[str], stdin: str = "") -> Outp
         return Output(f"Usage: kubectl {verb} {COMMANDS[verb].usage}\nFlags: {describe_flags(flags)}")
     if stdin.strip() and "-" not in arguments.flags.get("filename", ()):
         raise KubectlError(
-            "error: this command doesn't read its input, so the text below it would be ignored",
+            "error: this command doesn't read standard input, so the text that you passed would be ignored",
             "Use -f - to read a manifest, as in %%kubectl apply -f -. For other commands, use %kubectl with one %.",
         )
     if arguments.command is not None and verb != "exec":

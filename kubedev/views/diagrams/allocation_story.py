@@ -60,7 +60,7 @@ def _number_word(count: int) -> str:
 def _numa_nodes_text(nodes: Iterable[int]) -> str:
     *first, last = [str(node) for node in sorted(set(nodes))] or [""]
     if not last:
-        return "a NUMA node of the affinity"
+        return "the NUMA nodes chosen for the container"
     return f"NUMA nodes {', '.join(first)} and {last}" if first else f"NUMA node {last}"
 
 
@@ -214,7 +214,7 @@ class AllocationStory:
             ignored := self.decision.sets.preferred - set(preference_request.available_device_ids)
         ):
             listed = list_devices(ignored, self.noun)
-            sentences.append(f"It ignores the preference for {listed}.")
+            sentences.append(f"It ignores the plugin's preference for {listed}.")
         endpoint = self.state.endpoint(self.decision.request.resource)
         if (
             not preference_request

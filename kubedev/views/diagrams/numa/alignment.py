@@ -47,9 +47,9 @@ def describe_placement(hardware: Hardware) -> str:
             resource_label(resource),
             {node for component in components for node in component.nodes},
         )
-        where = f"on {nodes_text(nodes)}" if nodes else "without topology"
+        where = f"on {nodes_text(nodes)}" if nodes else "on an unknown NUMA node"
         if nodes and not all(component.nodes for component in components):
-            where += " or without topology"
+            where += " or an unknown NUMA node"
         phrases.append(f"{f'one {label}' if len(components) == 1 else f'{label}s'} {where}")
     return " and ".join(phrases) or "no exclusive CPUs and no devices"
 
