@@ -101,8 +101,10 @@ class Allocation:
         by_device: dict[tuple[str, str, DeviceID], Step] = {}
         for step in self.steps:
             key = step.claim, step.request, step.device
-            settled = self.results is None and key in by_device and by_device[key].look not in NOT_RULED_OUT
-            if not settled:
+            already_ruled_out = (
+                self.results is None and key in by_device and by_device[key].look not in NOT_RULED_OUT
+            )
+            if not already_ruled_out:
                 by_device[key] = step
         return tuple(by_device.values())
 

@@ -30,18 +30,18 @@ def missing_for_term(term: NodeSelectorTerm, node: Node) -> Mapping[str, str] | 
     needed: dict[str, str] = {}
     if term.match_fields:
         return None
-    for one in term.match_expressions:
-        value = node.labels.get(one.key)
-        if one.operator == "In":
-            if value not in one.values:
-                needed[one.key] = one.values[0] if one.values else ""
-        elif one.operator == "Exists":
+    for requirement in term.match_expressions:
+        value = node.labels.get(requirement.key)
+        if requirement.operator == "In":
+            if value not in requirement.values:
+                needed[requirement.key] = requirement.values[0] if requirement.values else ""
+        elif requirement.operator == "Exists":
             if value is None:
-                needed[one.key] = ""
+                needed[requirement.key] = ""
         elif (
-            (one.operator == "NotIn" and value in one.values)
-            or one.operator not in ("NotIn", "DoesNotExist")
-            or (one.operator == "DoesNotExist" and value is not None)
+            (requirement.operator == "NotIn" and value in requirement.values)
+            or requirement.operator not in ("NotIn", "DoesNotExist")
+            or (requirement.operator == "DoesNotExist" and value is not None)
         ):
             return None
     return needed

@@ -134,9 +134,9 @@ def draw_device_reuse(
                 canvas, flow, stacks[turn.name], turn, step, error is not None and turn is turns[-1]
             )
             _draw_sources(canvas, flow, stacks[turn.name], turn)
-    edge = min(last_x - 1, flow.stacks[-1].x)
+    last_visible_x = min(last_x - 1, flow.stacks[-1].x)
     for stack in flow.stacks:  # Show the devices that bypass the last visible container.
-        if not stack.boxed and abs(stack.x - edge) < 1:
+        if not stack.boxed and abs(stack.x - last_visible_x) < 1:
             flow.draw_stack(canvas, stack, _PASS_THROUGH_MARKS[stack.name])
     for name in _OUTCOMES:
         if name in stacks and stacks[name].x <= last_x:
