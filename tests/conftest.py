@@ -33,9 +33,9 @@ hypothesis.settings.load_profile("kubedev")
 LONGEST_FIRST = ("tests/browser/test_labs.py", "tests/browser", "tests/notebooks", "tests/contract", "tests")
 
 
-def place_in_order(nodeid: str) -> int:
+def run_order(nodeid: str) -> int:
     """Return a test's position in LONGEST_FIRST."""
-    return next(place for place, start in enumerate((*LONGEST_FIRST, "")) if nodeid.startswith(start))
+    return next(index for index, prefix in enumerate((*LONGEST_FIRST, "")) if nodeid.startswith(prefix))
 
 
 def scope_of(nodeid: str) -> str:
@@ -49,7 +49,7 @@ def scope_of(nodeid: str) -> str:
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     if os.environ.get("PYTEST_XDIST_WORKER"):
-        items.sort(key=lambda item: place_in_order(item.nodeid))
+        items.sort(key=lambda item: run_order(item.nodeid))
 
 
 def pytest_collection_finish() -> None:

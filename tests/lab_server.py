@@ -106,7 +106,7 @@ def marked(mark: str) -> Iterator[psutil.Process]:
                 yield process
 
 
-def left_over(mark: str, seconds: float = 5) -> list[str]:
+def leftover_processes(mark: str, seconds: float = 5) -> list[str]:
     """Wait for the marked processes to exit, and return the command lines of those that don't."""
     end = time.monotonic() + seconds
     while (there := [" ".join(process.cmdline()) for process in marked(mark)]) and time.monotonic() < end:

@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 
 from kubedev.api.requests import Resource, compute_pod_resource_request
-from kubedev.core.fits import fits
+from kubedev.core.fits import fits, requested_amounts
 from kubedev.core.node_info import PodInfo
-from kubedev.scheduler.vectorized.filters import free_amounts, wanted
+from kubedev.scheduler.vectorized.filters import free_amounts
 from kubedev.scheduler.vectorized.table import Bools, Table, table_of
 from tests.bench.timing import (
     REFERENCE_LOOP,
@@ -34,7 +34,7 @@ def test_reference_fit_check(benchmark, measure, nodes):
 def vectorized_fits(table: Table, request: Resource) -> Bools:
     """Return the nodes on which the request fits, without the scheduler's caching."""
     fitting: Bools = np.less(table.columns["pods"], table.columns["max_pods"])
-    for name, asked in wanted(request):
+    for name, asked in requested_amounts(request):
         fitting &= asked <= free_amounts(table, name)
     return fitting
 

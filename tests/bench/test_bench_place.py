@@ -8,6 +8,7 @@ from datetime import datetime
 
 import pytest
 
+from tests.support.builders import node_document
 from tests.support.control_plane import running_control_plane
 from tests.support.measurements import Baseline
 
@@ -16,16 +17,12 @@ GPU = "nvidia.com/gpu"
 
 
 def node(number, release):
-    name = f"node-{number:04}"
-    labels = {"kubernetes.io/hostname": name, "topology.kubernetes.io/zone": f"zone-{number % 3}"}
-    resources = {"cpu": str(32 << number % 2), "memory": "256Gi", "pods": "110", GPU: str(4 << number % 2)}
-    status = {"capacity": resources, "allocatable": resources, "nodeInfo": {"kubeletVersion": release}}
-    return {
-        "apiVersion": "v1",
-        "kind": "Node",
-        "metadata": {"name": name, "labels": labels},
-        "status": status,
-    }
+    return node_document(
+        f"node-{number:04}",
+        {"topology.kubernetes.io/zone": f"zone-{number % 3}"},
+        allocatable={"cpu": str(32 << number % 2), "memory": "256Gi", GPU: str(4 << number % 2)},
+        status={"nodeInfo": {"kubeletVersion": release}},
+    )
 
 
 def pod_spec():

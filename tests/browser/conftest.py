@@ -11,7 +11,7 @@ from playwright.sync_api import Browser, expect, sync_playwright
 
 from tests.browser.jupyterlab import CELL, LabPage, OpenLab, Theme
 from tests.conftest import ROOT
-from tests.lab_server import LabServer, left_over
+from tests.lab_server import LabServer, leftover_processes
 
 FLAGS = [
     "--no-sandbox",
@@ -62,7 +62,7 @@ def lab_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LabServer]:
     server = LabServer(frame, tmp_path_factory.mktemp("home"))
     yield server
     server.stop()
-    assert left_over(server.mark, 60) == []
+    assert leftover_processes(server.mark, 60) == []
 
 
 @pytest.fixture

@@ -105,7 +105,8 @@ class SitePage:
         page.context.on("request", lambda request: self.asked.add(request.url))
         self.errors: list[str] = []
         page.on(
-            "console", lambda said: self.errors.append(said.text) if _RENDER_ERROR.search(said.text) else None
+            "console",
+            lambda output: self.errors.append(output.text) if _RENDER_ERROR.search(output.text) else None,
         )
 
     def start(self, where: str = "lab/index.html") -> None:
@@ -123,9 +124,9 @@ class SitePage:
         """Run all cells of the notebook."""
         self.page.evaluate(_RUN_ALL)
 
-    def say(self, source: str) -> list[str]:
+    def run_code(self, source: str) -> list[str]:
         """Run code that isn't in the notebook, and return the lines that it prints."""
-        text: str = self.page.evaluate(_SAY, source)
+        text: str = self.page.evaluate(_RUN_CODE, source)
         return text.splitlines()
 
     def outputs(self) -> dict[str, list[dict[str, Any]]]:
@@ -154,10 +155,10 @@ _OPEN = """async ([path, id]) => {
   for (; shell.currentWidget !== open; await new Promise((later) => setTimeout(later, 50))) shell.activateById(open.id);
 }"""
 _RUN_ALL = """async () => { await window.jupyterapp.commands.execute("notebook:run-all-cells"); }"""
-_SAY = """async (code) => {
+_RUN_CODE = """async (code) => {
   const { kernel } = window.jupyterapp.shell.currentWidget.sessionContext.session;
-  const said = [], ran = kernel.requestExecute({ code });
-  ran.onIOPub = ({ content }) => said.push(content.text ?? content.evalue ?? "");
-  await ran.done;
-  return said.join("");
+  const output = [], request = kernel.requestExecute({ code });
+  request.onIOPub = ({ content }) => output.push(content.text ?? content.evalue ?? "");
+  await request.done;
+  return output.join("");
 }"""

@@ -49,7 +49,7 @@ def answer_wrongly(page, question):
     expect(question.get_by_text("doesn't affect the others")).to_be_hidden()
 
 
-def test_all_four_verbs_work_in_jupyterlab(open_lab, lab_server):
+def test_tour_ask_explore_and_check_work_in_jupyterlab(open_lab, lab_server):
     folder = lab_server.folder / "own-lab"
     folder.mkdir()
     write_example_lab(folder)

@@ -92,7 +92,7 @@ READ_PAGE = """async (url) => {
 }"""
 
 
-def test_every_internal_link_leads_somewhere(page: Page, server: Served) -> None:
+def test_every_internal_link_resolves(page: Page, server: Served) -> None:
     page.goto("index.html")
     pages, broken, seen, queue = {}, [], set(), [(page.url, "")]
     while queue:
@@ -199,8 +199,8 @@ print(json.__file__.endswith(".pyc"), os.path.exists(IPython.__cached__), os.pat
 
 
 def test_startup_modules_are_precompiled(site: SitePage) -> None:
-    assert site.say("import sys; print(sys.dont_write_bytecode)") == ["True"]
-    assert site.say(COMPILED) == ["True True True"]
+    assert site.run_code("import sys; print(sys.dont_write_bytecode)") == ["True"]
+    assert site.run_code(COMPILED) == ["True True True"]
 
 
 def test_a_link_leads_to_all_labs(site: SitePage) -> None:
@@ -256,9 +256,9 @@ spec:
 
 def test_kubectl_applies_the_readers_own_manifest(site: SitePage) -> None:
     site.open(LABS[0].name)
-    site.say("%load_ext kubedev\nfrom kubedev import Cluster\ncluster = Cluster(nodes=1)")
-    assert site.say(OWN_MANIFEST) == ["pod/mine created"]
-    assert site.say("%kubectl get pods")[1].split()[:3] == ["mine", "1/1", "Running"]
+    site.run_code("%load_ext kubedev\nfrom kubedev import Cluster\ncluster = Cluster(nodes=1)")
+    assert site.run_code(OWN_MANIFEST) == ["pod/mine created"]
+    assert site.run_code("%kubectl get pods")[1].split()[:3] == ["mine", "1/1", "Running"]
 
 
 def test_linked_source_files_are_part_of_the_site(site: SitePage) -> None:

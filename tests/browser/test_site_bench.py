@@ -31,7 +31,7 @@ def first_output(page: Page, base: str) -> float:
     """Return the seconds from opening the page until its kernel prints."""
     begun, site = time.monotonic(), SitePage(page, base)
     site.start()
-    assert site.say("print(1)") == ["1"]
+    assert site.run_code("print(1)") == ["1"]
     return time.monotonic() - begun
 
 

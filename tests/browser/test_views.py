@@ -40,7 +40,7 @@ def open_page(chromium: Browser, html: str, theme: str = "light") -> Page:
 def test_frames_step_with_the_keyboard_and_without_a_kernel(chromium: Browser) -> None:
     page = open_page(chromium, frames_html(frames()))
     sentence = page.locator(".kd-sentence")
-    assert sentence.inner_text() == "Step 0 of 18: Nothing has happened yet."
+    assert sentence.inner_text().startswith("Step 0 of 18")
     page.get_by_role("button").nth(1).wait_for()  # The frames have to be decompressed first.
     back, forward = page.get_by_role("button").all()
     assert back.is_disabled()

@@ -37,7 +37,7 @@ def test_timeline_functions_take_a_node():
         assert (timeline_scene.lists(lab, gpu), timeline_scene.lists(lab, gpu, "gpu-node-2")) == (0, 1)
 
 
-def test_devices_can_still_be_called_sick_or_in_use():
+def test_released_device_state_names_still_work():
     machine = Machine.of(gpu=on(0, "a0 a1") + on(1, "b0 b1"))
     explorer = numa_scene.turn_devices(machine, "a0 b0", numa_scene.STATES, gpu=2)
     explorer.turn(a0="sick", b0="in use")

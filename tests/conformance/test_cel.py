@@ -6,7 +6,14 @@ import pytest
 
 from tests.support.cel_cases import DEVICE, FALSE, REJECTED, RUNTIME_ERRORS, TRUE, UNMODELED, expand
 from tests.support.control_plane import running_control_plane
-from tests.support.dra_objects import ADMIN_NAMESPACE, claim, device_class, pod_with, request, resource_slice
+from tests.support.dra_objects import (
+    ADMIN_NAMESPACE,
+    claim,
+    device_class,
+    pod_with_claim,
+    request,
+    resource_slice,
+)
 from tests.support.why_world import node
 
 pytestmark = pytest.mark.slow
@@ -44,7 +51,7 @@ def test_kubernetes_gives_the_recorded_results(tmp_path):
             assert problem in str(caught.value).replace("\\u003e", ">"), expression
         for number, (expression, _) in enumerate(cases):
             server.create(claim_for(f"case-{number}", expression))
-            server.create(pod_with(f"case-{number}", f"case-{number}", namespace="admin"))
+            server.create(pod_with_claim(f"case-{number}", f"case-{number}", namespace="admin"))
         server.start_scheduler()
         conditions = wait_for_decisions(server)
     for number, (expression, expected) in enumerate(cases):

@@ -20,6 +20,7 @@ def directory() -> Iterator[Path]:
 
 @pytest.fixture(autouse=True)
 def _kill_leftover_processes() -> Iterator[None]:
+    """Kill the programs that a test started, even if the test failed."""
     yield
     while STARTED:
         STARTED.pop().kill()

@@ -20,7 +20,7 @@ import pytest
 from kubedev.wire.socket_dir import CHECKPOINT, create_private_directory
 from tests.contract.harness import PATIENCE
 from tests.contract.program import STARTED
-from tests.lab_server import MARK, left_over
+from tests.lab_server import MARK, leftover_processes
 
 HEAVY = [pytest.param(command, marks=pytest.mark.slow) for command in ("lab", "run", "slides")]
 COMMANDS = ["kubelet", "plugin", "devices", "check-plugin", *HEAVY]
@@ -83,7 +83,7 @@ def sandbox() -> Iterator[Sandbox]:
     yield new_sandbox
     assert [path.name for path in new_sandbox.temporary.iterdir()] == []
     assert [str(path) for path in new_sandbox.home.rglob("*")] == []
-    assert left_over(new_sandbox.temporary.name) == []
+    assert leftover_processes(new_sandbox.temporary.name) == []
     subprocess.run(["rm", "-rf", str(root)], check=True)
 
 
@@ -595,7 +595,7 @@ def test_next_run_removes_the_folders_of_a_killed_run(sandbox: Sandbox) -> None:
     process.kill()
     process.communicate()
     assert folders_of(process.pid) != []
-    while left_over(sandbox.temporary.name) and time.monotonic() < deadline:
+    while leftover_processes(sandbox.temporary.name) and time.monotonic() < deadline:
         time.sleep(0.1)  # wait for the kernel to notice that its parent is gone
     quick = sandbox.notebook("quick", "1")
     assert_exits_with(sandbox.run("run", quick.name), 0, "ok")

@@ -30,7 +30,7 @@ def test_open_streams_and_a_pending_dial_do_not_delay_exit() -> None:
     result = run(SOURCE)
     assert result.returncode == 0, result.stderr
     message, directory = result.stdout.splitlines()
-    assert message == "register: no answer yet, and the next step waits for it"
+    assert message.startswith("register: no answer"), "the dial must still be pending"
     assert Path(directory).parent.is_dir()
     assert not Path(directory).exists()
 

@@ -140,7 +140,7 @@ def test_plugin_class_from_a_file_works_with_the_kubelet(directory: Path) -> Non
     assert (plugin.end(), tool.end()) == (0, 0)
 
 
-def test_the_checkpoint_outlives_the_tool(directory: Path) -> None:
+def test_checkpoint_survives_a_restart_of_the_kubelet_command(directory: Path) -> None:
     plugin = PluginThread(Plugin(GPU, make_devices(2)), str(directory))
     plugin.start()
     tool = Tool(directory)

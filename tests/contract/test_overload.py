@@ -135,7 +135,7 @@ def running_tool(directory):
         loop.join()
 
 
-def test_the_tool_rejects_more_plugins_than_it_can_hold(directory, monkeypatch):
+def test_kubelet_command_rejects_plugins_beyond_its_connection_limit(directory, monkeypatch):
     monkeypatch.setattr(kubelet_io, "MAX_STREAMS", 4)
     with running_tool(directory) as (tool, lines), flood_of(directory, flooding=False) as flood:
         errors = []

@@ -16,7 +16,7 @@ import nbformat
 from nbclient import NotebookClient
 
 from kubedev.tools.jupyter.kernels import kernel_settings, private_folder
-from tests.lab_server import MARK, left_over, marked, private_environment
+from tests.lab_server import MARK, leftover_processes, marked, private_environment
 
 CELL_SECONDS = 240
 THREADS = """import threading
@@ -39,7 +39,7 @@ class Kernel:
         for cell in cells:
             self.client.execute_cell(cell, self.cells.index(cell))
 
-    def say(self, source: str) -> list[str]:
+    def run_code(self, source: str) -> list[str]:
         """Run code that isn't in the notebook, and return the lines that it prints."""
         cell = nbformat.v4.new_code_cell(source)
         self.client.nb.cells.append(cell)
@@ -54,7 +54,7 @@ class Kernel:
         """Count the current processes, threads and sockets by name, ignoring numbers in the names."""
         return {
             "processes": _count(" ".join(process.cmdline()) for process in marked(self.mark)),
-            "threads": _count(self.say(THREADS)),
+            "threads": _count(self.run_code(THREADS)),
             "sockets": _count(path.name for path in self.temporary.rglob("*") if path.is_socket()),
         }
 
@@ -87,7 +87,7 @@ def kernel_of(notebook: Path, **variables: str) -> Iterator[Kernel]:
         )
         with client.setup_kernel(cwd=str(notebook.parent), env=environment):
             yield Kernel(client, temporary, mark)
-    assert left_over(mark, 60) == []
+    assert leftover_processes(mark, 60) == []
     left = [path.name for path in temporary.iterdir() if path != home]
     shutil.rmtree(temporary)
     assert not left, left

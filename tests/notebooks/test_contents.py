@@ -1,4 +1,4 @@
-"""What can be checked about the notebooks without running them."""
+"""Checks of the notebooks that don't need to run them."""
 
 import json
 import re
@@ -46,7 +46,7 @@ def anchors(path):
 
 
 @for_each(WITH_LESSON)
-def test_relative_links_lead_somewhere(lab):
+def test_relative_links_resolve(lab):
     for link in links(read(lab)):
         if not re.match(r"\w+:", link):
             file, _, anchor = unquote(link).partition("#")

@@ -46,7 +46,7 @@ def test_a_lab_runs_inside_a_running_event_loop(capsys: pytest.CaptureFixture[st
 
 def test_a_lab_runs_in_a_notebook(tmp_path: Path) -> None:
     with kernel_of(notebook(tmp_path)) as kernel:
-        assert kernel.say(SCRIPT) == ["Running"]
+        assert kernel.run_code(SCRIPT) == ["Running"]
 
 
 def test_an_interrupt_leaves_the_lab_usable(tmp_path: Path) -> None:
@@ -66,6 +66,6 @@ def test_an_interrupt_leaves_the_lab_usable(tmp_path: Path) -> None:
             kernel.run(kernel.cells[1:])
         assert interrupted.value.ename == "KeyboardInterrupt"
         assert kernel.census()["processes"] == before["processes"]  # The plugin wasn't interrupted.
-        assert kernel.say('lab.apply("one-gpu"); print(lab.pod("trainer").phase)') == ["Running"]
+        assert kernel.run_code('lab.apply("one-gpu"); print(lab.pod("trainer").phase)') == ["Running"]
         kernel.run(kernel.cells[:1])  # The new cluster replaces the first one.
         assert kernel.settle(before)["sockets"] == before["sockets"]

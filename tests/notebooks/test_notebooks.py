@@ -73,7 +73,7 @@ def test_a_lab_runs_without_grpc_threads_or_processes(lab, notebook, tmp_path):
     blocked = "".join(f"sys.modules[{name!r}] = None\n" for name in NOT_IN_A_BROWSER)
     (tmp_path / "sitecustomize.py").write_text(f"import sys\n{blocked}")
     with kernel_of(notebook, PYTHONPATH=str(tmp_path)) as kernel:
-        kernel.say(NO_THREADS_OR_PROCESSES)
+        kernel.run_code(NO_THREADS_OR_PROCESSES)
         kernel.run(code_cells(kernel.cells))
         assert wrong_outputs(kernel.cells, outputs(kernel), sockets=False) == {}
 
@@ -92,7 +92,7 @@ def test_a_kubectl_error_is_noticed_unless_the_cell_expects_it(tmp_path):
         assert list(wrong_outputs(kernel.cells, outputs(kernel))) == ["untagged", "needless-tag"]
 
 
-def test_the_census_sees_leftover_threads_sockets_and_processes(tmp_path):
+def test_leak_check_detects_leftover_threads_sockets_and_processes(tmp_path):
     leaving = (
         "import socket, subprocess, sys, tempfile, threading\n"
         "folder = tempfile.TemporaryDirectory()\n"
@@ -110,4 +110,4 @@ def test_the_census_sees_leftover_threads_sockets_and_processes(tmp_path):
         assert left["threads"] == {"sleeper": 1}
         assert left["sockets"] == {"a.sock": 1}
         assert [command.split()[-1] for command in left["processes"]] == ["input()"]
-        kernel.say("folder.cleanup()")
+        kernel.run_code("folder.cleanup()")

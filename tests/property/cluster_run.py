@@ -83,7 +83,7 @@ class Run:
         self.backend.containers.end(key, code)
 
 
-def a_run(nodes: int, config: KubeletConfig) -> Run:
+def run_with_nodes(nodes: int, config: KubeletConfig) -> Run:
     run = Run()
     amounts = {n: Quantity.parse(t) for n, t in {"cpu": "8", "memory": "16Gi", "pods": "5"}.items()}
     for name in [f"n{i}" for i in range(1, nodes + 1)]:

@@ -101,7 +101,7 @@ def test_no_name_survives_and_the_verdict_does(seed, tmp_path):
     assert sorted(re.split(r"[,.:]+(?: |$)", after["message"])) == sorted(re.split(r"[,.:]+(?: |$)", renamed))
 
 
-def test_an_unknown_field_is_dropped_and_leaves_a_doubt():
+def test_an_unknown_field_is_dropped_and_marks_the_dump_as_uncertain():
     result, anonymizer = anonymized([node("a"), pod("web", spec={"zqFuture": {"zq": 1}})])
     assert not PLANTED.search(json.dumps(result))
     assert list(anonymizer.unknown_fields) == ["PodSpec.zqFuture"]

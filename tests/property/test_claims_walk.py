@@ -17,9 +17,10 @@ from kubedev.deviceplugin.dra_driver import with_attributes
 from kubedev.scheduler.configuration.loading import load_configuration
 from kubedev.scheduler.context import Context
 from kubedev.scheduler.plugins.dynamic_resources import DynamicResources
-from tests.support.claims_world import CONFIG, GPU, a_claim, a_class, a_pod, a_template, claimed, written
+from tests.support.builders import to_yaml
+from tests.support.claims_world import CONFIG, GPU, a_claim, a_class, a_pod, a_template, claim_spec
 
-from .cluster_run import a_run
+from .cluster_run import run_with_nodes
 
 HEADER = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n"
 RESOURCE = "example.com/gpu"
@@ -31,24 +32,24 @@ steps = st.sampled_from((0, 1, 3, 8, 1000, 1000))
 
 @cache
 def manifests() -> Manifests:
-    strong = claimed(1, f'{GPU}.model == "strong"')
-    specs = {"one": claimed(), "pair": claimed(2, switch=True), "all": claimed(0), "strong": strong}
+    strong = claim_spec(1, f'{GPU}.model == "strong"')
+    specs = {"one": claim_spec(), "pair": claim_spec(2, switch=True), "all": claim_spec(0), "strong": strong}
     documents = [a_class(), *(a_template(name, specs[name]) for name in TEMPLATES)]
-    documents += [a_claim(SHARED[0], claimed()), a_claim(SHARED[1], claimed(2, switch=True))]
-    return load(written(*documents), gates=[CLAIMS_GATE])
+    documents += [a_claim(SHARED[0], claim_spec()), a_claim(SHARED[1], claim_spec(2, switch=True))]
+    return load(to_yaml(*documents), gates=[CLAIMS_GATE])
 
 
 @cache
 def pod_of(kind: str) -> Pod:
     named = {"claim": kind} if kind in SHARED else {"template": kind}
-    return load(written(a_pod("p", **named)), gates=[CLAIMS_GATE]).pods[0]
+    return load(to_yaml(a_pod("p", **named)), gates=[CLAIMS_GATE]).pods[0]
 
 
 class Walk:
     """A cluster of two nodes with two devices each, and the actions to apply to it."""
 
     def __init__(self) -> None:
-        self.run = a_run(2, CONFIG)
+        self.run = run_with_nodes(2, CONFIG)
         self.made = 0
         self.run.post(e.SchedulerConfigured(load_configuration(HEADER, gates=[CLAIMS_GATE]).profiles))
         for obj in manifests().objects:

@@ -15,6 +15,7 @@ from kubedev.api.messages import HEALTHY, UNHEALTHY, DevicePluginOptions
 from kubedev.api.objects import Container, Node, Pod
 from kubedev.api.quantity import Quantity
 from kubedev.api.selectors import Taint
+from kubedev.api.switches import FIX_LEAKED_ALLOCATION, FIX_SUPERSEDED_CONNECTION
 from kubedev.cluster import events as e
 from kubedev.cluster.controllers.tainteviction import seconds_tolerated
 from kubedev.cluster.history import History
@@ -37,11 +38,11 @@ from kubedev.scheduler.queue.queue_transitions import Place
 from kubedev.scheduler.queue.queued_pod import key_of
 from tests.support.builders import container_document, pod_yaml
 
-from .cluster_run import Run, a_run
+from .cluster_run import Run, run_with_nodes
 
 GPU, NIC = "example.com/gpu", "example.com/nic"
 NODES = ("n1", "n2")
-BUG_FIXES = frozenset({"121994", "130145"})
+BUG_FIXES = frozenset({FIX_SUPERSEDED_CONNECTION, FIX_LEAKED_ALLOCATION})
 ALL = 1000
 GI = 1 << 30
 POLICIES = ("Always", "OnFailure", "Never")
@@ -82,7 +83,9 @@ class Walk(RuleBasedStateMachine):
     ) -> None:
         self.fixed = fixed
         switches = BUG_FIXES if fixed else frozenset()
-        self.run = a_run(len(NODES), KubeletConfig(topology_manager_policy=policy, switches=switches))
+        self.run = run_with_nodes(
+            len(NODES), KubeletConfig(topology_manager_policy=policy, switches=switches)
+        )
         for node in NODES:
             self.run.post(e.PluginLaunched(node, GPU, make_devices(4, 2)))
         self.run.settle()
@@ -491,7 +494,7 @@ def test_overlapping_registrations_on_one_socket_all_end_when_the_plugin_is_kill
     before: int, after: int
 ) -> None:
     """Each registration has its own stream, so killing the plugin must end all of them."""
-    run = a_run(1, KubeletConfig())
+    run = run_with_nodes(1, KubeletConfig())
     for devices, steps in ((4, ALL), (2, before), (5, 16)):
         run.post(e.PluginLaunched("n1", GPU, make_devices(devices, 2)))
         for _ in range(steps):
@@ -504,7 +507,7 @@ def test_overlapping_registrations_on_one_socket_all_end_when_the_plugin_is_kill
 
 
 def run_with_gpus() -> Run:
-    run = a_run(1, KubeletConfig())
+    run = run_with_nodes(1, KubeletConfig())
     run.post(e.PluginLaunched("n1", GPU, make_devices(4, 2)))
     run.settle()
     return run

@@ -288,13 +288,15 @@ def test_implementations_agree_on_random_clusters(
     gates = VERSIONS[version].gates
     framework = replace(framework, plugins=tuple(with_gates(plugin, gates) for plugin in framework.plugins))
     world = World(SchedulerState(SchedulingQueue(framework), next_start_node_index=start))
-    world.tell(Namespace("default", {"team": "y"}), None)
-    world.tell(Namespace("other", {"team": "x"}), None)
-    world.tell(Service("s", selector={"app": "c"}), None)
+    world.notify(Namespace("default", {"team": "y"}), None)
+    world.notify(Namespace("other", {"team": "x"}), None)
+    world.notify(Service("s", selector={"app": "c"}), None)
     for i in range(size):
         world.node(data.draw(nodes(f"n{i}")))
     for i in range(data.draw(st.integers(0, 6))):
-        world.running(apply_gates(data.draw(pods(f"old{i}", plain=bool(i % 2))), gates), f"n{i % size}")
+        world.add_running_pod(
+            apply_gates(data.draw(pods(f"old{i}", plain=bool(i % 2))), gates), f"n{i % size}"
+        )
     with both_ways():
         for i in range(data.draw(st.integers(1, 6))):
             world.pod(apply_gates(data.draw(pods(f"p{i}")), gates))
@@ -303,7 +305,7 @@ def test_implementations_agree_on_random_clusters(
             if what == "node":
                 world.node(data.draw(nodes("n1")))
             elif what == "gone" and world.pods:
-                world.finish(data.draw(st.sampled_from(sorted(world.pods))))
+                world.remove_pod(data.draw(st.sampled_from(sorted(world.pods))))
             elif what == "more":
                 world.node(data.draw(nodes(f"m{i}")))
 
@@ -313,7 +315,7 @@ def test_both_implementations_distinguish_small_nodes_from_full_ones() -> None:
     for name, cpu in (("small", "1"), ("full", "4"), ("resized", "4")):
         world.node(make_node(name, cpu=cpu))
     for name in ("full", "resized"):
-        world.running(make_pod(f"on-{name}", cpu="3"), name)
+        world.add_running_pod(make_pod(f"on-{name}", cpu="3"), name)
     with both_ways():
         for name, expected in (
             ("first", "1 Preemption is not helpful"),
@@ -362,7 +364,7 @@ def test_implementations_agree_on_pod_affinity_and_spread(
             world.pod(pod_with_relation(f"p{i}", *relation))
             world.wait(1)
             if number < 5 and len(world.pods) > 2:
-                world.finish(sorted(world.pods)[number % len(world.pods)])
+                world.remove_pod(sorted(world.pods)[number % len(world.pods)])
                 world.wait(1)
 
 

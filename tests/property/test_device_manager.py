@@ -24,6 +24,7 @@ from kubedev.api.messages import (
     RpcError,
 )
 from kubedev.api.objects import Container, Pod
+from kubedev.api.switches import FIX_LEAKED_ALLOCATION, FIX_SUPERSEDED_CONNECTION
 from kubedev.core.capacity import get_capacity
 from kubedev.core.checkpoint import checkpoint_text
 from kubedev.core.device_manager import restart
@@ -36,7 +37,7 @@ from tests.support.node_world import World, container, pod
 
 RESOURCES = ("example.com/gpu", "example.com/nic")
 ENDPOINTS = ("a.sock", "b.sock")
-BUG_FIXES = ("121994", "130145")
+BUG_FIXES = (FIX_SUPERSEDED_CONNECTION, FIX_LEAKED_ALLOCATION)
 ALL_OPTIONS = DevicePluginOptions(pre_start_required=True, get_preferred_allocation_available=True)
 
 device_lists = st.lists(
@@ -93,7 +94,7 @@ class Node(RuleBasedStateMachine):
         self, resource: str, endpoint: str, devices: list[Device], options: DevicePluginOptions
     ) -> None:
         if f"/plugins/{endpoint}" in self.world.servers:
-            self.world.die(endpoint)
+            self.world.crash_plugin(endpoint)
         self.world.serve(devices, resource, endpoint, options)
         self.record_listed_devices(endpoint)
         self.world.register(resource, endpoint)
@@ -104,9 +105,9 @@ class Node(RuleBasedStateMachine):
         self.world.register(served.plugin.resource if served else RESOURCES[0], endpoint)
 
     @rule(endpoint=st.sampled_from(ENDPOINTS))
-    def die(self, endpoint: str) -> None:
+    def crash_plugin(self, endpoint: str) -> None:
         if f"/plugins/{endpoint}" in self.world.servers:
-            self.world.die(endpoint)
+            self.world.crash_plugin(endpoint)
 
     @precondition(lambda self: self.world.streams)
     @rule(data=st.data(), devices=device_lists)

@@ -95,7 +95,7 @@ def test_immutable_pod_fields_are_rejected(both, changed):
     )  # the rest is a diff, of YAML here and of Go values there
 
 
-def test_other_rejected_updates(both):
+def test_changing_init_containers_a_priority_value_or_a_job_template_is_rejected(both):
     def priority_class(value):
         return manifest("scheduling.k8s.io/v1", "PriorityClass", {"name": "fixed"}, value=value)
 
@@ -155,12 +155,12 @@ def test_errors_match_except_for_go_types_and_values(both, text):
     assert without_go_details(ours) == without_go_details(theirs)
 
 
-def test_missing_file_and_namespace(both):
+def test_missing_file_and_namespace_give_the_real_errors(both):
     assert not both.run("apply -f missing.yaml")
     assert not assert_same(both.cluster, both.real, "apply -f -", pod("web", namespace="nowhere"))
 
 
-def test_delete(both):
+def test_delete_behaves_like_the_real_kubectl(both):
     assert both.apply("".join(pod(name, labels={"app": name}) for name in "abcde"))
     assert both.run("delete pod a")
     assert not both.run("delete pod a b")
@@ -174,7 +174,7 @@ def test_delete(both):
     assert not assert_same(both.cluster, both.real, "delete namespace default")
 
 
-def test_label_taint_and_cordon(both):
+def test_label_taint_and_cordon_behave_like_the_real_kubectl(both):
     both.real.create(json.loads(both.cluster.kubectl("get node gpu-node-1 -o json")))
     for command, succeeds in (
         ("label node gpu-node-1 zone=a rack=r1", True),

@@ -10,6 +10,7 @@ import pytest
 
 from kubedev.tools.dump.kinds import DRA_RESOURCES, DUMP_COMMAND
 from tests.conftest import ROOT
+from tests.support.builders import pod_document
 
 PLUGIN = f"""#!/bin/sh
 exec "{sys.executable}" -c 'from kubedev.tools.why.command import kubectl_plugin as run; raise SystemExit(run())' "$@"
@@ -17,14 +18,7 @@ exec "{sys.executable}" -c 'from kubedev.tools.why.command import kubectl_plugin
 
 
 def pod(name, namespace, cpu, **spec):
-    containers = [{"name": "main", "image": "app", "resources": {"requests": {"cpu": cpu}}}]
-    metadata = {"name": name, "namespace": namespace}
-    return {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": metadata,
-        "spec": {"containers": containers, **spec},
-    }
+    return pod_document(name, namespace=namespace, requests={"cpu": cpu}, **spec)
 
 
 @pytest.fixture(scope="module")
@@ -127,7 +121,7 @@ def test_limited_access_is_reported_when_it_matters(cluster, user, name, status,
     assert first_line in (result.stdout + result.stderr).splitlines()[0]
 
 
-def test_an_unreachable_server_takes_one_line(cluster):
+def test_an_unreachable_server_gives_a_one_line_error(cluster):
     with socket.socket() as closed:  # bound but not listening, so connections are refused
         closed.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{closed.getsockname()[1]}"

@@ -99,7 +99,7 @@ def cluster(real):
         "logs too-big",
     ],
 )
-def test_output_matches(cluster, real, command):
+def test_output_matches_the_real_kubectl(cluster, real, command):
     assert assert_same(cluster, real, command)
 
 
@@ -127,7 +127,7 @@ def test_output_matches(cluster, real, command):
         "events --types=Bad",
     ],
 )
-def test_error_matches(cluster, real, command):
+def test_error_matches_the_real_kubectl(cluster, real, command):
     assert not assert_same(cluster, real, command)
 
 
@@ -142,7 +142,7 @@ def descriptions(text):
 @pytest.mark.parametrize(
     "what", ["pods", "pod notebook -n research", "pod deta", "nodes", "resourceclaims", "resourceslices"]
 )
-def test_description_matches(cluster, real, what):
+def test_describe_matches_the_real_kubectl(cluster, real, what):
     _, expected = real.kubectl(["describe", *what.split()])
     for ours, theirs in zip(
         descriptions(cluster.kubectl(f"describe {what}")), descriptions(expected), strict=True

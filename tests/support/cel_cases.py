@@ -25,6 +25,7 @@ SHORTHANDS = {
 
 
 def expand(expression):
+    """Replace the shorthands G, M and T in an expression with the CEL that they stand for."""
     return re.sub(r"\b[GMT]\b", lambda found: SHORTHANDS[found[0]], expression)
 
 

@@ -2,8 +2,6 @@
 
 from typing import Any
 
-import yaml
-
 from kubedev.api.switches import CLAIMS_GATE
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.lab.session import Lab
@@ -16,12 +14,8 @@ MEMORY = f'device.capacity["{DRIVER}"].memory'
 VERSION = "resource.k8s.io/v1beta1"
 
 
-def written(*documents: dict[str, Any]) -> str:
-    """Return the documents as YAML text."""
-    return yaml.safe_dump_all(documents)
-
-
 def a_class(name: str = "gpu") -> dict[str, Any]:
+    """Return a DeviceClass that selects all of the driver's devices."""
     expression = f'device.driver == "{DRIVER}"'
     spec = {"selectors": [{"cel": {"expression": expression}}]}
     return {"apiVersion": VERSION, "kind": "DeviceClass", "metadata": {"name": name}, "spec": spec}
@@ -49,7 +43,7 @@ def a_slice(node: str, model: str, memory: str, count: int = 4, per_switch: int 
     }
 
 
-def claimed(count: int = 1, *expressions: str, switch: bool = False) -> dict[str, Any]:
+def claim_spec(count: int = 1, *expressions: str, switch: bool = False) -> dict[str, Any]:
     """Return a claim spec for `count` GPUs that match the expressions. A count of 0 means all.
 
     With `switch`, the GPUs must all be on the same switch.
@@ -62,10 +56,12 @@ def claimed(count: int = 1, *expressions: str, switch: bool = False) -> dict[str
 
 
 def a_claim(name: str, spec: dict[str, Any], **more: Any) -> dict[str, Any]:
+    """Return a ResourceClaim. Keywords such as `status` become top-level fields."""
     return {"apiVersion": VERSION, "kind": "ResourceClaim", "metadata": {"name": name}, "spec": spec, **more}
 
 
 def a_template(name: str, spec: dict[str, Any]) -> dict[str, Any]:
+    """Return a ResourceClaimTemplate that generates claims with this spec."""
     kind = "ResourceClaimTemplate"
     return {"apiVersion": VERSION, "kind": kind, "metadata": {"name": name}, "spec": {"spec": spec}}
 
@@ -77,12 +73,12 @@ def a_pod(name: str, claim: str = "", template: str = "", **spec: Any) -> dict[s
     return pod_document(name, container=container, **{"resourceClaims": [{"name": "gpu", **source}], **spec})
 
 
-def message(lab: Lab, pod: str = "p") -> str:
+def scheduling_message(lab: Lab, pod: str = "p") -> str:
     """Return the message of a pod's PodScheduled condition."""
     return next(c.message for c in lab.pod(pod).conditions if c.type == "PodScheduled")
 
 
-def devices(lab: Lab, claim: str) -> list[str]:
+def allocated_devices(lab: Lab, claim: str) -> list[str]:
     """Return the names of the devices allocated to a claim."""
     found = lab.state.store.resource_claims[f"default/{claim}"].allocation
     return [one.device for one in found.devices] if found else []

@@ -50,6 +50,7 @@ def running_control_plane(version, directory, *flags):
 
 
 def free_ports(count):
+    """Return distinct loopback ports that are currently unused."""
     with ExitStack() as stack:
         sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
         for one in sockets:
@@ -126,6 +127,7 @@ class ControlPlane:
             process.wait()
 
     def stop(self):
+        """Stop all programs, in the reverse of the order in which they started."""
         for name in reversed(list(self.processes)):
             self.stop_program(name)
         if self.connection:

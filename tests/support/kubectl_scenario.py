@@ -6,6 +6,7 @@ import yaml
 
 from kubedev import Cluster
 from kubedev.kubelet.config import KubeletConfig
+from tests.support.builders import pod_document
 
 GPU = "nvidia.com/gpu"
 WITH_DRA = KubeletConfig(switches=frozenset({"DynamicResourceAllocation"}))
@@ -13,11 +14,9 @@ WITH_DRA = KubeletConfig(switches=frozenset({"DynamicResourceAllocation"}))
 
 def pod(name, limits=None, labels=None, namespace=None, container=None, **spec):
     """Return the manifest of a pod with one container."""
-    metadata = {"name": name, "labels": labels, "namespace": namespace}
-    main = {"name": "main", "image": "example.com/app:1", **(container or {})}
-    if limits:
-        main["resources"] = {"limits": limits}
-    return manifest("v1", "Pod", metadata, spec={"containers": [main], **spec})
+    container = {"image": "example.com/app:1", **(container or {})}
+    document = pod_document(name, labels, namespace=namespace, limits=limits, container=container, **spec)
+    return "---\n" + yaml.safe_dump(document)
 
 
 def workload(kind, name, image="example.com/app:1", **spec):

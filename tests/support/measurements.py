@@ -74,10 +74,12 @@ MEASUREMENTS = pytest.StashKey[list[Measurement]]()
 
 
 def format_number(number):
+    """Format a number with three significant digits, or as an integer if it is 100 or more."""
     return f"{number:,.0f}" if number >= 100 else f"{number:.3g}"
 
 
 def format_amount(amount, unit):
+    """Format an amount in the largest unit that fits, such as "1.5 ms" for 0.0015 seconds."""
     for scale, name in SCALES.get(unit, ()):
         if amount >= scale:
             return f"{format_number(amount / scale)} {name}"
@@ -85,6 +87,7 @@ def format_amount(amount, unit):
 
 
 def count_goals(measurements):
+    """Return a summary of how many goals were met and missed."""
     statuses = [measurement.status for measurement in measurements]
     return f"Goals met: {statuses.count('met')}. Goals missed: {statuses.count('missed')}."
 
@@ -112,11 +115,13 @@ def markdown_table(measurements):
 
 
 def format_markdown(header, rows):
+    """Return a Markdown table."""
     rows = [header, ("---",) * len(header), *rows]
     return "\n".join("| " + " | ".join(cell.replace("|", r"\|") for cell in row) + " |" for row in rows)
 
 
 def describe_machine():
+    """Return the operating system, processor and Python version that the benchmarks ran on."""
     cpuinfo = Path("/proc/cpuinfo")
     lines = cpuinfo.read_text().splitlines() if cpuinfo.exists() else []
     models = [line.partition(":")[2].strip() for line in lines if line.startswith("model name")]

@@ -28,7 +28,7 @@ GPU = "example.com/gpu"
 DIRECTORY = "/plugins"
 MAX_MESSAGE = 4 * 2**20  # gRPC's message size limit, in bytes
 NO_OPTIONS = DevicePluginOptions()
-PLENTY = {"cpu": Quantity.of(64), "memory": Quantity.of(2**40), "pods": Quantity.of(110)}
+NODE_RESOURCES = {"cpu": Quantity.of(64), "memory": Quantity.of(2**40), "pods": Quantity.of(110)}
 
 
 def container(name: str = "c", restart_policy: str | None = None, **counts: int) -> Container:
@@ -48,7 +48,7 @@ def ids(*names: str) -> tuple[Device, ...]:
 
 
 @dataclass
-class Served:
+class PluginServer:
     """A plugin that listens on a socket. `answer` overrides its response unless it returns None."""
 
     plugin: Plugin
@@ -61,7 +61,7 @@ class World:
 
     switches: Iterable[str] = ()
     now: float = 0.0
-    servers: dict[str, Served] = field(default_factory=dict)
+    servers: dict[str, PluginServer] = field(default_factory=dict)
     streams: dict[int, str] = field(default_factory=dict)
     lists: dict[int, tuple[Device, ...]] = field(default_factory=dict)
     log: list[k.Effect] = field(default_factory=list)
@@ -73,7 +73,7 @@ class World:
     kubelet: KubeletState = field(init=False)
 
     def __post_init__(self) -> None:
-        node = Node("n1", capacity=PLENTY, allocatable=PLENTY)
+        node = Node("n1", capacity=NODE_RESOURCES, allocatable=NODE_RESOURCES)
         self.kubelet = new_kubelet(node, DIRECTORY, KubeletConfig(switches=check_switches(self.switches)))
 
     # Events and effects
@@ -128,10 +128,10 @@ class World:
             return Empty()
         return served.answer(call.request) or answer(served.plugin, call.request)
 
-    def release(self, with_: Answer | None = None) -> list[k.Effect]:
+    def release(self, response: Answer | None = None) -> list[k.Effect]:
         """Answer the oldest held call."""
         ask = self.held.pop(0)
-        return self.feed(k.Answered(ask.call_id, with_ or self._answer(ask.call)))
+        return self.feed(k.Answered(ask.call_id, response or self._answer(ask.call)))
 
     # Plugins
 
@@ -145,7 +145,7 @@ class World:
     ) -> None:
         """Start a plugin on a socket in the plugin directory, without registering it."""
         listed = make_devices(devices) if isinstance(devices, int) else tuple(devices)
-        self.servers[f"{DIRECTORY}/{endpoint}"] = Served(Plugin(resource, listed, options), answer)
+        self.servers[f"{DIRECTORY}/{endpoint}"] = PluginServer(Plugin(resource, listed, options), answer)
 
     def register(self, resource: str = GPU, endpoint: str = "gpu.sock", version: str = VERSION) -> str | None:
         """Call Register as the plugin, and return the error message or None."""
@@ -153,10 +153,10 @@ class World:
         replies = [e for e in self.feed(k.PluginRegistering(1, request)) if isinstance(e, k.Reply)]
         return replies[0].error
 
-    def plugin(self, devices: Iterable[Device] | int, resource: str = GPU, **more: object) -> None:
+    def plugin(self, devices: Iterable[Device] | int, resource: str = GPU, **settings: object) -> None:
         """Start a plugin and register it."""
-        self.serve(devices, resource, **more)  # type: ignore[arg-type]
-        assert self.register(resource, str(more.get("endpoint", "gpu.sock"))) is None
+        self.serve(devices, resource, **settings)  # type: ignore[arg-type]
+        assert self.register(resource, str(settings.get("endpoint", "gpu.sock"))) is None
 
     def send(self, devices: Iterable[Device], endpoint: str = "gpu.sock", client: int | None = None) -> None:
         """Send a device list on the stream of `client`, or by default on the plugin's newest stream."""
@@ -171,7 +171,7 @@ class World:
         del self.streams[client]
         self.feed(k.StreamEnded(client, "end of stream"))
 
-    def die(self, endpoint: str = "gpu.sock") -> None:
+    def crash_plugin(self, endpoint: str = "gpu.sock") -> None:
         """Simulate a plugin crash, which ends all of its streams."""
         socket = f"{DIRECTORY}/{endpoint}"
         del self.servers[socket]
@@ -204,7 +204,7 @@ class World:
 
     # Node
 
-    def numbers(self, resource: str = GPU) -> tuple[int | None, int | None]:
+    def device_counts(self, resource: str = GPU) -> tuple[int | None, int | None]:
         """Update the node status and return capacity and allocatable. None means the key is absent."""
         self.feed(k.NodeStatusDue())
         node = self.kubelet.node

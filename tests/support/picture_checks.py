@@ -33,6 +33,7 @@ def problems(picture: Picture) -> list[str]:
 
 
 def text_rects(mark: object) -> list[tuple[str, Rect]]:
+    """Return a text mark's string and bounding box in a list, or an empty list for any other mark."""
     if isinstance(mark, Text):
         width = text_width(mark.text, mark.size, bold=mark.bold, mono=mark.mono)
         left = mark.x - {"start": 0.0, "middle": width / 2, "end": width}[mark.anchor]
@@ -41,11 +42,13 @@ def text_rects(mark: object) -> list[tuple[str, Rect]]:
 
 
 def pill_rect(mark: Pill) -> Rect:
+    """Return a pill's bounding box."""
     half = (text_width(mark.text, bold=True) + PILL_PADDING) / 2
     return (mark.x - half, mark.y - 13, mark.x + half, mark.y + 13)
 
 
 def too_wide(box: Box) -> list[str]:
+    """Return the lines of text that don't fit in their box."""
     lines = [
         (box.title, not box.mono and box.look not in ("muted", "dead", "impossible"), box.mono),
         *((line, False, False) for line in box.lines),
@@ -67,10 +70,12 @@ def overlapping(named: list[tuple[str, Rect]], slack: float) -> Iterator[tuple[s
 
 
 def overlap(a: Rect, b: Rect, slack: float = 1.5) -> bool:
+    """Return whether two rectangles overlap by more than `slack` pixels in both directions."""
     across = min(a[2], b[2]) - max(a[0], b[0])
     down = min(a[3], b[3]) - max(a[1], b[1])
     return across > slack and down > slack
 
 
 def inside(picture: Picture, rect: Rect) -> bool:
+    """Return whether a rectangle is inside the diagram, give or take one pixel."""
     return rect[0] >= -1 and rect[1] >= -1 and rect[2] <= picture.width + 1 and rect[3] <= picture.height + 1

@@ -1,6 +1,6 @@
 """A scheduler for tests, with a fake API server and a manual clock.
 
-There is no kubelet, so a terminating pod stays until the test calls `finish`.
+There is no kubelet, so a terminating pod stays until the test calls `remove_pod`.
 """
 
 from dataclasses import replace
@@ -15,28 +15,29 @@ from kubedev.scheduler.scheduler import SchedulerState, bind_finished, observe, 
 from tests.support.builders import a_pod, node_document
 
 GPU = "nvidia.com/gpu"
-CANCELLED = Condition("DisruptionTarget", "True", "PreemptionByScheduler")
+PREEMPTED = Condition("DisruptionTarget", "True", "PreemptionByScheduler")
 
 
-def make_node(name: str, cpu: str = "4", labels: dict[str, str] | None = None, **more: str) -> Node:
+def make_node(name: str, cpu: str = "4", labels: dict[str, str] | None = None, **extra: str) -> Node:
     """Return a node with 32Gi of memory and room for 110 pods. Keywords such as `gpu` add resources."""
-    allocatable = {"cpu": cpu, "memory": "32Gi"} | resources(more)
+    allocatable = {"cpu": cpu, "memory": "32Gi"} | expand_gpu_key(extra)
     return Node.parse(node_document(name, labels, allocatable=allocatable))
 
 
 def make_pod(
-    name: str, cpu: str = "1", priority: int = 0, spec: dict[str, Any] | None = None, **more: Any
+    name: str, cpu: str = "1", priority: int = 0, spec: dict[str, Any] | None = None, **extra: Any
 ) -> Pod:
     """Return a pending pod. `labels` sets its labels, and other keywords such as `gpu` add requests."""
-    labels = more.pop("labels", None)
-    requests = {"cpu": cpu} | resources(more)
+    labels = extra.pop("labels", None)
+    requests = {"cpu": cpu} | expand_gpu_key(extra)
     return a_pod(
         name, labels, requests=requests, container={"name": "c"}, **{"priority": priority, **(spec or {})}
     )
 
 
-def resources(more: dict[str, str]) -> dict[str, str]:
-    return {GPU if name == "gpu" else name: value for name, value in more.items()}
+def expand_gpu_key(resources: dict[str, str]) -> dict[str, str]:
+    """Replace the key `gpu` with the full resource name."""
+    return {GPU if name == "gpu" else name: value for name, value in resources.items()}
 
 
 class World:
@@ -55,7 +56,7 @@ class World:
         """Create or update a node."""
         old = self.nodes.get(node.name)
         self.nodes[node.name] = node
-        self.tell(node, old)
+        self.notify(node, old)
 
     def pod(self, pod: Pod) -> None:
         """Create or update a pod."""
@@ -63,43 +64,46 @@ class World:
         pod = replace(pod, resource_version=str(self.versions))
         old = self.pods.get(pod.name)
         self.pods[pod.name] = pod
-        self.tell(pod, old)
+        self.notify(pod, old)
 
-    def running(self, pod: Pod, node_name: str, start_time: float = 0) -> None:
+    def add_running_pod(self, pod: Pod, node_name: str, start_time: float = 0) -> None:
         """Add a pod that is already running."""
         self.pod(replace(pod, node_name=node_name, start_time=start_time, phase="Running"))
 
-    def budget(self, budget: PodDisruptionBudget) -> None:
-        self.tell(budget, None)
+    def add_budget(self, budget: PodDisruptionBudget) -> None:
+        """Create a PodDisruptionBudget."""
+        self.notify(budget, None)
 
-    def tell(self, new: Any, old: Any) -> None:
+    def notify(self, new: Any, old: Any) -> None:
+        """Send the scheduler a watch event for an object. `old` is None if the object was just created."""
         change = WatchEvent("ADDED" if old is None else "MODIFIED", new, old)
         self.state, effects = observe(self.state, change, self.now)
-        self.obey(effects)
+        self.apply_effects(effects)
 
-    def finish(self, name: str) -> None:
+    def remove_pod(self, name: str) -> None:
         """Remove a pod from the API server."""
         change = WatchEvent("DELETED", self.pods.pop(name))
         self.state, effects = observe(self.state, change, self.now)
-        self.obey(effects)
+        self.apply_effects(effects)
 
     def remove_node(self, name: str) -> None:
+        """Remove a node from the API server."""
         change = WatchEvent("DELETED", self.nodes.pop(name))
         self.state, effects = observe(self.state, change, self.now)
-        self.obey(effects)
+        self.apply_effects(effects)
 
-    def turn(self) -> Decision | None:
+    def run_cycle(self) -> Decision | None:
         """Run one scheduling cycle and apply its effects."""
         self.state, decision, effects = schedule_next(self.state, self.now)
         if decision is not None:
             self.messages[decision.pod.name] = decision.message
-        self.obey(effects)
+        self.apply_effects(effects)
         return decision
 
     def run(self) -> list[Decision]:
         """Run scheduling cycles until the active queue is empty."""
         decisions = []
-        while decision := self.turn():
+        while decision := self.run_cycle():
             decisions.append(decision)
         return decisions
 
@@ -109,15 +113,16 @@ class World:
         while self.now < end:
             self.now += 1
             self.state, effects = tick(self.state, self.now)
-            self.obey(effects)
+            self.apply_effects(effects)
             decisions += self.run()
         return decisions
 
-    def place(self, name: str) -> Place:
+    def queue_of(self, name: str) -> Place:
         """Return which part of the scheduling queue holds the pod."""
         return self.state.queue.place_of(f"default/{name}")
 
-    def obey(self, effects: tuple[Effect, ...]) -> None:
+    def apply_effects(self, effects: tuple[Effect, ...]) -> None:
+        """Carry out the scheduler's requests, as the API server would."""
         for effect in effects:
             if isinstance(effect, PatchPodStatus):
                 self.messages[effect.pod.name] = effect.message
@@ -125,12 +130,14 @@ class World:
                 case Bind(pod, node_name):
                     if not self.bind_error:
                         self.pod(replace(self.pods[pod.name], node_name=node_name))
-                    self.state, more = bind_finished(self.state, pod, node_name, self.bind_error, self.now)
-                    self.obey(more)
+                    self.state, follow_ups = bind_finished(
+                        self.state, pod, node_name, self.bind_error, self.now
+                    )
+                    self.apply_effects(follow_ups)
                 case PatchPodStatus(pod, _, _, nominated) if pod.name in self.pods and nominated is not None:
                     self.pod(replace(self.pods[pod.name], nominated_node_name=nominated))
                 case ClearNomination(pod):
                     self.pod(replace(self.pods[pod.name], nominated_node_name=""))
                 case DeleteVictim(pod):
                     victim = self.pods[pod.name]
-                    self.pod(replace(victim, deletion_timestamp=self.now, conditions=(CANCELLED,)))
+                    self.pod(replace(victim, deletion_timestamp=self.now, conditions=(PREEMPTED,)))

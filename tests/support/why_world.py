@@ -8,6 +8,7 @@ from kubedev.tools.dump.dump import read_dump
 from kubedev.tools.dump.scheduler_view import build_view
 from kubedev.tools.dump.select_pods import all_waiting, select_by_name
 from kubedev.tools.why.report import build_report
+from tests.support.builders import node_document, pod_document
 
 GPU = "nvidia.com/gpu"
 Values = dict[str, Any]
@@ -15,40 +16,28 @@ Values = dict[str, Any]
 
 def node(name: str, spec: Values | None = None, capacity: Values | None = None, **allocatable: str) -> Values:
     """Return a node manifest with room for 110 pods. Keywords such as `cpu` and `gpu` set allocatable."""
-    given = {"cpu": "4", "memory": "32Gi", "pods": "110", **with_gpu_name(allocatable)}
-    return {
-        "apiVersion": "v1",
-        "kind": "Node",
-        "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name}},
-        "spec": spec or {},
-        "status": {
-            "allocatable": given,
-            "capacity": {**given, **(capacity or {})},
-            "nodeInfo": {"kubeletVersion": "v1.32.10"},
-        },
-    }
+    amounts = {"cpu": "4", "memory": "32Gi", "pods": "110", **expand_gpu_key(allocatable)}
+    status = {"capacity": {**amounts, **(capacity or {})}, "nodeInfo": {"kubeletVersion": "v1.32.10"}}
+    return node_document(name, allocatable=amounts, status=status, **(spec or {}))
 
 
 def pod(
     name: str, on: str = "", spec: Values | None = None, status: Values | None = None, **requests: str
 ) -> Values:
     """Return a pod manifest that runs on node `on` or is pending. Keywords such as `gpu` set requests."""
-    container = {
-        "name": "c",
-        "image": "img",
-        "resources": {"requests": {"cpu": "1", **with_gpu_name(requests)}},
-    }
-    placed = {"nodeName": on} if on else {}
-    return {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {"name": name, "namespace": "default", "labels": {"app": name}},
-        "spec": {"containers": [container], "priority": 0, **placed, **(spec or {})},
-        "status": {"phase": "Running" if on else "Pending", **(status or {})},
-    }
+    return pod_document(
+        name,
+        {"app": name},
+        namespace="default",
+        requests={"cpu": "1", **expand_gpu_key(requests)},
+        container={"name": "c", "image": "img"},
+        status={"phase": "Running" if on else "Pending", **(status or {})},
+        **{"priority": 0, **({"nodeName": on} if on else {}), **(spec or {})},
+    )
 
 
-def with_gpu_name(resources: Values) -> Values:
+def expand_gpu_key(resources: Values) -> Values:
+    """Replace the key `gpu` with the full resource name."""
     return {GPU if name == "gpu" else name: value for name, value in resources.items()}
 
 

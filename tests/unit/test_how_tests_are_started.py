@@ -7,7 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.conftest import place_in_order, scope_of
+from tests.conftest import run_order, scope_of
 
 ROOT = Path(__file__).parents[2]
 PYTEST = (sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider")
@@ -84,7 +84,7 @@ def test_workers_run_the_slowest_folders_first(tmp_path: Path) -> None:
     )
     assert "6 passed" in ran.stdout, ran.stdout + ran.stderr
     for worker in ("gw0", "gw1"):
-        places = [place_in_order(path) for path in re.findall(rf"\[{worker}\].* PASSED (\S+)", ran.stdout)]
+        places = [run_order(path) for path in re.findall(rf"\[{worker}\].* PASSED (\S+)", ran.stdout)]
         assert places == sorted(places) != []
 
 

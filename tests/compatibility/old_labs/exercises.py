@@ -27,10 +27,10 @@ class Notebook:
         """Run cells, and return the value of the last one."""
         value = None
         for id_ in ids:
-            value = self.say(self.cells[id_])
+            value = self.run_code(self.cells[id_])
         return value
 
-    def say(self, source: str) -> Any:
+    def run_code(self, source: str) -> Any:
         """Run code, and return its final expression or the widget of its final `with lab.play()` block."""
         tree = ast.parse(source)
         match tree.body[-1:]:
@@ -47,7 +47,7 @@ class Notebook:
         """Run an exercise's setup, its stub and an optional answer, and return the check's result."""
         self.run(f"{name}-scene", f"{name}-yours")
         if answer is not None:
-            self.say(answer)
+            self.run_code(answer)
         return self.run(f"{name}-check")
 
     def close(self) -> None:
@@ -73,6 +73,6 @@ def check_with(lab: str, exercise: int, answer: str = "") -> Any:
     result = None
     for id_ in (id_ for id_ in notebook.cells if id_.startswith(f"exercise-{exercise}-")):
         if id_.endswith("-check"):
-            notebook.say(answer)
+            notebook.run_code(answer)
         result = notebook.run(id_)
     return result

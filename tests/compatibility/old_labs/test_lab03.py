@@ -35,6 +35,6 @@ def test_wrong_answer_is_rejected_with_the_reason(exercise: int, answer: str, se
     assert any(sentence in broken for broken in checked.broken), checked.broken
 
 
-def test_late_answer_can_be_fixed_by_stepping_back() -> None:
+def test_plugin_started_too_late_can_be_fixed_by_stepping_back() -> None:
     late = "lab.advance(101)\nwhile lab.state.now > 200: lab.back()\nlab.plugin(gpu, devices=4, numa=1)"
     assert check_with(LAB, 2, late)

@@ -9,9 +9,9 @@ NAME = "05-numa-hints"
 
 def test_spread_request_is_not_preferred_just_because_nothing_else_fits(lab: Notebook) -> None:
     lab.run("predict-scene")
-    assert lab.say('numa.verdicts(apart, gpu=2)["{0,1}"]') == "not preferred"
+    assert lab.run_code('numa.verdicts(apart, gpu=2)["{0,1}"]') == "not preferred"
     lab.run("predict-run")
-    assert lab.say('numa.verdicts(whole.taken("a0"), gpu=3)["{0,1}"]') == "preferred"
+    assert lab.run_code('numa.verdicts(whole.taken("a0"), gpu=3)["{0,1}"]') == "preferred"
 
 
 def test_one_device_with_topology_turns_on_hints_for_the_resource(lab: Notebook) -> None:
@@ -19,11 +19,14 @@ def test_one_device_with_topology_turns_on_hints_for_the_resource(lab: Notebook)
     try:
         assert silent == "null: it does not care"
         lab.run("knob-predict", "knob-turn", "knob-gap")
-        assert lab.say("updated.devices['x1'].numa_nodes, updated.devices['x0'].numa_nodes") == ((), None)
+        assert lab.run_code("updated.devices['x1'].numa_nodes, updated.devices['x0'].numa_nodes") == (
+            (),
+            None,
+        )
         right = [row[2] for row in lab.run("knob-gap").rows]
         assert right == [("hints",), ("[]: no place will do",)]
     finally:
-        lab.say("lab.close()")
+        lab.run_code("lab.close()")
 
 
 def test_unhealthy_device_affects_preference_but_an_unlisted_one_does_not(lab: Notebook) -> None:
@@ -38,7 +41,7 @@ def test_exercise_one_accepts_moving_any_of_three_devices(lab: Notebook, device:
         "mask {0} is preferred as well: a0, a1, a2 are free there",
         "mask {1} is not a hint for pod new: 2 of 3 are free, and 3 are asked for",
     ]
-    lab.say(f'wiring.turn({device}="NUMA 1")')
+    lab.run_code(f'wiring.turn({device}="NUMA 1")')
     assert lab.run("one-check")
 
 
@@ -53,7 +56,7 @@ def test_exercise_one_accepts_moving_any_of_three_devices(lab: Notebook, device:
 )
 def test_exercise_one_rejects_wrong_answers(lab: Notebook, wrong: str, sentence: str) -> None:
     lab.run("one-scene")
-    lab.say(f"wiring.turn({wrong})")
+    lab.run_code(f"wiring.turn({wrong})")
     assert sentence in lab.run("one-check").broken
 
 
@@ -65,13 +68,13 @@ def test_exercise_two_accepts_both_pods_on_one_numa_node(lab: Notebook, pods: st
         "mask {0,1} is a hint for pod new, but not preferred: {0} has 2 in all (a0, a1), free or not, "
         "and 2 are asked for",
     ]
-    lab.say(f"holders.turn({pods})")
+    lab.run_code(f"holders.turn({pods})")
     assert lab.run("two-check")
 
 
 def test_exercise_two_rejects_one_device_for_both_pods(lab: Notebook) -> None:
     lab.run("two-scene")
-    lab.say("holders.turn(one='b0')")
+    lab.run_code("holders.turn(one='b0')")
     assert lab.run("two-check").broken == ["pods one and two hold the same device b0"]
 
 
@@ -81,7 +84,7 @@ def test_exercise_two_rejects_one_device_for_both_pods(lab: Notebook) -> None:
 def test_exercise_three_accepts_several_fixes(lab: Notebook, change: str) -> None:
     lab.run("three-scene")
     assert not lab.run("three-check")
-    lab.say(f"listing.turn({change})")
+    lab.run_code(f"listing.turn({change})")
     assert lab.run("three-check")
 
 
@@ -96,14 +99,14 @@ def test_exercise_three_accepts_several_fixes(lab: Notebook, change: str) -> Non
 )
 def test_exercise_three_rejects_wrong_answers(lab: Notebook, wrong: str, sentence: str) -> None:
     lab.run("three-scene")
-    lab.say(f"listing.turn({wrong})")
+    lab.run_code(f"listing.turn({wrong})")
     assert sentence in "\n".join(lab.run("three-check").broken)
 
 
 def test_exercise_four_accepts_the_published_answer(lab: Notebook) -> None:
     lab.run("four-scene", "four-yours")
     assert not lab.run("four-check")
-    lab.say(answers(NAME)[-1])
+    lab.run_code(answers(NAME)[-1])
     assert lab.run("four-check")
 
 
@@ -120,13 +123,13 @@ def test_exercise_four_accepts_the_published_answer(lab: Notebook) -> None:
 )
 def test_exercise_four_rejects_wrong_answers(lab: Notebook, wrong: str, sentence: str) -> None:
     lab.run("four-scene")
-    lab.say(f"enough = lambda graph, count: {wrong}")
+    lab.run_code(f"enough = lambda graph, count: {wrong}")
     assert sentence in "\n".join(lab.run("four-check").broken)
 
 
 def test_request_for_five_is_preferred_but_four_is_not(lab: Notebook) -> None:
     lab.run("see-scene")
-    four, five, six = (lab.say(f"numa.verdicts(eight, gpu={count})") for count in (4, 5, 6))
+    four, five, six = (lab.run_code(f"numa.verdicts(eight, gpu={count})") for count in (4, 5, 6))
     assert "preferred" not in four.values()
     assert five["{0,1}"] == "preferred"
     assert six == {}
@@ -134,9 +137,9 @@ def test_request_for_five_is_preferred_but_four_is_not(lab: Notebook) -> None:
 
 def test_only_one_of_six_machines_prefers_the_wide_mask(lab: Notebook) -> None:
     lab.run("multiples-scene")
-    rows = [lab.say(f"numa.verdicts(machines[{name!r}], gpu=2)") for name in lab.names["machines"]]
+    rows = [lab.run_code(f"numa.verdicts(machines[{name!r}], gpu=2)") for name in lab.names["machines"]]
     assert [row["{0,1}"] == "preferred" for row in rows] == [False, False, False, False, True, False]
-    (hints,) = lab.say('machines["a0, b0 on both"].hints(gpu=2)')
+    (hints,) = lab.run_code('machines["a0, b0 on both"].hints(gpu=2)')
     assert [mask.counts.all for mask in hints.masks] == [3, 3, 4]
 
 
@@ -145,7 +148,7 @@ def test_every_request_below_sixteen_has_a_preferred_mask(lab: Notebook) -> None
     bright = [
         count
         for count in range(1, 17)
-        if "preferred" in lab.say(f"numa.verdicts(large, gpu={count})").values()
+        if "preferred" in lab.run_code(f"numa.verdicts(large, gpu={count})").values()
     ]
     assert bright == list(range(1, 16))
 
@@ -163,4 +166,4 @@ def test_null_hints_pass_all_policies_and_empty_hints_only_two(
             "[]: no place will do | admitted by: none best-effort",
         ]
     finally:
-        lab.say("lab.close()")
+        lab.run_code("lab.close()")

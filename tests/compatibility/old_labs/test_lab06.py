@@ -58,25 +58,25 @@ def test_alignment_varied_in_v121_and_is_fixed_in_v132(
 
 def test_v121_aligns_nothing_in_about_a_fifth_of_runs(lab: Notebook) -> None:
     lab.run("then-scene", "then-orders", "then-try", "then-run")
-    runs = lab.say("[aligned_then(both.devices, 0b01, walk) for _ in range(4000)]")
+    runs = lab.run_code("[aligned_then(both.devices, 0b01, walk) for _ in range(4000)]")
     assert {tuple(run) for run in runs} == {("a",), ()}
     assert runs.count([]) / 4000 == pytest.approx(7 / 32, abs=0.03)
 
 
 def test_single_node_devices_are_split_the_same_in_both_versions(lab: Notebook) -> None:
     lab.run("then-scene", "then-orders", "then-try", "then-run")
-    lab.say('one = Machine.of(gpu=on(0, "a0 a1") + on(1, "b0"))')
+    lab.run_code('one = Machine.of(gpu=on(0, "a0 a1") + on(1, "b0"))')
     for mask in (0b01, 0b10, 0b11):
-        now = lab.say(f"[i for i, name in numa.lists(one, {mask}).items() if name == 'aligned']")
-        assert all(lab.say(f"aligned_then(one.devices, {mask}, walk)") == now for _ in range(20))
+        now = lab.run_code(f"[i for i, name in numa.lists(one, {mask}).items() if name == 'aligned']")
+        assert all(lab.run_code(f"aligned_then(one.devices, {mask}, walk)") == now for _ in range(20))
 
 
 def test_both_merge_implementations_agree_and_policies_match_the_text(lab: Notebook) -> None:
     assert lab.run("explosion-same") is True
     lab.run("see-scene")
-    assert lab.say('numa.admitted(node, gpu=2, cpu=4)["single-numa-node"]') == "admitted"
-    assert lab.say('numa.admitted(node, gpu=3, cpu=4)["restricted"]') == "refused"
-    assert set(lab.say("numa.admitted(node, gpu=6, cpu=4)").values()) == {"refused"}
+    assert lab.run_code('numa.admitted(node, gpu=2, cpu=4)["single-numa-node"]') == "admitted"
+    assert lab.run_code('numa.admitted(node, gpu=3, cpu=4)["restricted"]') == "refused"
+    assert set(lab.run_code("numa.admitted(node, gpu=6, cpu=4)").values()) == {"refused"}
 
 
 def test_kubelet_startup_depends_on_the_numa_node_count(
@@ -99,13 +99,13 @@ def test_exercise_one_accepts_two_fixes(lab: Notebook, answer: str) -> None:
         "mask {0,1} is a hint for pod asks-2, but not preferred: {0} has 2 in all (a0, a1), free or not, "
         "and 2 are asked for",
     ]
-    lab.say(f"turns.turn({answer})")
+    lab.run_code(f"turns.turn({answer})")
     assert lab.run("one-check")
 
 
 def test_exercise_one_rejects_wrong_answers(lab: Notebook) -> None:
     lab.run("one-scene", "one-turn")
-    lab.say("turns.turn(first=2); turns.turn(first=1)")
+    lab.run_code("turns.turn(first=2); turns.turn(first=1)")
     assert "refuses pod asks-2" in lab.run("one-check").broken[0]
 
 
@@ -119,7 +119,7 @@ def test_exercise_two_accepts_an_empty_dict_or_none(lab: Notebook, body: str) ->
     assert lab.run("two-check").broken == [
         "pod kube-dns asks for 0 and is refused by restricted: your provider said {'example.com/gpu': ()}"
     ]
-    lab.say(f"def provider(request, hints):\n    return {body}")
+    lab.run_code(f"def provider(request, hints):\n    return {body}")
     assert lab.run("two-check")
 
 
@@ -133,7 +133,7 @@ def test_exercise_two_accepts_an_empty_dict_or_none(lab: Notebook, body: str) ->
     ],
 )
 def test_exercise_two_rejects_wrong_answers(lab: Notebook, body: str, sentence: str) -> None:
-    lab.say(f"def provider(request, hints):\n    return {body}")
+    lab.run_code(f"def provider(request, hints):\n    return {body}")
     assert sentence in "\n".join(lab.run("two-check").broken)
 
 
@@ -142,7 +142,7 @@ def test_exercise_three_accepts_only_the_nodes_with_devices(lab: Notebook) -> No
     assert lab.run("three-check").broken[0] == (
         "machine tray: 34 NUMA nodes are tried, which makes 17,179,869,183 masks for each resource; 2 would be enough"
     )
-    lab.say(
+    lab.run_code(
         "def nodes_to_try(devices, numa_nodes):\n"
         "    return sorted({node for device in devices for node in device.numa_nodes or ()})"
     )
@@ -166,5 +166,5 @@ def test_exercise_three_accepts_only_the_nodes_with_devices(lab: Notebook) -> No
 )
 def test_exercise_three_rejects_wrong_answers(lab: Notebook, body: str, sentence: str) -> None:
     lab.run("three-scene")
-    lab.say(f"def nodes_to_try(devices, numa_nodes):\n    return {body}")
+    lab.run_code(f"def nodes_to_try(devices, numa_nodes):\n    return {body}")
     assert sentence in "\n".join(lab.run("three-check").broken)

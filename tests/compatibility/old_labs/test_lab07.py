@@ -22,7 +22,7 @@ def test_init_and_app_get_the_same_devices(lab: Notebook) -> None:
     lab.run("predict-scene", "predict-same", "predict-same-run")
     seen = facts(lab.run("predict-same-gap"))
     assert seen == {"the_pod": "runs", "app_gets": "those that load had", "allocate_calls": 2}
-    assert lab.say("of_load") == {"device gpu-node-1 d0", "device gpu-node-1 d1"}
+    assert lab.run_code("of_load") == {"device gpu-node-1 d0", "device gpu-node-1 d1"}
 
 
 def test_sidecar_request_adds_to_the_apps(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
@@ -64,7 +64,7 @@ def test_strict_policies_reject_reusable_devices_on_two_numa_nodes(lab: Notebook
     lab.run("mask-scene", "mask-predict")
     seen = facts(lab.run("mask-gap"))
     assert [seen[policy] for policy in numa.POLICIES] == ["admitted", "admitted", "refused", "refused"]
-    halves, pod = lab.say("halves"), lab.say("pod")
+    halves, pod = lab.run_code("halves"), lab.run_code("pod")
     restricted = [hints for a in halves.admit(pod, "restricted")[1].alignments for _, hints in a.answers]
     masks = [
         [(h.numa_node_affinity, h.preferred) for h in hints[GPU].hints]
@@ -125,7 +125,7 @@ def test_init_containers_pass_devices_on_and_sidecars_keep_them(
 ) -> None:
     lab.run("step-explore")
     lab.names["counts"] = counts
-    shown, _ = lab.say("tray.told(four, web(*counts))")
+    shown, _ = lab.run_code("tray.told(four, web(*counts))")
     assert {turn.name: " ".join(sorted(turn.taken)) for turn in shown} == gets
     assert [turn.name for turn in shown if turn.error] == [name for name, ids in gets.items() if not ids]
 

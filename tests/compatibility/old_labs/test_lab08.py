@@ -32,7 +32,7 @@ def test_restart_without_the_plugin_keeps_running_pods_and_blocks_new_ones(
         "trainer": "Running",
         "new_pod": "Pending",
     }
-    run = lab.say("lab")
+    run = lab.run_code("lab")
     assert streams.numbers(run, GPU) == (0, 0)  # The resource is still listed.
     assert run.devices_of("trainer") == ("d0", "d1")
     assert "Insufficient example.com/gpu" in run.pod("new").conditions[0].message
@@ -47,7 +47,7 @@ def test_a_bare_pod_does_not_come_back_after_a_reboot(lab: Notebook) -> None:
         "trainer_at_once": "Failed",
         "trainer_in_the_end": "Failed",
     }
-    run = lab.say("lab")
+    run = lab.run_code("lab")
     assert run.pod("trainer").message == f"Pod was rejected: {NO_HEALTHY}"
     assert streams.numbers(run, GPU) == (4, 4)
     run.restart_kubelet()
@@ -67,7 +67,7 @@ def test_pod_keeps_its_devices_if_the_plugin_registers_first() -> None:
 
 def test_new_kubelet_first_reports_zero_devices(lab: Notebook) -> None:
     """This happens briefly even if the plugin is healthy."""
-    run = lab.say("node('zero')")
+    run = lab.run_code("node('zero')")
     before = len(run.state.messages)
     run.restart_kubelet()
     said = [dict(m.values) for m in list(run.state.messages)[before:] if m.key == "node-status"]
@@ -83,7 +83,7 @@ def test_kubelet_restart_keeps_the_plugin_and_container_processes(
 ) -> None:
     lab.run("step-scene", "step-pids")
     assert capsys.readouterr().out == "the same processes: True | trainer Running d0 d1\n"
-    lab.say("lab").close()
+    lab.run_code("lab").close()
 
 
 def test_four_kinds_of_failure_are_compared(lab: Notebook) -> None:
@@ -103,7 +103,7 @@ def test_four_kinds_of_failure_are_compared(lab: Notebook) -> None:
 def test_running_pod_with_a_finished_init_container_is_rejected_after_a_restart(lab: Notebook) -> None:
     lab.run("again-predict", "again-run")
     assert facts(lab.run("again-gap")) == {"trainer": "Running", "web": "Failed"}
-    run = lab.say("lab")
+    run = lab.run_code("lab")
     assert run.pod("web").message == f"Pod was rejected: {NO_HEALTHY}"
     assert [c.phase for (uid, _), c in run.state.containers.items() if uid == "default/web"] == [
         "ended",
@@ -126,7 +126,7 @@ def test_running_pod_with_a_finished_init_container_is_rejected_after_a_restart(
 def test_readmission_checks_run_in_order(lab: Notebook, knobs: tuple[Any, ...], sentence: str) -> None:
     lab.run("again-questions")
     lab.names["knobs"] = knobs if knobs != ("run", "not all ready", "away", 0, 2) else (*knobs[:4], 1)
-    assert re.search(sentence, lab.say("asked(*knobs)").sentence)
+    assert re.search(sentence, lab.run_code("asked(*knobs)").sentence)
 
 
 def test_old_kubelet_readmitted_any_pod_with_a_record(
@@ -164,7 +164,7 @@ def test_container_restart_with_pre_start_needs_an_endpoint(
 
 
 def test_without_pre_start_a_container_restarts_only_during_the_grace_period(lab: Notebook) -> None:
-    run = lab.say("node('grace')")
+    run = lab.run_code("node('grace')")
     run.kill_plugin(GPU)
     run.kill_container("trainer")
     assert (run.pod("trainer").message, run.devices_of("trainer")) == ("", ("d0", "d1"))
@@ -190,7 +190,7 @@ def test_corrupt_checkpoint_is_ignored_and_devices_are_allocated_twice(
 
 
 def test_scheduler_still_counts_requests_after_the_checkpoint_is_lost(lab: Notebook) -> None:
-    run = lab.say("node('full')")
+    run = lab.run_code("node('full')")
     run.restart_kubelet(checkpoint=run.checkpoint().replace('"d0"', '"d3"', 1))
     run.apply(pods.pod_yaml("third", {GPU: 3}))
     assert (run.pod("third").phase or "Pending", run.devices_of("third")) == ("Pending", ())
@@ -198,7 +198,7 @@ def test_scheduler_still_counts_requests_after_the_checkpoint_is_lost(lab: Noteb
 
 def test_each_damaged_checkpoint_gives_its_own_error(lab: Notebook) -> None:
     lab.run("file-scene")
-    right, wrong = lab.say("right"), lab.say("wrong")
+    right, wrong = lab.run_code("right"), lab.run_code("wrong")
     lab.run("file-ways")
     errors = [Machine.of(1).kubelet.devices.read_error]
     with Lab("ways", nodes=1, transport="memory") as run:
@@ -231,7 +231,7 @@ def test_device_without_numa_node_is_saved_under_minus_one(
     lab: Notebook, capsys: pytest.CaptureFixture[str]
 ) -> None:
     lab.run("file-then")
-    assert '"DeviceIDs":{"-1":["d0","d1"]}' in lab.say("now")
+    assert '"DeviceIDs":{"-1":["d0","d1"]}' in lab.run_code("now")
     lab.run("file-then-agent")
     lines = capsys.readouterr().out.splitlines()
     assert lines == [
@@ -258,7 +258,7 @@ def test_no_device_is_allocatable_before_the_first_list(
         "trainer: d0, d1 | allocatable: d0, d1, d2, d3",
         "trainer: none | allocatable: none",
     ]
-    assert {pod for pod, *_ in holdings.listed(lab.say("lab").state)} == set()
+    assert {pod for pod, *_ in holdings.listed(lab.run_code("lab").state)} == set()
 
 
 def test_pod_resources_gives_the_same_answer_over_a_socket(
@@ -266,7 +266,7 @@ def test_pod_resources_gives_the_same_answer_over_a_socket(
 ) -> None:
     lab.run("agent-wire")
     assert capsys.readouterr().out.startswith("True | trainer: d0 (NUMA 0), d1 (NUMA 0) | allocatable: d0")
-    lab.say("lab").close()
+    lab.run_code("lab").close()
 
 
 # Exercises
@@ -326,7 +326,7 @@ def test_finished_pod_keeps_its_record_until_the_next_allocation(lab: Notebook) 
 
 
 def test_grace_period_starts_again_with_each_restart(lab: Notebook) -> None:
-    run = lab.say("node('08-grace')")
+    run = lab.run_code("node('08-grace')")
     run.kill_plugin(GPU)
     run.advance(200)
     run.restart_kubelet()

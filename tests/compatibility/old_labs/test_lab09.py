@@ -49,7 +49,7 @@ def test_scheduler_tracks_requests_and_allocatable_is_unchanged(
         "allocatable_in_the_node_object": 8,
         "requested_in_the_scheduler": 1,
     }
-    assert lab.say("lab.node().capacity[gpu].value()") == 8
+    assert lab.run_code("lab.node().capacity[gpu].value()") == 8
 
 
 def test_usage_is_ignored(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
@@ -107,7 +107,7 @@ def test_kubelet_admission_differs_from_the_scheduler(lab: Notebook) -> None:
         "taint is NoExecute": "refused",
         "two resources are short: it names": 1,
     }
-    told = lab.say('scheduling.kubelet(*checked["cpu and memory are short"])')
+    told = lab.run_code('scheduling.kubelet(*checked["cpu and memory are short"])')
     assert (told.reason, told.message) == (
         "OutOfcpu",
         "Node didn't have enough resource: cpu, requested: 4000, used: 14000, capacity: 16000",

@@ -15,7 +15,7 @@ GPU = "nvidia.com/gpu"
 
 def first_decision(lab: Notebook) -> Any:
     lab.run("see-pod", "see-claim", "see-nodes", "see-more", "see-show")
-    return lab.say("scheduling.decide(pod, nodes, storage=data)")
+    return lab.run_code("scheduling.decide(pod, nodes, storage=data)")
 
 
 def test_five_of_eight_nodes_fail_a_different_filter_each(lab: Notebook) -> None:
@@ -97,7 +97,7 @@ def test_three_nodes_tie_unless_gpus_are_scored(lab: Notebook) -> None:
         "pods_that_wait_by_default": "none or one",
         "pods_that_wait_with_MostAllocated": "none",
     }
-    scores = lab.say("scheduling.decide(jobs[0], three, most).scores.plugins")
+    scores = lab.run_code("scheduling.decide(jobs[0], three, most).scores.plugins")
     fit = next(one for one in scores if one.plugin == "NodeResourcesFit")
     assert fit.normalized == {"a": 50, "b": 50, "c": 100}
 
@@ -119,34 +119,34 @@ def test_weight_changes_the_winner_and_follows_a_linked_widget(lab: Notebook) ->
 
     def best() -> list[str]:
         return [
-            lab.say(f"scheduling.decide(service, two, scheduling.profile(weighing % {n})).node_name")
+            lab.run_code(f"scheduling.decide(service, two, scheduling.profile(weighing % {n})).node_name")
             for n in (1, 2, 3)
         ]
 
     assert best() == ["cold", "warm", "warm"]
-    lab.say("mine.value = 2")
-    assert lab.say("picture.values") == {"weight": 2}
-    lab.say("picture.turn(weight=3)")
-    assert lab.say("mine.value") == 3
+    lab.run_code("mine.value = 2")
+    assert lab.run_code("picture.values") == {"weight": 2}
+    lab.run_code("picture.turn(weight=3)")
+    assert lab.run_code("mine.value") == 3
 
 
 def test_explorer_still_works_after_later_cells_have_run(lab: Notebook) -> None:
     lab.run(*(cell for cell in lab.cells if not cell.startswith(("imports", "curve-figure"))))
     for weight, node in ((1, "cold"), (3, "warm")):
-        lab.say(f"picture.turn(weight={weight})")
-        assert f"{node} has the highest sum" in lab.say("picture.picture.picture.sentence")
+        lab.run_code(f"picture.turn(weight={weight})")
+        assert f"{node} has the highest sum" in lab.run_code("picture.picture.picture.sentence")
 
 
 def test_image_score_depends_on_size_and_spread(lab: Notebook) -> None:
     lab.run("weights-scene")
-    scores = lab.say("scheduling.decide(service, two).scores.plugins")
+    scores = lab.run_code("scheduling.decide(service, two).scores.plugins")
     (image,) = (one for one in scores if one.plugin == "ImageLocality")
     (share,) = image.raw["warm"].why
     assert (share.size, share.spread, share.points) == (1400 << 20, 0.5, 700 << 20)
     assert image.raw["warm"].value == 100 * (700 - 23) // (1000 - 23)
 
 
-def test_balanced_score_was_nine_of_ten_and_is_now_75_of_100(
+def test_balanced_score_is_9_of_10_with_the_old_formula_and_75_of_100_with_the_new(
     lab: Notebook, capsys: pytest.CaptureFixture[str]
 ) -> None:
     lab.run("then-predict", "then-scene", "then-run")
@@ -173,20 +173,20 @@ def test_chart_follows_the_edited_curve(lab: Notebook, monkeypatch: pytest.Monke
     monkeypatch.setattr("plotly.io.renderers.default", "plotly_mimetype")
     monkeypatch.setattr("IPython.display.display", display)
     lab.run("curve-scene", "curve-drag", "curve-figure", "curve-code")
-    assert lab.say("shape.value") == lab.names["hill"]
+    assert lab.run_code("shape.value") == lab.names["hill"]
     assert len(drawn) == 2
     figures = [bundle["application/vnd.plotly.v1+json"]["data"] for bundle in drawn]
     own = [next(line["y"] for line in lines if line["name"] == "yours") for lines in figures]
     assert [(y[0], y[50]) for y in own] == [(100, 50), (0, 100)]
-    assert lab.say("scheduling.decide(one, five, scheduling.shaped(hill, gpu)).node_name") == "n3"
+    assert lab.run_code("scheduling.decide(one, five, scheduling.shaped(hill, gpu)).node_name") == "n3"
 
 
 def test_curve_can_be_set_in_code_after_dragging(lab: Notebook) -> None:
     lab.run("curve-scene", "curve-drag")
     for point, x, y in ((1, 75, 9), (0, 60, 2), (2, 80, 7)):
-        lab.say(f"shape.act({{'do': 'move', 'point': {point}, 'x': {x}, 'y': {y}}})")
+        lab.run_code(f"shape.act({{'do': 'move', 'point': {point}, 'x': {x}, 'y': {y}}})")
     lab.run("curve-code")
-    assert lab.say("shape.value") == ((0, 0), (50, 10), (100, 0))
+    assert lab.run_code("shape.value") == ((0, 0), (50, 10), (100, 0))
 
 
 @pytest.mark.parametrize(
@@ -213,7 +213,7 @@ def test_node_ports_checks_only_host_ports_of_app_containers(
     }
     lab.run("refuse-node-port")
     assert "spec.nodePort: unknown field" in capsys.readouterr().out
-    elsewhere = lab.say("scheduling.verdicts(web(hostPort=8080, hostIP='10.0.0.1'), [node('n', {}).add_pod("
+    elsewhere = lab.run_code("scheduling.verdicts(web(hostPort=8080, hostIP='10.0.0.1'), [node('n', {}).add_pod("
                         "web(hostPort=8080, hostIP='10.0.0.2'))])")  # fmt: skip
     assert elsewhere == {"n": "fits"}
 
@@ -245,18 +245,18 @@ def test_large_cluster_is_only_partly_searched(lab: Notebook, capsys: pytest.Cap
     assert [num_feasible_nodes_to_find(n) for n in (99, 100, 6000, 20000)] == [99, 100, 300, 1000]
     assert 200 * (50 - 200 // 125) // 100 == 98
     lab.run("many-picture")
-    looked = lab.say("scheduling.decide(small, [*tainted, *fleet[14:]])")
+    looked = lab.run_code("scheduling.decide(small, [*tainted, *fleet[14:]])")
     assert (looked.num_all_nodes, len(looked.found.checks)) == (200, 114)
 
 
 def test_custom_plugin_runs_at_filter_and_score(lab: Notebook, capsys: pytest.CaptureFixture[str]) -> None:
     lab.run("own-class", "own-see")
-    own = lab.say("scheduling.decide(guest, houses, scheduling.profile('', QuietNodes))")
+    own = lab.run_code("scheduling.decide(guest, houses, scheduling.profile('', QuietNodes))")
     assert own.found.checks["n4"].status.message == "node(s) were not quiet"
     mine = next(one for one in own.scores.plugins if one.plugin == "QuietNodes")
     assert (mine.weight, mine.normalized) == (1, {"n1": 75, "n2": 50, "n3": 25})
     lab.run("own-paste")
-    plugins = lab.say(
+    plugins = lab.run_code(
         "scheduling.decide(guest, houses, scheduling.profile(pasted, QuietNodes)).scores.plugins"
     )
     weights = {one.plugin: one.weight for one in plugins}
@@ -264,12 +264,12 @@ def test_custom_plugin_runs_at_filter_and_score(lab: Notebook, capsys: pytest.Ca
     assert not {"ImageLocality", "NodeResourcesBalancedAllocation"} & weights.keys()
     lab.run("own-wrong")
     assert 'PreFilterPlugin "QuietNode" does not exist' in capsys.readouterr().out
-    broken = lab.say(
+    broken = lab.run_code(
         "class Raises:\n    def score(self, state, pod, node_info):\n        raise KeyError('gone')\n"
     )
     assert broken is None
     assert (
-        lab.say("scheduling.decide(guest, houses, scheduling.profile('', Raises))").outcome.value
+        lab.run_code("scheduling.decide(guest, houses, scheduling.profile('', Raises))").outcome.value
         == "SchedulerError"
     )
 
@@ -331,7 +331,9 @@ GPUS = "resources: [{name: nvidia.com/gpu, weight: 5}]"
         ),
     ],
 )
-def test_exercise_one_judges_other_scoring_strategies(lab: Notebook, strategy: str, waiting: int) -> None:
+def test_exercise_one_counts_the_pending_pods_of_other_scoring_strategies(
+    lab: Notebook, strategy: str, waiting: int
+) -> None:
     assert len(lab.exercise("one", STRATEGY % strategy).broken) == waiting
 
 
@@ -364,15 +366,15 @@ def test_exercise_two_rejects_wrong_answers(lab: Notebook, body: str, sentence: 
         ("next(n for n in FILTERS if ask([o for o in FILTERS if o != n]) == 'fits')", 2),
     ],
 )
-def test_exercise_three_judges_other_answers(lab: Notebook, answer: str, broken: int) -> None:
+def test_exercise_three_counts_the_failures_of_other_answers(lab: Notebook, answer: str, broken: int) -> None:
     assert len(lab.exercise("three", f"which = lambda ask: {answer}").broken) == broken
 
 
 def test_one_pod_in_a_zone_outweighs_half_a_node(lab: Notebook) -> None:
     lab.run("weights-scene", "weights-spread-picture")
-    assert [lab.say(f"spread({n}).node_name") for n in range(3)] == ["roomy", "tight", "tight"]
+    assert [lab.run_code(f"spread({n}).node_name") for n in range(3)] == ["roomy", "tight", "tight"]
     gains = {
         one.plugin: one.weighted("tight") - one.weighted("roomy")
-        for one in lab.say("spread(1).scores.plugins")
+        for one in lab.run_code("spread(1).scores.plugins")
     }
     assert (gains["PodTopologySpread"], gains["NodeResourcesFit"]) == (200, pytest.approx(-50, abs=1))

@@ -51,7 +51,9 @@ def test_rejecting_plugin_decides_whether_a_new_node_requeues_a_pod(lab: Noteboo
     assert any(
         line.startswith("Event NodeUpdateNodeAllocatable. Woken: two. Not woken: eight") for line in said
     )
-    running = {name for name in ("web", "cache", "two", "near") if lab.say(f"lab.pod({name!r}).node_name")}
+    running = {
+        name for name in ("web", "cache", "two", "near") if lab.run_code(f"lab.pod({name!r}).node_name")
+    }
     assert running == {"web", "cache", "two"}  # `near` was requeued and failed again.
 
 
@@ -64,7 +66,7 @@ def test_finished_pod_requeues_every_pod_that_waits_for_resources(lab: Notebook)
     assert hints["cache"].plugin == ""  # NodeAffinity doesn't register for pod events.
     assert hints["near"].plugin == "InterPodAffinity"
     assert "job" not in hints
-    assert not lab.say("lab.pod('eight').node_name")
+    assert not lab.run_code("lab.pod('eight').node_name")
 
 
 def test_each_event_requeues_its_own_set_of_pods(lab: Notebook) -> None:
@@ -89,14 +91,14 @@ def test_each_event_requeues_its_own_set_of_pods(lab: Notebook) -> None:
         "job's gate goes": {"job"},
     }
     after("one healthy GPU more")
-    assert not lab.say("lab.pod('two').node_name")  # Only one GPU is free.
+    assert not lab.run_code("lab.pod('two').node_name")  # Only one GPU is free.
 
 
 def test_without_hints_every_event_causes_retries(lab: Notebook) -> None:
     lab.run("then-scene")
     shown = lab.run("then-multiples")
     assert "21 tries for 8 events" in shown.picture.sentence
-    lab.say("lab.seek(at); lab.cordon()")
+    lab.run_code("lab.seek(at); lab.cordon()")
     assert {each.event for each in queueing.answers(lab.names["lab"].history, lab.names["at"]).values()} == {
         "NodeUpdateNodeTaint"  # The controller's taint is the event, not the cordon.
     }
@@ -120,7 +122,7 @@ def test_backoff_doubles_to_ten_seconds_and_the_flush_takes_five_minutes(
 
 def test_periodic_flush_skips_gated_pods(lab: Notebook) -> None:
     lab.run("see-scene")
-    lab.say("lab.advance(700)")
+    lab.run_code("lab.advance(700)")
     assert queueing.tries(lab.names["lab"].history, "job") == []
     assert len(queueing.tries(lab.names["lab"].history, "eight")) == 3
 
@@ -190,7 +192,7 @@ def test_nomination_holds_against_pods_of_equal_or_lower_priority(
     ]
     lab.run("room-predict", "room-run")
     assert facts(lab.run("room-gap")) == {"500": "high", "1000": "high", "2000": "the newcomer"}
-    assert lab.say("lab.pod('high').nominated_node_name") == ""  # The pod with priority 2000 cleared it.
+    assert lab.run_code("lab.pod('high').nominated_node_name") == ""  # The pod with priority 2000 cleared it.
     lab.run("room-again")
     assert capsys.readouterr().out == (
         "0/1 nodes are available: 1 Insufficient nvidia.com/gpu. preemption: not eligible due to a terminating pod on "
@@ -208,7 +210,7 @@ def test_exercise_one_answer_agrees_with_preemption(lab: Notebook) -> None:
         "nobody lower": "No preemption victims found",
         "still short": "Insufficient nvidia.com/gpu",
     }
-    lab.say(RIGHT[0])
+    lab.run_code(RIGHT[0])
     for asks, priority, there, *holds in (
         (2, 1000, 4, (50, 4)), (8, 1000, 4, (50, 4)), (2, 1000, 4, (1000, 4)), (3, 1000, 4, (2000, 2), (50, 2)),
         (2, 1000, 4, (2000, 2), (50, 2)), (8, 1000, 4),
@@ -227,8 +229,8 @@ def test_exercise_one_answer_agrees_with_preemption(lab: Notebook) -> None:
 
 def test_exercise_two_answer_agrees_with_the_queueing_hint(lab: Notebook) -> None:
     lab.run("two-scene")
-    lab.say("lab = Lab('11-test', nodes=1, transport='memory'); lab.apply(manifest('p', 0, 2))")
-    lab.say(RIGHT[1])
+    lab.run_code("lab = Lab('11-test', nodes=1, transport='memory'); lab.apply(manifest('p', 0, 2))")
+    lab.run_code(RIGHT[1])
     queue = lab.names["lab"].state.scheduler.queue
     made = lab.names["node"]
     changes = [(None, made(4)), (None, made(1)), (made(4), made(5)), (made(5), made(4)), (made(0), made(1)),
@@ -237,7 +239,7 @@ def test_exercise_two_answer_agrees_with_the_queueing_hint(lab: Notebook) -> Non
         old, new = (each and scheduling.node("n", each).node for each in (before, after))
         event = ClusterEvent("Node", ActionType.UPDATE_NODE_ALLOCATABLE) if old else NODE_ADD
         moved = queue.move_all(event, old, new, 1.0).place_of("default/p") is not Place.UNSCHEDULABLE
-        assert lab.say("hint")({GPU: 2, "cpu": 1}, before, after) == moved
+        assert lab.run_code("hint")({GPU: 2, "cpu": 1}, before, after) == moved
 
 
 @pytest.mark.parametrize(
@@ -274,8 +276,8 @@ def test_event_explorer_still_works_after_later_cells_have_run(lab: Notebook) ->
         ("db comes", "near"),
         ("label zone=b", "near, cache"),
     ):
-        lab.say(f"picture.turn(event={event!r})")
-        assert f"Woken: {names}. " in lab.say("picture.picture.picture.sentence")
+        lab.run_code(f"picture.turn(event={event!r})")
+        assert f"Woken: {names}. " in lab.run_code("picture.picture.picture.sentence")
 
 
 def test_each_of_the_two_filter_passes_can_reject_a_pod(lab: Notebook) -> None:
@@ -292,5 +294,5 @@ def test_exercise_three_rejects_more_gpus_and_waiting_is_too_slow(lab: Notebook)
     more = "lab.plugin(gpu, devices=8, node='gpu-node-2'); lab.advance(5)"
     assert lab.exercise("three", more).broken == ["gpu-node-2 has more than its 4 GPUs"]
     lab.run("three-scene")
-    assert lab.say("lab.advance(49); lab.pod('high').node_name") == ""
-    assert lab.say("lab.advance(11); lab.pod('high').node_name") == "gpu-node-2"
+    assert lab.run_code("lab.advance(49); lab.pod('high').node_name") == ""
+    assert lab.run_code("lab.advance(11); lab.pod('high').node_name") == "gpu-node-2"

@@ -167,7 +167,7 @@ spec:
 def test_guaranteed_pod_can_be_evicted_first_if_no_pod_exceeds_its_request(lab: Notebook) -> None:
     lab.run("sins-predict", "sins-scene", "sins-run")
     assert facts(lab.run("sins-gap")) == {"it_is": "vault"}
-    drawn = lab.say("pressure.draw(quiet(4400), 60, True)")
+    drawn = lab.run_code("pressure.draw(quiet(4400), 60, True)")
     assert drawn.sentence.endswith("Evicted: vault.")
     assert "in the order of their eviction: vault, web, etl" in drawn.alt
     vault = lab.names["quiet"](1000).pod("vault")
@@ -431,7 +431,9 @@ def test_critical_pod_is_never_evicted(lab: Notebook) -> None:
         ("three", "key = lambda p: (p['used'] <= p['requests'], p['priority'], p['name'])", False),
     ],
 )
-def test_checks_judge_alternative_answers(lab: Notebook, name: str, answer: str, right: bool) -> None:
+def test_checks_accept_only_the_correct_alternative_answers(
+    lab: Notebook, name: str, answer: str, right: bool
+) -> None:
     assert bool(lab.exercise(name, answer)) == right
 
 

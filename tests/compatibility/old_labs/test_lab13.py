@@ -151,7 +151,7 @@ def test_cpus_are_enforced_by_cgroups_and_not_by_a_plugin(lab: Notebook) -> None
 
 def test_pod_resources_reports_exclusive_cpus(lab: Notebook) -> None:
     lab.run("mount-scene")
-    (kubelet,) = lab.say("lab.state.kubelets.values()")
+    (kubelet,) = lab.run_code("lab.state.kubelets.values()")
     said = handle_request(kubelet, ListPodResourcesRequest())[1]
     assert isinstance(said, ListPodResourcesResponse)
     assert {pod.name: pod.containers[0].cpu_ids for pod in said.pod_resources} == {
@@ -216,7 +216,7 @@ def test_incompatible_changes_stop_the_kubelet_from_starting(
 
 def test_restart_keeps_assignments_and_applies_a_new_reservation(lab: Notebook) -> None:
     lab.run("files-scene")
-    after = lab.say("was.restarted(cpus.settings(reserved='0,4')).after(*was.pods)")
+    after = lab.run_code("was.restarted(cpus.settings(reserved='0,4')).after(*was.pods)")
     assert cpus.of(after, "trainer") == "2,6,8"
     assert 4 not in after.kubelet.cpus.available
 
@@ -272,7 +272,7 @@ def test_exercise_two_rejects_wrong_answers(lab: Notebook, sizes: list[int], aft
 @pytest.mark.parametrize(("size", "left"), [(6, 6), (8, 0)])
 def test_six_cpu_pod_survives_a_restart_and_eight_does_not(lab: Notebook, size: int, left: int) -> None:
     lab.run("two-scene")
-    assert lab.say(f"held([{size}])") == [size, left]
+    assert lab.run_code(f"held([{size}])") == [size, left]
 
 
 @pytest.mark.parametrize(

@@ -34,7 +34,7 @@ def test_empty_starter_class_fails_most_checks(lab: Notebook, capsys: pytest.Cap
 def test_published_answer_passes_all_checks_and_runs_a_pod(lab: Notebook) -> None:
     text = (FROZEN / "answers/14.md").read_text("utf-8")
     code = text.partition("    class Mine")[2].partition("Without the")[0]
-    lab.say("class Mine" + code.replace("\n    ", "\n"))
+    lab.run_code("class Mine" + code.replace("\n    ", "\n"))
     assert own.broken(lab.names["Mine"]) == []
     assert {one.outcome for one in own.judge(lab.names["Mine"])} == {"ok", "not asked"}
     lab.run("see-run")

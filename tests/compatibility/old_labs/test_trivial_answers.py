@@ -36,7 +36,7 @@ def check_lab_00(answer: str) -> object:
     notebook = Notebook(LABS["00"])
     notebook.run("exercise-scene")
     try:
-        notebook.say(answer)
+        notebook.run_code(answer)
         return notebook.run("exercise-check")
     finally:
         notebook.close()
@@ -85,7 +85,7 @@ def test_lab_00_graph_exercise_accepts_only_the_right_answer(answer: str, right:
     notebook = Notebook(LABS["00"])
     notebook.run("graph-scene", "graph-yours")
     try:
-        notebook.say(answer)
+        notebook.run_code(answer)
         assert bool(notebook.run("graph-check")) == right
     finally:
         notebook.close()
@@ -229,5 +229,5 @@ def test_named_exercises_reject_trivial_answers(lab: str, exercise: str, answer:
         notebook.run(f"{exercise}-yours")
     if f"{exercise}-turn" in notebook.cells:
         notebook.run(f"{exercise}-turn")
-    notebook.say(answer)
+    notebook.run_code(answer)
     assert not notebook.run(f"{exercise}-check")

@@ -15,7 +15,7 @@ from tests.conformance.scheduler.manifests import full_name, name_of
 
 @dataclass
 class Results:
-    """What the real scheduler did with each pod, the suggestions that were tried, and every difference."""
+    """The real scheduler's result for each pod, the suggestions that were tried, and every difference."""
 
     attempts: list = field(default_factory=list)
     fixes: list = field(default_factory=list)

@@ -25,19 +25,19 @@ def matches(expression):
 
 
 @pytest.mark.parametrize("expression", TRUE + FALSE)
-def test_result(expression):
+def test_expression_gives_the_same_result_as_kubernetes(expression):
     assert matches(expression) is (expression in TRUE)
 
 
 @pytest.mark.parametrize(("expression", "message"), RUNTIME_ERRORS)
-def test_runtime_error(expression, message):
+def test_runtime_error_has_the_kubernetes_message(expression, message):
     with pytest.raises(EvaluationError) as caught:
         matches(expression)
     assert str(caught.value) == message
 
 
 @pytest.mark.parametrize(("expression", "message"), REJECTED)
-def test_rejected_expression(expression, message):
+def test_invalid_or_too_expensive_expression_is_rejected(expression, message):
     if "cost limit" in message:
         assert compile_selector(expand(expression)).is_too_expensive
         return

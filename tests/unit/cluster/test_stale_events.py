@@ -2,11 +2,14 @@
 
 from dataclasses import replace
 
+import pytest
+
 from kubedev.api.manifests import load
 from kubedev.cluster import events as e
+from kubedev.core.custom_plugin import CustomPlugin
 from kubedev.core.plugin import make_devices
 from kubedev.kubelet.config import KubeletConfig
-from tests.property.cluster_run import Run, a_run
+from tests.property.cluster_run import Run, run_with_nodes
 
 GPU = "example.com/gpu"
 POD = f"""
@@ -21,7 +24,7 @@ WEB = load(POD).pods[0]
 
 
 def running() -> Run:
-    run = a_run(1, KubeletConfig())
+    run = run_with_nodes(1, KubeletConfig())
     run.post(e.PluginLaunched("n1", GPU, make_devices(2)))
     run.settle()
     run.post(e.PodCreated(WEB))
@@ -51,7 +54,7 @@ def test_late_serving_event_keeps_the_plugin_registered() -> None:
 
 
 def test_killing_a_plugin_during_registration_settles() -> None:
-    run = a_run(1, KubeletConfig())
+    run = run_with_nodes(1, KubeletConfig())
     run.post(e.PluginLaunched("n1", GPU, make_devices(2)))
     while "n1" not in run.state.kubelets or not run.state.kubelets["n1"].talks:
         run.step()
@@ -98,10 +101,35 @@ def test_fork_finishes_terminating_a_deleted_pod() -> None:
         assert branch.running() == set()
 
 
-def test_invalid_env_vars_do_not_keep_the_cluster_busy() -> None:
-    run = running()
+@pytest.mark.parametrize(
+    "variable",
+    [("", "dropped"), ("A=B", "dropped"), ("A\0B", "dropped"), ("A", "dropped\0"), ("LC_CTYPE", "dropped")],
+    ids=["empty name", "equals sign in name", "null in name", "null in value", "set by Python"],
+)
+def test_invalid_env_vars_do_not_keep_the_cluster_busy(variable: tuple[str, str]) -> None:
+    """A container never prints a variable that it can't be given, so the cluster must not wait for that line."""
+
+    class Plugin:
+        resource = GPU
+
+        def get_device_plugin_options(self):
+            return {}
+
+        def list_and_watch(self):
+            return ["d0"]
+
+        def allocate(self, device_ids):
+            return {"envs": dict([variable, ("VALID", "kept")])}
+
+    run = run_with_nodes(1, KubeletConfig())
+    run.world.set_custom_plugin("n1", GPU, CustomPlugin(Plugin))
+    for event in (e.PluginLaunched("n1", GPU, make_devices(1)), e.PodCreated(WEB)):
+        run.post(event)
+        run.settle()
+
     container = run.state.containers[WEB.uid, "main"]
-    odd = (*container.envs, ("", "x"), ("LC_CTYPE", "C"), ("A=B", "x"), ("N", "a\0b"))
-    changed = replace(container, envs=odd)
-    state = replace(run.state, containers={**run.state.containers, (WEB.uid, "main"): changed})
-    assert state.idle
+    assert variable in container.envs
+    assert container.phase == "running"
+    assert "VALID=kept" in container.output
+    assert not any("dropped" in line for line in container.output)
+    assert run.state.idle, run.state.under_way()

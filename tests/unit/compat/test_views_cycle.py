@@ -227,7 +227,7 @@ def adding_widget() -> Any:
     return turns(1, draw, add=add)
 
 
-def test_turn_computes_the_next_value_and_can_be_undone() -> None:
+def test_action_computes_the_next_value_and_can_be_undone() -> None:
     shown = adding_widget()
     shown.act({"do": "add", "much": 2})
     shown.act({"do": "add", "much": 4})
@@ -250,7 +250,7 @@ def test_whole_drag_is_one_step() -> None:
     assert (shown.value, len(shown.frames)) == (10, 3)
 
 
-def test_invalid_turn_is_reported_on_its_control_and_changes_nothing() -> None:
+def test_invalid_action_is_reported_on_its_control_and_changes_nothing() -> None:
     shown = adding_widget()
     shown._handle_message(None, {"act": {"do": "add", "much": -1}, "at": 0, "control": "there"}, None)
     assert shown._fields["report"] == {

@@ -24,6 +24,7 @@ from kubedev.api.messages import (
     RpcError,
     run_to_completion,
 )
+from kubedev.api.switches import FIX_LEAKED_ALLOCATION
 from kubedev.core.allocation import DeviceRequest, DevicesToAllocate, devices_to_allocate
 from kubedev.core.checkpoint import checkpoint_text
 from kubedev.core.device_state import DeviceManagerState
@@ -97,11 +98,11 @@ def test_kubelet_restart_does_not_affect_running_pods() -> None:
     world.calls.clear()
     world.restart()
     assert world.status("p1")[0] == "Running"
-    assert world.numbers() == (0, 0)
+    assert world.device_counts() == (0, 0)
     assert world.held_by("p1") == {"d0"}
     world.now += 10
     world.register()
-    assert world.numbers() == (2, 2)
+    assert world.device_counts() == (2, 2)
     assert not [call for call in world.calls if call.method == "Allocate"]
     assert world.admit(pod("p2", gpu=2)) == rejected(unavailable(2, 1)), "d0 is still p1's"
 
@@ -119,7 +120,7 @@ def test_pod_that_arrives_during_a_plugin_restart_is_rejected() -> None:
     """See https://github.com/openshift/sriov-network-operator/issues/812"""
     world = World()
     world.plugin(1)
-    world.die()
+    world.crash_plugin()
     assert world.admit(pod("p", gpu=1)) == rejected(NO_HEALTHY_DEVICES)
     world.now += 5
     world.plugin(1)
@@ -196,10 +197,10 @@ def test_failed_preferred_allocation_leaks_a_device() -> None:
 
 def test_leak_fix_frees_devices_after_a_failed_preferred_allocation() -> None:
     """See https://github.com/kubernetes/kubernetes/issues/130145"""
-    assert failed_preference({"130145"}).devices == {"d0", "d1", "d2"}
+    assert failed_preference({FIX_LEAKED_ALLOCATION}).devices == {"d0", "d1", "d2"}
 
 
-@pytest.mark.parametrize(("switches", "free"), [((), 0), (("130145",), 2)])
+@pytest.mark.parametrize(("switches", "free"), [((), 0), ((FIX_LEAKED_ALLOCATION,), 2)])
 def test_empty_allocate_response_leaks_devices_unless_fixed(switches: Iterable[str], free: int) -> None:
     """See https://github.com/kubernetes/kubernetes/issues/130145"""
     world = World(switches=switches)
@@ -369,9 +370,9 @@ def test_container_restarts_on_its_unhealthy_device() -> None:
         world.feed(k.ContainerExited("p1", "c", 1))
     assert world.held_by("p1") == {"d0"}
     assert not world.calls
-    assert world.numbers() == (2, 1)
+    assert world.device_counts() == (2, 1)
     world.send(ids("d0", "d1"))
-    assert world.numbers() == (2, 2)
+    assert world.device_counts() == (2, 2)
 
 
 def test_first_plugin_wins_when_env_vars_or_mounts_conflict() -> None:
@@ -456,7 +457,7 @@ def test_device_list_updates_are_handled_during_preferred_allocation() -> None:
     world.hold = lambda call: call.method == "GetPreferredAllocation"
     world.feed(k.PodBound(pod("p", gpu=1)))
     world.send(ids("d1", "d2"))
-    assert world.numbers() == (2, 2)
+    assert world.device_counts() == (2, 2)
     world.release(PreferredAllocationResponse((("d0",),)))
     assert world.held_by("p") == {"d0"}, "it was available when the plugin was asked"
     assert world.kubelet.devices.all_devices[GPU].keys() == {"d1", "d2"}

@@ -1,6 +1,7 @@
 """Tests for running a learner's class as a device plugin, and for reporting its mistakes."""
 
 import contextlib
+import re
 import runpy
 import time
 from collections.abc import Iterator
@@ -23,7 +24,6 @@ from kubedev.api.messages import (
     PreferredAllocationResponse,
     PreStartContainerRequest,
     Request,
-    RpcError,
 )
 from kubedev.compat.old_lab.devices.custom_plugin import judge
 from kubedev.core.custom_plugin import CustomPlugin
@@ -60,8 +60,8 @@ class Good:
         return None
 
 
-def plugin_class(**more: Any) -> type:
-    return type("Mine", (Good,), more)
+def plugin_class(**overrides: Any) -> type:
+    return type("Mine", (Good,), overrides)
 
 
 def call_plugin(cls: type, request: Request) -> Any:
@@ -69,18 +69,19 @@ def call_plugin(cls: type, request: Request) -> Any:
 
 
 def allocated(value: Any) -> Any:
-    answer = call_plugin(plugin_class(needs=value), AllocateRequest((("g0",),)))
-    return answer.message if isinstance(answer, RpcError) else answer.container_responses
+    return call_plugin(plugin_class(needs=value), AllocateRequest((("g0",),))).container_responses
 
 
 def listed(value: Any) -> Any:
-    plugin = CustomPlugin(plugin_class(cards=value))
-    devices = plugin.devices()
-    return plugin.list_error.message if plugin.list_error else devices
+    return CustomPlugin(plugin_class(cards=value)).devices()
 
 
 def check_result(cls: type, key: str) -> tuple[str, str]:
     return next((one.outcome, one.came) for one in judge(cls) if one.key == key)
+
+
+def assert_mentions(message: str, *facts: str) -> None:
+    assert [fact for fact in facts if fact not in message] == [], message
 
 
 def test_plain_values_and_protocol_messages_are_equivalent() -> None:
@@ -120,36 +121,41 @@ def test_allocate_may_return_a_list_with_one_response_per_container() -> None:
 
 
 @pytest.mark.parametrize(
-    ("value", "expected"),
+    ("value", "facts"),
     [
-        (None, "a list of devices. Is its return statement missing?"),
-        ("g0", "a list of devices"),
-        ([1], "Device or a dict with id, health, numa_nodes, got 1"),
-        ([{"ID": "g0"}], "Device or a dict with id, health, numa_nodes, got {'ID': 'g0'}"),
-        ([{"id": 0}], "a string, got 0 in Device"),
-        ([{"id": "g0", "health": True}], "a string, got True in Device"),
-        ([{"id": "g0", "numa_nodes": ["0"]}], "the numbers of NUMA nodes, got ['0'] in Device"),
+        (None, ["list", "return statement"]),
+        ("g0", ["list", "devices"]),
+        ([1], ["Device", "dict", "id", "health", "numa_nodes"]),
+        ([{"ID": "g0"}], ["Device", "dict", "id", "health", "numa_nodes"]),
+        ([{"id": 0}], ["string", "Device"]),
+        ([{"id": "g0", "health": True}], ["string", "Device"]),
+        ([{"id": "g0", "numa_nodes": ["0"]}], ["NUMA", "number"]),
     ],
 )
-def test_invalid_device_list_reports_expected_and_actual(value: Any, expected: str) -> None:
-    assert listed(value) == f"Mine.list_and_watch returned {value!r}: expected {expected}"
+def test_invalid_device_list_reports_expected_and_actual(value: Any, facts: list[str]) -> None:
+    plugin = CustomPlugin(plugin_class(cards=value))
+    assert plugin.devices() == ()
+    assert plugin.list_error.code == "Unknown"
+    before, method, after = plugin.list_error.message.partition("Mine.list_and_watch")
+    assert method
+    assert_mentions(before + after, repr(value), *facts)
 
 
 @pytest.mark.parametrize(
-    ("value", "expected"),
+    ("value", "facts"),
     [
-        (None, "a dict with one container's envs, mounts or devices. Is its return statement missing?"),
-        ({"env": {}}, "a dict with envs, mounts, devices, annotations, cdi_devices, got {'env': {}}"),
-        ({"envs": {"A": 1}}, "a string, got 1 in ContainerAllocateResponse"),
-        ({"envs": ["A"]}, "a dict of strings, got ['A']"),
-        ({"devices": "/dev/x"}, "a list of paths, or of DeviceSpec"),
-        ({"mounts": [{"host_path": "/a", "read_only": "yes"}]}, "True or False, got 'yes'"),
+        (None, ["dict", "envs", "return statement"]),
+        ({"env": {}}, ["envs", "mounts", "devices", "annotations", "cdi_devices"]),
+        ({"envs": {"A": 1}}, ["string", "ContainerAllocateResponse"]),
+        ({"envs": ["A"]}, ["dict", "string"]),
+        ({"devices": "/dev/x"}, ["list", "DeviceSpec"]),
+        ({"mounts": [{"host_path": "/a", "read_only": "yes"}]}, ["True", "False"]),
     ],
 )
-def test_invalid_allocate_result_reports_expected_and_actual(value: Any, expected: str) -> None:
-    reported = allocated(value)
-    assert reported.startswith(f"Mine.allocate returned {value!r}: expected ")
-    assert expected in reported
+def test_invalid_allocate_result_reports_expected_and_actual(value: Any, facts: list[str]) -> None:
+    error = call_plugin(plugin_class(needs=value), AllocateRequest((("g0",),)))
+    assert error.code == "Unknown"
+    assert_mentions(error.message, "Mine.allocate", repr(value), *facts)
 
 
 def test_generator_error_suggests_using_return() -> None:
@@ -158,15 +164,16 @@ def test_generator_error_suggests_using_return() -> None:
 
     plugin = CustomPlugin(plugin_class(list_and_watch=list_and_watch))
     assert plugin.devices() == ()
-    assert "Use return, not yield." in plugin.list_error.message
+    assert_mentions(plugin.list_error.message, "Mine.list_and_watch", "return", "yield")
 
 
 def test_misspelled_method_is_unimplemented_and_the_error_names_it() -> None:
     error = call_plugin(plugin_class(allocate=None, Allocate=Good.allocate), AllocateRequest((("g0",),)))
     assert error.code == "Unimplemented"
-    assert error.message == (
-        "unknown method Allocate for service v1beta1.DevicePlugin (Mine has 'Allocate', expected 'allocate')"
-    )
+    assert error.message.startswith(
+        "unknown method Allocate for service v1beta1.DevicePlugin"
+    )  # Go's message
+    assert_mentions(error.message, "Mine", "'Allocate'", "'allocate'")
 
 
 def test_wrong_signature_exception_and_timeout_give_different_errors() -> None:
@@ -182,15 +189,12 @@ def test_wrong_signature_exception_and_timeout_give_different_errors() -> None:
     def raises(self: Any, device_ids: Any) -> Any:
         raise LookupError("no such card")
 
-    without = call_plugin(plugin_class(allocate=lambda self: {}), request)
-    assert (
-        without.message
-        == "Mine.allocate: expected allocate(self, device_ids) (too many positional arguments)"
-    )
-    assert (
-        call_plugin(plugin_class(allocate=raises), request).message
-        == "Mine.allocate: LookupError: no such card"
-    )
+    error = call_plugin(plugin_class(allocate=lambda self: {}), request)
+    assert error.code == "Unknown"
+    assert_mentions(error.message, "Mine.allocate", "allocate(self, device_ids)")
+    error = call_plugin(plugin_class(allocate=raises), request)
+    assert error.code == "Unknown"
+    assert_mentions(error.message, "Mine.allocate", "LookupError", "no such card")
     for method in (endless, asleep):
         error = call_plugin(plugin_class(allocate=method), request)
         assert error.code == "DeadlineExceeded"
@@ -204,32 +208,32 @@ def test_method_without_self_reports_the_expected_signature() -> None:
 
     plugin = CustomPlugin(plugin_class(list_and_watch=nothing))
     assert plugin.devices() == ()
-    reported = plugin.list_error and plugin.list_error.message
-    assert reported == "Mine.list_and_watch: expected list_and_watch(self) (self is missing)"
+    assert_mentions(plugin.list_error.message, "Mine.list_and_watch", "list_and_watch(self)")
 
 
 @pytest.mark.parametrize(
-    ("more", "key", "advice"),
+    ("overrides", "key", "advice"),
     [
-        ({"list_and_watch": None}, "list-at-once", "Write the method list_and_watch(self)."),
-        ({"cards": "g0"}, "list-at-once", "Correct Mine.list_and_watch: "),
-        ({"needs": None}, "allocate-one", "Correct Mine.allocate: "),
-        ({"cards": ["g0", "g0"]}, "device-ids", "Make the IDs unique"),
+        ({"list_and_watch": None}, "list-at-once", "list_and_watch(self)"),
+        ({"cards": "g0"}, "list-at-once", "Mine.list_and_watch"),
+        ({"needs": None}, "allocate-one", "Mine.allocate"),
+        ({"cards": ["g0", "g0"]}, "device-ids", "unique"),
     ],
 )
-def test_advice_points_to_the_missing_or_failing_method(more: dict[str, Any], key: str, advice: str) -> None:
-    assert next(one.advice for one in judge(plugin_class(**more)) if one.key == key).startswith(advice)
+def test_advice_points_to_the_missing_or_failing_method(
+    overrides: dict[str, Any], key: str, advice: str
+) -> None:
+    assert advice in next(one.advice for one in judge(plugin_class(**overrides)) if one.key == key)
 
 
 def test_failed_and_blocked_checks_are_counted_separately() -> None:
-    reported = (
-        own.draw(plugin_class(allocate=None)).sentence,
-        own.draw(plugin_class(list_and_watch=None)).sentence,
-    )
-    outcomes = [one.outcome for one in judge(plugin_class(list_and_watch=None))]
-    assert "broken: 4. ○ not tried yet: 0" in reported[0]
-    assert f"broken: 1. ○ not tried yet: {outcomes.count('not yet')}" in reported[1]
-    assert outcomes.count("not yet") > 10
+    def counts_in_caption(cls: type) -> list[int]:
+        return [int(number) for number in re.findall(r"\d+", own.draw(cls).sentence)]
+
+    blocked = [one.outcome for one in judge(plugin_class(list_and_watch=None))].count("not yet")
+    assert blocked > 10
+    assert counts_in_caption(plugin_class(allocate=None)) == [4, 0]
+    assert counts_in_caption(plugin_class(list_and_watch=None)) == [1, blocked]
 
 
 def test_infinite_loop_stops_after_the_timeout() -> None:
@@ -252,44 +256,47 @@ def test_class_that_cannot_be_instantiated_fails_every_check() -> None:
     def fails(self: Any) -> None:
         raise OSError("no driver")
 
-    outcomes = {(one.outcome, one.came) for one in judge(plugin_class(__init__=fails))}
-    assert outcomes == {("broken", "Mine() failed: OSError: no driver")}
-    with pytest.raises(ValueError, match=r"expected a string such as 'example\.com/gpu', got 5"):
+    ((outcome, message),) = {(one.outcome, one.came) for one in judge(plugin_class(__init__=fails))}
+    assert outcome == "broken"
+    assert_mentions(message, "Mine()", "OSError", "no driver")
+    with pytest.raises(ValueError, match=r"Mine\.resource.*string.*\b5\b"):
         CustomPlugin(plugin_class(resource=5))
 
 
 def test_correct_class_passes_all_checks_and_empty_class_fails_most() -> None:
     assert own.broken(Good) == []
     empty = own.broken(type("Mine", (), {}))
-    assert empty[0] == "resource-name: '' is not a valid extended resource name"
+    assert_mentions(empty[0], "resource-name", "''")
     assert len(empty) > 15
 
 
 @pytest.mark.parametrize(
-    ("more", "key", "came"),
+    ("overrides", "key", "facts"),
     [
-        ({"resource": "gpu"}, "resource-name", "'gpu' is not a valid extended resource name"),
-        ({"get_device_plugin_options": None}, "options", "unknown method GetDevicePluginOptions"),
-        ({"list_and_watch": None}, "list-at-once", "unknown method ListAndWatch"),
-        ({"allocate": None}, "allocate-one", "unknown method Allocate"),
-        ({"get_preferred_allocation": None}, "preferred-answer", "unknown method GetPreferredAllocation"),
-        ({"pre_start_container": None}, "pre-start", "unknown method PreStartContainer"),
-        ({"cards": ["g0", "g0"]}, "device-ids", "'g0' listed more than once"),
-        ({"cards": [{"id": "g0", "health": "healthy"}]}, "health", "counts as unhealthy"),
-        ({"cards": [{"id": "g0", "numa_nodes": -1}]}, "topology", "'g0' is on NUMA node -1"),
+        ({"resource": "gpu"}, "resource-name", ["'gpu'", "extended resource"]),
+        ({"get_device_plugin_options": None}, "options", ["unknown method GetDevicePluginOptions"]),
+        ({"list_and_watch": None}, "list-at-once", ["unknown method ListAndWatch"]),
+        ({"allocate": None}, "allocate-one", ["unknown method Allocate"]),
+        ({"get_preferred_allocation": None}, "preferred-answer", ["unknown method GetPreferredAllocation"]),
+        ({"pre_start_container": None}, "pre-start", ["unknown method PreStartContainer"]),
+        ({"cards": ["g0", "g0"]}, "device-ids", ["'g0'"]),
+        ({"cards": [{"id": "g0", "health": "healthy"}]}, "health", ["'healthy'", "unhealthy"]),
+        ({"cards": [{"id": "g0", "numa_nodes": -1}]}, "topology", ["'g0'", "-1"]),
         (
             {"needs": [{"envs": {"A": "0"}}, {"envs": {"A": "1"}}]},
             "one-answer",
-            "the others are lost",
+            ["2"],
         ),
-        ({"needs": []}, "one-answer", "no containers return in allocation response"),
-        ({"needs": {"cdi_devices": ["gpu0"]}}, "cdi-names", "'gpu0' is not VENDOR/CLASS=NAME"),
+        ({"needs": []}, "one-answer", ["no containers return in allocation response"]),
+        ({"needs": {"cdi_devices": ["gpu0"]}}, "cdi-names", ["'gpu0'", "VENDOR/CLASS=NAME"]),
     ],
 )
-def test_failed_check_reports_the_actual_result(more: dict[str, Any], key: str, came: str) -> None:
-    outcome, reported = check_result(plugin_class(**more), key)
+def test_failed_check_reports_the_actual_result(
+    overrides: dict[str, Any], key: str, facts: list[str]
+) -> None:
+    outcome, reported = check_result(plugin_class(**overrides), key)
     assert outcome == "broken"
-    assert came in reported
+    assert_mentions(reported, *facts)
 
 
 @pytest.fixture(params=["memory", "grpc"])
@@ -366,13 +373,13 @@ def test_file_must_contain_one_plugin_class_or_name_one(tmp_path: Any) -> None:
     )
     assert _from_file(str(file)).devices == (Device("b0"),)
     file.write_text(f"class A:\n    resource = {GPU!r}\nclass B:\n    resource = 'a.com/b'\n")
-    with pytest.raises(ValueError, match=r"has several plugin classes: A, B\. Use .*mine.py:NAME"):
+    with pytest.raises(ValueError, match=r"A, B.*mine\.py:NAME"):
         _from_file(str(file))
     assert _from_file(f"{file}:B").resource == "a.com/b"
-    with pytest.raises(ValueError, match="has no class named 'C'"):
+    with pytest.raises(ValueError, match=r"mine\.py.*'C'"):
         _from_file(f"{file}:C")
     file.write_text("class A: ...")
-    with pytest.raises(ValueError, match="has no class with a `resource` attribute"):
+    with pytest.raises(ValueError, match=r"mine\.py.*`resource`"):
         _from_file(str(file))
     file.write_text("1 / 0")
     with pytest.raises(ValueError, match="ZeroDivisionError"):

@@ -20,7 +20,7 @@ from kubedev.api.messages import (
     RpcError,
     run_to_completion,
 )
-from kubedev.api.switches import SWITCHES, check_switches
+from kubedev.api.switches import FIX_SUPERSEDED_CONNECTION, SWITCHES, check_switches
 from kubedev.core.allocation import DeviceRequest, devices_to_allocate, filter_by_affinity
 from kubedev.core.capacity import (
     allocated_resources_status,
@@ -59,7 +59,7 @@ from kubedev.core.run_options import Conflict, device_run_container_options
 from tests.support.node_world import GPU, container, ids, pod
 from tests.vectors.fake_plugin import connect
 
-FIXED = DeviceManagerState(switches=frozenset({"121994"}))
+FIXED = DeviceManagerState(switches=frozenset({FIX_SUPERSEDED_CONNECTION}))
 NO_SPECS = ContainerAllocateResponse()
 SHUFFLED = ("d7", "d2", "d12", "d0", "d10", "d5", "d1", "d3", "d11", "d6", "d4", "d8")
 
@@ -471,9 +471,11 @@ def test_conflicts_are_reported_and_the_first_resource_wins() -> None:
 
 
 def test_unknown_switch_error_lists_the_known_switches() -> None:
-    assert check_switches(["121994", "121994"]) == {"121994"}
-    with pytest.raises(ValueError, match="121995") as caught:
-        check_switches({"121994", "121995"})
+    assert check_switches([FIX_SUPERSEDED_CONNECTION, FIX_SUPERSEDED_CONNECTION]) == {
+        FIX_SUPERSEDED_CONNECTION
+    }
+    with pytest.raises(ValueError, match="no-such-switch") as caught:
+        check_switches({FIX_SUPERSEDED_CONNECTION, "no-such-switch"})
     assert all(name in str(caught.value) for name in SWITCHES)
 
 

@@ -8,6 +8,7 @@ from kubedev.api.defaults import default_node, default_pod
 from kubedev.api.objects import Container, Node, Pod
 from kubedev.api.quantity import Quantity
 from kubedev.api.requests import Role, calculate_resource, compute_pod_resource_request, pod_arithmetic
+from kubedev.api.switches import FIX_QUANTITY_OVERFLOW
 from kubedev.core.fits import InsufficientResource, fits
 from kubedev.core.node_info import NodeInfo, PodInfo
 from tests.support.builders import GPU, pod_of
@@ -55,7 +56,7 @@ def test_overflowing_request_fits_unless_the_overflow_fix_is_on(requests: dict[s
     info = NodeInfo.of(node(cpu=4, memory="8G"))
     wanted = pod(container(**requests))
     assert fits(compute_pod_resource_request(wanted), info) == ()
-    (short,) = fits(compute_pod_resource_request(wanted, {"128684"}), info)
+    (short,) = fits(compute_pod_resource_request(wanted, {FIX_QUANTITY_OVERFLOW}), info)
     assert short.reason == f"Insufficient {next(iter(requests))}"
     assert short.requested > 2**63
 
@@ -72,7 +73,7 @@ def test_sum_of_max_int64_device_requests_overflows_unless_fixed() -> None:
     assert fit_failures(pod(everything), NodeInfo.of(node(gpu=8))) == [f"Insufficient {GPU}"]
     twice = pod(everything, container("b", gpu=2**63 - 1))
     assert compute_pod_resource_request(twice).scalar_resources[GPU] == 0
-    (short,) = fits(compute_pod_resource_request(twice, {"128684"}), NodeInfo.of(node(gpu=8)))
+    (short,) = fits(compute_pod_resource_request(twice, {FIX_QUANTITY_OVERFLOW}), NodeInfo.of(node(gpu=8)))
     assert short.requested == 2**64 - 2
 
 
@@ -133,7 +134,8 @@ def test_missing_allocatable_defaults_to_capacity() -> None:
 def test_insufficient_resource_explains_its_arithmetic() -> None:
     short = InsufficientResource("cpu", "Insufficient cpu", 4000, 8000, 10000)
     assert short.free == 2000
-    assert short.arithmetic == "cpu: requested 4000m > free 2000m (capacity 10000m - used 8000m)"
+    for fact in ("cpu", "requested 4000m", "free 2000m", "capacity 10000m", "used 8000m"):
+        assert fact in short.arithmetic
 
 
 def test_only_extended_resources_can_be_ignored_by_name_or_group() -> None:

@@ -51,7 +51,7 @@ def test_tour_shows_the_node_numbers_only_before_the_pod_exists():
     assert "allocatable" not in drawn_text(lab.cover())
 
 
-def test_scheduler_sees_the_same_room_whichever_gpu_fails():
+def test_allocatable_is_the_same_whichever_gpu_fails():
     in_use, idle = (lab.explore("node-status", failed=[device]).diagram for device in ("d0", "d3"))
     assert in_use.title == idle.title
     assert {"free: 3", "allocatable: 3", "capacity: 4"} <= set(drawn_text(in_use))
@@ -78,7 +78,7 @@ def test_exercise_rejects_a_smaller_inference_pod():
 
 
 @pytest.mark.parametrize("count", [0, 1, 5, 13, 64])
-def test_node_diagram_holds_for_any_number_of_devices(cluster, count):
+def test_node_diagram_works_for_any_number_of_devices(cluster, count):
     cluster.start_plugin(GPU, devices=count)
     cluster.apply(pod_manifest("a-pod-with-a-rather-long-name", {GPU: 1}))
     diagram = draw_node_devices(NodeDevices.of(cluster.state, "gpu-node-1", GPU), "Devices")

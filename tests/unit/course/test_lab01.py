@@ -60,7 +60,7 @@ def test_sidecar_only_adds_to_the_init_containers_after_it(order, cpus):
 @pytest.mark.parametrize("width", [500, 1052])
 @pytest.mark.parametrize("count", [0, 3, 7, 30])
 @pytest.mark.parametrize("cpus", [0, 0.001, 3, 500])
-def test_diagram_holds_for_any_pod_and_its_peak_is_the_request(width, count, cpus):
+def test_diagram_works_for_any_pod_and_its_peak_is_the_request(width, count, cpus):
     inits = [
         container(f"a-long-container-name-{n}", cpus * (n + 1), sidecar=n % 2 == 1) for n in range(count)
     ]

@@ -11,7 +11,7 @@ GPU = "nvidia.com/gpu"
 @pytest.mark.parametrize(
     ("question", "answer"), [("broken-stream", (True, 0)), ("same-name", 2), ("kubelet-restart", (0, 0))]
 )
-def test_answers(question, answer):
+def test_question_has_kubernetes_answer(question, answer):
     assert lab.ask(question).question.answer == answer
 
 
@@ -53,7 +53,7 @@ def test_rejected_registration_changes_nothing_in_the_api_server():
         ("A second plugin fails, then the first exits", "Dead, undetected"),
     ],
 )
-def test_each_story_ends_in_its_state(story, state):
+def test_each_registration_scenario_highlights_its_final_state(story, state):
     graph = lab.explore("registration-states", story=story).graph
     assert [name for name, color in graph.nodes(data="color") if color] == [state]
 

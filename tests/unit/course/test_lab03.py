@@ -22,7 +22,7 @@ def statuses(graph):
         ("stream-returns", (0, 0)),
     ],
 )
-def test_answers(question, answer):
+def test_question_has_kubernetes_answer(question, answer):
     assert lab.ask(question).question.answer == answer
 
 

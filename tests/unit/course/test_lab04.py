@@ -27,7 +27,7 @@ def test_questions_have_the_answers_that_kubernetes_gives(name, answer):
 
 
 @pytest.mark.parametrize(("preference", "expected"), [(False, ("d3", "d4")), (True, ("d4", "d5"))])
-def test_second_pod_spans_numa_nodes_unless_the_plugin_has_a_say(preference, expected):
+def test_second_pod_spans_numa_nodes_without_preferred_allocation(preference, expected):
     with Cluster(nodes=1, transport="memory") as cluster:
         cluster.start_plugin(GPU, devices=8, preferred_allocation=False)
         cluster.set_health("d1", healthy=False)

@@ -46,7 +46,7 @@ def test_the_simulator_gives_the_answer_that_is_explained(name, answer):
     assert lab.lesson.questions[name]().answer == answer
 
 
-def test_the_stars_follow_the_free_gpus():
+def test_preferred_hints_depend_on_which_gpus_are_free():
     def preferred(**values):
         graph = lab.explore("hints", **values).graph
         return [

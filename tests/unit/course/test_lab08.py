@@ -87,7 +87,7 @@ def test_check_accepts_lists_and_empty_entries_for_unused_resources():
 @pytest.mark.parametrize("checkpoint", [None, "", "{not json"])
 @pytest.mark.parametrize("reboot", [False, True])
 @pytest.mark.parametrize(("devices", "pods"), [(1, 0), (6, 1), (64, 7)])
-def test_timeline_holds_for_other_nodes(devices, pods, reboot, checkpoint):
+def test_timeline_has_a_clean_layout_for_other_nodes(devices, pods, reboot, checkpoint):
     with Cluster(nodes=1, transport="memory") as cluster:
         cluster.start_plugin(GPU, devices=devices)
         for n in range(pods):

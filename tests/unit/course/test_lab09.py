@@ -113,13 +113,13 @@ def test_graph_counts_match_the_message():
     assert set(graph.predecessors("Insufficient nvidia.com/gpu")) == {"gpu-node-2", "gpu-node-3"}
 
 
-def test_cards_hold_for_every_mix_of_reasons():
+def test_cards_work_for_every_mix_of_reasons():
     for cpus, gpus, memory, tainted in product((0, 8), (0, 4), (0, 48), ([], ["gpu-node-1"])):
         diagram = lab.explore("three-nodes", cpus=cpus, gpus=gpus, memory=memory, tainted=tainted).diagram
         assert diagram.layout_problems() == []
 
 
-def test_cards_hold_for_unusual_amounts_and_names():
+def test_cards_work_for_unusual_amounts_and_names():
     request = {"cpu": "1000250m", "memory": "100M", "example.com/a-device-with-a-very-long-name": 64}
     nodes = [make_node({"cpu": "100m"}, {"cpu": 4, "memory": "1Gi", "pods": 1})]
     for width in (480, 1052):

@@ -78,7 +78,7 @@ def test_the_manuals_plugin_filters_out_a_busy_node(capsys):
 
 
 @pytest.mark.parametrize(("count", "gpus"), [(1, 1), (3, 64), (20, 8)])
-def test_diagrams_hold_for_other_clusters(count, gpus):
+def test_diagrams_work_for_other_clusters(count, gpus):
     pods = [PodSketch("a-pod-with-a-very-long-name-" * 2 + "0", gpus // 2)]
     nodes = [make_node(pods if n < count else [], gpus, n) for n in range(1, count + 1)]
     decision = run_scheduling_cycle(PodSketch("another-pod-with-a-long-name", 1), nodes)

@@ -100,7 +100,7 @@ def test_a_timeline_needs_a_pod_that_was_in_the_queue(cluster):
 
 
 @pytest.mark.parametrize(("count", "gpus"), [(1, 1), (3, 64), (20, 8)])
-def test_diagrams_hold_for_other_clusters(count, gpus):
+def test_diagrams_work_for_other_clusters(count, gpus):
     nodes = [
         make_node(
             [

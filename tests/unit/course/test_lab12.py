@@ -110,7 +110,7 @@ def test_the_soft_threshold_is_far_from_both_ends_of_the_axis():
 
 @pytest.mark.parametrize("system_usage", ["1Gi", "61Gi", "64Gi"])
 @pytest.mark.parametrize("seconds", [10, 1500])
-def test_the_timeline_holds_for_default_thresholds_and_any_length(system_usage, seconds):
+def test_the_timeline_works_for_default_thresholds_and_any_length(system_usage, seconds):
     with Cluster(nodes=1, transport="memory") as cluster:
         for name in ("first", "second", "x" * 63):
             cluster.apply(pod_manifest(name, {}))

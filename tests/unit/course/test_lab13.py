@@ -86,7 +86,7 @@ def test_the_kubelet_does_not_start_with_another_policy():
 @pytest.mark.parametrize(
     ("nodes", "cores", "threads"), [(1, 4, 1), (1, 8, 2), (2, 32, 2), (4, 2, 2), (8, 8, 2)]
 )
-def test_the_diagram_holds_for_other_machines(nodes, cores, threads):
+def test_the_diagram_works_for_other_machines(nodes, cores, threads):
     config = KubeletConfig(
         NUMAInfo(tuple(range(nodes))),
         cpu_manager_policy="static",

@@ -1,3 +1,5 @@
+"""Clusters for the kubectl tests."""
+
 import pytest
 
 from kubedev import Cluster
@@ -6,6 +8,7 @@ from tests.support.kubectl_scenario import busy_cluster
 
 @pytest.fixture
 def cluster():
+    """A new in-memory cluster with no pods."""
     with Cluster(transport="memory") as cluster:
         yield cluster
 

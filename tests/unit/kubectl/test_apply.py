@@ -141,7 +141,7 @@ def test_a_claim_in_use_is_only_deleted_together_with_its_pod():
         assert cluster.kubectl("get pods,pvc,pv,sc,pdb,resourceclaims,deviceclasses -o name") == ""
 
 
-def test_a_node_manifest_brings_a_node_and_can_be_relabeled(cluster):
+def test_applying_a_node_manifest_creates_or_relabels_the_node(cluster):
     def node(**labels):
         status = {key: {"cpu": 4, "memory": "8Gi", "pods": 10, GPU: 2} for key in ("capacity", "allocatable")}
         return manifest("v1", "Node", {"name": "big", "labels": labels}, status=status)

@@ -68,7 +68,7 @@ def test_an_unsupported_command_lists_the_supported_ones(cluster):
     assert all(verb in str(caught.value) and verb in cluster.kubectl("help") for verb in COMMANDS)
 
 
-def test_input_that_would_be_ignored_is_refused(cluster):
+def test_input_that_would_be_ignored_is_rejected(cluster):
     with pytest.raises(KubectlError, match="ignored"):
         cluster.kubectl("get pods", pod("web"))
 

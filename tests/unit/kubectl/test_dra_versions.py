@@ -11,12 +11,12 @@ from kubedev.api.versions import find_version
 from kubedev.kubectl.errors import KubectlError
 from tests.support.dra_objects import (
     ADMIN_NAMESPACE,
-    at_least,
     claim,
     device_class,
     first_available,
     gpu,
-    pod_with,
+    memory_at_least,
+    pod_with_claim,
     request,
     resource_slice,
     subrequest,
@@ -63,24 +63,28 @@ def test_the_driver_publishes_v1_slices(cluster):
 @pytest.mark.parametrize(
     "manifest",
     [
-        claim("big", request("gpu", at_least(40))),
-        claim("big", request("gpu", at_least(40))) | {"apiVersion": "resource.k8s.io/v1beta2"},
-        claim("big", subrequest("gpu", at_least(40))) | V1BETA1,
+        claim("big", request("gpu", memory_at_least(40))),
+        claim("big", request("gpu", memory_at_least(40))) | {"apiVersion": "resource.k8s.io/v1beta2"},
+        claim("big", subrequest("gpu", memory_at_least(40))) | V1BETA1,
     ],
 )
 def test_every_api_version_is_allocated_alike_and_shown_as_v1(cluster, manifest):
-    cluster.apply(text(manifest, pod_with("trainer", "big")))
+    cluster.apply(text(manifest, pod_with_claim("trainer", "big")))
     (shown,) = get(cluster, "resourceclaim big")["spec"]["devices"]["requests"]
-    assert shown == request("gpu", at_least(40), allocationMode="ExactCount", count=1)
+    assert shown == request("gpu", memory_at_least(40), allocationMode="ExactCount", count=1)
     assert [one["device"] for one in results(cluster, "resourceclaim big")] == ["d1"]
 
 
 def test_pods_from_one_template_fall_back_to_the_next_subrequest(cluster):
     cluster.apply(
-        text(template("best", first_available("gpu", subrequest("large", at_least(40)), subrequest("any"))))
+        text(
+            template(
+                "best", first_available("gpu", subrequest("large", memory_at_least(40)), subrequest("any"))
+            )
+        )
     )
     for name in ("first", "second", "third"):
-        cluster.apply(text(pod_with(name, "best", field="resourceClaimTemplateName")))
+        cluster.apply(text(pod_with_claim(name, "best", field="resourceClaimTemplateName")))
     chosen = [results(cluster, f"resourceclaim {name}-gpu-1")[0] for name in ("first", "second")]
     assert [(one["request"], one["device"]) for one in chosen] == [("gpu/large", "d1"), ("gpu/any", "d0")]
     assert [get(cluster, f"pod {name}")["status"]["phase"] for name in ("second", "third")] == [
@@ -90,10 +94,10 @@ def test_pods_from_one_template_fall_back_to_the_next_subrequest(cluster):
 
 
 def test_admin_access_shares_devices_with_ordinary_claims(cluster):
-    cluster.apply(text(claim("one", request("gpu")), pod_with("before", "one")))
+    cluster.apply(text(claim("one", request("gpu")), pod_with_claim("before", "one")))
     everything = claim("all", request("gpu", allocationMode="All", adminAccess=True), namespace="admin")
-    cluster.apply(text(everything, pod_with("monitor", "all", "admin")))
-    cluster.apply(text(claim("two", request("gpu")), pod_with("after", "two")))
+    cluster.apply(text(everything, pod_with_claim("monitor", "all", "admin")))
+    cluster.apply(text(claim("two", request("gpu")), pod_with_claim("after", "two")))
     shared = results(cluster, "resourceclaim all -n admin")
     assert [(one["device"], one["adminAccess"]) for one in shared] == [("d0", True), ("d1", True)]
     assert results(cluster, "resourceclaim two")[0]["device"] == "d1"

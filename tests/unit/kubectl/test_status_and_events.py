@@ -1,4 +1,4 @@
-"""What kubectl shows about the simulation: pod statuses, Events, logs and environments."""
+"""Tests for the pod statuses, Events, logs and environments that kubectl shows."""
 
 import json
 
@@ -35,7 +35,7 @@ def reasons(cluster, about):
         ("stuck", "1/1", "Terminating"),
     ],
 )
-def test_status_column(busy, name, ready, status):
+def test_get_pod_shows_the_ready_and_status_columns(busy, name, ready, status):
     (row,) = rows(busy, f"get pod {name}")
     assert (row["READY"], row["STATUS"]) == (ready, status)
 
@@ -107,7 +107,7 @@ def test_the_kubelet_rejects_pods_with_an_event():
         assert cluster.pod("greedy").message == f"Pod was rejected: {event['message']}"
 
 
-def test_preemption(cluster):
+def test_preempted_pod_gets_preempted_and_killing_events(cluster):
     apply(cluster, pod("batch", {"cpu": 10}))
     urgent = manifest("scheduling.k8s.io/v1", "PriorityClass", {"name": "urgent"}, value=10)
     apply(cluster, urgent + pod("serving", {"cpu": 10}, priorityClassName="urgent"))
@@ -115,7 +115,7 @@ def test_preemption(cluster):
     assert statuses(cluster) == {"serving": "Running"}
 
 
-def test_eviction_under_memory_pressure(cluster):
+def test_eviction_under_memory_pressure_shows_in_kubectl(cluster):
     apply(cluster, pod("leaky"))
     cluster.set_usage("leaky", memory="64Gi")
     cluster.advance(10)
@@ -203,6 +203,6 @@ def test_exec_resolves_the_downward_api_and_warns_about_secrets(busy):
         ("logs rejected", "is not available"),
     ],
 )
-def test_containers_that_cannot_answer(busy, command, message):
+def test_logs_and_exec_say_why_they_failed(busy, command, message):
     with pytest.raises(KubectlError, match=message):
         busy.kubectl(command)

@@ -8,6 +8,7 @@ import pytest
 
 from kubedev.api.objects import Container, Pod
 from kubedev.api.quantity import Quantity
+from kubedev.api.switches import FIX_FULL_CORES_AFTER_RESTART
 from kubedev.kubelet.cpu.cpu_assignment import take_by_topology_numa_packed
 from kubedev.kubelet.cpu.cpu_distribution import take_by_topology_numa_distributed
 from kubedev.kubelet.cpu.cpu_hints import get_pod_topology_hints, get_topology_hints
@@ -117,7 +118,9 @@ def test_smt_alignment_fix_lets_the_pod_keep_its_cpus() -> None:
     """See https://github.com/kubernetes/kubernetes/issues/129078"""
     pod = pod_of(guaranteed("c", "12"))
     state, _ = run(static(FULL_CORES, "0,8", full_pcpus_only="true"), pod)
-    _, again = run(start(state.policy, state.checkpoint, switches=frozenset({"129078"})), pod)
+    _, again = run(
+        start(state.policy, state.checkpoint, switches=frozenset({FIX_FULL_CORES_AFTER_RESTART})), pod
+    )
     assert (again["c"].reason, again["c"].cpus) == ("kept", parse_cpus("1-6,9-14"))
 
 

@@ -236,7 +236,7 @@ def test_reservations_are_subtracted_from_allocatable() -> None:
         assert allocatable == {"cpu": "1500m", "memory": "2560Mi", "pods": "10"}
 
 
-def test_invalid_arguments_to_use_are_rejected() -> None:
+def test_setting_usage_rejects_invalid_arguments() -> None:
     with lab_with_threshold() as lab:
         lab.apply(manifest("first"))
         with pytest.raises(KeyError, match=r"'frist'.*: first"):

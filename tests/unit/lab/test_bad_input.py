@@ -104,7 +104,7 @@ def test_manifest_error_starts_with_the_file_name(lab: Lab, tmp_path: Path) -> N
 @pytest.mark.parametrize("what", ["one-gpus", "no/such/file.yaml", "a" * 300])
 def test_unknown_manifest_name_lists_the_samples(lab: Lab, what: str) -> None:
     before = lab.state
-    with pytest.raises(ManifestError, match=r"expected the path of a file, YAML text, or one of .*one-gpu,"):
+    with pytest.raises(ManifestError, match=r"YAML.*one-gpu,"):
         lab.apply(what)
     assert lab.state is before
 

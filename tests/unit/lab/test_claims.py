@@ -9,6 +9,7 @@ from kubedev.cluster.history import History
 from kubedev.cluster.state import ContainerState
 from kubedev.lab.session import Lab
 from kubedev.views.texts import ui_text
+from tests.support.builders import to_yaml
 from tests.support.claims_world import (
     CONFIG,
     DRIVER,
@@ -19,10 +20,9 @@ from tests.support.claims_world import (
     a_pod,
     a_slice,
     a_template,
-    claimed,
-    devices,
-    message,
-    written,
+    allocated_devices,
+    claim_spec,
+    scheduling_message,
 )
 
 RESOURCE = "example.com/gpu"
@@ -37,7 +37,7 @@ def new_lab(**more: Any) -> Lab:
 def lab() -> Iterator[Lab]:
     """Give each node four GPUs, two per switch. The second A100 node has twice the memory per GPU."""
     with new_lab() as made:
-        made.apply(written(a_class()))
+        made.apply(to_yaml(a_class()))
         for node, (model, memory) in MODELS.items():
             made.plugin(RESOURCE, devices=4, node=node)
             attributes = {"model": model, "switch": [0, 1, 0, 1]}
@@ -47,12 +47,12 @@ def lab() -> Iterator[Lab]:
 
 def run_with_claim(lab: Lab, spec: dict[str, Any], name: str = "p") -> tuple[str, list[str]]:
     """Create a pod with this claim spec, and return its node and its allocated devices."""
-    lab.apply(written(a_template(name, spec), a_pod(name, template=name)))
-    return lab.pod(name).node_name, allocated_devices(lab, name)
+    lab.apply(to_yaml(a_template(name, spec), a_pod(name, template=name)))
+    return lab.pod(name).node_name, generated_claim_devices(lab, name)
 
 
-def allocated_devices(lab: Lab, pod: str) -> list[str]:
-    return devices(lab, f"{pod}-gpu-1")
+def generated_claim_devices(lab: Lab, pod: str) -> list[str]:
+    return allocated_devices(lab, f"{pod}-gpu-1")
 
 
 def container(lab: Lab, pod: str = "p") -> ContainerState:
@@ -68,37 +68,37 @@ def explanations(lab: Lab, pod: str = "p") -> list[str]:
 
 
 def test_claim_without_a_selector_gets_the_first_gpu(lab: Lab) -> None:
-    assert run_with_claim(lab, claimed()) == ("gpu-node-1", ["d0"])
+    assert run_with_claim(lab, claim_spec()) == ("gpu-node-1", ["d0"])
 
 
 def test_claim_can_select_a_model(lab: Lab) -> None:
-    assert run_with_claim(lab, claimed(1, f'{GPU}.model == "A100"')) == ("gpu-node-2", ["d0"])
+    assert run_with_claim(lab, claim_spec(1, f'{GPU}.model == "A100"')) == ("gpu-node-2", ["d0"])
 
 
 def test_claim_can_require_a_minimum_amount_of_memory(lab: Lab) -> None:
     enough = f'{MEMORY}.compareTo(quantity("40Gi")) >= 0'
-    assert run_with_claim(lab, claimed(4, enough)) == ("gpu-node-2", ["d0", "d1", "d2", "d3"])
-    assert run_with_claim(lab, claimed(1, enough), "q") == ("gpu-node-3", ["d0"])
+    assert run_with_claim(lab, claim_spec(4, enough)) == ("gpu-node-2", ["d0", "d1", "d2", "d3"])
+    assert run_with_claim(lab, claim_spec(1, enough), "q") == ("gpu-node-3", ["d0"])
 
 
 def test_claim_can_require_two_gpus_on_the_same_switch(lab: Lab) -> None:
-    pair = claimed(2, f'{GPU}.model == "T4"', switch=True)
+    pair = claim_spec(2, f'{GPU}.model == "T4"', switch=True)
     assert run_with_claim(lab, pair) == ("gpu-node-1", ["d0", "d2"])
     assert run_with_claim(lab, pair, "q") == ("gpu-node-1", ["d1", "d3"])
 
 
 def test_claim_for_all_devices_needs_a_node_where_all_are_free(lab: Lab) -> None:
-    assert run_with_claim(lab, claimed()) == ("gpu-node-1", ["d0"])
-    assert run_with_claim(lab, claimed(0), "q") == ("gpu-node-2", ["d0", "d1", "d2", "d3"])
+    assert run_with_claim(lab, claim_spec()) == ("gpu-node-1", ["d0"])
+    assert run_with_claim(lab, claim_spec(0), "q") == ("gpu-node-2", ["d0", "d1", "d2", "d3"])
 
 
 # Why a claim doesn't fit
 
 
 def test_unallocatable_claim_is_explained_per_device(lab: Lab) -> None:
-    node, _ = run_with_claim(lab, claimed(3, f'{GPU}.model == "A100"', switch=True))
+    node, _ = run_with_claim(lab, claim_spec(3, f'{GPU}.model == "A100"', switch=True))
     assert node == ""
-    assert message(lab) == (
+    assert scheduling_message(lab) == (
         "0/3 nodes are available: 3 cannot allocate all claims. still not schedulable, preemption: 0/3 nodes are "
         "available: 3 Preemption is not helpful for scheduling."
     )
@@ -112,8 +112,8 @@ def test_unallocatable_claim_is_explained_per_device(lab: Lab) -> None:
 
 def test_explanation_distinguishes_devices_in_use_from_too_few_devices(lab: Lab) -> None:
     only_here = f'{GPU}.model == "T4"'
-    run_with_claim(lab, claimed(3, only_here))
-    assert run_with_claim(lab, claimed(2, only_here), "q") == ("", [])
+    run_with_claim(lab, claim_spec(3, only_here))
+    assert run_with_claim(lab, claim_spec(2, only_here), "q") == ("", [])
     assert explanations(lab, "q")[:4] == [
         *(f"gpu-node-1 gpu-node-1/d{n} {ui_text('claims.in-use')}" for n in range(3)),
         f"gpu-node-1 gpu-node-1/d3 {ui_text('claims.too-few')}",
@@ -123,22 +123,22 @@ def test_explanation_distinguishes_devices_in_use_from_too_few_devices(lab: Lab)
 def test_explanation_covers_a_class_mismatch_and_a_node_without_devices(lab: Lab) -> None:
     other = a_class("nic")
     other["spec"]["selectors"][0]["cel"]["expression"] = 'device.driver == "nic.example.com"'
-    spec = claimed()
+    spec = claim_spec()
     spec["devices"]["requests"][0]["deviceClassName"] = "nic"
-    lab.apply(written(other))
+    lab.apply(to_yaml(other))
     run_with_claim(lab, spec)
     mismatch = ui_text(
         "claims.class-mismatch", number=0, name="nic", expression='device.driver == "nic.example.com"'
     )
     assert explanations(lab)[0] == f"gpu-node-1 gpu-node-1/d0 {mismatch}"
     with new_lab() as empty:
-        empty.apply(written(a_class()))
-        run_with_claim(empty, claimed())
+        empty.apply(to_yaml(a_class()))
+        run_with_claim(empty, claim_spec())
         assert explanations(empty) == [f"{node}  {ui_text('claims.no-devices')}" for node in MODELS]
 
 
 def test_device_without_the_attribute_fails_match_attribute(lab: Lab) -> None:
-    spec = claimed(2)
+    spec = claim_spec(2)
     spec["devices"]["constraints"] = [{"matchAttribute": f"{DRIVER}/rack"}]
     run_with_claim(lab, spec)
     without = ui_text("claims.no-attribute", attribute=f"{DRIVER}/rack")
@@ -146,15 +146,15 @@ def test_device_without_the_attribute_fails_match_attribute(lab: Lab) -> None:
 
 
 def test_selector_on_a_missing_attribute_is_a_scheduler_error(lab: Lab) -> None:
-    run_with_claim(lab, claimed(1, f'{GPU}.colour == "red"'))
+    run_with_claim(lab, claim_spec(1, f'{GPU}.colour == "red"'))
     error = "claim default/p-gpu-1: selector #0: CEL runtime error: no such key: colour"
-    assert message(lab) == f'running "DynamicResources" filter plugin: {error}'
+    assert scheduling_message(lab) == f'running "DynamicResources" filter plugin: {error}'
     reason = next(c.reason for c in lab.pod("p").conditions if c.type == "PodScheduled")
     assert reason == "SchedulerError"
     assert explanations(lab) == [f"gpu-node-1  {error}"]
     guarded = f'has({GPU}.colour) && {GPU}.colour == "red"'
-    assert run_with_claim(lab, claimed(1, guarded), "q") == ("", [])
-    assert "3 cannot allocate all claims." in message(lab, "q")
+    assert run_with_claim(lab, claim_spec(1, guarded), "q") == ("", [])
+    assert "3 cannot allocate all claims." in scheduling_message(lab, "q")
 
 
 # What a claim can't express
@@ -162,14 +162,14 @@ def test_selector_on_a_missing_attribute_is_a_scheduler_error(lab: Lab) -> None:
 
 def test_claim_cannot_ask_for_the_best_device(lab: Lab) -> None:
     """A selector tests one device at a time and the first match wins, so the 80Gi GPUs aren't chosen."""
-    node, _ = run_with_claim(lab, claimed(1, f'{MEMORY}.compareTo(quantity("0")) > 0'))
+    node, _ = run_with_claim(lab, claim_spec(1, f'{MEMORY}.compareTo(quantity("0")) > 0'))
     assert node == "gpu-node-1"
     # An expression can't refer to other devices.
     invalid = f"{MEMORY}.compareTo(devices.map(d, d.memory)[0]) >= 0"
     with pytest.raises(ValueError, match="undeclared reference to 'devices'"):
-        lab.apply(written(a_template("best", claimed(1, invalid))))
+        lab.apply(to_yaml(a_template("best", claim_spec(1, invalid))))
     # To get the largest device, you have to know its size.
-    assert run_with_claim(lab, claimed(1, f'{MEMORY} == quantity("80Gi")'), "q")[0] == "gpu-node-3"
+    assert run_with_claim(lab, claim_spec(1, f'{MEMORY} == quantity("80Gi")'), "q")[0] == "gpu-node-3"
 
 
 # The driver and the node
@@ -195,7 +195,7 @@ def test_driver_publishes_only_healthy_devices(lab: Lab) -> None:
 
 def test_pending_pod_is_scheduled_when_a_device_recovers(lab: Lab) -> None:
     lab.set_health("d1", False, node="gpu-node-1")
-    four = claimed(4, f'{GPU}.model == "T4"')
+    four = claim_spec(4, f'{GPU}.model == "T4"')
     assert run_with_claim(lab, four) == ("", [])
     lab.set_health("d1", True, node="gpu-node-1")
     lab.advance(20)
@@ -203,7 +203,7 @@ def test_pending_pod_is_scheduled_when_a_device_recovers(lab: Lab) -> None:
 
 
 def test_container_gets_cdi_device_names_and_an_environment_variable(lab: Lab) -> None:
-    run_with_claim(lab, claimed(2, switch=True))
+    run_with_claim(lab, claim_spec(2, switch=True))
     started = container(lab)
     assert started.cdi_devices == ("k8s.gpu.example.com/gpu=d0", "k8s.gpu.example.com/gpu=d2")
     assert dict(started.envs) == {"KUBEDEV_GPU_EXAMPLE_COM_GPU": "d0,d2"}
@@ -211,14 +211,14 @@ def test_container_gets_cdi_device_names_and_an_environment_variable(lab: Lab) -
 
 
 def test_container_gets_only_the_request_that_it_names(lab: Lab) -> None:
-    spec = claimed()
+    spec = claim_spec()
     first = spec["devices"]["requests"][0]
     spec["devices"]["requests"].append({**first, "name": "more"})
     pod = a_pod("p", template="t")
     main = pod["spec"]["containers"][0]
     main["resources"]["claims"][0]["request"] = "more"
     pod["spec"]["containers"].append({"name": "beside", "image": "i"})
-    lab.apply(written(a_template("t", spec), pod))
+    lab.apply(to_yaml(a_template("t", spec), pod))
     assert container(lab).cdi_devices == ("k8s.gpu.example.com/gpu=d1",)
     beside = lab.state.containers[lab.pod("p").uid, "beside"]
     assert (beside.cdi_devices, beside.envs) == ((), ())
@@ -226,8 +226,8 @@ def test_container_gets_only_the_request_that_it_names(lab: Lab) -> None:
 
 def test_pod_does_not_start_until_its_driver_is_on_the_node() -> None:
     with new_lab() as lab:
-        lab.apply(written(a_class(), a_slice("gpu-node-1", "T4", "16Gi")))
-        run_with_claim(lab, claimed())
+        lab.apply(to_yaml(a_class(), a_slice("gpu-node-1", "T4", "16Gi")))
+        run_with_claim(lab, claim_spec())
         pod = lab.pod("p")
         missing = f"plugin name {DRIVER} not found in the list of registered DRA plugins"
         assert (pod.phase, pod.reason) == ("Pending", "FailedPrepareDynamicResources")
@@ -240,12 +240,12 @@ def test_pod_does_not_start_until_its_driver_is_on_the_node() -> None:
 
 
 def test_pod_with_node_name_waits_until_its_claim_is_allocated(lab: Lab) -> None:
-    lab.apply(written(a_claim("c", claimed()), a_pod("p", claim="c", nodeName="gpu-node-1")))
+    lab.apply(to_yaml(a_claim("c", claim_spec()), a_pod("p", claim="c", nodeName="gpu-node-1")))
     pod = lab.pod("p")
     assert pod.message == (
         "Failed to prepare dynamic resources: pod p(default/p) is not allowed to use resource claim c(default/c)"
     )
-    lab.apply(written(a_pod("q", claim="c")))
+    lab.apply(to_yaml(a_pod("q", claim="c")))
     assert lab.pod("q").phase == "Running"
     assert lab.pod("p").phase == "Running"  # The controller reserved the claim for it.
     assert container(lab).cdi_devices == container(lab, "q").cdi_devices
@@ -253,10 +253,10 @@ def test_pod_with_node_name_waits_until_its_claim_is_allocated(lab: Lab) -> None
 
 def test_claims_and_drivers_survive_a_kubelet_restart(lab: Lab) -> None:
     only_here = f'{GPU}.model == "T4"'
-    run_with_claim(lab, claimed(1, only_here))
+    run_with_claim(lab, claim_spec(1, only_here))
     lab.restart_kubelet("gpu-node-1")
     assert lab.pod("p").phase == "Running"
-    assert run_with_claim(lab, claimed(1, only_here), "q") == ("gpu-node-1", ["d1"])
+    assert run_with_claim(lab, claim_spec(1, only_here), "q") == ("gpu-node-1", ["d1"])
     assert lab.pod("q").phase == "Running"
     assert History.from_json(lab.history.to_json()).state == lab.state
 
@@ -268,9 +268,9 @@ def test_deleting_a_node_deletes_its_resource_slices(lab: Lab) -> None:
 
 def test_fork_ignores_allocations_made_after_its_starting_step(lab: Lab) -> None:
     before = len(lab.history) - 1
-    assert run_with_claim(lab, claimed(0)) == ("gpu-node-1", ["d0", "d1", "d2", "d3"])
+    assert run_with_claim(lab, claim_spec(0)) == ("gpu-node-1", ["d0", "d1", "d2", "d3"])
     lab.seek(before)
-    assert run_with_claim(lab, claimed()) == ("gpu-node-1", ["d0"])
+    assert run_with_claim(lab, claim_spec()) == ("gpu-node-1", ["d0"])
 
 
 def test_invalid_driver_arguments_are_rejected_with_a_reason(lab: Lab) -> None:
@@ -298,4 +298,4 @@ def test_starting_a_driver_is_recorded_as_an_action(lab: Lab) -> None:
         "capacity": {"memory": "16Gi"},
     }
     lab.act({"do": "driver", "resource": RESOURCE, "node": "gpu-node-1", "attributes": {"model": "L4"}})
-    assert run_with_claim(lab, claimed(1, f'{GPU}.model == "L4"')) == ("gpu-node-1", ["d0"])
+    assert run_with_claim(lab, claim_spec(1, f'{GPU}.model == "L4"')) == ("gpu-node-1", ["d0"])

@@ -15,22 +15,9 @@ from kubedev.api.validators.admission import admit_pod
 from kubedev.cluster.controllers.daemon_placement import daemon_pods, may_stay
 from kubedev.kubelet.initial_node import registered_node
 from kubedev.lab.session import Lab
-from tests.support.builders import a_pod
+from tests.support.builders import GPU, a_pod, node_yaml, pod_yaml
 
 REAL = os.environ.get("KUBEDEV_REAL_MANIFESTS")
-POD = """apiVersion: v1
-kind: Pod
-metadata: {name: p}
-spec:
-  SPEC
-  containers: [{name: c, image: i, resources: {limits: {LIMITS}}}]
-"""
-NODE = """apiVersion: v1
-kind: Node
-metadata: {name: big, labels: {LABELS}}
-status: {capacity: {cpu: 64, memory: 256Gi, pods: 110, RESOURCES}}
----
-"""
 DAEMON_SET = """apiVersion: apps/v1
 kind: DaemonSet
 metadata: {name: agent}
@@ -44,12 +31,12 @@ spec:
 """
 
 
-def pod(spec: str = "", limits: str = "cpu: 1") -> str:
-    return POD.replace("SPEC", spec).replace("LIMITS", limits)
+def pod(name: str = "p", limits=None, **spec) -> str:
+    return pod_yaml(name, limits=limits or {"cpu": 1}, **spec)
 
 
-def node(labels: str = "", resources: str = "example.com/gpu: 2") -> str:
-    return NODE.replace("LABELS", labels).replace("RESOURCES", resources)
+def node(name: str = "big", labels=None, resources=None) -> str:
+    return node_yaml(name, labels, allocatable={"cpu": 64, "memory": "256Gi", **(resources or {GPU: 2})})
 
 
 def daemon_set(spec: str = "") -> Workload:
@@ -77,17 +64,17 @@ def test_node_with_billions_of_devices_is_scheduled_without_a_plugin(
     lab: Lab, resource: str, amount: str, asked: str
 ) -> None:
     start = time.monotonic()
-    loaded = lab.apply(node(resources=f"{resource}: {amount}") + pod(limits=f"{resource}: {asked}"))
+    loaded = lab.apply(node(resources={resource: amount}) + pod(limits={resource: asked}))
     assert time.monotonic() - start < 5
     assert (lab.pod("p").phase, lab.pod("p").node_name) == ("Running", "big")
     assert not lab.state.plugins
     assert any(resource in note and "plugin" in note for note in loaded.notes)
-    lab.apply(pod(limits=f"{resource}: {amount}").replace("name: p", "name: q"))
+    lab.apply(pod("q", {resource: amount}))
     assert f"Insufficient {resource}" in lab.pod("q").conditions[0].message
 
 
 def test_node_with_ten_thousand_devices_gets_a_plugin(lab: Lab) -> None:
-    loaded = lab.apply(node(resources="example.com/gpu: 10000") + pod(limits="example.com/gpu: 3"))
+    loaded = lab.apply(node(resources={GPU: 10000}) + pod(limits={GPU: 3}))
     assert len(lab.devices_of("p")) == 3
     assert not any("no plugin" in note for note in loaded.notes)
 
@@ -95,11 +82,11 @@ def test_node_with_ten_thousand_devices_gets_a_plugin(lab: Lab) -> None:
 @pytest.mark.skipif(not REAL, reason="KUBEDEV_REAL_MANIFESTS is not set")
 def test_real_manifests_with_huge_device_counts_run(lab: Lab) -> None:
     folder = Path(str(REAL))
-    memory = "alibabacloud.com/gpu-mem: 1Gi"
-    lab.apply(f"{(folder / 'simon-gpu-node.yaml').read_text()}\n---\n{pod(limits=memory)}")
+    memory = {"alibabacloud.com/gpu-mem": "1Gi"}
+    lab.apply(f"{(folder / 'simon-gpu-node.yaml').read_text()}\n{pod(limits=memory)}")
     assert lab.pod("p").phase == "Running"
-    sgx = node(resources="sgx.intel.com/epc: 98566144").replace("big", "sgx")
-    lab.apply(f"{sgx}{(folder / 'intel-sgx-job.yaml').read_text()}")
+    sgx = node("sgx", resources={"sgx.intel.com/epc": 98566144})
+    lab.apply(f"{sgx}---\n{(folder / 'intel-sgx-job.yaml').read_text()}")
     assert lab.pod("intelsgx-demo-job-0").phase == "Running"
 
 
@@ -109,13 +96,13 @@ def test_real_manifests_with_huge_device_counts_run(lab: Lab) -> None:
 @pytest.mark.parametrize(
     "selector",
     [
-        "{kubernetes.io/os: linux, kubernetes.io/arch: amd64}",
-        "{kubernetes.io/hostname: gpu-node-2}",
-        "{beta.kubernetes.io/os: linux, beta.kubernetes.io/arch: amd64}",
+        {"kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64"},
+        {"kubernetes.io/hostname": "gpu-node-2"},
+        {"beta.kubernetes.io/os": "linux", "beta.kubernetes.io/arch": "amd64"},
     ],
 )
-def test_pod_can_select_the_well_known_node_labels(lab: Lab, selector: str) -> None:
-    lab.apply(pod(f"nodeSelector: {selector}"))
+def test_pod_can_select_the_well_known_node_labels(lab: Lab, selector: dict[str, str]) -> None:
+    lab.apply(pod(nodeSelector=selector))
     assert lab.pod("p").phase == "Running"
 
 
@@ -246,17 +233,16 @@ def test_real_device_plugin_daemon_sets_run_on_every_node(lab: Lab, name: str, p
 
 
 def test_pod_for_another_scheduler_stays_pending_with_a_note(lab: Lab) -> None:
-    loaded = lab.apply(pod("schedulerName: other"))
+    loaded = lab.apply(pod(schedulerName="other"))
     assert lab.pod("p").phase in ("", "Pending")
     assert any("pod p " in note.lower() and "other" in note for note in loaded.notes)
-    assert not any("schedulerName" in note for note in lab.apply(pod().replace("name: p", "name: q")).notes)
+    assert not any("schedulerName" in note for note in lab.apply(pod("q")).notes)
 
 
 @pytest.mark.parametrize("kind", ["Pod", "DaemonSet"])
 def test_unknown_namespace_is_rejected_until_it_is_created(lab: Lab, kind: str) -> None:
-    text = (pod() if kind == "Pod" else DAEMON_SET.replace("SPEC", "")).replace(
-        "{name: ", "{namespace: ml, name: ", 1
-    )
+    daemon_set = DAEMON_SET.replace("SPEC", "").replace("{name: ", "{namespace: ml, name: ", 1)
+    text = pod(namespace="ml") if kind == "Pod" else daemon_set
     before = lab.state
     with pytest.raises(ManifestError) as caught:
         lab.apply(text, source="my.yaml")
@@ -274,13 +260,13 @@ def test_unknown_priority_class_is_rejected(lab: Lab) -> None:
     with pytest.raises(
         ManifestError, match='pods "p" is forbidden: no PriorityClass with name high was found'
     ):
-        lab.apply(pod("priorityClassName: high"))
+        lab.apply(pod(priorityClassName="high"))
     assert lab.state is before
 
 
 @pytest.mark.parametrize("namespace", ["default", "kube-system", "kube-public", "kube-node-lease"])
 def test_built_in_namespaces_always_exist(lab: Lab, namespace: str) -> None:
-    lab.apply(pod().replace("{name: ", f"{{namespace: {namespace}, name: ", 1))
+    lab.apply(pod(namespace=namespace))
     assert lab.pod("p").namespace == namespace
 
 
@@ -338,7 +324,7 @@ def test_pod_with_the_maximum_number_of_containers_runs(lab: Lab) -> None:
 
 def test_too_many_objects_are_rejected_with_the_limit(lab: Lab) -> None:
     before = lab.state
-    many = "---\n".join([pod()] * 10_002)
+    many = pod() * 10_002
     replicas = DAEMON_SET.replace("DaemonSet", "Deployment").replace("spec:", "spec:\n  replicas: 10000", 1)
     for text in (many, replicas.replace("      SPEC\n", "")):
         with pytest.raises(ManifestError, match=r"1000\d+ objects.* 5000"):
@@ -349,9 +335,9 @@ def test_too_many_objects_are_rejected_with_the_limit(lab: Lab) -> None:
 def test_daemon_set_creates_pods_on_nodes_that_are_added_later(lab: Lab) -> None:
     lab.apply(DAEMON_SET.replace("SPEC", "nodeSelector: {gpu: 'yes'}"))
     assert not lab.state.store.pods
-    lab.apply(node(labels="gpu: 'yes'"))
+    lab.apply(node(labels={"gpu": "yes"}))
     assert [(found.name, found.node_name, found.phase) for found in lab.state.store.pods.values()] == [
         ("agent-big", "big", "Running")
     ]
-    lab.apply(node(labels="gpu: 'yes'").replace("name: big", "name: bigger"))
+    lab.apply(node("bigger", {"gpu": "yes"}))
     assert {found.node_name for found in lab.state.store.pods.values()} == {"big", "bigger"}

@@ -6,11 +6,12 @@ from typing import Literal
 import pytest
 
 from kubedev.api.manifests import load
+from kubedev.api.switches import FIX_SUPERSEDED_CONNECTION
 from kubedev.cluster import events as e
 from kubedev.cluster.history import History
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.lab.session import Lab
-from tests.property.cluster_run import a_run
+from tests.property.cluster_run import run_with_nodes
 
 GPU = "example.com/gpu"
 NODE = "gpu-node-1"
@@ -54,7 +55,7 @@ def test_rolling_update_in_v132_ends_with_no_devices(lab: Lab) -> None:
 
 
 def test_rolling_update_keeps_its_devices_with_the_upstream_fix() -> None:
-    config = KubeletConfig(switches=frozenset({"121994"}))
+    config = KubeletConfig(switches=frozenset({FIX_SUPERSEDED_CONNECTION}))
     with Lab("plugins", nodes=1, transport="memory", config=config) as lab:
         lab.plugin(GPU, 2)
         lab.plugin(GPU, 3, name="new")
@@ -122,7 +123,7 @@ def test_pod_keeps_a_device_that_the_plugin_stops_listing(lab: Lab) -> None:
 
 
 def test_recreated_pods_get_new_uids_without_growing_the_uid_table() -> None:
-    run = a_run(1, KubeletConfig())
+    run = run_with_nodes(1, KubeletConfig())
     pod = load(POD.replace("NAME", "web")).pods[0]
     seen = []
     for _ in range(5):

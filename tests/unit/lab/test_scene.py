@@ -1,4 +1,4 @@
-"""What the path diagram shows about a cluster: who owns each device, and what a deleted pod leaves behind."""
+"""Tests for how the path diagram shows each device's owner, including pods that have been deleted."""
 
 from collections.abc import Iterator
 

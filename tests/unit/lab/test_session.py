@@ -13,20 +13,13 @@ from kubedev.cluster.simulation import ClusterError
 from kubedev.cluster.step import step
 from kubedev.lab.session import Lab
 from kubedev.views.path.scene import path_state
+from tests.support.builders import pod_yaml
 
 GPU = "nvidia.com/gpu"
 
 
-def pod(name: str, gpus: int, extra: str = "") -> str:
-    return f"""
-apiVersion: v1
-kind: Pod
-metadata: {{name: {name}}}
-spec:
-  {extra}
-  containers:
-  - {{name: main, image: cuda, command: [rm, -rf, /], resources: {{limits: {{{GPU}: {gpus}}}}}}}
-"""
+def pod(name: str, gpus: float, **fields) -> str:
+    return pod_yaml(name, limits={GPU: gpus}, **fields)
 
 
 @pytest.fixture
@@ -122,7 +115,7 @@ def test_go_live_continues_from_the_current_step(lab: Lab) -> None:
 
 
 def test_go_live_does_not_rerun_finished_init_containers(lab: Lab) -> None:
-    lab.apply(pod("web", 1, "initContainers: [{name: first, image: i}]"))
+    lab.apply(pod("web", 1, initContainers=[{"name": "first", "image": "i"}]))
     lab.plugin(GPU, 4)
     lab.advance(10)
     lab.go_live()
@@ -159,9 +152,9 @@ def test_invalid_history_file_is_rejected(text: str) -> None:
     [
         (": : :", "pasted text"),
         ("- 1\n", "pasted text"),
-        (pod("web", 1).replace("gpu: 1", "gpu: 0.5"), "spec.containers[0].resources.limits[nvidia.com/gpu]"),
-        (pod("web", 1).replace("{nvidia.com/gpu: 1}", "{memory: 1.5Gi.}"), "1.5Gi."),
-        (pod("web", 1).replace("limits: {", "requests: {nvidia.com/gpu: 2}, limits: {"), "nvidia.com/gpu"),
+        (pod("web", 0.5), "spec.containers[0].resources.limits[nvidia.com/gpu]"),
+        (pod_yaml("web", limits={"memory": "1.5Gi."}), "1.5Gi."),
+        (pod("web", 1, requests={GPU: 2}), "nvidia.com/gpu"),
     ],
 )
 def test_bad_manifests_change_nothing(lab: Lab, text: str, expected: str) -> None:

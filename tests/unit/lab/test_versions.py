@@ -1,4 +1,4 @@
-"""What changes in a `Cluster` from one Kubernetes version to the next. Messages are those of the real schedulers."""
+"""Tests for the differences between Kubernetes versions in a `Cluster`. Messages are those of the real schedulers."""
 
 import json
 

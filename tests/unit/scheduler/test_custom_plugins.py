@@ -166,7 +166,7 @@ def test_plugin_exception_during_preemption_is_reported_and_preempts_nothing() -
 
     world = make_world(multi_point_profile("Alone"), Alone)
     world.node(make_node("n"))
-    world.running(make_pod("low"), "n")
+    world.add_running_pod(make_pod("low"), "n")
     world.pod(make_pod("high", priority=5))
     world.run()
     assert "LookupError: which pod?" in world.messages["high"]

@@ -23,6 +23,7 @@ from kubedev.scheduler.scheduler import (
     schedule_next,
 )
 from kubedev.scheduler.status import Code, Status
+from tests.support.builders import to_yaml
 from tests.support.claims_world import (
     CONFIG,
     DRIVER,
@@ -32,10 +33,9 @@ from tests.support.claims_world import (
     a_pod,
     a_slice,
     a_template,
-    claimed,
-    devices,
-    message,
-    written,
+    allocated_devices,
+    claim_spec,
+    scheduling_message,
 )
 from tests.support.scheduler_world import make_node
 
@@ -45,7 +45,7 @@ HEADER = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfigu
 @pytest.fixture
 def lab() -> Iterator[Lab]:
     with Lab("claims", nodes=2, transport="memory", plugins="thread", config=CONFIG) as made:
-        made.apply(written(a_class(), a_slice("gpu-node-1", "A100", "40Gi", 2)))
+        made.apply(to_yaml(a_class(), a_slice("gpu-node-1", "A100", "40Gi", 2)))
         yield made
 
 
@@ -57,21 +57,21 @@ def reserved_pods(lab: Lab, claim: str) -> list[str]:
 
 
 def test_pod_is_gated_until_its_claim_exists(lab: Lab) -> None:
-    lab.apply(written(a_pod("p", claim="c")))
+    lab.apply(to_yaml(a_pod("p", claim="c")))
     queue = lab.state.scheduler.queue
     assert queue.place_of("default/p") is Place.GATED
     assert queue.framework.pre_enqueue(lab.pod("p")).message == 'could not find ResourceClaim "default/c"'
-    lab.apply(written(a_claim("c", claimed())))
+    lab.apply(to_yaml(a_claim("c", claim_spec())))
     assert lab.pod("p").node_name == "gpu-node-1"
-    assert (devices(lab, "c"), reserved_pods(lab, "c")) == (["gpu-0"], ["p"])
+    assert (allocated_devices(lab, "c"), reserved_pods(lab, "c")) == (["gpu-0"], ["p"])
 
 
 def test_pod_waits_for_its_template_and_gets_a_generated_claim(lab: Lab) -> None:
-    lab.apply(written(a_pod("p", template="t")))
+    lab.apply(to_yaml(a_pod("p", template="t")))
     queue = lab.state.scheduler.queue
     expected = 'pod "default/p": ResourceClaim not created yet'
     assert queue.framework.pre_enqueue(lab.pod("p")).message == expected
-    lab.apply(written(a_template("t", claimed())))
+    lab.apply(to_yaml(a_template("t", claim_spec())))
     pod = lab.pod("p")
     assert pod.node_name == "gpu-node-1"
     assert pod.resource_claim_statuses == {"gpu": "p-gpu-1"}
@@ -81,38 +81,38 @@ def test_pod_waits_for_its_template_and_gets_a_generated_claim(lab: Lab) -> None
 
 
 def test_pod_waits_for_its_device_class_and_matching_devices(lab: Lab) -> None:
-    spec = claimed()
+    spec = claim_spec()
     spec["devices"]["requests"][0]["deviceClassName"] = "late"
-    lab.apply(written(a_claim("c", spec), a_pod("p", claim="c")))
-    assert "request gpus: device class late does not exist" in message(lab, "p")
+    lab.apply(to_yaml(a_claim("c", spec), a_pod("p", claim="c")))
+    assert "request gpus: device class late does not exist" in scheduling_message(lab, "p")
     late = a_class("late")
     late["spec"]["selectors"][0]["cel"]["expression"] = f'{GPU}.model == "H100"'
-    lab.apply(written(late))
+    lab.apply(to_yaml(late))
     lab.advance(20)
-    assert "2 cannot allocate all claims." in message(lab, "p")
-    lab.apply(written(a_slice("gpu-node-2", "H100", "80Gi")))
+    assert "2 cannot allocate all claims." in scheduling_message(lab, "p")
+    lab.apply(to_yaml(a_slice("gpu-node-2", "H100", "80Gi")))
     lab.advance(20)
     assert lab.pod("p").node_name == "gpu-node-2"
 
 
 def test_shared_claim_is_deallocated_after_its_last_pod_is_deleted(lab: Lab) -> None:
-    lab.apply(written(a_claim("c", claimed(2)), a_pod("p", claim="c"), a_pod("q", claim="c")))
+    lab.apply(to_yaml(a_claim("c", claim_spec(2)), a_pod("p", claim="c"), a_pod("q", claim="c")))
     assert {lab.pod(name).node_name for name in "pq"} == {"gpu-node-1"}
     assert sorted(reserved_pods(lab, "c")) == ["p", "q"]
-    lab.apply(written(a_claim("d", claimed(1)), a_pod("r", claim="d")))
+    lab.apply(to_yaml(a_claim("d", claim_spec(1)), a_pod("r", claim="d")))
     assert lab.pod("r").node_name == ""
     lab.delete("p")
     lab.advance(60)
-    assert (devices(lab, "c"), reserved_pods(lab, "c")) == (["gpu-0", "gpu-1"], ["q"])
+    assert (allocated_devices(lab, "c"), reserved_pods(lab, "c")) == (["gpu-0", "gpu-1"], ["q"])
     assert lab.pod("r").node_name == ""
     lab.delete("q")
     lab.advance(60)
-    assert (devices(lab, "c"), reserved_pods(lab, "c")) == ([], [])
-    assert (lab.pod("r").node_name, devices(lab, "d")) == ("gpu-node-1", ["gpu-0"])
+    assert (allocated_devices(lab, "c"), reserved_pods(lab, "c")) == ([], [])
+    assert (lab.pod("r").node_name, allocated_devices(lab, "d")) == ("gpu-node-1", ["gpu-0"])
 
 
 def test_generated_claim_is_deleted_with_its_pod(lab: Lab) -> None:
-    lab.apply(written(a_template("t", claimed()), a_pod("p", template="t")))
+    lab.apply(to_yaml(a_template("t", claim_spec()), a_pod("p", template="t")))
     assert list(lab.state.store.resource_claims) == ["default/p-gpu-1"]
     lab.delete("p")
     lab.advance(60)
@@ -121,50 +121,50 @@ def test_generated_claim_is_deleted_with_its_pod(lab: Lab) -> None:
 
 
 def test_unused_claim_is_reallocated_when_the_pod_needs_another_node(lab: Lab) -> None:
-    lab.apply(written(a_slice("gpu-node-2", "A100", "40Gi")))
+    lab.apply(to_yaml(a_slice("gpu-node-2", "A100", "40Gi")))
     result = {"request": "gpus", "driver": DRIVER, "pool": "gpu-node-1", "device": "gpu-1"}
     term = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["gpu-node-1"]}]}
     status = {"allocation": {"devices": {"results": [result]}, "nodeSelector": {"nodeSelectorTerms": [term]}}}
-    lab.apply(written(a_claim("c", claimed(), status=status)))
+    lab.apply(to_yaml(a_claim("c", claim_spec(), status=status)))
     wants = {"kubernetes.io/hostname": "gpu-node-2"}
-    lab.apply(written(a_pod("p", claim="c", nodeSelector=wants)))
+    lab.apply(to_yaml(a_pod("p", claim="c", nodeSelector=wants)))
     lab.advance(20)
     log_text = " ".join(value for one in lab.state.messages for _, value in one.values)
     assert "1 resourceclaim not available on the node" in log_text
     assert "deallocation of ResourceClaim completed, preemption: 0/2 nodes are available" in log_text
-    assert (lab.pod("p").node_name, devices(lab, "c")) == ("gpu-node-2", ["gpu-0"])
+    assert (lab.pod("p").node_name, allocated_devices(lab, "c")) == ("gpu-node-2", ["gpu-0"])
 
 
 def test_claim_in_use_restricts_other_pods_to_its_node(lab: Lab) -> None:
-    lab.apply(written(a_claim("c", claimed(2)), a_pod("p", claim="c")))
+    lab.apply(to_yaml(a_claim("c", claim_spec(2)), a_pod("p", claim="c")))
     wants = {"kubernetes.io/hostname": "gpu-node-2"}
-    lab.apply(written(a_pod("q", claim="c", nodeSelector=wants)))
-    assert "1 resourceclaim not available on the node" in message(lab, "q")
-    assert "still not schedulable" in message(lab, "q")
-    assert devices(lab, "c") == ["gpu-0", "gpu-1"]
+    lab.apply(to_yaml(a_pod("q", claim="c", nodeSelector=wants)))
+    assert "1 resourceclaim not available on the node" in scheduling_message(lab, "q")
+    assert "still not schedulable" in scheduling_message(lab, "q")
+    assert allocated_devices(lab, "c") == ["gpu-0", "gpu-1"]
 
 
 def test_pod_without_claims_is_scheduled_normally(lab: Lab) -> None:
     pod = a_pod("p", claim="c")
     del pod["spec"]["resourceClaims"], pod["spec"]["containers"][0]["resources"]
-    lab.apply(written(pod))
+    lab.apply(to_yaml(pod))
     assert lab.pod("p").node_name
 
 
 def test_reapplying_a_claim_keeps_its_allocation(lab: Lab) -> None:
-    lab.apply(written(a_claim("c", claimed()), a_pod("p", claim="c")))
-    lab.apply(written(a_claim("c", claimed()), a_class()))
-    assert devices(lab, "c") == ["gpu-0"]
+    lab.apply(to_yaml(a_claim("c", claim_spec()), a_pod("p", claim="c")))
+    lab.apply(to_yaml(a_claim("c", claim_spec()), a_class()))
+    assert allocated_devices(lab, "c") == ["gpu-0"]
 
 
 def test_history_with_claims_survives_export_and_import(lab: Lab) -> None:
-    lab.apply(written(a_template("t", claimed(0)), a_pod("p", template="t"), a_pod("q", template="t")))
+    lab.apply(to_yaml(a_template("t", claim_spec(0)), a_pod("p", template="t"), a_pod("q", template="t")))
     assert History.from_json(lab.history.to_json()).state == lab.state
 
 
 def test_generated_claim_name_is_truncated_for_a_long_pod_name(lab: Lab) -> None:
     name = "p" * 80
-    lab.apply(written(a_template("t", claimed()), a_pod(name, template="t")))
+    lab.apply(to_yaml(a_template("t", claim_spec()), a_pod(name, template="t")))
     (claim,) = lab.state.store.resource_claims.values()
     assert len(claim.name) <= 63
     assert claim.name.startswith("ppp")
@@ -192,7 +192,7 @@ def a_scheduler(*pods: Pod, gpus: int = 1) -> SchedulerState:
 
 
 def exact_count_spec() -> dict[str, object]:
-    spec = claimed()
+    spec = claim_spec()
     spec["devices"]["requests"][0] |= {"allocationMode": "ExactCount"}
     return spec
 

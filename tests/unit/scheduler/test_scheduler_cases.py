@@ -30,7 +30,7 @@ def test_failed_scheduling_message_merges_three_causes_of_insufficient_devices()
         make_node("c", gpu="1"),
         replace(make_node("d", gpu="1"), taints=(Taint("nvidia.com/gpu", "", "NoSchedule"),)),
     )
-    world.running(make_pod("other", gpu="1"), "c")
+    world.add_running_pod(make_pod("other", gpu="1"), "c")
     world.pod(make_pod("p", gpu="1"))
     world.run()
     assert world.messages["p"] == (
@@ -50,7 +50,7 @@ def test_request_above_allocatable_preempts_nothing() -> None:
     """
     world = make_world(make_node("a", gpu="4"), make_node("b", gpu="4"))
     for node in ("a", "b"):
-        world.running(make_pod(f"low-{node}", gpu="4"), node)
+        world.add_running_pod(make_pod(f"low-{node}", gpu="4"), node)
     world.pod(make_pod("big", gpu="8", priority=1000))
     world.run()
     assert world.messages["big"] == (
@@ -71,21 +71,21 @@ def test_no_victims_are_found_without_lower_priority_pods() -> None:
 def test_preemptor_waits_for_its_victim_to_terminate() -> None:
     """See https://github.com/kubernetes-sigs/kube-scheduler-simulator/issues/271"""
     world = make_world(make_node("n", cpu="5"))
-    world.running(make_pod("low", cpu="4"), "n")
-    world.running(make_pod("precious", cpu="1", priority=2_000_000), "n")
+    world.add_running_pod(make_pod("low", cpu="4"), "n")
+    world.add_running_pod(make_pod("precious", cpu="1", priority=2_000_000), "n")
     world.pod(make_pod("high", cpu="4", priority=1_000_000))
     world.run()
     assert world.pods["high"].nominated_node_name == "n"
     assert world.pods["low"].deletion_timestamp is not None
-    assert world.place("high") is Place.UNSCHEDULABLE
-    world.finish("precious")
+    assert world.queue_of("high") is Place.UNSCHEDULABLE
+    world.remove_pod("precious")
     world.wait(2)
     assert world.messages["high"] == (
         "0/1 nodes are available: 1 Insufficient cpu. "
         "preemption: not eligible due to a terminating pod on the nominated node."
     )
     assert world.pods["high"].nominated_node_name == "n"
-    world.finish("low")
+    world.remove_pod("low")
     decisions = world.wait(10)
     assert [one.node_name for one in decisions] == ["n"]
     assert world.pods["high"].node_name == "n"
@@ -94,8 +94,8 @@ def test_preemptor_waits_for_its_victim_to_terminate() -> None:
 def nominated_to_a() -> World:
     """Return two full nodes, where `high` has preempted `low` on node a and `low` is still terminating."""
     world = make_world(make_node("a"), make_node("b"))
-    world.running(make_pod("low", cpu="4", priority=1), "a")
-    world.running(make_pod("mid", cpu="4", priority=5), "b")
+    world.add_running_pod(make_pod("low", cpu="4", priority=1), "a")
+    world.add_running_pod(make_pod("mid", cpu="4", priority=5), "b")
     world.pod(make_pod("high", cpu="4", priority=100))
     world.run()
     assert world.pods["high"].nominated_node_name == "a"
@@ -110,7 +110,7 @@ def test_pod_preempts_elsewhere_when_its_nominated_node_becomes_not_ready() -> N
     decisions = world.wait(2)
     assert [one.nominated_node_name for one in decisions] == ["b"]
     assert world.pods["mid"].deletion_timestamp is not None
-    world.finish("mid")
+    world.remove_pod("mid")
     world.wait(10)
     assert world.pods["high"].node_name == "b"
 
@@ -128,8 +128,8 @@ def zookeeper(world: World, node: str) -> None:
     """Add three running pods and a disruption budget that allows one disruption."""
     labels = {"app": "zk"}
     for i in range(3):
-        world.running(make_pod(f"zk-{i}", labels=labels), node, start_time=i)
-    world.budget(PodDisruptionBudget("zk", "default", LabelSelector(labels), disruptions_allowed=1))
+        world.add_running_pod(make_pod(f"zk-{i}", labels=labels), node, start_time=i)
+    world.add_budget(PodDisruptionBudget("zk", "default", LabelSelector(labels), disruptions_allowed=1))
 
 
 def test_preemption_violates_a_disruption_budget_as_a_last_resort() -> None:
@@ -156,7 +156,7 @@ def test_preemption_prefers_a_node_without_budget_violations() -> None:
     world = make_world(make_node("only", cpu="3"), make_node("other", cpu="3"))
     zookeeper(world, "only")
     for i in range(3):
-        world.running(make_pod(f"plain-{i}", priority=50), "other")
+        world.add_running_pod(make_pod(f"plain-{i}", priority=50), "other")
     world.pod(make_pod("high", cpu="2", priority=100))
     (decision,) = world.run()
     assert decision.nominated_node_name == "other"
@@ -166,10 +166,10 @@ def test_preemption_prefers_a_node_without_budget_violations() -> None:
 
 def waiting_for_a_gpu() -> World:
     world = make_world(make_node("n"))
-    world.running(make_pod("neighbour"), "n")
+    world.add_running_pod(make_pod("neighbour"), "n")
     world.pod(make_pod("p", gpu="1"))
     world.run()
-    assert world.place("p") is Place.UNSCHEDULABLE
+    assert world.queue_of("p") is Place.UNSCHEDULABLE
     return world
 
 
@@ -177,7 +177,7 @@ def test_new_devices_requeue_the_pod() -> None:
     """See https://github.com/kubernetes/kubernetes/issues/72122"""
     world = waiting_for_a_gpu()
     world.node(make_node("n", gpu="1"))
-    assert world.place("p") is Place.BACKOFF, "its one-second backoff hasn't expired"
+    assert world.queue_of("p") is Place.BACKOFF, "its one-second backoff hasn't expired"
     assert [one.node_name for one in world.wait(1)] == ["n"]
 
 
@@ -185,31 +185,31 @@ def test_unrelated_label_does_not_requeue_the_pod() -> None:
     """See https://github.com/kubernetes/kubernetes/issues/72122"""
     world = waiting_for_a_gpu()
     world.node(make_node("n", labels={"colour": "blue"}))
-    assert world.place("p") is Place.UNSCHEDULABLE
+    assert world.queue_of("p") is Place.UNSCHEDULABLE
 
 
 def test_increase_in_another_resource_does_not_requeue_the_pod() -> None:
     """See https://github.com/kubernetes/kubernetes/issues/72122"""
     world = waiting_for_a_gpu()
     world.node(make_node("n", cpu="64"))
-    assert world.place("p") is Place.UNSCHEDULABLE
+    assert world.queue_of("p") is Place.UNSCHEDULABLE
 
 
 def test_deleting_any_bound_pod_requeues_the_pod() -> None:
     """See https://github.com/kubernetes/kubernetes/issues/72122"""
     world = waiting_for_a_gpu()
     world.wait(5)
-    world.finish("neighbour")
-    assert world.place("p") is Place.ACTIVE, "its backoff has already expired"
+    world.remove_pod("neighbour")
+    assert world.queue_of("p") is Place.ACTIVE, "its backoff has already expired"
     world.run()
-    assert world.place("p") is Place.UNSCHEDULABLE
+    assert world.queue_of("p") is Place.UNSCHEDULABLE
 
 
 def test_new_node_that_is_too_small_does_not_requeue_the_pod() -> None:
     """See https://github.com/kubernetes/kubernetes/issues/72122"""
     world = waiting_for_a_gpu()
     world.node(make_node("small", cpu="500m", gpu="1"))
-    assert world.place("p") is Place.UNSCHEDULABLE
+    assert world.queue_of("p") is Place.UNSCHEDULABLE
 
 
 def test_unschedulable_pod_is_retried_after_five_minutes() -> None:
@@ -218,4 +218,4 @@ def test_unschedulable_pod_is_retried_after_five_minutes() -> None:
     assert world.wait(300) == []
     tried = world.wait(31)
     assert [one.pod.name for one in tried] == ["p"]
-    assert world.place("p") is Place.UNSCHEDULABLE
+    assert world.queue_of("p") is Place.UNSCHEDULABLE

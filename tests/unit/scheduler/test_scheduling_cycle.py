@@ -170,7 +170,7 @@ def test_failed_binding_releases_the_assumed_resources() -> None:
     world.bind_error = "the API server is away"
     world.pod(make_pod("p", cpu="4"))
     world.run()
-    assert world.place("p") is Place.BACKOFF
+    assert world.queue_of("p") is Place.BACKOFF
     assert world.state.cache.nodes["n0"].requested.milli_cpu == 0
     world.bind_error = ""
     world.wait(1)
@@ -186,9 +186,9 @@ def test_failed_binding_requeues_a_pod_that_needed_its_resources() -> None:
     assert isinstance(bind, Bind)
     world.pod(make_pod("second", cpu="4"))
     world.wait(5)
-    assert world.place("second") is Place.UNSCHEDULABLE
+    assert world.queue_of("second") is Place.UNSCHEDULABLE
     world.state, _ = bind_finished(world.state, bind.pod, bind.node_name, "the API server is away", world.now)
-    assert world.place("second") is Place.ACTIVE
+    assert world.queue_of("second") is Place.ACTIVE
 
 
 def test_unconfirmed_assumed_pod_expires_after_the_ttl() -> None:
@@ -211,7 +211,7 @@ def test_rejection_after_node_selection_releases_the_assumed_pod(method: str) ->
     world = world_with(default_framework().with_plugin(FixedStatus(rejection, method)))
     world.pod(make_pod("p"))
     world.run()
-    assert world.place("p") is Place.UNSCHEDULABLE
+    assert world.queue_of("p") is Place.UNSCHEDULABLE
     assert world.state.queue.unschedulable["default/p"].unschedulable_plugins == {"FixedStatus"}
     assert world.state.cache.pods == {}
 
@@ -222,13 +222,13 @@ def test_permit_plugin_can_make_a_pod_wait() -> None:
     world.pod(make_pod("p", cpu="3"))
     world.pod(make_pod("q", cpu="3"))
     world.run()
-    assert world.place("p") is Place.IN_FLIGHT, "it keeps its resources while it waits"
-    assert world.place("q") is Place.UNSCHEDULABLE
+    assert world.queue_of("p") is Place.IN_FLIGHT, "it keeps its resources while it waits"
+    assert world.queue_of("q") is Place.UNSCHEDULABLE
     _, effects = permit_finished(world.state, "default/p", SUCCESS, 1)
     assert effects == (Bind(replace(world.pods["p"], node_name="n0"), "n0"),)
-    world.finish("p")
+    world.remove_pod("p")
     assert world.state.cache.pods == {}
-    assert world.place("q") is Place.BACKOFF, "q may fit now that p is gone"
+    assert world.queue_of("q") is Place.BACKOFF, "q may fit now that p is gone"
     assert world.state.permit_waiting == ()
 
 
@@ -237,7 +237,7 @@ def schedule_on_full_nodes(priority: int, *lower: Pod) -> tuple[Decision, tuple[
     world = World()
     for i in range(2):
         world.node(make_node(f"n{i}"))
-        world.running(make_pod(f"low-{i}", cpu="4", priority=i), f"n{i}")
+        world.add_running_pod(make_pod(f"low-{i}", cpu="4", priority=i), f"n{i}")
     for pod in lower:
         world.state = replace(world.state, queue=world.state.queue.nominate(pod, None))
     world.pod(make_pod("p", cpu="4", priority=priority))

@@ -198,8 +198,8 @@ def waiting_world(world: World | None = None) -> World:
     here = world or World()
     here.node(make_node("n"))
     made = StorageClass("made", provisioner="csi.example.com", volume_binding_mode="WaitForFirstConsumer")
-    here.tell(made, None)
-    here.tell(claim("c", storageClassName="made"), None)
+    here.notify(made, None)
+    here.notify(claim("c", storageClassName="made"), None)
     here.pod(make_pod("p", spec={"volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "c"}}]}))
     here.run()
     return here
@@ -213,7 +213,7 @@ def test_pod_is_retried_after_volume_binding_times_out() -> None:
     assert here.messages["p"] == (
         'running PreBind plugin "VolumeBinding": binding volumes: context deadline exceeded'
     )
-    assert here.place("p") is Place.BACKOFF
+    assert here.queue_of("p") is Place.BACKOFF
     assert not here.state.listers.storage.assumed_claims
     assert not here.state.bindings
 
@@ -222,12 +222,12 @@ def test_assumed_volume_is_not_given_to_another_pod() -> None:
     here = World()
     for name in ("n", "m"):
         here.node(make_node(name))
-    here.tell(StorageClass("local", volume_binding_mode="WaitForFirstConsumer"), None)
+    here.notify(StorageClass("local", volume_binding_mode="WaitForFirstConsumer"), None)
     disk = {"capacity": {"storage": "1Gi"}, "storageClassName": "local"}
     manifest = {"metadata": {"name": "v"}, "spec": disk, "status": {"phase": "Available"}}
-    here.tell(PersistentVolume.parse(manifest), None)
+    here.notify(PersistentVolume.parse(manifest), None)
     for name in ("a", "b"):
-        here.tell(claim(name, storageClassName="local"), None)
+        here.notify(claim(name, storageClassName="local"), None)
         volume_of_pod = {"name": "v", "persistentVolumeClaim": {"claimName": name}}
         here.pod(make_pod(name, spec={"volumes": [volume_of_pod]}))
     here.run()
@@ -236,7 +236,7 @@ def test_assumed_volume_is_not_given_to_another_pod() -> None:
         "0/2 nodes are available: 2 node(s) didn't find available persistent volumes to bind."
     )
     here.wait(600)
-    assert here.place("b") is not Place.OUTSIDE
+    assert here.queue_of("b") is not Place.OUTSIDE
 
 
 def test_deleting_the_node_during_provisioning_fails_the_binding() -> None:
@@ -255,7 +255,7 @@ def test_deleting_a_pod_that_waits_at_permit_clears_its_assumed_claims() -> None
     here = waiting_world(World(SchedulerState().with_framework(default_framework().with_plugin(Later()))))
     (pod,) = here.state.permit_waiting
     assert here.state.listers.storage.assumed_claims
-    here.finish("p")
+    here.remove_pod("p")
     assert not here.state.permit_waiting
     assert not here.state.bindings
     assert not here.state.listers.storage.assumed_claims

@@ -16,7 +16,7 @@ import kubedev
 from kubedev import __main__ as command_line
 from kubedev.tools import run
 from kubedev.tools.notebooks import UnknownLabError, all_labs, copy_missing, find
-from tests.lab_server import MARK, left_over, private_environment
+from tests.lab_server import MARK, leftover_processes, private_environment
 
 Write = Callable[..., Path]
 
@@ -136,7 +136,7 @@ def test_run_prints_one_line_per_lab_and_does_not_modify_notebooks(write: Write)
     assert ran.returncode == 1
     assert (good.read_text(), bad.read_text()) == before
     assert sorted(path.name for path in good.parent.iterdir()) == ["00-good.ipynb", "01-bad.ipynb"]
-    assert left_over("run-lines") == []
+    assert leftover_processes("run-lines") == []
 
 
 @pytest.mark.slow
@@ -202,4 +202,4 @@ def test_interrupted_run_leaves_no_kernel(write: Write, number: int, tmp_path: P
     out, _ = process.communicate(timeout=30)
     assert process.returncode == 130
     assert out == "Stopped.\n"
-    assert left_over(mark) == []
+    assert leftover_processes(mark) == []

@@ -23,7 +23,7 @@ from tornado.websocket import websocket_connect
 from kubedev.tools import lab as launch
 from kubedev.tools import lab_copies
 from tests.conftest import ROOT
-from tests.lab_server import LabServer, left_over, marked
+from tests.lab_server import LabServer, leftover_processes, marked
 
 T = TypeVar("T")
 
@@ -77,7 +77,7 @@ def test_stopping_leaves_no_process_file_or_port(notebook: Path, tmp_path: Path,
     assert private.stat().st_mode & 0o777 == 0o700
     assert server.stop(number) == 0
     assert server.printed.rstrip().endswith("Stopped.")
-    assert left_over(server.mark) == []
+    assert leftover_processes(server.mark) == []
     assert not private.exists()
     with pytest.raises(ConnectionRefusedError):
         socket.create_connection(("127.0.0.1", server.port), timeout=5)

@@ -137,7 +137,7 @@ def test_the_stored_fingerprints_match_the_frozen_releases():
 
 @pytest.mark.parametrize("record", ["", "[]", "{", json.dumps({FIRST: ""}), json.dumps({FIRST: ["x"]})])
 @pytest.mark.parametrize("content", [b"", b"half a noteb", b"\xff\xfe"])
-def test_a_damaged_notebook_or_record_never_costs_a_file(packaged, record, content):
+def test_a_damaged_notebook_or_record_never_causes_a_file_to_be_lost(packaged, record, content):
     folder = prepare_work_folder()
     (folder / FINGERPRINTS_FILE).write_text(record)
     (folder / FIRST).write_bytes(content)

@@ -10,6 +10,7 @@ import pytest
 from kubedev.api.manifests import load
 from kubedev.api.objects import Container, Node, Pod
 from kubedev.api.quantity import Quantity
+from kubedev.api.switches import FIX_FULL_CORES_AFTER_RESTART
 from kubedev.core import device_manager
 from kubedev.kubelet import events as k
 from kubedev.kubelet.config import KubeletConfig
@@ -217,7 +218,9 @@ def test_real_pods_get_exclusive_cpus_only_if_they_qualify(file: str, whole: boo
     assert bool(driver.state.cpus.assignments) is whole
 
 
-@pytest.mark.parametrize("switches", [frozenset[str](), frozenset({"129078"})], ids=["v1.32", "129078"])
+@pytest.mark.parametrize(
+    "switches", [frozenset[str](), frozenset({FIX_FULL_CORES_AFTER_RESTART})], ids=["v1.32", "with the fix"]
+)
 @pytest.mark.parametrize(
     "text",
     [PINNED, *([real("kubelet-config-microshift-pinning.yaml")] if REAL else [])],

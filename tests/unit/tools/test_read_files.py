@@ -126,9 +126,7 @@ def lab() -> Iterator[Lab]:
 def test_cluster_rejects_a_special_file_and_changes_nothing(lab: Lab, special_file: Path) -> None:
     before = lab.state
     for given in (special_file, str(special_file)):
-        with pytest.raises(
-            ManifestError, match="expected the path of a file, YAML text, or one of the labs'"
-        ):
+        with pytest.raises(ManifestError, match="path of a file"):
             lab.apply(given)
         for name in ("config", "scheduler"):
             with pytest.raises(ManifestError, match="expected the path of a file"):

@@ -145,7 +145,7 @@ def test_a_large_explorer_changes_one_control_at_a_time() -> None:
     assert title_after(("off", "0"), ("off", "1")) == "1 0 frozenset({1})"
 
 
-def test_an_explorer_whose_values_only_the_kernel_knows_stays_still() -> None:
+def test_an_explorer_whose_values_only_the_kernel_knows_is_static() -> None:
     lesson = load_lesson("00")
     name = next(iter(lesson.explorers))
     assert find_explorer(f"lab.explore({name!r})", lesson)

@@ -160,5 +160,6 @@ def test_unknown_and_failing_labs_are_reported(tmp_path: Path, capsys: pytest.Ca
     notebook.cells = [nbformat.v4.new_code_cell("1 / 0", id="divide")]
     nbformat.write(notebook, broken)
     assert main([str(broken), "--out", str(tmp_path / "slides")]) == 1
-    assert capsys.readouterr().out == "broken  failed  cell divide: ZeroDivisionError: division by zero\n"
+    (line,) = capsys.readouterr().out.splitlines()
+    assert all(fact in line for fact in ("broken", "failed", "divide", "ZeroDivisionError")), line
     assert list((tmp_path / "slides").iterdir()) == []

@@ -1,4 +1,4 @@
-"""What the wheel contains, and how an installed kubedev behaves."""
+"""Tests for the wheel's contents and the behavior of an installed kubedev."""
 
 import shutil
 import subprocess

@@ -135,7 +135,7 @@ def test_layers_follow_the_edges_without_needless_crossings():
     assert positions == {"a": (50, 25), "b": (50, 75), "x": (150, 25), "y": (150, 75)}
 
 
-def test_layer_attribute_decides_and_can_run_upward():
+def test_layer_attribute_sets_the_order_and_layers_can_run_upward():
     graph = nx.Graph()
     graph.add_nodes_from([("top", {"layer": 2}), ("bottom", {"layer": 1})])
     assert layered_positions(graph, Box(0, 0, 100, 100), "up") == {"bottom": (50, 75), "top": (50, 25)}

@@ -32,7 +32,7 @@ def missing_keys(paths, catalog):
     return missing
 
 
-def test_every_key_in_the_code_has_a_text():
+def test_every_key_in_the_code_is_in_the_string_catalog():
     assert missing_keys(PACKAGE.rglob("*.py"), TEXTS) == []
 
 
@@ -55,7 +55,7 @@ def test_every_kind_of_message_has_a_caption():
     assert kinds - templates("caption").keys() == set()
 
 
-def test_an_unknown_key_warns_and_shows_its_own_words():
+def test_an_unknown_key_warns_and_is_shown_as_plain_words():
     with pytest.warns(MissingTextWarning, match="no text 'hints.too-few'"):
         assert ui_text("hints.too-few", have=1) == "hints too few"
 

@@ -1,3 +1,5 @@
+"""Fixtures for the tests of lessons, questions and exercises."""
+
 import pytest
 
 

@@ -1,4 +1,4 @@
-"""What a reader is told about their function."""
+"""Tests for the feedback that readers get on their exercise functions."""
 
 import sys
 from collections import Counter
@@ -242,7 +242,7 @@ def test_failure_is_reported_even_if_the_labs_diagram_cannot_draw_it():
 
 
 @pytest.mark.parametrize("answer", [[2, 4], None, is_even])
-def test_anything_but_a_function_is_refused_with_the_valid_names(answer):
+def test_anything_but_a_function_is_rejected_with_the_valid_names(answer):
     result = lesson_with().check(answer)
     assert result.status == "refused"
     assert "lab.check(evens)" in result.message

@@ -198,7 +198,7 @@ def test_scenario_passes_once_it_is_fixed(lesson):
     assert saved_progress() == {"90:missing-gpu-check": True}
 
 
-def test_scenario_refuses_another_cluster_that_meets_its_goals(lesson):
+def test_scenario_rejects_another_cluster_that_meets_its_goals(lesson):
     with Cluster(nodes=1, transport="memory") as other:
         other.start_plugin("nvidia.com/gpu", devices=2)
         assert all(lesson.scenarios["missing-gpu"]().progress(other))

@@ -7,6 +7,7 @@ import pytest
 from kubedev.lab import Cluster
 from kubedev.tools.dump.dump import read_dump
 from kubedev.tools.dump.select_pods import pods_in_manifests
+from tests.support.builders import container_document, pod_document
 from tests.support.why_world import dump, node
 
 TOLERATION = {"key": "sandbox", "operator": "Exists"}
@@ -46,10 +47,9 @@ POLICIES = [
 ]
 
 
-def pod(resources, containers=1, metadata=None, **spec):
-    listed = [{"name": f"c{n}", "image": "app", "resources": resources} for n in range(containers)]
-    metadata = {"name": "web", **(metadata or {})}
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {"containers": listed, **spec}}
+def pod(resources, containers=1, **fields):
+    listed = [container_document(f"c{n}", **resources) for n in range(containers)]
+    return pod_document("web", containers=listed, **fields)
 
 
 @pytest.fixture(params=["dump", "-f", "apply"])

@@ -226,7 +226,7 @@ def test_pod_level_requests_count_on_1_34_and_are_named_before(why, owner):
     assert "spec.resources" in old["uncertain"][0]
 
 
-def test_a_field_from_the_future_is_named(why):
+def test_a_field_from_a_newer_version_is_named(why):
     report = why(running("v1.40.0"), pod("web", spec={"placementGroup": {"name": "training"}}))
     assert "spec.placementGroup" in repr(report).splitlines()[0]
 

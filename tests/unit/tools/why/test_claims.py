@@ -9,13 +9,13 @@ from kubedev.__main__ import main
 from tests.support.dra_objects import (
     ADMIN_NAMESPACE,
     DRIVER,
-    at_least,
     claim,
     device_class,
     first_available,
     gpu,
-    make,
-    pod_with,
+    manifest_of,
+    memory_at_least,
+    pod_with_claim,
     request,
     resource_slice,
     subrequest,
@@ -30,7 +30,9 @@ TAINTS = [{"key": "broken", "effect": "NoSchedule"}]
 @pytest.fixture
 def why(tmp_path, capsys):
     def run(*objects, version="1.34", asker=None):
-        path = dump(tmp_path, node("worker"), device_class(), asker or pod_with("trainer", "gpus"), *objects)
+        path = dump(
+            tmp_path, node("worker"), device_class(), asker or pod_with_claim("trainer", "gpus"), *objects
+        )
         main(["why", "--json", "--kubernetes-version", version, path, "trainer"])
         report = json.loads(capsys.readouterr().out)
         return report | report["pods"][0]
@@ -54,14 +56,15 @@ def test_each_device_is_counted_once_for_its_first_obstacle(why, tmp_path):
     report = why(
         resource_slice("worker", gpu(16), gpu(16), gpu(80), gpu(80, numa=1), gpu(80)),
         resource_slice("worker", {}, driver="nic.example.com"),
-        claim("gpus", request("gpu", at_least(40), count=2), constraints=SAME_NUMA),
+        claim("gpus", request("gpu", memory_at_least(40), count=2), constraints=SAME_NUMA),
         holding("other", "d4"),
     )
     counts = {"class_selector": 1, "request_selector": 2, "in_use": 1, "constraint": 1}
     assert failures(report) == [("gpu", 1, counts)]
     text = str(cluster_from(tmp_path / "dump.json").why("trainer"))
     assert all(
-        part in text for part in ("default/gpus", at_least(40), "default/other", f"{DRIVER}/numa", "1 of 6")
+        part in text
+        for part in ("default/gpus", memory_at_least(40), "default/other", f"{DRIVER}/numa", "1 of 6")
     )
 
 
@@ -74,13 +77,13 @@ def test_a_constraint_is_counted_for_the_largest_group(why):
 
 
 def test_the_request_that_fails_is_named_rather_than_the_first(why):
-    wanted = claim("gpus", request("first", at_least(40)), request("second", at_least(40)))
+    wanted = claim("gpus", request("first", memory_at_least(40)), request("second", memory_at_least(40)))
     report = why(resource_slice("worker", gpu(80), gpu(16)), wanted)
     assert failures(report) == [("second", 0, {"request_selector": 1, "taken_by_pod": 1})]
 
 
 def test_every_alternative_is_explained_on_the_closest_node(why):
-    wanted = first_available("gpu", subrequest("large", at_least(80)), subrequest("pair", count=2))
+    wanted = first_available("gpu", subrequest("large", memory_at_least(80)), subrequest("pair", count=2))
     report = why(node("a-cpu-node"), resource_slice("worker", gpu(16)), claim("gpus", wanted))
     assert report["groups"][0]["closest"] == "worker"
     assert failures(report) == [("gpu/large", 0, {"request_selector": 1}), ("gpu/pair", 1, {})]
@@ -89,7 +92,8 @@ def test_every_alternative_is_explained_on_the_closest_node(why):
 def test_the_allocator_backtracks_into_an_earlier_list_of_alternatives(why):
     flexible = first_available("any", subrequest("everything", allocationMode="All"), subrequest("one"))
     report = why(
-        resource_slice("worker", gpu(80), gpu(16)), claim("gpus", flexible, request("big", at_least(40)))
+        resource_slice("worker", gpu(80), gpu(16)),
+        claim("gpus", flexible, request("big", memory_at_least(40))),
     )
     assert (report["node"], report["certain"]) == ("worker", True)
 
@@ -97,7 +101,10 @@ def test_the_allocator_backtracks_into_an_earlier_list_of_alternatives(why):
 @pytest.mark.parametrize(("count", "node"), [(1, "worker"), (2, "")])
 def test_all_devices_as_a_fallback_continues_with_the_first_subrequest(why, count, node):
     """The v1.34.3 allocator takes one device for the fallback, and then wants the rest of the first count."""
-    large, rest = subrequest("large", at_least(80), count=count), subrequest("rest", allocationMode="All")
+    large, rest = (
+        subrequest("large", memory_at_least(80), count=count),
+        subrequest("rest", allocationMode="All"),
+    )
     report = why(
         resource_slice("worker", gpu(16), gpu(16)), claim("gpus", first_available("gpu", large, rest))
     )
@@ -106,7 +113,7 @@ def test_all_devices_as_a_fallback_continues_with_the_first_subrequest(why, coun
 
 @pytest.mark.parametrize(("version", "fits"), [("1.32", True), ("1.33", False), ("1.34", False)])
 def test_all_devices_means_at_least_one_since_1_33(why, version, fits):
-    wanted = claim("gpus", request("gpu", at_least(80), allocationMode="All"))
+    wanted = claim("gpus", request("gpu", memory_at_least(80), allocationMode="All"))
     assert bool(why(resource_slice("worker", gpu(16)), wanted, version=version)["node"]) is fits
 
 
@@ -162,7 +169,7 @@ def test_an_unmodeled_feature_of_a_device_or_request_is_named(why, name, device,
             "perDeviceNodeSelection",
             [resource_slice("worker", gpu(), nodeName=None, perDeviceNodeSelection=True)],
         ),
-        ("DeviceTaintRule", [make("DeviceTaintRule", "broken", {}, api="resource.k8s.io/v1alpha3")]),
+        ("DeviceTaintRule", [manifest_of("DeviceTaintRule", "broken", {}, api="resource.k8s.io/v1alpha3")]),
         (
             "All",
             [claim("gpus", first_available("gpu", subrequest("a"), subrequest("b", allocationMode="All")))],
@@ -180,7 +187,7 @@ def test_features_that_cannot_affect_the_pod_leave_it_certain(why):
     objects = (
         resource_slice("worker", gpu(16, taints=TAINTS), gpu(80)),
         device_class("legacy", extendedResourceName="example.com/gpu"),
-        claim("gpus", request("gpu", at_least(40), deviceClassName="legacy")),
+        claim("gpus", request("gpu", memory_at_least(40), deviceClassName="legacy")),
         claim("other", request("gpu", tolerations=[{"operator": "Exists"}])),
     )
     assert why(*objects)["certain"]
@@ -207,7 +214,7 @@ def test_admin_access_in_a_manifest_depends_on_the_namespace(tmp_path):
         objects = node("worker"), device_class(), resource_slice("worker", gpu()), holding("other", "d0")
         return main(["place", "--strict", dump(tmp_path, *objects, *namespaces), "-f", manifest])
 
-    monitor = pod_with("monitor", "spy", "admin", "resourceClaimTemplateName")
+    monitor = pod_with_claim("monitor", "spy", "admin", "resourceClaimTemplateName")
     manifest = dump(
         tmp_path, template("spy", request("gpu", adminAccess=True), namespace="admin"), monitor, name="f.json"
     )

@@ -104,7 +104,7 @@ def test_a_pod_stuck_on_its_node_shows_the_kubelets_reason(field, tmp_path, caps
     assert "default/healthy" not in listing
 
 
-def test_a_stuck_pod_is_told_that_its_node_is_down(tmp_path):
+def test_report_for_a_stuck_pod_says_that_its_node_is_down(tmp_path):
     down = node("worker", {"taints": [{"key": "node.kubernetes.io/unreachable", "effect": "NoSchedule"}]})
     report = explain(dump(tmp_path, down, pod("web", "worker", status={"phase": "Pending"})), "web")
     assert mentions(findings(report)["stuck on node"], "worker", "ready")

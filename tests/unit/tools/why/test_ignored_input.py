@@ -145,7 +145,7 @@ def test_an_ignored_setting_of_a_manifest_is_named(run, workload, named):
     assert named in doubts(run("place", workload))
 
 
-def test_a_namespace_with_a_node_selector_is_a_doubt_only_for_new_pods(run):
+def test_a_namespace_with_a_node_selector_makes_only_new_pods_uncertain(run):
     metadata = {"name": "default", "annotations": {"openshift.io/node-selector": "pool=web"}}
     cluster = [node("a"), pod("web"), {"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}]
     assert "node-selector" in doubts(run("why", make("Pod", {"containers": CONTAINERS}), cluster=cluster))
@@ -208,7 +208,7 @@ def test_an_ordinary_newer_cluster_is_certain(run):
         {"status": {"conditions": [{"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}]}},
     ],
 )
-def test_a_list_does_not_hide_a_doubtful_pod_behind_a_similar_one(run, differences):
+def test_a_list_does_not_hide_an_uncertain_pod_behind_a_similar_one(run, differences):
     first, second = pod("first"), pod("second", **differences)
     second["metadata"]["labels"] = first["metadata"]["labels"]
     assert "default/second" in doubts(run("why", cluster=[node("a"), first, second]))

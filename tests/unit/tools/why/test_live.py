@@ -153,7 +153,7 @@ def test_a_cluster_without_dra_is_complete(kubectl, why):
         ("get pods", "error: You must be logged in\x1b[2J", "logged in\\x1b[2J"),
     ],
 )
-def test_fatal_problems_take_one_line(kubectl, capsys, words, message, expected):
+def test_fatal_problems_give_a_one_line_error(kubectl, capsys, words, message, expected):
     kubectl.fail(words, message)
     assert main(["why", "--live", "web"]) == 2
     (line,) = capsys.readouterr().err.splitlines()

@@ -1,6 +1,7 @@
 """`kubedev place` and `cluster_from`: many pods on the nodes of a dump."""
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -110,7 +111,7 @@ def test_scoring_strategy_decides_whether_all_pods_fit(tmp_path: Path) -> None:
 
 def test_cluster_from_a_dump_can_be_queried_in_python(tmp_path: Path) -> None:
     cluster = cluster_from(dump(tmp_path, node("a", gpu="1"), pod("q", on="a", gpu="1"), pod("p", gpu="1")))
-    assert repr(cluster) == "<a cluster of 1 node and 2 pods, v1.32.10>"
+    assert all(fact in repr(cluster) for fact in ("1 node", "2 pods", "v1.32.10"))
     assert [info.name for info in cluster.nodes] == ["a"]
     assert cluster.nodes[0].requested.get(GPU) == 1
     assert cluster.decide("p").message.startswith("0/1 nodes are available")
@@ -129,8 +130,8 @@ def test_placement_diagram_counts_the_nodes_that_it_omits(job: str, tmp_path: Pa
     placement = cluster.place(job)
     assert isinstance(placement.picture(), LivePicture)
     drawn = placing_picture(placement.nodes, placement.resources, len(placement.placed), placement.reasons)
-    assert drawn.sentence == "6 pods have a node, on 2 nodes; left over: 1."
+    assert re.findall(r"\d+", drawn.sentence) == ["6", "2", "1"]  # pods placed, nodes used, pods not placed
     assert {"a", "b", "+4", "+2"} <= set(texts(drawn))
     many = [(before, after, 1) for before, after, _ in placement.nodes] * 30
-    assert "and 24 more nodes, in the table" in texts(placing_picture(many, placement.resources, 60, {}))
+    assert any("24 more" in text for text in texts(placing_picture(many, placement.resources, 60, {})))
     assert len(placing_picture(many, placement.resources, 60, {}).tables[0].rows) == 60

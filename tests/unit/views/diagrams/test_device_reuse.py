@@ -25,7 +25,7 @@ def random_containers(random, most):
     return [ContainerSpec(f"{names}-{n}", kind, random.randint(0, most)) for n, kind in enumerate(kinds)]
 
 
-def test_graph_tells_reused_idle_and_free_devices_apart():
+def test_graph_distinguishes_reused_idle_and_free_devices():
     graph = allocate_pod(POD, 4).draw().graph
     assert [count(graph, name) for name in ("In use", "Allocated but idle", "Still free")] == [2, 1, 1]
     assert [reused for *_, reused in graph.edges("warmup", data="reused")] == [False] * 3

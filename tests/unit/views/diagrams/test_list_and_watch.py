@@ -49,7 +49,7 @@ def test_timeline_never_guesses_the_resource(cluster):
 
 
 @pytest.mark.parametrize("seed", range(14))
-def test_diagram_holds_for_random_runs(cluster, seed):
+def test_diagram_is_correct_for_random_runs(cluster, seed):
     random, devices = Random(seed), (1, 2, 4, 6, 8, 9, 64)[seed % 7]
     resource = random.choice([GPU, f"example.com/{'x' * 63}"])
     cluster.start_plugin(resource, devices)

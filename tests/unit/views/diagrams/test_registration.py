@@ -65,7 +65,7 @@ def test_every_transition_can_be_highlighted(devices):
 
 
 @pytest.mark.parametrize(("seconds", "last"), [(60, "replaced"), (400, "grace period over")])
-def test_trace_tells_a_replacement_from_the_end_of_the_grace_period(seconds, last):
+def test_trace_distinguishes_a_replacement_from_the_end_of_the_grace_period(seconds, last):
     with Cluster(transport="memory") as cluster:
         cluster.start_plugin(GPU)
         cluster.kill_plugin(GPU)
