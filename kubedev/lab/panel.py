@@ -11,6 +11,7 @@ In this module, `lab` is always the cluster.
 """
 
 import inspect
+from bisect import bisect_left
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -69,7 +70,7 @@ class Panel(Stage):
         self._links = Links(lambda action: self._enqueue(self._perform, action, None, ""))
         self._rewound_frame: int | None = None  # The frame that the cluster is rewound to.
         self._history_sent = False  # Whether the page has been sent the history.
-        self._first_step = lab.position if since is None else since
+        self._first_step = lab.position if since is None else max(since, lab.history.first)
         super().__init__(
             [self._frame(self._first_step)],
             mode=self._mode(),
@@ -157,7 +158,8 @@ class Panel(Stage):
     def _frame(self, step: int) -> Frame:
         history = self.lab.history
         state = history[step].state
-        earlier_messages = history[step - 1].state.messages if step else ()
+        # The oldest step has nothing to be compared with, because a long history drops the steps before it.
+        earlier_messages = history[max(step - 1, history.first)].state.messages
         new_messages = state.messages[len(earlier_messages) :]
         options: dict[str, Any] = {"width": self._width, "node": self._node}
         picture = self._draw(self.lab, step, **{name: options[name] for name in self._draw_options})
@@ -190,6 +192,7 @@ class Panel(Stage):
         diagram starts, and `ghost` says where the fork left the live run.
         """
         lab, history = self.lab, self.lab.history
+        oldest_step = history.first
         try:
             steps = self._steps()
             states = [history[step].state for step in steps]
@@ -199,9 +202,13 @@ class Panel(Stage):
                 unchanged_count = _common_prefix_length(states, self._states)
             frames = [self._frame(step) for step in steps[unchanged_count:]]
         except IndexError:
-            if lab.history is history:
+            if lab.history is not history:
+                return False
+            if history.first == oldest_step:
                 raise
-            return False
+            return (
+                True  # A new step made the history drop its oldest ones. That step triggers another update.
+            )
         if lab.history is not history:
             return False
         changed = not self._states or states[-1] is not self._states[-1]
@@ -362,6 +369,10 @@ class Panel(Stage):
     def _redraw(self) -> None:
         """Draw every frame again, because the width or the selected node has changed."""
         with self._lock:
+            dropped = bisect_left(self._frame_steps, self.lab.history.first)
+            if dropped == len(self._frame_steps):
+                return  # The history has dropped every step that this diagram shows, so the old frames stay.
+            self._states, self._frame_steps = self._states[dropped:], self._frame_steps[dropped:]
             self.put(0, [self._frame(step) for step in self._frame_steps])
 
 

@@ -62,7 +62,7 @@ class PanelState(Branches):
     def _messages_since_fork(self) -> int | None:
         """The number of messages in the live run since the fork branched off, or None without a fork."""
         history = self.live_history
-        if self.forked_at is None or self.forked_at >= len(history):
+        if self.forked_at is None or not history.first <= self.forked_at < len(history):
             return None
         return len(history.state.messages) - len(history[self.forked_at].state.messages)
 

@@ -5,6 +5,7 @@ import sys
 
 import pytest
 
+from kubedev import Cluster
 from kubedev.api.messages import HEALTHY, UNHEALTHY
 from kubedev.cluster import events as e
 from kubedev.cluster import history, journal
@@ -82,3 +83,31 @@ def test_dropped_messages_are_garbage_collected(monkeypatch: pytest.MonkeyPatch)
         assert lab.state.messages.dropped > 0 < lab.history.first
         gc.collect()
         assert sys.getrefcount(first) == 2, "only this test still refers to it"
+
+
+def test_journals_that_dropped_different_items_can_be_compared():
+    assert Journal([3], dropped=2) != Journal([2, 3], dropped=1)
+    assert Journal([3], dropped=2) != (1, 2, 3)
+    assert Journal([3], dropped=2) == Journal([3], dropped=2)
+
+
+@pytest.mark.filterwarnings("error::pytest.PytestUnhandledThreadExceptionWarning")
+def test_live_diagram_works_after_the_history_has_dropped_steps(monkeypatch):
+    monkeypatch.setattr(history, "MAX_WEIGHT", 60 * history.BASE_WEIGHT)
+    with Cluster(transport="memory") as cluster:
+        cluster.start_plugin(GPU, devices=2)
+        early = cluster.show()
+        early.without_kernel()
+        early.sleep()
+        for number in range(30):
+            cluster.set_health("d0", healthy=number % 2 == 0)
+        assert cluster.history.first > 0
+
+        for draw in (cluster.show, cluster.play):
+            diagram = draw()
+            diagram.without_kernel()
+            assert len(diagram.frames) >= len(cluster.message_steps()) - 1 > 1
+        # Selecting a node redraws a diagram, and all of this one's steps are gone.
+        frames = list(early.frames)
+        early._redraw()
+        assert list(early.frames) == frames
