@@ -1,4 +1,4 @@
-"""The messages of the v1beta1 device plugin API, and the kubelet's calls to a plugin, as immutable values.
+"""Immutable classes for the messages of the v1beta1 device plugin API, and for the kubelet's calls to a plugin.
 
 The names and fields follow `k8s.io/kubelet/pkg/apis/deviceplugin/v1beta1/api.proto`. Only `kubedev.wire` converts
 the messages to protobuf. Maps are stored as tuples of pairs, so that messages are hashable and keep their order.
@@ -82,7 +82,7 @@ class RegisterRequest:
 
 @dataclass(frozen=True, slots=True)
 class Empty:
-    """The request of GetDevicePluginOptions, and the response of Register and PreStartContainer."""
+    """A message with no fields. GetDevicePluginOptions takes it, and Register and PreStartContainer return it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -101,7 +101,7 @@ def checkpoint_text(state: DeviceManagerState) -> str | None:
 
 
 def to_checkpoint_data(written: WrittenCheckpoint) -> CheckpointData:
-    """Convert a snapshot of the state to checkpoint data, in sorted order.
+    """Convert a snapshot of the device manager's allocations and healthy devices to sorted checkpoint data.
 
     With no allocation records, `entries` is None. With no resources, `registered` is an empty map.
 

@@ -59,13 +59,13 @@ class KubeletState:
         socket_dir: The directory that holds the sockets of the kubelet and its device plugins.
         devices, cpus, memory: The states of the device manager, the CPU Manager, and the Memory Manager.
         affinities: The NUMA nodes that the Topology Manager chose for each container.
-        drivers: The names of the registered DRA drivers.
+        drivers: The names of the registered Dynamic Resource Allocation (DRA) drivers.
         pods: The pod records by UID, in order of arrival.
-        found: The pods found in the container runtime after a restart. They are kept until the API server has
-            delivered all pods again.
+        found: The pods that the kubelet found in the container runtime after it restarted. This field is cleared once
+            the kubelet has received its full list of pods from the API server.
         waiting: The queue of pod events that the sync loop hasn't processed yet.
         making_room: The UID of the critical pod, if any, whose admission is waiting for preempted pods to terminate.
-        look: The result of the eviction manager's latest check, including its state.
+        look: The result of the eviction manager's latest check, which also holds the eviction manager's own state.
         talks: The pending conversations, by the ID of the call that each is waiting on.
         next_call, next_client: The IDs to give to the next plugin call and the next plugin connection.
     """

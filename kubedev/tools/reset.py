@@ -33,7 +33,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         for notebook, text in texts.items():
             with atomic_write(notebook) as temp_file:
                 temp_file.write_text(text or "", "utf-8")
-        prepare_work_folder(upgrade=False)  # Record that these copies now match the current version.
+        prepare_work_folder(upgrade=False)  # Record that the restored notebooks are up to date.
         delete_answers(folder / FILE, [notebook.name[:2] for notebook in notebooks])
     except (UnknownLabError, OSError) as error:
         parser.error(describe_error(error))

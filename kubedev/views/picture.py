@@ -2,9 +2,12 @@
 
 Other modules build a `Picture` from a cluster's state, and `svg`, `patches` and `widgets.live` render it. A mark's
 `key` identifies it from one step to the next, so a mark that keeps its key and changes its position is animated.
+A mark's `action` is the message that is sent to Python when the user interacts with the mark (see `views.controls`).
 
 Coordinates are in pixels, and `WIDTH` is the default width. The title and the caption appear above the diagram and
-aren't marks. Released code can read the fields below, so they keep these short names:
+aren't marks.
+
+Some fields have unusual names. They can't be renamed, because code written for earlier releases may read them:
 
 - `sentence` is the caption.
 - `tone` is the name of a color in `style.PALETTE`.
@@ -46,8 +49,9 @@ Point = tuple[float, float]
 Look = Literal["plain", "lit", "muted", "dead", "mask", "impossible", "preferred"]
 """The style of a box.
 
-"lit" is highlighted, and "muted" has no fill. "dead" and "impossible" have a dashed outline. "mask" and "preferred"
-are outlined in the colors for a NUMA mask and for a preferred choice.
+"lit" is highlighted, and "muted" has no fill. "dead" and "impossible" have a dashed outline. "mask" is outlined in the
+color that diagrams use for a set of NUMA nodes (a NUMA mask). "preferred" is outlined in the color that they use for
+a preferred choice.
 """
 
 
@@ -88,7 +92,7 @@ class Box:
 
 @dataclass(frozen=True, slots=True)
 class Cell:
-    """A square for a device or a CPU, styled according to its state."""
+    """A square for a device or a CPU, styled according to its state. `starred` adds the star for a preferred device."""
 
     key: str
     x: float

@@ -1,4 +1,4 @@
-"""Finds what is running and what is in progress in a cluster state, so that a simulation can resume from that state.
+"""Find everything that was still running or unfinished in a saved cluster state, so that the simulation can resume.
 
 A user can rewind a cluster to any step, change something, and continue from there. Plugins, streams and containers
 that were running at that step are recreated as they were. Operations that were in progress complete after the user's
@@ -140,7 +140,7 @@ def pending_stops(state: ClusterState) -> Iterator[tuple[str, k.StopContainer]]:
 
 
 def _queued_effects(state: ClusterState, node: str) -> Iterator[Any]:
-    """Return the requests that a node's kubelet has queued but that haven't been sent yet."""
+    """Return the effects (outgoing requests) that a node's kubelet has queued but that haven't been sent yet."""
     return (
         event.effect for event in state.pending if isinstance(event, e.FromKubelet) and event.node == node
     )

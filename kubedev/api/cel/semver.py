@@ -33,7 +33,10 @@ class Semver:
         return cls(int(match[1]), int(match[2]), int(match[3]), pre)
 
     def compare(self, other: "Semver") -> int:
-        """Return -1, 0 or 1 if this version is older, the same or newer. A pre-release is older than its release."""
+        """Return -1 if this version is older than `other`, 0 if they are the same, and 1 if it is newer.
+
+        A pre-release is older than its release. For example, 1.0.0-rc.1 is older than 1.0.0.
+        """
         own_key, other_key = self.sort_key(), other.sort_key()
         return (own_key > other_key) - (own_key < other_key)
 

@@ -44,8 +44,8 @@ class AffinityTerm:
     def matches(self, pod: Pod, namespace_labels: Mapping[str, str] | None = None) -> bool:
         """Return whether the term selects a pod.
 
-        `namespace_labels` are the labels of the pod's namespace. You can omit them for a term that
-        `with_namespaces` returned.
+        `namespace_labels` are the labels of the pod's namespace. They aren't needed if this term came from
+        `with_namespaces`, because that method has already applied the namespace selector.
         """
         if pod.namespace in self.namespaces or self.namespace_selector.matches(namespace_labels or {}):
             return self.selector.matches(pod.labels)

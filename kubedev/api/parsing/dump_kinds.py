@@ -27,7 +27,10 @@ class Kind(NamedTuple):
 
     @property
     def qualified(self) -> str:
-        """The name that can't be mistaken for a custom resource with the same plural."""
+        """The plural with its API group, such as `replicasets.apps`.
+
+        kubectl can't confuse this name with a custom resource that has the same plural.
+        """
         return f"{self.plural}.{self.group}" if self.group else self.plural
 
 

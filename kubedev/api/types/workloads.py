@@ -68,7 +68,7 @@ def validate_workload(
     """Return the reasons why the API server would reject a workload or its pods.
 
     `dra_enabled` says whether Dynamic Resource Allocation is on. If it is off, the pods' resource claims aren't
-    checked. `gates` are the features of the Kubernetes version.
+    checked. `gates` names the features that are enabled in the simulated Kubernetes version (see `api.versions`).
     """
     path = template_path(workload)
     template = workload_spec(workload).child("template").values
@@ -158,7 +158,10 @@ def _with_claim_volumes(pod: Pod, names: Sequence[str]) -> Pod:
 
 
 def pod_from_template(workload: Workload, number: int | str) -> Pod:
-    """Return the workload's pod `NAME-number`, without defaults. Pods from one template share their data in memory."""
+    """Create one pod from the workload's template. For example, pod number 2 of the workload `web` is named `web-2`.
+
+    The API server's default values aren't filled in. Pods from the same template share their data in memory.
+    """
     name, template = f"{workload.name}-{number}", template_pod(IdentityKey(workload))
     metadata = Fields.of({**template.manifest["metadata"], "name": name})
     uid = metadata.text("uid", f"{workload.namespace}/{name}")
@@ -167,7 +170,7 @@ def pod_from_template(workload: Workload, number: int | str) -> Pod:
 
 @lru_cache(maxsize=16)
 def template_pod(workload_key: IdentityKey[Workload]) -> Pod:
-    """Return a workload's template as a pod with the workload's name."""
+    """Parse a workload's pod template into a `Pod`. The pod gets the same name as the workload."""
     workload = workload_key.value
     template: Mapping[str, Any] = workload_spec(workload).child("template").values
     metadata = Fields.of(template.get("metadata"), f"{template_path(workload)}.metadata").values

@@ -49,7 +49,10 @@ EXTENDED_RESOURCES = Feature("extended resources backed by DRA", "extendedResour
 
 
 def unmodeled_features(obj: DeviceObject) -> tuple[Feature, ...]:
-    """Return the unmodeled features of a claim, template, class or slice, without duplicates."""
+    """Return the features that an object uses but kubedev doesn't model, without duplicates.
+
+    The object is a ResourceClaim, ResourceClaimTemplate, DeviceClass or ResourceSlice.
+    """
     return tuple(dict.fromkeys(_features(obj)))
 
 
@@ -85,8 +88,8 @@ def _features(obj: DeviceObject) -> Iterator[Feature]:
                 if option.allocation_mode not in ("", ALL, EXACT_COUNT):
                     yield Feature("an unknown allocationMode", option.allocation_mode)
             if any(option.allocation_mode == ALL for option in request.first_available[1:]):
-                # This is a bug in 1.34.3. After it allocates one device for such a subrequest, the allocator
-                # continues with the first subrequest instead.
+                # Kubernetes 1.34.3 has a bug if a subrequest other than the first uses allocationMode All.
+                # After allocating one device for that subrequest, it continues with the first subrequest instead.
                 yield Feature(
                     "later fixes for a 1.34.3 bug in fallbacks with allocationMode All", "firstAvailable"
                 )

@@ -42,7 +42,10 @@ def has_work(pods: Iterable[Pod], nodes: Collection[str]) -> bool:
 def collect(
     missing: MissingSince, pods: Iterable[Pod], nodes: Collection[str], now: float
 ) -> tuple[MissingSince, tuple[EvictPod, ...]]:
-    """Run the garbage collector once. Return the nodes missing for less than QUARANTINE, and the pods to delete."""
+    """Run the garbage collector once. Return the new value for `missing`, and the pods to delete.
+
+    Once a node has been missing for QUARANTINE seconds, its pods are deleted and it is dropped from `missing`.
+    """
     orphans = [pod for pod in pods if _is_orphaned(pod, nodes)]
     missing_since = {pod.node_name: missing.get(pod.node_name, now) for pod in orphans}
     expired = {name for name, since in missing_since.items() if now - since >= QUARANTINE}

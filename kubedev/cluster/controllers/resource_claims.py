@@ -1,7 +1,10 @@
 """The ResourceClaim controller, which creates claims from templates and releases them when their pods are done.
 
-It reacts instantly to every change of a claim, a template or a pod with claims. This module also handles the
-scheduler's writes to claims.
+A claim is *allocated* once devices have been chosen for it. It is *reserved* for a pod if its `status.reservedFor`
+lists that pod, which allows the pod to use the devices.
+
+The controller reacts instantly whenever a claim, a template or a pod that uses claims changes. This module also
+applies the changes that the scheduler makes to claims.
 
 Go: `pkg/controller/resourceclaim/controller.go`.
 """
@@ -84,7 +87,11 @@ def claims_in_spec(state: ClusterState, pod: Pod) -> tuple[tuple[str, ResourceCl
 
 
 def sync_pod(state: ClusterState, pod: Pod) -> ClusterState:
-    """Create a pod's missing claims. If it bypassed the scheduler, also reserve its allocated claims. Go: `syncPod`."""
+    """Create the claims that a pod still needs from their templates. Go: `syncPod`.
+
+    If the pod already has a node, also reserve each of its allocated claims for it. The scheduler normally does that,
+    but a pod that sets `nodeName` bypasses the scheduler.
+    """
     if pod.deletion_timestamp is not None or pod.phase in FINISHED_PHASES:
         return state
     statuses = dict(pod.resource_claim_statuses)

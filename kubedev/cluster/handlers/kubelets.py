@@ -44,7 +44,7 @@ __all__ = [
 ]
 
 SOCKET_DIR = "/var/lib/kubelet/device-plugins"
-"""The socket directory of a real kubelet. If sockets are really created, they go in a temporary directory instead."""
+"""The socket directory of a real kubelet. When kubedev creates actual socket files, it uses a temporary directory."""
 
 
 def handle_node_created(state: ClusterState, event: e.NodeCreated) -> ClusterState:
@@ -158,7 +158,8 @@ def handle_restart(state: ClusterState, event: e.KubeletStopped) -> ClusterState
         *_stop_deleted_pods(state, node),
         k.SourcesReady(),
     ]
-    # The new kubelet only reports changes to the old one's node status, so that status must reach the API server first.
+    # The old kubelet may have a node status that it couldn't send. Send it first, because the new kubelet starts from
+    # that status and only reports later changes.
     unsent = [effect for effect in state.unsent.get(node, {}).values() if isinstance(effect, k.NodeStatus)]
     state = enqueue(reconnect(state, node), (e.FromKubelet(node, effect) for effect in unsent))
     for kubelet_event in startup_events:
@@ -209,7 +210,8 @@ def _canceled_by_restart(event: e.Event, node: str, reboot: bool) -> bool:
 def apply_kubelet_effect(state: ClusterState, event: e.FromKubelet) -> ClusterState:
     """Apply a kubelet's effect. Effects that are pure I/O, such as Ask and OpenStream, don't change the state."""
     handler, node = EFFECTS.get(type(event.effect)), event.node
-    # Save the latest update of each kind until the kubelet reconnects.
+    # This kubelet can't reach the API server, so keep its updates until it reconnects. A new update replaces an older
+    # one of the same type for the same pod or node.
     if node in state.silent and isinstance(event.effect, API_SERVER_EFFECTS):
         key = type(event.effect).__name__, getattr(event.effect, "uid", "")
         unsent = {**state.unsent.get(node, {}), key: event.effect}

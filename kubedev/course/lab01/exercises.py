@@ -1,4 +1,8 @@
-"""Lab 01's exercises: compute an effective request, and make room on a node that only looks full."""
+"""The two exercises of lab 01.
+
+In the first, the student computes a pod's effective request, which is the amount that the scheduler reserves for the
+whole pod. In the second, the student makes room on a node whose CPUs are reserved but mostly unused.
+"""
 
 from collections.abc import Mapping
 from random import Random
@@ -55,10 +59,10 @@ def _case(inits: list[tuple[int, bool]], containers: list[int], overhead: int = 
 
 
 def _mistake(formula: Any, hint: str) -> Mistake:
-    """Return a `Mistake` that computes the request with a wrong formula, and then adds the overhead.
+    """Describe a likely wrong answer, and the hint to show if the student's function behaves the same way.
 
-    `formula` takes three arguments: a list of the regular init containers' requests, a list of the sidecars' requests,
-    and the total of the app containers' requests.
+    The wrong answer is the result of `formula` plus the overhead. `formula` takes three arguments: a list of the
+    regular init containers' requests, a list of the sidecars' requests, and the total of the app containers' requests.
     """
 
     def function(init_containers: list[dict[str, int]], containers: list[int], overhead: int) -> int:

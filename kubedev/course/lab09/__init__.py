@@ -1,4 +1,8 @@
-"""Lab 09: how the scheduler decides that a pod doesn't fit, and how to read the FailedScheduling message."""
+"""Lab 09: how the scheduler decides that a pod doesn't fit, and how to read the FailedScheduling message.
+
+"Fits" is the scheduler's check that a node has enough of each resource that a pod requests. The lab uses that name
+because the Go function does.
+"""
 
 from collections.abc import Collection
 from dataclasses import replace
@@ -171,7 +175,7 @@ def memory_in_use() -> Question:
 
 @lesson.add_question("more-requested-than-allocatable")
 def more_requested_than_allocatable() -> Question:
-    """Ask whether a shortage matters to a pod that doesn't request that resource."""
+    """Ask whether a pod that requests no GPUs fits on a node where more GPUs are requested than are allocatable."""
     pods = {"web": make_requests(2, 0, 0), "render": make_requests(2, 0, 1)}
     with start_cluster([pod_manifest("fine-tune", make_requests(4, 0, 4))], nodes=1) as cluster:
         cluster.set_health("d3", healthy=False)

@@ -1,6 +1,7 @@
 """Lab 15: ask for devices by their properties with Dynamic Resource Allocation (DRA).
 
 "Claim" is short for ResourceClaim, and "slice" for ResourceSlice. A switch is the PCIe switch that a GPU plugs into.
+`trainer` is the lab's example pod. It gets one GPU with at least 40Gi of memory through the claim `big-gpu`.
 """
 
 from functools import partial
@@ -44,7 +45,7 @@ def cover() -> Diagram:
     "selectors", memory=_MEMORY, model=Options("Model", {"Any": "", "T4": "T4", "A100": "A100"}, value="")
 )
 def selectors_explorer(memory: int, model: str) -> Diagram:
-    """Draw which devices match a claim for one GPU, in the idle cluster."""
+    """Draw which devices match a claim for one GPU, while all GPUs are free."""
     return draw_narrowing(trace_allocation(1, memory, model=model))
 
 

@@ -1,7 +1,8 @@
-"""The calls that the conformance checks make to a plugin.
+"""The calls that kubedev makes to a device plugin to test whether it behaves as the kubelet expects.
 
 The sequences of calls are written as generators, so they need no sockets, clock or threads. A generator yields a batch
-of calls. Its caller makes those calls concurrently and sends the results back into the generator.
+of calls. Its caller makes those calls concurrently and sends the results back into the generator. The checks in this
+package then examine the results.
 """
 
 from collections.abc import Callable, Generator, Iterable, Sequence
@@ -35,7 +36,7 @@ __all__ = [
 UNKNOWN_DEVICE_ID = "kubedev-never-listed"
 """A device ID that no plugin has."""
 CONCURRENT_CALLS = 8
-MAX_SINGLE_DEVICE_CALLS = 16  # At most this many devices are each allocated in a separate call.
+MAX_SINGLE_DEVICE_CALLS = 16  # The maximum number of devices to test one at a time.
 
 TIMEOUT_CODE = "DeadlineExceeded"
 """The status code of a call that timed out."""

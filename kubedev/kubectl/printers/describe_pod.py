@@ -32,7 +32,8 @@ VOLUME_FIELDS: dict[str, dict[str, tuple[str, object]]] = {
 def describe_pod(pod: Json, now: float, gates: Collection[str] = ()) -> Iterator[str]:
     """Yield the lines that describe a pod, except for the Events section.
 
-    The output differs between Kubernetes versions, so `gates` must be the cluster's `ClusterState.gates`.
+    The output differs between Kubernetes versions. `gates` names the features of the cluster's version, so pass
+    `ClusterState.gates`.
     """
     spec, status = pod["spec"], pod["status"]
     yield from _header(pod, now)

@@ -110,7 +110,7 @@ def _update_to(live: Any, new: Any) -> Update:
 def _with_metadata(live: Any, new: Any) -> Any:
     """Return the live object with the new manifest's labels and annotations merged in.
 
-    Any that were in the previous manifest but aren't in the new one are removed.
+    A label or annotation is removed if the previous manifest had it and the new one doesn't.
     """
     merged = {}
     for name in ("labels", "annotations"):
@@ -242,7 +242,8 @@ def _pod_problems(live: Pod, new: Pod) -> list[str]:
 def _immutable_part(pod: Pod, other: Pod) -> Json:
     """Return the part of a pod's spec that an update may not change.
 
-    `other` is the other version of the pod. A container's `imagePullPolicy` is compared only if either version sets it.
+    `other` is the version of the pod that the result will be compared with. A container's `imagePullPolicy` is left out
+    unless at least one of the two manifests sets it explicitly.
     """
     spec = pod_spec(pod)
     manifests = (*_manifest_containers(pod), *_manifest_containers(other))

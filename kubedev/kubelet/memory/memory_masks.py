@@ -3,7 +3,8 @@
 A mask is stored as the bits of an int, and a *hint* is a mask that can satisfy a request. All the memory types that
 a container requests (regular memory and huge pages) share the same hints. A mask becomes a hint if its nodes have
 enough of every type and it doesn't conflict with an existing *group*, which is a set of nodes that together supply
-another container's memory.
+another container's memory. Each node's `cells` field lists the nodes of its group, or only the node itself if it isn't
+in a group.
 
 Source: `pkg/kubelet/cm/memorymanager/policy_static.go: calculateHints, regenerateHints, findBestHint`.
 """
@@ -97,10 +98,12 @@ def calculate_hints(
 def _wide_hints(
     machine: MachineState, nodes: Sequence[int], requested: Mapping[str, int], reusable: Reusable
 ) -> tuple[TopologyHint, ...] | WideHints:
-    """Describe the hints of a machine that has too many NUMA nodes to list all masks.
+    """Return the hints for a machine that has too many NUMA nodes to list all masks.
 
-    A set of unused nodes is a hint if it has enough memory. A node or group that is already in use is checked
-    individually.
+    The result is usually a `WideHints`, which describes hints with a rule instead of a list. Here, the rule is that any
+    set of unused nodes is a hint if it has enough memory. The rule doesn't cover the nodes and groups that are already
+    in use, so each of those is checked separately and added if it qualifies. If no mask satisfies the rule, the result
+    is a plain tuple of the added hints.
     """
 
     def covers(field: str) -> tuple[Cover, ...]:
@@ -136,7 +139,7 @@ def _wide_hints(
 
 
 def _sums_by_mask(values: Sequence[int]) -> list[int]:
-    """Return the sum of the values in each of the 2^n masks, indexed by mask."""
+    """Return the sum of every subset of `values`, indexed by the subset's mask. [a, b] gives [0, a, b, a + b]."""
     sums = [0]
     for value in values:
         sums += [so_far + value for so_far in sums]
@@ -171,7 +174,9 @@ def conflicts_with_groups(machine: MachineState, mask: int) -> bool:
 def regenerate_hints(
     blocks: Sequence[Block], requested: Mapping[str, int]
 ) -> Mapping[str, tuple[TopologyHint, ...]] | None:
-    """Return hints that match a container's existing blocks, or None if the blocks don't match the request.
+    """Return the hints for a container that already has memory, or None if that memory doesn't match the request.
+
+    Each of `blocks` is the memory of one type that the container was given, and the NUMA nodes that it came from.
 
     Source: `policy_static.go: regenerateHints`.
     """

@@ -22,9 +22,10 @@ __all__ = [
     "superset_sums",
 ]
 
-# Listing 2^16 - 1 masks per resource takes about a second, so with more nodes we search instead (merge_by_search.py).
-# Kubernetes has no such cutoff. With 34 nodes and max-allowable-numa-nodes set to 34, the kubelet starts, but its
-# first admission never finishes.
+# With 16 nodes, each resource has 2^16 - 1 masks, and listing them takes about a second. With more nodes, kubedev
+# searches for the best mask without listing them (see merge_by_search.py). Kubernetes always lists them. So on a
+# machine with 34 nodes, a real kubelet starts if max-allowable-numa-nodes is 34, but it never finishes admitting its
+# first pod.
 MAX_NUMA_NODES = 16
 
 
@@ -54,7 +55,10 @@ def nodes_of(mask: int) -> tuple[int, ...]:
 
 
 def mask_text(mask: int | None) -> str:
-    """Format a mask in binary with an even number of digits and node 0 on the right. None becomes `any`."""
+    """Format a mask in binary, with node 0 on the right. None becomes `any`.
+
+    The result is padded to an even number of digits. For example, the mask of nodes 0 and 2 is `0101`.
+    """
     if mask is None:
         return "any"
     digits = max(2, mask.bit_length() + mask.bit_length() % 2)
@@ -73,7 +77,8 @@ def iterate_bit_masks(nodes: Sequence[int]) -> Iterator[int]:
 def numbered_masks(nodes: Sequence[int]) -> list[int]:
     """Return every mask of the nodes, from the empty one to the full one.
 
-    Bit p of a mask's index stands for `nodes[p]`, so the indexes have no gaps even if the node IDs do.
+    The mask at index i contains `nodes[p]` if bit p of i is set. For example, the nodes [0, 2] give the list
+    [0b000, 0b001, 0b100, 0b101]. So n nodes always give 2^n entries, even if their IDs aren't consecutive.
     """
     masks = [0]
     for bit in _bits(nodes):

@@ -1,15 +1,21 @@
-"""The hint merge for machines with too many NUMA nodes to list all masks. It finds the same winner by searching.
+"""Merge topology hints on a machine that has too many NUMA nodes to list all of their combinations.
 
-A *mask* is a set of NUMA nodes. A resource's hints consist of explicitly listed masks and a *family* of masks
-described by a rule, such as "has at least 4 GPUs" (see `WideHints`). If you add nodes to a mask in the family, the
-result is still in the family, as long as the rule may use those nodes. That makes a search possible:
+A *mask* is a set of NUMA nodes, and a *hint* is a mask that can satisfy a container's request for one resource. To
+*merge* hints, the Topology Manager takes one hint from each resource and intersects their masks. Kubernetes tries every
+combination and keeps the best result (`policy.go: HintMerger.Merge`). This module has no counterpart in Kubernetes. It
+finds the same result by searching.
+
+Here, a resource's hints come in two forms. Some are listed explicitly. The others are a *family* of masks that is
+described by a rule, such as "has at least 4 GPUs" (see `WideHints`). Each family is limited to a certain set of nodes.
+If you add more nodes from that set to a mask in the family, the result is still in the family.
+
+The search handles two cases:
 
 - A preferred result is a single mask that is a preferred hint for every resource.
-- Any other result is the intersection of one mask from each resource, so each node that it lacks must be dropped
-  by at least one resource. Adding nodes to such a result gives another valid result. The winner therefore has as
-  many nodes as the most demanding resource needs, unless the listed hints rule that out or no result is that small.
-
-Kubernetes has no counterpart to this module, because it tries all permutations (`policy.go: HintMerger.Merge`).
+- Any other result is the intersection of one mask from each resource. So if a node isn't in the result, at least one
+  of those masks must leave it out. Adding nodes to such a result gives another valid result. The best result therefore
+  normally has the *target size*, which is the number of nodes that the most demanding resource needs. Its size differs
+  only if the listed hints don't allow the target size, or if no result is that small.
 """
 
 from collections.abc import Iterator, Sequence
@@ -35,7 +41,7 @@ class SplitHints:
 
     @classmethod
     def of(cls, hints: "tuple[TopologyHint, ...] | WideHints") -> "SplitHints":
-        """Split the hints that a provider returned."""
+        """Split one resource's hints, as returned by a hint provider such as the CPU Manager."""
         if isinstance(hints, WideHints):
             return cls(tuple(map(hints.hint, hints.also)), hints)
         return cls(hints)
@@ -81,7 +87,11 @@ class WideMerge:
             yield from self._preferred_by_all(families)
 
     def _preferred_by_all(self, families: Sequence[WideHints]) -> Iterator[SearchResult]:
-        """Yield the best mask that every family prefers, because of either its size or its number of sockets."""
+        """Yield the best mask that every family prefers.
+
+        A family prefers a mask that has its minimum number of nodes. With the align-by-socket option, it also prefers a
+        mask that spans the wanted number of CPU sockets.
+        """
         nodes = self.all_nodes
         for family in families:
             nodes &= family.within

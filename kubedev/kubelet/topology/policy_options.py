@@ -113,9 +113,10 @@ class StaticPolicyOptions:
         full_pcpus_only: Assign only whole physical cores, and reject the pod if that isn't possible.
         distribute_cpus_across_numa: If one NUMA node isn't enough, take the same number of CPUs from each of several.
         align_by_socket: Treat all the NUMA nodes of a socket as one.
-        distribute_cpus_across_cores: Take threads from different cores.
+        distribute_cpus_across_cores: Spread a container's CPUs (hardware threads) over different physical cores.
         strict_cpu_reservation: Keep the reserved CPUs out of the shared pool.
-        prefer_align_cpus_by_uncorecache: Take whole last-level caches first.
+        prefer_align_cpus_by_uncorecache: Prefer CPUs that share a last-level cache, and take all the CPUs of a cache
+            where possible.
     """
 
     full_pcpus_only: bool = False
@@ -153,7 +154,8 @@ _STATIC_OPTION_STAGES: Mapping[str, Stage] = {
     "prefer-align-cpus-by-uncorecache": "Alpha",
 }
 
-# Options that later Kubernetes versions promoted, as (the version's feature flag, option, new stage).
+# Later Kubernetes versions promoted these options to a new stage. Each entry is (gate, option, new stage). The gate is
+# kubedev's own name for the promotion, and it is on in the versions that include it (see `api.versions`).
 _PROMOTIONS: tuple[tuple[str, str, Stage], ...] = (
     (FULL_CORES_OPTION_STABLE, "full-pcpus-only", "stable"),
     (NUMA_SPREAD_OPTION_BETA, "distribute-cpus-across-numa", "Beta"),

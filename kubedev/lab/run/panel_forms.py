@@ -1,4 +1,8 @@
-"""The forms in the diagram that `Cluster.show` returns, and the notes that appear after a form is submitted."""
+"""The forms in the diagram that `Cluster.show` returns, and the notes that appear after a form is submitted.
+
+An *action* is the message that the diagram sends to Python when the user presses a button or submits a form, such as
+`{"do": "start_plugin", "resource": "nvidia.com/gpu"}`.
+"""
 
 from collections.abc import Mapping
 from typing import Any
@@ -62,7 +66,7 @@ def note_on_manifest(cluster: PanelState, result: object) -> str:
 
 
 def note_on_plugin(cluster: PanelState, action: Mapping[str, Any]) -> str:
-    """Return the reason why the kubelet rejected the plugin that an action started, or an empty string."""
+    """If `action` started a plugin and the kubelet rejected it, return the reason. Otherwise, return ""."""
     plugins = cluster.state.plugins.values() if action.get("do") == "start_plugin" else ()
     errors = (p.error for p in plugins if p.phase == "refused" and p.resource == action.get("resource"))
     return next((ui_text("panel.refused", error=error) for error in errors), "")

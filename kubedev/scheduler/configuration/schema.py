@@ -69,8 +69,8 @@ TYPES = {
 }
 """Each struct's fields, as `name:type` pairs. `[]` marks a list, and `any` accepts every value.
 
-Serialization omits empty fields, with two exceptions. A type that ends with `!` is always written, and one that
-starts with `*` (a pointer) is written whenever it is set.
+Serialization omits empty fields, with two exceptions. A field is always written if its type ends with `!`. If its type
+starts with `*`, the field is a pointer, and it is written whenever it is set, even to an empty value.
 """
 
 

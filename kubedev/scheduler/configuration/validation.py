@@ -1,4 +1,4 @@
-"""Validate a configuration, reporting the same errors as kube-scheduler in the same order.
+"""Validate a KubeSchedulerConfiguration, and report the same errors as kube-scheduler, in the same order.
 
 Go source: `pkg/scheduler/apis/config/validation/validation.go` and `k8s.io/component-base/config/validation`.
 """
@@ -115,7 +115,11 @@ def validate_profile(path: str, profile: Values) -> Iterator[Any]:
 
 
 def removed_plugin_error(path: str, name: str) -> Any:
-    """Return the error for a removed plugin. Like Go, it mistakenly names the core API's version, "v1"."""
+    """Return the error for a plugin that has been removed from Kubernetes.
+
+    The message says `in version "v1"`, which is the version of the core API and not of the scheduler's configuration.
+    That is a mistake in kube-scheduler, and kubedev reproduces it.
+    """
     return invalid(
         path, name, f'was invalid in version "v1" (KubeSchedulerConfiguration is version "{VERSION}")'
     )

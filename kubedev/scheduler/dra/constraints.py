@@ -12,7 +12,8 @@ __all__ = ["MatchAttribute", "lookup_attribute"]
 class MatchAttribute:
     """Requires a claim's devices to have the same value for an attribute. Devices that lack it are never allowed.
 
-    The search adds and removes devices as it goes, and `value` is the value that those devices share.
+    While the allocator searches for devices, it calls `add` for each device that it tries, and `remove` when it
+    backtracks. `value` is the attribute value of the devices that have been added so far.
     """
 
     def __init__(self, constraint: DeviceConstraint) -> None:

@@ -1,7 +1,10 @@
 """The DynamicResources plugin, which allows a pod only on nodes where its ResourceClaims can be used or allocated.
 
 The plugin is part of dynamic resource allocation (DRA). It needs the DynamicResourceAllocation feature gate, which is
-on by default since v1.34. The scheduler replaces the plugin's `claims` whenever its cache changes.
+on by default since v1.34.
+
+The plugin's `claims` field holds the scheduler's cached ResourceClaims, DeviceClasses and ResourceSlices. The plugin is
+immutable, so whenever that cache changes, the scheduler makes a copy of the plugin with the new value.
 
 Go: `pkg/scheduler/framework/plugins/dynamicresources/dynamicresources.go`.
 """
@@ -158,9 +161,10 @@ class DynamicResources:
         return SUCCESS
 
     def post_filter(self, cycle: FailedCycle) -> PostFilterResult:
-        """Deallocate a claim if no other pod uses it and a node was filtered out because it can't reach its devices.
+        """Deallocate one of the pod's claims, so that the next attempt can get devices on another node.
 
-        If there are several such claims, Kubernetes picks any of them, and we pick the first. Go: `PostFilter`.
+        A claim qualifies if a node was filtered out because the claim's devices aren't available there, and no other
+        pod uses the claim. If several qualify, Kubernetes picks any of them, and we pick the first. Go: `PostFilter`.
         """
         needs_claims = (
             DRA_POST_FILTER_NEEDS_CLAIMS in self.gates and DRA_POST_FILTER_FOR_ALL_PODS not in self.gates

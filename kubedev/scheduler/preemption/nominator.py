@@ -21,16 +21,22 @@ class Nominator:
     nominations: Mapping[str, tuple[Pod, str]] = field(default_factory=dict)
 
     def add(self, pod: Pod, node_name: str | None = None) -> "Nominator":
-        """Nominate the pod to a node. If `node_name` is None, use the pod's status. If it is "", remove the nomination.
+        """Nominate the pod to a node.
 
-        Go: `nominator.addNominatedPodUnlocked`. Unlike this method, it stores "" as if it were a node's name.
+        If `node_name` is None, use the pod's `status.nominatedNodeName`. If the name is "", remove the pod's
+        nomination.
+
+        Go: `nominator.addNominatedPodUnlocked`. The Go function differs in that it stores "" like any other node name.
         """
         node = pod.nominated_node_name if node_name is None else node_name
         rest = self.delete(pod.uid)
         return Nominator({**rest.nominations, pod.uid: (pod, node)}) if node else rest
 
     def update(self, old: Pod, new: Pod) -> "Nominator":
-        """Update a pending pod. If neither version's status has a nominated node, keep the nomination in memory.
+        """Replace a pending pod with its new version.
+
+        If neither `old` nor `new` has `status.nominatedNodeName` set, the pod keeps the nomination that is stored here.
+        Otherwise, the nomination comes from the status of `new`.
 
         Go: `nominator.UpdateNominatedPod`.
         """

@@ -1,7 +1,10 @@
-"""The results of a vectorized scheduling cycle.
+"""The results of a vectorized scheduling cycle, which checks all nodes at once by using NumPy arrays.
 
-The details for each node are computed on demand by the *reference implementation*, which is the node-by-node code
-in `scheduler.filtering` and `scheduler.scoring`. A *row* is a node's index in the `Table`.
+Such a cycle doesn't produce a detailed result for each node. If a caller asks for those details, they are computed by
+the *reference implementation*, which is the node-by-node code in `scheduler.filtering` and `scheduler.scoring`.
+
+The arrays are the columns of a table that has one *row* for each node (see `vectorized.table`). So a node is
+identified by its row number.
 """
 
 from collections import Counter
@@ -24,10 +27,11 @@ __all__ = ["FilteredRows", "LazyNodeToStatus", "LazyScores", "lazy_scores", "laz
 
 @dataclass(frozen=True, slots=True)
 class FilteredRows:
-    """The filter results for all rows.
+    """The filter results for all nodes.
 
-    - `feasible` has the rows that fit, in the order in which they were found.
-    - `rejected` is 0 for a row that passed or wasn't checked. A value of n means that its status is `statuses[n - 1]`.
+    - `feasible` has the row numbers of the nodes that the pod fits on, in the order in which they were found.
+    - `rejected` has one number for each row. The number is 0 if the node passed or wasn't checked. Otherwise it is some
+      n > 0, and the node was rejected with the status `statuses[n - 1]`.
     - `statuses` lists the distinct rejection statuses.
     """
 
@@ -57,7 +61,7 @@ class LazyNodeToStatus(LazyValue, NodeToStatus):
         return [status for status, count in self.statuses if count]
 
     def reasons(self, num_all_nodes: int) -> Mapping[str, int]:
-        """Count the nodes for each reason."""
+        """Return how many nodes were rejected for each reason, such as `{"Insufficient cpu": 3}`."""
         counts: Counter[str] = Counter()
         for status, count in self.statuses:
             for reason in status.reasons if count else ():

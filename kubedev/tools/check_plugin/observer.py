@@ -146,10 +146,11 @@ class PluginObserver:
     def _wait(
         self, until: Callable[[], bool], seconds: float, restart: bool = False, poll: float = 1.0
     ) -> WaitResult:
-        """Handle events until `until()` is true or `seconds` have passed. The result says which, and after how long.
+        """Handle events until `until()` is true or `seconds` have passed.
 
-        If `restart` is true, a plugin that exits is started again, as it would be in a DaemonSet. `until` is called
-        after each event, and at least every `poll` seconds.
+        The result says whether `until()` became true, and how long the wait took. `until` is called after each event,
+        and at least every `poll` seconds. If `restart` is true, a plugin that exits is started again, as it would be in
+        a DaemonSet.
         """
         began = time.monotonic()
         restarts = 0
@@ -254,7 +255,11 @@ class PluginObserver:
         self._kubelet.watch_devices(event.client, self._stream_count)
 
     def _is_reaction_to(self, end: StreamEnd) -> bool:
-        """Return whether the plugin is registering because this stream ended, and not because of a later stage."""
+        """Return whether a registration that arrives now counts as the plugin's reaction to the end of this stream.
+
+        It doesn't count if the test has since moved on to a stage that could make the plugin register anyway, such as a
+        kubelet restart.
+        """
         stages_without_restarts = ("start", "calls", *INVALID_ALLOCATE_LABELS)
         return end.stage == self._stage or (
             end.stage in stages_without_restarts and self._stage in stages_without_restarts

@@ -40,7 +40,7 @@ from kubedev.wire.socket_dir import KUBELET_SOCKET, is_listening, is_socket
 __all__ = ["ISOLATE_HINT", "PluginCheck"]
 
 ISOLATE_HINT = "Add --isolate to give the plugin a private directory at that path."
-CALLS_PER_BATCH = 50  # The memory check pauses to handle events after every batch of calls.
+CALLS_PER_BATCH = 50  # `_measure_memory` pauses to handle events after this many calls.
 CONNECTION_LOST_CODES = ("Unavailable", "Canceled")
 NOT_CONNECTED = RpcError("Unavailable", "the plugin is not connected")
 
@@ -305,7 +305,7 @@ class PluginCheck(HealthStage):
         self._handle_events(0)
 
     def _wait_for_registration(self, seconds: float) -> WaitResult:
-        """Wait until the plugin has registered and sent a list. Restart it if it has exited."""
+        """Wait until the plugin has registered and sent a device list. Restart the plugin if it has exited."""
         streams_before = self._stream_count
         waited = self._wait(lambda: self._stream_count > streams_before, seconds, restart=True)
         if waited.reacted:
@@ -325,8 +325,8 @@ class PluginCheck(HealthStage):
     def _make_calls(self, batches: CallGenerator) -> None:
         """Make each batch of calls that the generator yields, and send the responses back to it.
 
-        Stop if the connection is lost, unless an invalid request caused that. If an invalid request crashes the
-        plugin, it is restarted for the next batch.
+        Stop if the connection is lost during a valid request. Continue if it is lost during a deliberately invalid
+        request. If such a request crashes the plugin, the plugin is restarted for the next batch.
         """
         with suppress(StopIteration):
             batch = next(batches)
@@ -381,7 +381,11 @@ class PluginCheck(HealthStage):
         return tuple(results[number] for number in sorted(results))
 
     def _plugin_sockets(self) -> list[str]:
-        """Return the names of the plugin's sockets in the socket directory and in plugins_registry."""
+        """Return the names of the plugin's sockets in the socket directory and in plugins_registry.
+
+        plugins_registry is a directory that the kubelet watches. A plugin can register by creating a socket there,
+        instead of calling Register.
+        """
         return [
             name
             for directory in filter(os.path.isdir, (self._directories.sockets, self._directories.registry))

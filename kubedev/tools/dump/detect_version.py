@@ -1,4 +1,8 @@
-"""Work out which Kubernetes version a cluster runs, so that kubedev can use that version's scheduling rules."""
+"""Work out which Kubernetes version a cluster runs, so that kubedev can use that version's scheduling rules.
+
+The evidence comes mostly from a *dump*, which is the saved output of `kubectl get` for the cluster. A *modeled* version
+is one that kubedev can simulate (see `api.versions`). For any other version, kubedev uses the closest modeled one.
+"""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -27,7 +31,7 @@ VERSION_SOURCES = {
     "api-versions": f"the version of its {DRA_GROUP} objects",
     "kubelets": "its newest kubelet",
 }
-"""Where a version can be detected, and how the report refers to each source."""
+"""The places where kubedev can find a cluster's version, each with the phrase that describes it in the report."""
 
 
 @dataclass(frozen=True, slots=True)

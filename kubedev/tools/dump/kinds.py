@@ -1,4 +1,4 @@
-"""The kinds of objects that `why` and `place` read, and the result of asking kubectl for one kind."""
+"""The kinds of objects that `kubedev why` and `kubedev place` read, and the result of asking kubectl for one kind."""
 
 from typing import NamedTuple
 
@@ -14,7 +14,8 @@ class KubectlResult(NamedTuple):
         data: The JSON that kubectl printed.
         problem: Why the list is incomplete, such as "forbidden". It is empty if the list is complete.
         namespace: If there was a problem, the one namespace that could still be listed, if any.
-        served: False if the cluster doesn't have this kind at all. Only the DRA kinds are optional.
+        served: False if the cluster doesn't have this kind at all. That can only happen for the kinds of Dynamic
+            Resource Allocation (DRA), which is optional.
     """
 
     data: bytes = b""

@@ -1,6 +1,7 @@
-"""The browser-only version of the labs: JupyterLite, with Pyodide as its Python.
+"""Build the version of the labs that runs entirely in a browser.
 
-A browser has no sockets or processes, so clusters simulate their plugins and containers in memory there.
+It uses JupyterLite, which is JupyterLab without a server, and Pyodide, which is Python compiled to WebAssembly. A
+browser has no sockets or processes, so clusters simulate their plugins and containers in memory there.
 """
 
 import json
@@ -52,7 +53,8 @@ EXTENSIONS = (
 class BrowserLab:
     """Builds the browser-only version, and keeps its intermediate files in the folder `scratch`.
 
-    The constructor only sets up Pyodide, so a wrong `pyodide` folder raises NotPyodideError before any slow work.
+    The constructor only sets up Pyodide, and `build` does the slow work. So if the folder `pyodide` doesn't contain
+    Pyodide, the constructor raises NotPyodideError right away.
     """
 
     def __init__(self, scratch: Path, pyodide: Path | None) -> None:
@@ -71,7 +73,8 @@ class BrowserLab:
         write_lock(self._pyodide_dir, wheels)
         if self._bundles_pyodide and node:
             precompile(self._pyodide_dir, wheels, node)
-        # A hidden file normally marks a student copy. Web hosts often skip those, so use an environment variable.
+        # kubedev normally recognizes the students' copy of the labs by a hidden file. Web hosts often don't serve
+        # hidden files, so set an environment variable instead.
         kernel = kernel_settings(
             wheels, python, own=self._bundles_pyodide, variables={STUDENT_VARIABLE: "1"} if student else {}
         )

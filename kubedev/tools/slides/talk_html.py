@@ -1,4 +1,7 @@
-"""Write the slides that `talk.py` plans as one HTML page. `reveal/talk.js` shrinks whatever doesn't fit on a slide."""
+"""Render the slides of a talk as a single HTML page.
+
+`talk.py` decides what goes on each slide. In the browser, `reveal/talk.js` shrinks whatever doesn't fit on a slide.
+"""
 
 from collections.abc import Sequence
 from html import escape

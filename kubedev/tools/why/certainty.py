@@ -1,7 +1,8 @@
-"""Decide whether kubedev can be sure of its results, and collect the caveats that `why` and `place` print.
+"""Decide whether `kubedev why` and `kubedev place` can be sure of their results, and collect the caveats to print.
 
-A verdict is kubedev's prediction for one pod. A doubt is a sentence that says why a verdict might be wrong, for
-example because the dump lacks a kind of object or the pod uses a feature that kubedev doesn't model.
+Both commands work from a *dump*, which is the saved output of `kubectl get` for a real cluster. A *verdict* is
+kubedev's prediction for one pod. A *doubt* is a sentence that says why a verdict might be wrong, for example because
+the dump lacks a kind of object or the pod uses a feature that kubedev doesn't model.
 """
 
 import re
@@ -78,8 +79,8 @@ def collect_caveats(
 ) -> Caveats:
     """Collect the caveats for these verdicts, by looking for input that is missing or that kubedev doesn't model.
 
-    `known_doubts` are doubts that the caller has already found. In the result, they come right after any sentences
-    about verdicts that the real scheduler contradicts.
+    The doubts in the result start with the pods that the real scheduler couldn't schedule although kubedev finds room
+    for them. Next come `known_doubts`, which the caller has already found, and then all other doubts.
     """
     inventory = Inventory(dump, view.kubectl_results)
     missing: list[str] = []
@@ -175,7 +176,7 @@ def describe_scheduler_bypass(verdicts: Sequence[Verdict]) -> Iterator[str]:
 
 
 def describe_other_schedulers(view: SchedulerView, verdicts: Sequence[Verdict]) -> Iterator[str]:
-    """Yield a doubt for each `schedulerName` that the pods use and that kubedev has no profile for."""
+    """Yield a doubt for each scheduler that a pod names in `schedulerName` but that kubedev doesn't simulate."""
     for name, pod in {one.pod.scheduler_name: one.pod for one in verdicts}.items():
         if not view.state.queue.handles(name):
             yield (
@@ -185,7 +186,7 @@ def describe_other_schedulers(view: SchedulerView, verdicts: Sequence[Verdict]) 
 
 
 def describe_extenders(dump: Dump, verdicts: Sequence[Verdict]) -> Iterator[tuple[str, bool]]:
-    """Yield a sentence for each extender that the scheduler would call, and whether it could change a verdict.
+    """Yield `(sentence, can_change_verdict)` for each extender that the scheduler would call for these pods.
 
     An extender is a webhook that filters or scores nodes. It can only rule out more nodes, so it can't help a pod
     that doesn't fit. Go: `IsInterested`.

@@ -1,6 +1,7 @@
 """Find the fields, labels, and annotations that kubedev doesn't model and that could change whether a pod fits.
 
-Each `_check` function yields pairs of an object's name and a clause that describes the problem.
+Each `_check` function yields `(name, problem)` pairs, where `name` identifies an object such as a pod or a node. In the
+report, each pair becomes the sentence "In NAME, PROBLEM."
 """
 
 from collections.abc import Iterator, Sequence
@@ -27,7 +28,10 @@ NAMESPACE_ANNOTATIONS = (
 )
 """Namespace annotations that tell optional admission plugins to change or reject new pods."""
 MAX_NODES = 100
-"""How many nodes to check when a pod fits nowhere. If the cluster is newer than kubedev's rules, all are checked."""
+"""How many nodes to check when a pod fits nowhere.
+
+This limit doesn't apply if the cluster runs a newer Kubernetes version than any that kubedev models.
+"""
 
 Prediction = tuple[Pod, str]
 """A pod, and the node that it would get. The node is empty if the pod doesn't fit."""
@@ -72,7 +76,7 @@ def _check_pods(
 
 
 def _check_storage_drivers(dump: Dump, node: str) -> Iterator[tuple[str, str]]:
-    """Check for CSI drivers that aren't installed on this node and that keep pods off nodes without the driver."""
+    """Check for CSI drivers that are missing from this node and that set `preventPodSchedulingIfMissing`."""
     csi_node = dump.objects.get("CSINode", {}).get(f"/{node}")
     installed = {name for name, _ in csi_node.drivers} if csi_node else set()
     for driver in dump.of("CSIDriver"):

@@ -1,4 +1,4 @@
-"""Extract the data for the diagram of `Cluster.show` from a cluster's state."""
+"""Read a cluster's state, and extract the data that `Cluster.show` displays in its diagram."""
 
 from collections import defaultdict
 from collections.abc import Iterable

@@ -1,4 +1,7 @@
-"""The gRPC transport, which uses Unix sockets in one directory, as a real kubelet does."""
+"""The gRPC transport, which connects a simulated kubelet to its device plugins.
+
+Like a real kubelet, it uses Unix sockets that are all in one directory.
+"""
 
 import os
 
@@ -15,6 +18,7 @@ class GrpcTransport:
     """A kubelet's gRPC transport in a socket directory.
 
     `pod_resources` is the path of the PodResources socket. By default, it is in a subdirectory of `directory`.
+    `threaded` is true because callbacks run on the transport's own threads, so they are allowed to block.
     """
 
     threaded = True

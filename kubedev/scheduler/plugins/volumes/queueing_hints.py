@@ -1,8 +1,8 @@
-"""The events and queueing hints of the volume plugins.
+"""The events and queueing hints of the scheduler's volume plugins.
 
 Each `after_...` function is a *queueing hint*, which decides whether an event might make a rejected pod
-schedulable. `pod` is the rejected pod, and `old` and `new` are the changed object before and after the event. Each
-hint's docstring names its plugins in parentheses.
+schedulable. `pod` is the rejected pod, and `old` and `new` are the changed object before and after the event. The
+names in parentheses at the end of each docstring are the plugins that use the function.
 
 Go source: the plugins' `EventsToRegister` and `isSchedulableAfter...` methods.
 """
@@ -93,7 +93,10 @@ def after_class_change(pod: Pod, old: StorageClass | None, new: StorageClass) ->
 
 
 def after_csi_node_change(pod: Pod, old: CSINode | None, new: CSINode) -> Hint:
-    """Requeue the pod if the CSINode is new, or if its list of plugins migrated to CSI changed (VolumeBinding)."""
+    """Requeue the pod if the CSINode is new, or if its migrated-plugins annotation changed (VolumeBinding).
+
+    That annotation lists the built-in volume plugins that CSI drivers have replaced on the node.
+    """
     if old is None or old.annotations.get(MIGRATED_PLUGINS, "") != new.annotations.get(MIGRATED_PLUGINS, ""):
         return Hint(True, f"{new.name} is new, or its migrated plugins changed")
     return Hint(False, f"the migrated plugins of {new.name} didn't change")

@@ -25,9 +25,11 @@ REPLACE_INSTRUCTIONS = "Recreate the pod with {} in both its requests and its li
 def propose_other_resources(
     view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
 ) -> Iterator[ProposedChange]:
-    """Propose replacing or removing the request for each extended resource that some nodes have too little of.
+    """Propose ways for the pod to do without the extended resources that are in short supply.
 
-    The replacement is never a resource that the pod already requests.
+    `groups` holds the nodes that were filtered out, grouped by the reason. For each extended resource that those nodes
+    were short of, a proposal either removes the pod's request or replaces it with a request for another resource. The
+    replacement is never a resource that the pod already requests.
     """
     requests = compute_pod_resource_request(pod).scalar_resources
     insufficient = {cause.resource for group in groups for cause in group.causes} & set(requests)

@@ -1,4 +1,4 @@
-"""`Timeline`, which shows the history of a resource on a node as a diagram or a chart."""
+"""`Timeline`, which shows how a node's devices of one resource, such as `nvidia.com/gpu`, changed over time."""
 
 from typing import TYPE_CHECKING
 
