@@ -11,7 +11,7 @@ from kubedev.kubectl.command_line import Arguments, describe_flags, parse_flags,
 from kubedev.kubectl.errors import KubectlError
 from kubedev.kubectl.verbs import apply, containers, delete, edit, read
 
-__all__ = ["COMMANDS", "Output", "run"]
+__all__ = ["COMMANDS", "Output", "can_change_cluster", "run"]
 
 
 class Output(str):
@@ -102,6 +102,11 @@ def run(cluster: Cluster, command: str | Sequence[str], stdin: str = "") -> Outp
     except ClusterError as error:
         raise KubectlError(f"error: {error}") from None
     return Output(escape_control_chars(output).removesuffix("\n"))
+
+
+def can_change_cluster(command: str) -> bool:
+    """Return whether a command line has a verb that changes objects, such as `delete`."""
+    return _take_verb(split_words(command)) in ("apply", "delete", "label", "taint", "cordon", "uncordon")
 
 
 def _take_verb(words: list[str]) -> str:

@@ -167,9 +167,12 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         Raises:
             KubectlError: If the command fails. The error contains kubectl's message.
         """
-        from kubedev.kubectl import run
+        from kubedev.kubectl.commands import can_change_cluster, run
 
-        return run(self, command, stdin)
+        if not isinstance(command, str) or not can_change_cluster(command):
+            return run(self, command, stdin)
+        with self._as_one_action({"do": "kubectl", "command": command} | ({"stdin": stdin} if stdin else {})):
+            return run(self, command, stdin)
 
     @action
     def apply(self, manifest: str | Path, source: str = "", rename: bool = False) -> Manifests:
@@ -386,5 +389,6 @@ for _method in (
     Cluster.seek,
     Cluster.back,
     Cluster.forward,
+    Cluster.kubectl,  # It records itself, but only if it changed something.
 ):
     register_unrecorded(_method)

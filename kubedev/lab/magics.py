@@ -1,12 +1,13 @@
 """The `%kubectl` and `%%kubectl` magics, which `%load_ext kubedev` adds to a notebook."""
 
+import shlex
 import sys
 from collections.abc import Callable, Mapping
 from typing import Any
 
 from IPython.core.magic import no_var_expand
 
-from kubedev.kubectl import KubectlError, run
+from kubedev.kubectl import KubectlError
 from kubedev.kubectl.command_line import split_words, take_context
 from kubedev.lab.cluster import Cluster
 from kubedev.views.texts import ui_text
@@ -39,7 +40,7 @@ def load(ipython: Any) -> None:
             context, words = take_context(split_words(line))
             cluster = _find_cluster(ipython.user_ns, context)
             _warn_if_rewound(cluster, context or DEFAULT_CONTEXT)
-            output: str = run(cluster, words, cell or "")
+            output = cluster.kubectl(shlex.join(words), cell or "")
         except KubectlError as error:  # Don't raise, because labs run failing commands on purpose.
             if error.output:
                 print(error.output.removesuffix("\n"), flush=True)

@@ -126,7 +126,7 @@ def format_as_code(action: Action, variable: str = "lab") -> str:
     for name, value in action.items():
         if name == "do":
             continue
-        text = f'"""\\\n{value}"""' if isinstance(value, str) and "\n" in value else _format_argument(value)
+        text = _format_argument(value)
         parts.append(text if names and name == names[0] else f"{name}={text}")
     return f"{variable}.{action['do']}({', '.join(parts)})"
 
@@ -134,4 +134,8 @@ def format_as_code(action: Action, variable: str = "lab") -> str:
 def _format_argument(value: Any) -> str:
     if isinstance(value, float) and value.is_integer():
         value = int(value)
-    return f'"{value}"' if isinstance(value, str) and '"' not in value else repr(value)
+    if not isinstance(value, str) or "\\" in value or not value.replace("\n", "").isprintable():
+        return repr(value)
+    if "\n" in value:
+        return repr(value) if '"""' in value or value.endswith('"') else f'"""\\\n{value}"""'
+    return repr(value) if '"' in value else f'"{value}"'

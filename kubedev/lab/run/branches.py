@@ -12,7 +12,8 @@ continues alongside it. `back_to_live` discards the fork, and `go_live` makes it
 """
 
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 from weakref import WeakKeyDictionary
@@ -340,9 +341,18 @@ class Branches:
         simulation, step = before
         earlier = self._actions.get(simulation, ())
         if self.simulation is not simulation:
-            earlier = tuple(recorded for recorded in earlier if recorded.step <= step)
+            earlier = tuple(recorded for recorded in earlier if recorded.step < step)
         self._actions[self.simulation] = (*earlier, RecordedAction(step, action))[-MAX_ACTIONS:]
         self._notify_listeners()  # Listeners that ran during the action haven't seen it recorded yet.
+
+    @contextmanager
+    def _as_one_action(self, action: Action) -> Iterator[None]:
+        """If the block changes the cluster, record this action instead of the ones that the block performs."""
+        before, earlier = self._begin_action(), self.actions
+        yield
+        if self._begin_action() != before:
+            self._actions[before[0]] = earlier
+            self._record_action(action, before)
 
     def _start(self) -> Simulation:
         self._world = self._make_world()
