@@ -84,7 +84,8 @@ def _missing_package_message(command: str, name: str | None) -> str:
     if name == "grpc":
         return (
             f"kubedev {command} needs gRPC, which isn't installed. Run `pip install grpcio`. "
-            "gRPC isn't available in a browser, but the labs' in-memory transport works without it."
+            "You can't install gRPC in a browser, but you can still run the labs there, "
+            "because their in-memory transport works without it."
         )
     return f"kubedev {command} needs the package {name}. To install it, run `pip install .` in a copy of kubedev."
 

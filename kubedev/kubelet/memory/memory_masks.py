@@ -153,8 +153,8 @@ def check_types(machine: MachineState, requested: Mapping[str, int]) -> None:
             if resource not in state.memory_map:
                 known = ", ".join(sorted(state.memory_map))
                 raise MemoryManagerError(
-                    f"NUMA node {node} has no {resource}, so a real kubelet would panic. Request a type that it has "
-                    f"({known}), or give every NUMA node pages of that size"
+                    f"NUMA node {node} has no {resource}, so a real kubelet would panic. Request only the memory "
+                    f"types that this node has ({known}), or configure {resource} on every NUMA node"
                 )
 
 
