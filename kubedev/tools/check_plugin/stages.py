@@ -256,12 +256,12 @@ class PluginCheck(HealthStage):
         ids = [device.id for device in self._healthy_devices()]
         for call_count in range(1, self._limits.allocations + 1):
             client = self._client
-            ask = self._allocate_call("many", ids[call_count % len(ids)])
-            answer = client.call(ask.call) if client else NOT_CONNECTED
+            planned = self._allocate_call("many", ids[call_count % len(ids)])
+            answer = client.call(planned.call) if client else NOT_CONNECTED
             if isinstance(answer, RpcError):
                 self._handle_events(0.2)
                 if self._client is client and not self._has_exited():
-                    self._record(asked=CallResult("many", ask.call, answer))
+                    self._record(asked=CallResult("many", planned.call, answer))
                 return
             self._check_utf8("Allocate", answer)
             if call_count % CALLS_PER_BATCH == 0:
@@ -394,6 +394,6 @@ class PluginCheck(HealthStage):
         ]
 
 
-def _lost_connection(asked: CallResult) -> bool:
+def _lost_connection(result: CallResult) -> bool:
     """Return whether a call failed because the connection was lost."""
-    return isinstance(asked.answer, RpcError) and asked.answer.code in CONNECTION_LOST_CODES
+    return isinstance(result.answer, RpcError) and result.answer.code in CONNECTION_LOST_CODES

@@ -101,10 +101,10 @@ def collect_caveats(
         *dump.uncertain,
         *scheduler_notes,
         *(sentence for sentence, can_change_verdict in extender_notes if can_change_verdict),
-        *describe_unmodeled_input(dump, view, [(one.pod, one.node) for one in verdicts]),
+        *describe_unmodeled_input(dump, view, [(verdict.pod, verdict.node) for verdict in verdicts]),
         *describe_scheduler_bypass(verdicts),
-        *warn_about_double_counting(dump, (one.pod for one in verdicts if not one.node)),
-        *claim_doubts(view, [(one.pod, one.message) for one in verdicts], dump.skipped),
+        *warn_about_double_counting(dump, (verdict.pod for verdict in verdicts if not verdict.node)),
+        *claim_doubts(view, [(verdict.pod, verdict.message) for verdict in verdicts], dump.skipped),
         *missing_doubts,
     )
     notes = (
@@ -168,7 +168,7 @@ def describe_scheduler_bypass(verdicts: Sequence[Verdict]) -> Iterator[str]:
 
     Such a pod bypasses the scheduler, so most of the rules that kubedev checked don't apply to it.
     """
-    if pod := next((one.pod for one in verdicts if one.pod.node_name and not one.node), None):
+    if pod := next((verdict.pod for verdict in verdicts if verdict.pod.node_name and not verdict.node), None):
         yield (
             f"{key_of(pod)} sets nodeName, so it skips the scheduler, and only the kubelet's rules apply to it. "
             "To check those, use `kubedev why`."
@@ -177,7 +177,7 @@ def describe_scheduler_bypass(verdicts: Sequence[Verdict]) -> Iterator[str]:
 
 def describe_other_schedulers(view: SchedulerView, verdicts: Sequence[Verdict]) -> Iterator[str]:
     """Yield a doubt for each scheduler that a pod names in `schedulerName` but that kubedev doesn't simulate."""
-    for name, pod in {one.pod.scheduler_name: one.pod for one in verdicts}.items():
+    for name, pod in {verdict.pod.scheduler_name: verdict.pod for verdict in verdicts}.items():
         if not view.state.queue.handles(name):
             yield (
                 f"kubedev doesn't simulate the scheduler {name}, "

@@ -61,7 +61,7 @@ def _check_pods(
         # The replicas of a workload are next to each other, and need only one check.
         if spec_and_status != last_checked:
             last_checked, fields = spec_and_status, unmodeled_fields({**pod.manifest, "kind": "Pod"}, gates)
-        yield from ((key_of(pod), f"the field {one}") for one in fields)
+        yield from ((key_of(pod), f"the field {field}") for field in fields)
         for label in POD_GROUP_LABELS:
             if node and label in pod.labels:
                 yield key_of(pod), f"the label {label} asks for gang scheduling, which kubedev doesn't model"
@@ -70,9 +70,9 @@ def _check_pods(
         if key_of(pod) not in dump.pods:  # an existing pod has already been through admission
             yield from _check_admission(dump, pod)
     for pod in _running_pods_to_check(dump, view, {node for _, node in predictions}):
-        for one in unmodeled_fields({**pod.manifest, "kind": "Pod"}, gates):
-            if any(part in one.path.lower() for part in ("resources", "claimstatus", "antiaffinity")):
-                yield key_of(pod), f"the field {one}"
+        for field in unmodeled_fields({**pod.manifest, "kind": "Pod"}, gates):
+            if any(part in field.path.lower() for part in ("resources", "claimstatus", "antiaffinity")):
+                yield key_of(pod), f"the field {field}"
 
 
 def _check_storage_drivers(dump: Dump, node: str) -> Iterator[tuple[str, str]]:
@@ -132,5 +132,5 @@ def _check_nodes(
         names += list(dump.node_documents)[: None if view.rules.cluster_is_newer else MAX_NODES]
     for name in dict.fromkeys(names):
         if name in dump.node_documents:
-            for one in unmodeled_fields({**dump.node_documents[name](), "kind": "Node"}):
-                yield f"node {name}", f"the field {one}"
+            for field in unmodeled_fields({**dump.node_documents[name](), "kind": "Node"}):
+                yield f"node {name}", f"the field {field}"
