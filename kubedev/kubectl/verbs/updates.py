@@ -15,7 +15,7 @@ from kubedev.api.objects import Node, Pod
 from kubedev.api.types.cluster_objects import Namespace, Workload
 from kubedev.api.types.resource_claims import ResourceClaim
 from kubedev.api.types.storage import PersistentVolume, PersistentVolumeClaim
-from kubedev.api.types.workloads import number_of_pods, pod_from_template, template_path
+from kubedev.api.types.workloads import pods_of, template_path
 from kubedev.api.validators.admission import with_affinity_label_keys, with_default_tolerations
 from kubedev.cluster import events as e
 from kubedev.cluster.recorder import reference_to
@@ -162,7 +162,7 @@ def _update_workload(client: Client, live: Workload, new: Workload, template_cha
                 f"kubedev replaced all pods of the {new.kind} {new.name} at once. It doesn't simulate rolling updates."
             )
     elif new.kind != "DaemonSet":
-        wanted_names = {pod_from_template(new, number).name for number in range(number_of_pods(new))}
+        wanted_names = {pod.name for pod in pods_of(new)}
         update.stale_pods = [pod for pod in pods if pod.name not in wanted_names]
     return update
 

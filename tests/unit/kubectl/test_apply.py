@@ -227,3 +227,11 @@ def test_apply_reads_a_file_as_windows_saves_it(cluster, tmp_path, encoding):
     file = tmp_path / "pod.yaml"
     file.write_text(pod("web"), encoding, newline="\r\n")
     assert cluster.kubectl(f"apply -f {file}") == "pod/web created"
+
+
+def test_scaling_a_statefulset_keeps_its_pods_when_their_numbers_start_above_zero(cluster):
+    apply(cluster, workload("StatefulSet", "db", replicas=3, ordinals={"start": 5}))
+    cluster.advance(60)
+    apply(cluster, workload("StatefulSet", "db", replicas=2, ordinals={"start": 5}))
+    assert cluster.kubectl("get pods -o name").split() == ["pod/db-5", "pod/db-6"]
+    assert cluster.pod("db-5").creation_timestamp <= cluster.state.now - 60
