@@ -8,7 +8,7 @@ avoid false alarms, a kind is reported only if one of its objects could change t
 """
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from functools import cached_property
 from typing import Any, NamedTuple
 
@@ -19,7 +19,7 @@ from kubedev.scheduler.plugins.volumes.pod_claims import pod_claims
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.kinds import KINDS, KubectlResult
 
-__all__ = ["Gap", "Inventory", "missing_kinds"]
+__all__ = ["Gap", "Inventory"]
 
 
 class Gap(NamedTuple):
@@ -228,14 +228,3 @@ def selects_namespaces(pod: Pod, anti_affinity_only: bool = False) -> bool:
     parts = (pod.affinity.pod_anti_affinity, None if anti_affinity_only else pod.affinity.pod_affinity)
     selectors = (term.namespace_selector for part in parts if part for term in part.required)
     return any(one is not None and (one.match_labels or one.match_expressions) for one in selectors)
-
-
-def missing_kinds(dump: Dump, pods: Sequence[Pod], answers: Sequence[dict[str, Any]]) -> Iterator[str]:
-    """Yield a sentence for each gap that matters for these pods.
-
-    `answers` has the result that `kubedev why` reports for each pod, as JSON data.
-    """
-    inventory = Inventory(dump)
-    pending = [pair for pair in zip(pods, answers, strict=True) if pair[1]["state"] in ("pending", "gated")]
-    gaps = (gap for pod, answer in pending for gap in inventory.for_pod(pod, answer["scheduled"]))
-    yield from dict.fromkeys(gap.sentence for gap in gaps)
