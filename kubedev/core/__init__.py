@@ -20,9 +20,9 @@ which container holds which device.
 Four conventions apply throughout:
 
 - State is immutable. A function takes the current state and returns a new one.
-- The package does no I/O, and imports only `kubedev.api`. A function that needs to call a plugin is a generator,
-  typed as `Conversation`. It yields the state and the call to make. Its caller makes the call, and sends back the
-  latest state and the plugin's response.
+- The package does no I/O, and imports only `kubedev.api`. So a function that needs a plugin's response is a generator,
+  typed as `Conversation`. The generator yields `(state, call)`, where `call` describes the request. The code that runs
+  the generator contacts the plugin, and then resumes the generator with the latest state and the plugin's response.
 - `state.switches` holds the feature gates and bug fixes that are turned on. If it is empty, the code behaves like
   Kubernetes v1.32, bugs included. `kubedev.api.switches` defines each fix, such as `FIX_LEAKED_ALLOCATION`, and
   links to its bug report.

@@ -60,9 +60,10 @@ def fits(
 ) -> tuple[InsufficientResource, ...]:
     """Return the resources that the node doesn't have enough of. An empty result means that the pod fits.
 
-    The result lists pods, CPU, memory and ephemeral storage first. Then come the scalar resources (all the others,
-    such as GPUs and huge pages), which we sort by name and Go checks in random order. A resource that the pod
-    doesn't request always fits, even on an overcommitted node.
+    The node's limit on the number of pods is checked first, followed by CPU, memory and ephemeral storage. All other
+    resources, such as GPUs and huge pages, are called scalar resources and come last. We check those in order of name,
+    whereas Kubernetes checks them in random order. A resource that the pod doesn't request always fits, even on an
+    overcommitted node.
 
     To skip extended resources that another component manages, list their full names in `ignored_resources`, or their
     domains (the part before the slash) in `ignored_groups`.

@@ -70,7 +70,7 @@ def step(state: KubeletState, event: events.KubeletEvent, now: float) -> StepRes
             return _resume_conversation(state, call_id, answer, now)
         case events.ListReceived(client, devices):
             resource = registration.resource_of(state.devices, client)
-            if resource is None:  # this client has been replaced or disconnected
+            if resource is None:  # `client` is the ID of a plugin connection that was replaced or closed
                 return state, ()
             changed_uids = pods_to_update(state.devices, resource, devices)
             state = replace(state, devices=device_manager.list_and_watch(state.devices, resource, devices))
@@ -169,7 +169,8 @@ def _replay(state: KubeletState, pending: PendingConversation, now: float) -> St
         new_state, result = done.value
         return _handle_result(new_state, pending, result, now)
     call_id = new_state.next_call
-    # Remove other conversations from the saved states. They hold even older states, so the chain would keep growing.
+    # Clear `talks` in the states that we save for replay. Otherwise, each saved state would hold other conversations,
+    # which hold their own saved states, and old states would pile up in memory.
     answers = tuple((replace(saved_state, talks={}), answer) for saved_state, answer in pending.answers)
     pending = replace(
         pending, call_id=call_id, call=call, begun=replace(pending.begun, talks={}), answers=answers
@@ -321,7 +322,10 @@ def _finish_start(state: KubeletState, uid: str, container: str, result: Any, no
 
 
 def _retry_containers(state: KubeletState, now: float, reason: str = "") -> StepResult:
-    """Retry containers that failed to start or are in backoff. If `reason` is set, only in pods with that reason."""
+    """Retry the containers that failed to start or are waiting to be restarted.
+
+    If `reason` is set, retry only the pods whose status has that reason.
+    """
     effects: Effects = ()
     for uid, record in state.pods.items():
         is_waiting = bool(record.waiting_for or record.reason) and reason in ("", record.reason)

@@ -1,4 +1,6 @@
-"""`kubedev lab`: serve a lab in JupyterLab until Ctrl-C. Only this machine can connect to the server.
+"""`kubedev lab`: serve a lab (one of the course's notebooks) in JupyterLab until the user presses Ctrl-C.
+
+Only this machine can connect to the server.
 
 The settings in `jupyter/` give JupyterLab a clean layout. The server keeps those settings and all of its own files
 in a private folder that is deleted at exit, so nothing is created in the user's home directory. If the user has
@@ -31,7 +33,7 @@ _SETTINGS_DIR = Path(__file__).with_name("jupyter")
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Serve a lab until the user stops it. Exit with 2 if the lab is unknown, or 130 if interrupted during startup."""
-    exit_on_signals()  # Applies until the server is ready to handle signals.
+    exit_on_signals()  # `_serve` replaces these signal handlers once the server is ready.
     parser = Parser("kubedev lab", description="Open a lab in JupyterLab. Press Ctrl-C to stop the server.")
     parser.add_argument(
         "lab",
@@ -163,7 +165,10 @@ def _serve(notebook: Path, cell: str, port: int, *, open_browser: bool) -> None:
 
         class Server(app.serverapp_class):  # type: ignore[misc]
             def init_signal(self) -> None:
-                """Skip Jupyter's signal handlers, which would log a signal during startup. This command has its own."""
+                """Don't install Jupyter's signal handlers, because `kubedev lab` installs its own.
+
+                Jupyter's handlers would write a log message if a signal arrived during startup.
+                """
 
             def _bind_http_server_tcp(self) -> bool:
                 """Retry with another port, because two servers that start at once can pick the same one."""

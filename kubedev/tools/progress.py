@@ -47,13 +47,17 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def count_results(progress: Mapping[str, bool]) -> dict[str, Counts]:
-    """Count the results of each lab, and return the counts by lab number.
+    """Count a student's results in each lab, and return the counts by lab number.
 
-    Each lab has four counts. "prediction" is the number of questions answered, and "check" is the number of exercises
-    checked. "prediction good" and "check good" say how many of those were correct.
+    Each lab has four counts:
 
-    The keys of `progress` look like `04:ask:NAME` for a question and `04:NAME-check` for an exercise. Earlier
-    releases wrote `04-NAME` and `04-CELL-check`, which count as well.
+    - "prediction": the questions that the student answered
+    - "prediction good": the questions that they answered correctly
+    - "check": the exercises that they checked
+    - "check good": the exercises that they solved
+
+    `progress` says whether each answer was correct. Its keys look like `04:ask:NAME` for a question and `04:NAME-check`
+    for an exercise. Earlier releases wrote `04-NAME` and `04-CELL-check`, which count as well.
     """
     labs: dict[str, Counts] = {}
     for key, is_correct in sorted(progress.items()):

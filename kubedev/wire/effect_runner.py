@@ -1,10 +1,13 @@
 """Performs a simulated cluster's side effects on sockets, plugins and containers, either real or in memory.
 
-`World` performs the I/O that each event asks for, and posts the outcome to the cluster as a new event. All decisions
-are made elsewhere, in `kubedev.cluster` and the packages that it uses.
+`World` performs the I/O that each event asks for, and then *posts* the outcome, which means that it sends it to the
+cluster as a new event. All decisions are made elsewhere, in `kubedev.cluster` and the packages that it uses.
+
+A *backend* creates the sockets, plugins and containers. The real backend uses real sockets and processes, and the
+in-memory backend simulates them.
 
 A cluster can also continue from a saved state in which plugins and containers are already running. The in-memory
-backend adopts them, which means that it recreates them exactly as they were. The real backend has to restart them.
+backend *adopts* them, which means that it recreates them exactly as they were. The real backend has to restart them.
 """
 
 import threading
@@ -44,7 +47,10 @@ class World:
         self._state_at_open = ClusterState()
         self._register_ids = count(1)
         self._stale_connections: dict[tuple[str, str], list[int]] = {}
-        """The IDs of the saved state's connections that have no real stream, by node and resource."""
+        """The IDs of the plugin connections that exist only in the saved state, by node and resource.
+
+        The real backend can't recreate them, so they are discarded when the restarted plugin connects.
+        """
 
     @property
     def directories(self) -> dict[str, str]:
@@ -99,9 +105,10 @@ class World:
     def resume_operations(self, state: ClusterState, recorded: Sequence[e.Event] = ()) -> None:
         """Resume the operations that were in progress when `open` was called, if they still apply to `state`.
 
-        `recorded` holds the events that came next in the original run, before it was rewound. The in-memory backend
-        answers each pending call with the response from those events, unless the plugin has changed since `open`. The
-        real backend can't resume anything, so it restarts all plugins and containers.
+        If the user has rewound the cluster to some step, `recorded` holds the events that originally followed that
+        step. When the kubelet is waiting for a plugin's response, the in-memory backend reuses the response from those
+        events, unless the plugin has changed since `open`. The real backend can't resume anything, so it restarts all
+        plugins and containers.
         """
         if self._backend.can_adopt:
             self._resume_plugins(state)
@@ -206,8 +213,9 @@ class World:
     def _node(self, name: str) -> Node:
         """Return the `Node` with this name. Raises KeyError if the cluster has no such node.
 
-        Nodes are created on first use, so that a notebook's first diagram doesn't have to wait for gRPC to start. No
-        client can try to connect before then, because asking for a node's socket directory also creates the node.
+        Nodes are created on first use, so that a notebook's first diagram doesn't have to wait for gRPC to start.
+        This is safe, because a client can't connect without the node's socket directory, and looking up that directory
+        creates the node.
         """
         with self._nodes_lock:
             if name in self._node_names and name not in self._nodes:

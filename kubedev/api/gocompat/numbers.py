@@ -24,7 +24,8 @@ UNITS = {
     "h": 3600 * SECOND,
 }
 
-LARGEST_EXPONENT = 9999  # Go ignores an exponent's digits after the fifth
+LARGEST_EXPONENT = 9999
+"""Larger exponents are clamped to this value. Go limits them too, by ignoring an exponent's digits after the fifth."""
 
 SPECIAL = re.compile(r"([+-]?)(?:inf|infinity)|nan", re.ASCII | re.IGNORECASE)
 DECIMAL = re.compile(r"([+-]?)(?=[_.]*[0-9])([0-9_]*)(?:\.([0-9_]*))?(?:[eE]([+-]?[0-9][0-9_]*))?", re.ASCII)

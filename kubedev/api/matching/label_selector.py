@@ -1,6 +1,7 @@
 """Parse label selectors and match them against labels.
 
-Parsing rejects an invalid selector with Kubernetes' error messages, so matching can't fail.
+Selectors are validated when they are parsed, so matching never raises an error. The error messages for an invalid
+selector are the same as in Kubernetes.
 
 Go source: `k8s.io/apimachinery/pkg/labels/selector.go`.
 """

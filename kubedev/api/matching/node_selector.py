@@ -76,7 +76,7 @@ class RequiredNodeAffinity:
 def required_node_affinity(pod: Pod) -> RequiredNodeAffinity:
     """Parse a pod's nodeSelector and required node affinity.
 
-    An invalid term doesn't raise, and just matches no node.
+    This function doesn't raise an error for an invalid term. Such a term simply matches no node.
     """
     affinity = pod.affinity.node_affinity if pod.affinity else None
     required = affinity.required if affinity else None
@@ -104,7 +104,7 @@ def parse_node_selector(terms: Sequence[NodeSelectorTerm]) -> tuple[Term, ...]:
 def parse_preferred_terms(terms: Sequence[PreferredSchedulingTerm]) -> tuple[PreferredTerm, ...]:
     """Parse preferred terms, leaving out those that are empty or have a weight of 0.
 
-    Raises SelectorError with the problems of all the terms.
+    If any terms are invalid, this raises a single SelectorError that lists all of their problems.
     """
     parsed = tuple(
         PreferredTerm(_parse_term(term.preference, f"[{i}]"), term.weight)

@@ -1,7 +1,9 @@
 """Find unknown fields in a workload's spec, so that a typo such as `replica:` isn't silently ignored.
 
-The pod template itself is checked by `unknown_fields`. Operators often add new fields, so in a custom resource,
-only the parts that hold a replica count are checked.
+The pod template itself is checked by `unknown_fields`.
+
+Custom resources, such as a RayCluster or a PyTorchJob, often gain fields in new releases. To avoid reporting those
+fields as typos, we check only the parts of a custom resource that hold a replica count.
 """
 
 from collections.abc import Iterator

@@ -1,4 +1,7 @@
-"""A guided tour from `Allocate` to a running container. Its values come from one simulated run."""
+"""A step-by-step diagram of what happens between a device plugin's `Allocate` call and a running container.
+
+The device IDs, paths and environment variable in the diagram come from running a pod on a simulated cluster.
+"""
 
 from collections.abc import Iterator
 from typing import TYPE_CHECKING

@@ -1,4 +1,8 @@
-"""The exercise of lab 07: compute the devices that a pod's next container may reuse."""
+"""The exercise of lab 07: compute the devices that a pod's next container may reuse.
+
+An init container exits before the next container starts, so the kubelet can give its devices to a later container in
+the same pod. This is called *reuse*. A container's *kind* is "init", "sidecar" or "app".
+"""
 
 from collections.abc import Collection, Mapping, Sequence
 from random import Random
@@ -38,7 +42,8 @@ def _allocate(requests: Sequence[tuple[str, int]]) -> Allocation:
 
 
 def _ask_kubelet(earlier: EarlierContainers) -> set[str]:
-    # This kubelet also generated the test case. It's deterministic, so the same requests get the same devices.
+    # Only the device counts are passed on. That is enough, because `_case` got the device IDs from the same simulated
+    # kubelet, which always picks the same devices for the same requests.
     return set(_allocate([(kind, len(devices)) for kind, devices in earlier]).per_container[-1].reusable)
 
 

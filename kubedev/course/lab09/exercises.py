@@ -168,13 +168,18 @@ def _has_same_hardware(cluster: Cluster) -> bool:
 
 
 def stuck_trainer() -> Scenario:
-    """Have the student find a shortage that an earlier filter hides."""
+    """Have the student get the Pending pod `trainer` scheduled.
+
+    The only node with enough free GPUs is both cordoned and short of CPU. The scheduler stops at the first filter that
+    rejects a node, so it doesn't report the CPU shortage until the student has uncordoned the node.
+    """
 
     def solution(broken: Cluster) -> None:
         # gpu-node-3 is the only node with two free GPUs, but it is cordoned.
         broken.kubectl("uncordon gpu-node-3")
 
-        # Now the scheduler runs Fits there and reports "Insufficient cpu", because 15 + 4 is more than 16.
+        # Now the scheduler checks that node's resources and reports "Insufficient cpu". The pods there already request
+        # 15 of its 16 CPUs, and trainer needs 4.
         broken.kubectl("delete pod load-test")
 
     def run(*commands: str) -> Callable[[Cluster], object]:

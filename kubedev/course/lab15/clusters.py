@@ -1,4 +1,4 @@
-"""The clusters and manifests of lab 15."""
+"""The clusters and manifests of lab 15, which is about Dynamic Resource Allocation (DRA)."""
 
 import json
 from collections.abc import Mapping, Sequence
@@ -66,8 +66,8 @@ def object_manifest(kind: str, name: str, spec: object, version: str = "resource
 def start_cluster(fleet: Fleet = FLEET, *, name: str = "cluster", device_class: bool = True) -> Cluster:
     """Start a cluster whose nodes offer these GPUs through both a device plugin and a DRA driver.
 
-    If `device_class` is true, the DeviceClass "gpu" is created too. The default fleet also gets a network card, so that
-    this DeviceClass has something to rule out.
+    If `device_class` is true, the DeviceClass "gpu" is created too. With the default `fleet`, one node also gets a
+    network card, so that the lab can show a device that this DeviceClass doesn't select.
     """
     cluster = Cluster(len(fleet), name=name, transport="memory", version=VERSION)
     for node, gpus in fleet.items():
@@ -88,7 +88,10 @@ def start_cluster(fleet: Fleet = FLEET, *, name: str = "cluster", device_class: 
 
 
 def gpu_request(count: int = 1, memory: int = 0, model: str = "") -> dict[str, Any]:
-    """Return the body of a request or subrequest for GPUs that have at least `memory` GiB."""
+    """Return the fields of a ResourceClaim's request for GPUs that have at least `memory` GiB.
+
+    Use the result as the request's `exactly` field, or as one of the alternatives under `firstAvailable`.
+    """
     expressions = []
     if memory:
         expressions.append(f'device.capacity["{DRIVER}"].memory.compareTo(quantity("{memory}Gi")) >= 0')

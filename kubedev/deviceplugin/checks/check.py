@@ -1,4 +1,8 @@
-"""The types that describe a conformance check of a device plugin and its result."""
+"""The types that describe a conformance check of a device plugin and its result.
+
+A test run puts the plugin through several *stages*, such as starting it and restarting the kubelet. It records what the
+plugin did as `Observations`. A check only examines those observations, and never calls the plugin itself.
+"""
 
 from collections.abc import Callable
 from dataclasses import dataclass

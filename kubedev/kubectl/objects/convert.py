@@ -4,8 +4,9 @@ Each conversion starts from the manifest that was applied, so fields that the si
 the simulator reads or changes are then filled in from the object's current state.
 
 Creation times and other facts about the past come from a `Recording`, which summarizes the cluster's history.
-A node's last heartbeat is the current time, unless its kubelet is cut off from the API server. In that case, the
-time is in `ClusterState.silent`.
+
+A node's `lastHeartbeatTime` is normally the current time. If its kubelet is disconnected from the API server, the time
+of the last heartbeat is read from `ClusterState.silent` instead.
 """
 
 from kubedev.api.objects import Node, Pod
@@ -69,6 +70,11 @@ def to_json(obj: Object, state: ClusterState, recording: Recording) -> Json:
 
 
 def _metadata(obj: Object, manifest: Json, state: ClusterState, recording: Recording) -> Json:
+    """Return an object's `metadata`, which is the manifest's metadata updated from the object's current state.
+
+    A ResourceClaimTemplate keeps the labels and annotations from its manifest. Its Python attributes with those names
+    hold the values to put on the claims that are created from it, so they don't describe the template itself.
+    """
     reference = reference_to(obj)
     created = recording.created.get(reference, getattr(obj, "creation_timestamp", None) or 0.0)
     metadata = {
@@ -81,7 +87,7 @@ def _metadata(obj: Object, manifest: Json, state: ClusterState, recording: Recor
         "resourceVersion": None,
         "managedFields": None,
     }
-    if not isinstance(obj, ResourceClaimTemplate):  # a template's labels are meant for its claims
+    if not isinstance(obj, ResourceClaimTemplate):
         attributes = ("labels", "annotations", "finalizers")
         metadata |= {name: to_json_value(getattr(obj, name)) for name in attributes if hasattr(obj, name)}
     if hasattr(obj, "owner_references"):

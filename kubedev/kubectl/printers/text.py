@@ -38,8 +38,8 @@ def _one_line(text: str) -> str:
 def align(lines: Iterable[str]) -> str:
     """Align tab-separated cells as `kubectl describe` does.
 
-    Each run of consecutive lines that have a given column is aligned separately, so different sections can have
-    different column widths. Go: `text/tabwriter`.
+    A column is aligned only across adjacent lines. A line without that column, such as a heading, starts a new
+    section, and each section gets its own column widths. Go: `text/tabwriter`.
     """
     rows = [line.split("\t") for text in lines for line in text.split("\n")]
 

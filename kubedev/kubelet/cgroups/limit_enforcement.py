@@ -26,7 +26,7 @@ class WorkloadNeeds:
         threads: The number of threads that it can run on.
         step: The amount by which its memory use grows in each period, in MiB.
         peak: The memory use at which it stops growing, in MiB.
-        periods: The number of periods to report in detail, even if the workload runs longer.
+        periods: The number of periods for which to report CPU and memory use. The workload may run longer than that.
     """
 
     work: int = 1200  # milliseconds of CPU time
@@ -40,8 +40,8 @@ class WorkloadNeeds:
 class LimitsRun:
     """The result of running a workload under limits. Times are in milliseconds, and memory is in MiB.
 
-    The values for each period may end before the workload does (see `cut`). Released notebooks can read these
-    attributes, so they keep their short names.
+    `ran`, `wanted` and `memory` cover only the first `WorkloadNeeds.periods` periods. `cut` says whether the run goes
+    on after that. Don't rename these attributes, because notebooks from earlier releases may read them.
 
     Attributes:
         ran: The CPU time that the container got in each period.

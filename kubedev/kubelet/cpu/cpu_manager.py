@@ -5,9 +5,10 @@ number of CPUs. All other containers share the remaining CPUs, which are called 
 are never assigned exclusively. They are part of the default set, unless the strict-cpu-reservation option is
 on.
 
-Unlike devices, CPUs need no plugin, and a container can run without exclusive ones. But like the device
-manager, the CPU manager provides topology hints, so that a container's CPUs and devices can come from the same
-NUMA nodes.
+The CPU manager differs from the device manager in two ways. It needs no plugin, and a container that gets nothing
+from it can still run on the shared CPUs. But both managers provide *topology hints*, which say which NUMA nodes could
+satisfy a request. The topology manager combines the hints, so that a container's CPUs and devices can come from the
+same NUMA nodes.
 
 Under the `none` policy, all CPUs are shared and there are no hints.
 
@@ -240,6 +241,11 @@ def allocate(
 
 
 def _smt_alignment_error(policy: StaticPolicy, state: CPUManagerState, requested: int) -> str | None:
+    """Return the kubelet's error message if the request violates the full-pcpus-only option, or else None.
+
+    With SMT (hyperthreading), each physical core appears as several CPUs. The option requires a container to get whole
+    cores. For example, with two CPUs per core, a request for 3 CPUs is rejected.
+    """
     if not policy.options.full_pcpus_only:
         return None
     per_core = policy.topology.cpus_per_core
@@ -291,7 +297,11 @@ def _offer_for_reuse(state: CPUManagerState, pod: Pod, container: Container, cpu
 
 
 def remove_container(state: CPUManagerState, pod_uid: str, container: str) -> CPUManagerState:
-    """Move a removed container's CPUs to the default set, except those that other containers in its pod hold."""
+    """Return a removed container's CPUs to the default set.
+
+    A CPU stays assigned if another container in the pod also has it. That happens when a later container has reused
+    an init container's CPU.
+    """
     released = state.assigned(pod_uid, container)
     if released is None:
         return state
@@ -307,7 +317,8 @@ def remove_container(state: CPUManagerState, pod_uid: str, container: str) -> CP
 def remove_stale_state(state: CPUManagerState, active_pods: Collection[Pod]) -> CPUManagerState:
     """Release the CPUs of containers that don't belong to an active pod.
 
-    Call this before generating hints or allocating, but only once the kubelet has received all of its pods.
+    Call this before generating hints or allocating. After a kubelet restart, don't call it until the kubelet has
+    received all of its pods again, because it would release the CPUs of the pods that haven't arrived yet.
 
     Go: `cpu_manager.go: removeStaleState`.
     """

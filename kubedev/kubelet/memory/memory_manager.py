@@ -1,9 +1,12 @@
 """The Memory Manager's Static policy, which pins the memory of each container in a Guaranteed pod to NUMA nodes.
 
-A container's regular memory and huge pages all come from the same node or group of nodes. Groups never overlap.
-While a node is the only source of some container's memory, it can't join a group. While it is in a group, it can
-only be used as part of that group. As a result, a pod can be rejected even though the machine has enough free
-memory.
+In this module, "node" always means a NUMA node. A container's regular memory and huge pages all come from the same
+node or group of nodes, and groups never overlap. For example, while one container is pinned to node 0 alone, no
+container can be pinned to nodes 0 and 1 together. The reverse is also true. As a result, a pod can be rejected even
+though the machine has enough free memory.
+
+A *block* is the memory of one type, such as `hugepages-1Gi`, that a container was assigned. A *mask* is a set of nodes,
+stored as the bits of an int. A *hint* is a mask that could satisfy a request, plus whether that mask is preferred.
 
 Source: `pkg/kubelet/cm/memorymanager/{memory_manager,policy_static}.go`.
 """
@@ -319,7 +322,8 @@ def add_container(state: MemoryManagerState, pod: Pod, container: str) -> Memory
 def remove_stale_state(state: MemoryManagerState, active_pods: Collection[Pod]) -> MemoryManagerState:
     """Release the memory of containers that don't belong to an active pod.
 
-    Call this before generating hints or allocating, but only once the kubelet has received all of its pods.
+    Call this before generating hints or allocating. After a kubelet restart, don't call it until the kubelet has
+    received all of its pods again, because it would release the memory of the pods that haven't arrived yet.
 
     Source: `memory_manager.go: removeStaleState`.
     """

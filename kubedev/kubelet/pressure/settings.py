@@ -1,7 +1,7 @@
-"""Parsing of the eviction and reservation settings, with the kubelet's own error messages.
+"""Parse the kubelet's eviction settings, such as evictionHard, and its kubeReserved and systemReserved settings.
 
-If several entries of a setting are invalid, Go reports an arbitrary one. kubedev reports the first in alphabetical
-order.
+The error messages are the kubelet's own. If several entries of a setting are invalid, a real kubelet reports an
+arbitrary one. kubedev reports the first in alphabetical order.
 
 Go source: `pkg/kubelet/eviction/helpers.go: ParseThresholdConfig`, `pkg/kubelet/eviction/defaults_linux.go`,
 `cmd/kubelet/app/server.go: parseResourceList`.

@@ -1,9 +1,11 @@
-"""A compact description of topology hints, for machines that have too many NUMA nodes to list them.
+"""A compact description of topology hints, for machines with so many NUMA nodes that the hints can't all be listed.
 
-A *mask* is a set of NUMA nodes, stored as the bits of an int. On 34 nodes, a resource has up to 2^34 - 1 masks.
-Kubernetes would try them all, so its first admission would never finish. But the rule that makes a mask a hint is
-simple: its nodes must have enough of the resource. Adding nodes to such a mask gives another hint. So we store the
-rule, which lets us count the hints and find the first few without trying every mask.
+A *mask* is a set of NUMA nodes, stored as the bits of an int. A *hint* is a mask whose nodes have enough of a resource
+to satisfy a request. The Topology Manager uses hints to choose the NUMA nodes for a container.
+
+With 34 nodes, there are 2^34 - 1 masks. Kubernetes would test them all, so it would never finish admitting its first
+pod. But the test is simple, and adding nodes to a hint always gives another hint. So we store the test (see `Cover`)
+instead of its results. That lets us count the hints and find the first few without trying every mask.
 
 Kubernetes has no counterpart to this module, because it tries all masks (`bitmask.go: IterateBitMasks`).
 """
@@ -59,9 +61,9 @@ class WideHints:
     subsets of `within` that satisfy all `covers` are called the *family*. The hints are the masks in the family,
     plus the individual masks that are listed in `also`.
 
-    A hint is preferred if its number of nodes equals `min_affinity_size`. With the align-by-socket option,
-    `sockets` holds the mask of each socket. A hint is then also preferred if the number of sockets that it spans
-    equals `wanted_sockets`.
+    A hint is preferred if its number of nodes equals `min_affinity_size`. With the CPU manager's align-by-socket
+    option, `sockets` holds a mask of the NUMA nodes in each CPU socket. A hint is then also preferred if the number of
+    sockets that it spans equals `wanted_sockets`.
     """
 
     nodes: tuple[int, ...]
@@ -106,9 +108,10 @@ class WideHints:
         return _count(self)
 
     def of_size(self, size: int, including: int = 0) -> Iterator[int]:
-        """Iterate over the hints' masks that have a given number of nodes, in Kubernetes' order.
+        """Iterate over the masks of the hints that have exactly `size` nodes.
 
-        `including` is the mask of the nodes that every result must contain.
+        They come in the order in which Kubernetes tries them, such as {0,1}, {0,2}, {1,2}. `including` is the mask of
+        the nodes that every result must contain.
         """
         found = masks_of_size(self._within, self.covers, size, including)
         also = [
@@ -209,9 +212,13 @@ def _count(hints: WideHints) -> int | None:
     memo: dict[tuple[int, tuple[tuple[int, int], ...]], int] = {}
 
     def count_choices(index: int, state: tuple[tuple[int, int], ...]) -> int:
-        """Count the valid choices among `nodes[index:]`, packed into one int with _SLOT bits for each mask size.
+        """Count the ways to complete a hint with nodes from `nodes[index:]`.
 
-        For each cover, `state` holds the amount still needed, and a bit set of the multi-node amounts already counted.
+        There is a separate count for each number of nodes added, and all the counts are packed into one int. The lowest
+        `_SLOT` bits hold the count for 0 nodes, the next `_SLOT` bits hold the count for 1 node, and so on.
+
+        `state` has a (need, counted) pair for each cover. `need` is the amount still missing. Bit i of `counted`
+        is set if `cover.amounts[i]` is already included, so that an amount shared by several nodes counts only once.
         """
         if all(need <= 0 for need, _ in state):
             remaining = len(nodes) - index
@@ -257,7 +264,11 @@ def _count_node(cover: Cover, state: tuple[int, int], node: int) -> tuple[int, i
 
 
 def _forget_finished(cover: Cover, state: tuple[int, int], remaining: int) -> tuple[int, int]:
-    """Forget the counted amounts that no remaining node is attached to, so that equivalent states compare equal."""
+    """Simplify a cover's state, so that equivalent states are equal and share one cached result.
+
+    `remaining` is the mask of the nodes that are still to be considered. If an amount isn't on any of those nodes, it
+    can't be counted again, so its bit in `counted` is cleared.
+    """
     need, counted = state
     if need <= 0:
         return 0, 0

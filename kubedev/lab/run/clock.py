@@ -22,7 +22,8 @@ def advance_clock(cluster: _Cluster, seconds: float) -> None:
     """Advance a cluster's simulated clock, firing each timer that comes due on the way."""
     if seconds < 0:
         raise ValueError(f"expected 0 seconds or more, got {seconds:g}. To go back in time, use seek()")
-    # Only the first event carries the requested total, so that the message log shows one line for the whole advance.
+    # The clock stops at each timer, so one advance can take several events. The message log should still show a single
+    # line. So the first event is logged with the total number of seconds, and the others pass 0 to stay out of the log.
     until, requested_seconds = cluster.state.now + seconds, seconds
     while (due := next_due(cluster.state)) is not None and due < until:
         cluster.do(e.ClockAdvanced(due - cluster.state.now, requested_seconds))
@@ -32,10 +33,11 @@ def advance_clock(cluster: _Cluster, seconds: float) -> None:
 
 
 def seconds_until_retry(state: ClusterState) -> float:
-    """Return the seconds until the next backoff expires or a volume is provisioned, or 0 if neither is pending.
+    """Return the seconds until a pod's backoff expires or a volume is provisioned, or 0 if neither is pending.
 
-    A backoff only counts if its pod was unschedulable and an event has requeued it. A pod that failed with a
-    scheduler error is retried forever, so waiting for it would never end.
+    A backoff is the delay before the scheduler tries a pod again. This function considers only the pods that a plugin
+    rejected and that an event has since requeued. It ignores pods that failed with a scheduler error, because they are
+    retried forever, so the caller would never stop waiting.
     """
     queue = state.scheduler.queue
     due = [queue.backoff_until(queued) for queued in queue.backoff.values() if queued.unschedulable_plugins]

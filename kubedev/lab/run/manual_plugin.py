@@ -1,4 +1,8 @@
-"""A device plugin that you operate by hand, one step at a time."""
+"""A device plugin that you operate by hand, one step at a time.
+
+A cluster can be *suspended*, which closes its sockets and stops its processes but keeps its state. When the cluster
+resumes, a plugin that was serving and registered does both again (see `_release` and `_restore`).
+"""
 
 import threading
 from collections.abc import Collection, Iterator, Mapping
@@ -230,9 +234,9 @@ class ManualPlugin:
         self._cluster.wait()
 
     def _connections_opened(self, since: int) -> Iterator[int]:
-        """Yield this plugin's connections on which the kubelet has opened a stream.
+        """Yield the ID of each connection on which the kubelet has opened a ListAndWatch stream to this plugin.
 
-        `since` is the first step of the history to look at.
+        `since` is the first step of the cluster's history to look at.
         """
         for event in self._cluster.history.events_after(since - 1):
             match event:
@@ -240,9 +244,9 @@ class ManualPlugin:
                     yield client
 
     def _connections_with_response(self, since: int) -> Iterator[int]:
-        """Yield the connections on which a device list has arrived or the stream has ended.
+        """Yield the ID of each connection on which the kubelet has received a device list or seen the stream end.
 
-        `since` is the first step of the history to look at.
+        `since` is the first step of the cluster's history to look at.
         """
         for event in self._cluster.history.events_after(since - 1):
             match event:

@@ -1,4 +1,10 @@
-"""`Cluster` methods that act on nodes and their kubelets."""
+"""`Cluster` methods that act on nodes and their kubelets.
+
+`@action` marks a method that changes the cluster (see `kubedev.lab.run.actions`). Such a method calls `self.do`, which
+sends events to the simulation and waits until they have been handled.
+
+A kubelet's *checkpoint file* records its device allocations, so that they survive a restart.
+"""
 
 from typing import TYPE_CHECKING
 

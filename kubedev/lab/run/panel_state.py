@@ -34,7 +34,10 @@ class PanelState(Branches):
 
     @cached_property
     def _sample_texts(self) -> dict[str, str]:
-        """The manifests that the diagram offers, by name. Cached, because reading files is slow in a browser."""
+        """The text of each sample manifest that the user can apply from the diagram, by name.
+
+        This is cached, because reading files is slow when kubedev runs in a browser.
+        """
         paths = sorted(manifests().items(), key=lambda item: (item[0] != "one-gpu", item[0]))
         return {name: path.read_text("utf-8", errors="replace") for name, path in paths if path.is_file()}
 
@@ -51,7 +54,11 @@ class PanelState(Branches):
 
     @property
     def _shown_mode(self) -> "PathMode":
-        """Like `mode`, but with extra values for a cluster that is closed, suspended or in memory."""
+        """The mode that the diagram shows.
+
+        This is the cluster's `mode`, with three exceptions. It is "closed" for a closed cluster, "asleep" for a live
+        cluster that is suspended, and "memory" for a live cluster that runs in memory instead of on real sockets.
+        """
         if self._shown_as_closed:
             return "closed"
         if self.mode == "live" and self.suspended:

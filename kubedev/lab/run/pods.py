@@ -1,4 +1,8 @@
-"""`Cluster` methods that act on pods and their containers."""
+"""`Cluster` methods that act on pods and their containers.
+
+`@action` marks a method that changes the cluster (see `kubedev.lab.run.actions`). Each method calls `self.do`, which
+sends events to the simulation and waits until they have been handled.
+"""
 
 from kubedev.cluster import events as e
 from kubedev.cluster.controllers import podgc

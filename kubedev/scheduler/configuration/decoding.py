@@ -1,7 +1,10 @@
-"""Decode a configuration file, accepting and rejecting the same input as kube-scheduler's strict decoder.
+"""Decode a KubeSchedulerConfiguration file, accepting and rejecting the same input as kube-scheduler.
 
-As in Go, only the first YAML document is read. Errors that Go gets from its YAML or JSON library start with the
-same prefixes here (`yaml: ` and `json: `).
+Decoding is *strict*, which means that unknown fields and duplicate keys are errors. As in Go, only the first YAML
+document is read.
+
+Some of kube-scheduler's errors come from its YAML or JSON library, and start with `yaml: ` or `json: `. Our messages
+for those errors have the same prefixes, but the rest of the text can differ.
 
 Go source: `cmd/kube-scheduler/app/options/configfile.go: loadConfig`,
 `k8s.io/apimachinery/pkg/runtime/serializer/json` and `k8s.io/kube-scheduler/config/v1/types.go: DecodeNestedObjects`.

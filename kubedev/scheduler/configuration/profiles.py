@@ -1,4 +1,8 @@
-"""Build profiles from a valid configuration, by resolving each extension point's plugins, order and weights.
+"""Build the scheduler's profiles from a validated KubeSchedulerConfiguration.
+
+A *profile* is a named set of plugins, which a pod selects with `schedulerName`. Plugins run at *extension points*,
+which are the stages of scheduling, such as `filter` and `score`. This module works out which plugins run at each
+point, in what order, and with what weights. The `registry` maps each known plugin's name to a function that creates it.
 
 A plugin can be enabled at one extension point, or under `multiPoint`, which covers all points that it implements.
 
@@ -163,7 +167,10 @@ def score_weights(plugin_sets: Values, registry: Registry) -> dict[str, int]:
 
     A weight under `score` overrides one under `multiPoint`. A weight of 0 means unset, and becomes 1.
 
-    Go: `getScoreWeights`. It uses int64 arithmetic, so a negative weight can trigger its overflow check.
+    Raises BuildError if the total score could overflow an int64. As in Go, the check itself uses int64 arithmetic that
+    wraps around, so a negative weight can cause this error too.
+
+    Go: `getScoreWeights`.
     """
     weights: dict[str, int] = {}
     total = 0

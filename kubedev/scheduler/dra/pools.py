@@ -1,4 +1,7 @@
-"""Find the device pools that a node can reach. A driver publishes each pool as one or more ResourceSlices.
+"""Find the device pools that a node can use with Dynamic Resource Allocation (DRA).
+
+A *pool* is a named set of devices, which a DRA driver publishes as one or more ResourceSlices. When the driver updates
+a pool, it increases the pool's *generation* number. Slices from older generations are then ignored.
 
 Go: `k8s.io/dynamic-resource-allocation/structured/pools.go: GatherPools`.
 """
@@ -56,7 +59,10 @@ class Pool:
 def index_slices_by_node(
     slices: IdentityKey[Sequence[ResourceSlice]],
 ) -> tuple[dict[str, list[int]], list[int]]:
-    """Return the slices' indexes by node name, and the indexes of the slices that don't belong to a single node."""
+    """Group the slices by node, and return (by_node, shared). Each slice is given as its position in `slices`.
+
+    `by_node` maps a node's name to the slices that have that `nodeName`. `shared` lists the slices that have none.
+    """
     by_node: dict[str, list[int]] = {}
     shared: list[int] = []
     for index, resource_slice in enumerate(slices.value):

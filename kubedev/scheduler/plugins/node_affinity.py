@@ -88,7 +88,10 @@ class NodeAffinity:
             return (), Status(Code.ERROR, (str(error),), self.name)
 
     def score(self, state: tuple[PreferredTerm, ...], pod: Pod, node_info: NodeInfo) -> Score:
-        """Add up the weights of the terms that the node matches. `Score.why` lists those terms."""
+        """Add up the weights of the terms that the node matches.
+
+        The matching terms are stored in the result's `why` field, so that kubedev can explain the score.
+        """
         matching = tuple(preferred for preferred in state if preferred.term.matches(node_info.node))
         return Score(sum(preferred.weight for preferred in matching), matching)
 

@@ -28,7 +28,10 @@ class NodePorts:
         return ports, SUCCESS if ports else Status(Code.SKIP), None
 
     def filter(self, state: tuple[HostPort, ...], pod: Pod, node_info: NodeInfo) -> Status:
-        """Filter out the node if a requested host port is in use. `Status.why` has the first such port."""
+        """Filter out the node if a requested host port is in use.
+
+        The first conflicting port is stored in the result's `why` field, so that kubedev can explain the rejection.
+        """
         taken = conflicting_port(node_info.used_ports, state)
         if taken is None:
             return SUCCESS
@@ -50,7 +53,7 @@ def conflicting_port(used: Iterable[HostPort], wanted: Iterable[HostPort]) -> Ho
     """Return the first port in `wanted` that conflicts with a port in `used`, or None.
 
     Each port is an (address, protocol, number) tuple. Two ports conflict if they have the same protocol and number, and
-    their addresses overlap. Addresses overlap if they are equal or if either one is the wildcard address.
+    their addresses overlap. Addresses overlap if they are equal, or if either one is 0.0.0.0 (all addresses).
 
     Go: `pkg/scheduler/framework/types.go: HostPortInfo.CheckConflict`.
     """

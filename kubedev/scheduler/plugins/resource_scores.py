@@ -92,12 +92,12 @@ def requests_of(
 def requested_and_allocatable(
     node_info: NodeInfo, name: str, request: int, cpu_and_memory: Resource
 ) -> tuple[int, int]:
-    """Return two amounts of a resource: the node's total requests including the new `request`, and its allocatable.
+    """Return (requested, allocatable) for one resource on a node. `requested` includes the new pod's `request`.
 
     The result is (0, 0) for a scalar resource, such as a GPU, that the pod doesn't request or the node doesn't have.
 
-    The node's existing CPU and memory requests are read from `cpu_and_memory`. This lets the caller choose whether they
-    include default amounts for the containers that set no request.
+    A node has two totals of its pods' CPU and memory requests. One counts a missing request as 0, and the other counts
+    it as a default amount. The caller passes the total that it wants as `cpu_and_memory`.
 
     Go: `calculateResourceAllocatableRequest`.
     """
@@ -115,7 +115,9 @@ def requested_and_allocatable(
 
 
 def broken_linear(shape: Sequence[UtilizationPoint], utilization: int) -> int:
-    """Return the score (0 to 100) for a utilization. The function is linear between points and flat beyond them.
+    """Return the score (0 to 100) for a utilization, by interpolating linearly between the shape's points.
+
+    A utilization below the first point gets that point's score, and one above the last point gets the last score.
 
     Go: `pkg/scheduler/framework/plugins/helper/shape_score.go: BuildBrokenLinearFunction`.
     """

@@ -75,7 +75,10 @@ class ClusterEvent:
 
     @property
     def is_wild_card(self) -> bool:
-        """Whether the event applies to pods regardless of which plugin rejected them."""
+        """Whether the event covers every resource and every action.
+
+        Such an event can requeue any unschedulable pod, no matter which plugin rejected the pod.
+        """
         return self.resource == "*" and self.action == ActionType.ALL
 
     def match(self, incoming: "ClusterEvent") -> bool:

@@ -104,7 +104,8 @@ def after_pod_deleted(pod: Pod, old: Pod, new: Pod | None) -> Hint:
 def after_node_capacity_change(pod: Pod, old: Node | None, new: Node) -> Hint:
     """Requeue the pod if the node is new or has more of a resource that the pod requests (NodeResourcesFit).
 
-    In both cases, the pod stays unschedulable if it wouldn't fit even on the empty node.
+    The exception is a node that is too small for the pod even with no other pods on it. Note that `fits` returns the
+    resources that the node is short of, so a non-empty result means that the pod doesn't fit.
     """
     if fits(compute_pod_resource_request(pod), NodeInfo.of(new)):
         return Hint(False, f"the pod wouldn't fit on {new.name} even if it were empty")
@@ -173,7 +174,7 @@ def after_topology_label(pod: Pod, old: Node | None, new: Node) -> Hint:
 
 
 def after_spread_pod_change(pod: Pod, old: Pod | None, new: Pod | None) -> Hint:
-    """Requeue the pod if the pod counts for its spread constraints may have changed (PodTopologySpread)."""
+    """Requeue the pod if the number of pods that match its spread constraints may have changed (PodTopologySpread)."""
     changed = new or old
     if changed is None or any(
         version is not None and not affects_spread(version, pod) for version in (old, new)

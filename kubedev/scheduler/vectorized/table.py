@@ -1,7 +1,10 @@
-"""A snapshot of the nodes as NumPy columns. Each node has a row, and the rows are in the order of filtering.
+"""The scheduler's snapshot of the nodes, stored as NumPy columns.
 
-A table is reused for later snapshots, and only the rows that changed are rewritten. Between two cycles, that is
-usually just the node that was chosen for the previous pod. The table is only a cache and isn't part of the scheduler's
+A *snapshot* is the list of nodes and their pods at the start of a scheduling cycle. Each node has a row, and the rows
+are in the order in which the scheduler filters the nodes. A *mask* is an array with one bool for each row.
+
+A table is reused for later snapshots, and only the rows that changed are rewritten. Usually only one row changes
+between two cycles, for the node that got the previous pod. The table is only a cache and isn't part of the scheduler's
 state, so it can be updated to match any snapshot, including an older one.
 
 A *scalar resource* is any resource other than CPU, memory, ephemeral storage and pods, such as a GPU.
@@ -47,8 +50,9 @@ class Table:
 
     - `columns` has the BASE_COLUMNS. Other columns are derived on demand, and cached.
     - `infos` has the NodeInfo that each row currently reflects.
-    - `pods_log` lists the rows that have changed in any way, and `node_log` those whose Node object has changed.
-      Cached columns use these logs to update only the affected rows.
+    - `pods_log` and `node_log` are lists of row numbers. A row is appended to `pods_log` on every change.
+      If its Node object changed, it is also appended to `node_log`. Cached columns use these logs to update only the
+      affected rows.
     - `rows` has all row numbers.
     - `name_rank` has each row's position in the alphabetical order of the node names.
     """

@@ -1,4 +1,7 @@
-"""Anonymize the messages in a pod's status, word by word."""
+"""Anonymize the messages in a pod's status, word by word.
+
+This is part of `kubedev anonymize`, which removes private names from a dump (a saved copy of a cluster's objects).
+"""
 
 import re
 from collections.abc import Mapping
@@ -21,7 +24,7 @@ MESSAGE_PIECE = re.compile(
 - a taint, such as `{gpu: true}`
 - a quoted name
 - a resource amount, such as `requested: 4`
-- a word, along with the word before it if that one announces a name, as in `Insufficient cpu`
+- a word, with an optional prefix that is usually followed by a name, such as `Insufficient` in `Insufficient cpu`
 - any other character, except for spaces and harmless punctuation
 """
 COUNT = re.compile(r"[0-9]{1,4}(/[0-9]{1,5})?")

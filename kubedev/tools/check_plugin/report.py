@@ -1,7 +1,10 @@
 """The reports of `kubedev check-plugin`: a table for people, and JSON and JUnit XML for CI.
 
 A `Verdict` is the result of one check, and its `duty` is the check itself. The outcome `broken` means that the check
-failed. The parameter `incomplete` says why too little of the plugin was tested, and is "" for a complete run.
+failed.
+
+A test run is *incomplete* if it couldn't test enough to say that the plugin works, for example because the plugin has
+no healthy device to allocate. The parameter `incomplete` holds the reason, and is "" for a complete run.
 """
 
 import re
@@ -44,7 +47,7 @@ def allow_failures(verdicts: Sequence[Verdict], keys: Collection[str]) -> list[V
 
 
 def why_incomplete(observed: Observations) -> str:
-    """Return "" if the run tested enough for the plugin to pass. Otherwise, return the reason why it didn't."""
+    """Return the reason why the test run is incomplete, or "" if it is complete."""
     if observed.untestable or observed.allocated():
         return observed.untestable
     if observed.listed and not observed.calls_labeled("one"):

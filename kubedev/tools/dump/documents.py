@@ -1,11 +1,13 @@
-"""Split the bytes of a dump into Kubernetes objects.
+"""Split the bytes of a dump into Kubernetes objects. A dump is the saved output of `kubectl get` for a real cluster.
 
-There are two ways to do this. JSON with no other text around it takes the fast path, where msgspec decodes an
-object's fields only when they are needed. Anything else takes the general path, which is the reader that manifests
-use (`kubedev.api.parsing.reader`).
+There are two ways to do this. JSON with no other text around it takes the fast path, where the msgspec library
+decodes an object's fields only when they are needed. Anything else takes the general path, which is the reader that
+manifests use (`kubedev.api.parsing.reader`).
 
 Text that was pasted from a terminal can mix JSON or YAML with prompts and warnings. It is first split into segments,
 which are the stretches of JSON or YAML, and each segment then takes one of the two paths.
+
+The `remarks` parameter of these functions collects notes and warnings about the input, to show to the user.
 """
 
 import json
@@ -34,7 +36,10 @@ TRAILING_DATA_ERROR = re.compile(r"trailing characters \(byte (\d+)\)")
 """Matches msgspec's error when one JSON document is followed by another."""
 NOT_SPACE = re.compile(rb"\S")
 STRICT_JSON = re.compile(r'\s*(?:\[\s*)?\{\s*"')
-"""Matches the start of a JSON object or a list of objects. Unlike YAML's flow style, it has a quoted key."""
+"""Matches the start of a JSON object, or of a list of objects.
+
+YAML can start with a brace too, as in `{kind: Pod}`, so the pattern also requires a quote before the first key.
+"""
 SLOW_YAML_BYTES = 1 << 20
 """The size in bytes above which YAML takes a noticeable time to read."""
 TRUNCATED = "the JSON ends in the middle of an object. The command may have been interrupted, so run it again"
@@ -61,7 +66,8 @@ def read_entries(
 ) -> Iterator[tuple[str, Entry]]:
     """Yield every object in files, folders, standard input, or bytes, with the name of its source. Raises DumpError.
 
-    If you pass a `skipped` list, a sentence is appended for each part of the input that wasn't read and might matter.
+    Some of the input may have to be skipped. If you pass a list as `skipped`, this function appends a warning to it
+    whenever the skipped input could affect the result.
     """
     remarks = Remarks([], [] if skipped is None else skipped)
     for name, data in read_sources(inputs, remarks):
@@ -88,9 +94,11 @@ def parse_entries(data: Any, source: str, remarks: Remarks | None = None) -> Ite
 
 
 def _json_documents(data: Any) -> list[tuple[Any, Any]]:
-    """Split JSON into documents, and return each one as (its decoded top level, its bytes).
+    """Split the input into JSON documents, and return a (top level, raw bytes) pair for each one.
 
-    The result is empty if the input can't take the fast path.
+    The top level has only the document's outermost fields, such as `kind` and `items`. The items aren't decoded yet.
+
+    Return an empty list if the input can't take the fast path.
     """
     if fast_json is None or not is_json(data):
         return []
@@ -110,7 +118,8 @@ def _json_documents(data: Any) -> list[tuple[Any, Any]]:
         if "truncated" in str(error) and STRICT_JSON.match(bytes(rest[:4096]).decode(errors="replace")):
             raise InputError(TRUNCATED) from None
         return []
-    # If a top level couldn't be decoded, msgspec stopped before it had checked all the syntax. Use the general path.
+    # A top level is None if one of its fields has an unexpected type. msgspec stops at that field, so it hasn't checked
+    # the syntax of the rest. In that case, use the general path.
     return json_documents if all(top_level is not None for top_level, _ in json_documents) else []
 
 

@@ -113,7 +113,8 @@ def _describe_read_error(path: str, error: OSError | UnicodeDecodeError) -> str:
 def with_numa_nodes(config: KubeletConfig, numa: int) -> KubeletConfig:
     """Return a copy of `config` for a machine with `numa` NUMA nodes. If `numa` is 0, return `config` itself.
 
-    The topology policy `none` becomes `best-effort`, so that devices are aligned.
+    The Topology Manager policy `none` ignores NUMA nodes, so it is changed to `best-effort`. The kubelet then tries to
+    take a container's devices from as few NUMA nodes as possible.
     """
     if not numa:
         return config

@@ -1,7 +1,8 @@
-"""The self-contained HTML page of a slide deck, and the layout that puts a whole notebook on slides.
+"""Build a slide deck as a single, self-contained HTML page.
 
-That layout turns each cell into blocks of HTML, and `reveal/deck.js` measures how many blocks fit on a slide. The
-other layout, a talk with only the key diagrams, is in `talk_html.py`.
+A deck has one of two layouts. The layout in this module puts a whole notebook on slides. It turns each cell into blocks
+of HTML, and `reveal/deck.js` measures how many blocks fit on a slide. The other layout is a *talk*, which has only the
+key diagrams. It is in `talk_html.py`, and uses `page_html` from this module.
 
 Each block has a kind, which becomes its CSS class. A "card" is the box in which a lesson shows a diagram, question or
 exercise result. A "picture" is an animated diagram of a cluster. `pictures` holds the final HTML of every widget.
@@ -90,7 +91,10 @@ def deck_html(
 
 
 def page_html(title: str, sections: str, minutes: int, *, talk: bool) -> str:
-    """Wrap the HTML of the slides in a page with reveal.js. `talk` chooses between the two layouts."""
+    """Wrap the HTML of the slides in a page with reveal.js.
+
+    If `talk` is true, the page uses the layout for a talk. Otherwise, it uses the layout for a whole notebook.
+    """
     style = (
         theme_variables().replace(".kdl", ".talk") + _read_asset("talk.css")
         if talk
@@ -116,7 +120,10 @@ def _read_asset(name: str) -> str:
 
 
 def _page_style() -> str:
-    """Return the style sheet for cluster diagrams. Its text rule is changed to skip cards, which have their own."""
+    """Return the style sheet for cluster diagrams.
+
+    Its rule for SVG `text` elements is changed so that it doesn't apply inside cards, which style their own text.
+    """
     return page_sheet().replace(".kd text{", ".kd text:where(:not(.kdl *)){")
 
 
@@ -174,7 +181,11 @@ def markdown_html(source: str) -> str:
 
 
 def prose_html(markdown: str, folder: Path) -> str:
-    """Convert Markdown to HTML for a slide. Images are embedded from `folder`, and a link to a lab opens its deck."""
+    """Convert Markdown to HTML for a slide.
+
+    Images are read from `folder` and embedded in the HTML. A link to `NAME.ipynb` is changed to `NAME.html`, so that it
+    opens that lab's slides instead of its notebook.
+    """
     html = re.sub(
         r'(?<=src=")[^":]+(?=")', lambda match: _data_url(folder / match[0]), markdown_html(markdown)
     )

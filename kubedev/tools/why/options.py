@@ -1,4 +1,7 @@
-"""Define the command-line options that `why` and `place` share, and load the cluster that they point to."""
+"""Define the command-line options that `kubedev why` and `kubedev place` share, and load the cluster to analyze.
+
+`why` explains why a pod is Pending, and `place` predicts where new pods would be scheduled.
+"""
 
 import argparse
 from collections.abc import Sequence
@@ -94,7 +97,10 @@ def load_cluster(options: argparse.Namespace, files: Sequence[str], progress: Pr
 
 
 def exit_status(certain: bool, all_scheduled: bool, strict: bool) -> int:
-    """Return 2 if --strict is set and the result is uncertain. Otherwise, return 0 if every pod fits, or else 1."""
+    """Return the command's exit status, which is 0 if every pod can be scheduled and 1 if not.
+
+    With --strict, the status is 2 instead whenever kubedev can't be sure of the result.
+    """
     if strict and not certain:
         return 2
     return 0 if all_scheduled else 1

@@ -1,4 +1,8 @@
-"""The Python API for `kubedev why` and `kubedev place`, for exploring a real cluster's dump in a notebook."""
+"""The Python API for `kubedev why` and `kubedev place`, for exploring a real cluster in a notebook.
+
+`why` explains why a pod is Pending, and `place` predicts where new pods would be scheduled. Both work on a *dump*,
+which is a copy of the cluster's objects that was saved with `kubectl get`.
+"""
 
 import copy
 import dataclasses
@@ -79,7 +83,9 @@ class DumpedCluster:
         return self.world([found]).decide(found)
 
     def why(self, pod: str = "") -> Explanation:
-        """Return the `kubedev why` report for the named pod, or a summary of all waiting pods.
+        """Return the `kubedev why` report for the named pod.
+
+        Without a name, return a summary of all the pods that are waiting for a node or that a kubelet has rejected.
 
         Raises ValueError if the name doesn't match exactly one pod.
         """

@@ -1,4 +1,10 @@
-"""Find the cluster events that an unschedulable pod waits for, and whether a change would requeue it."""
+"""Find the cluster events that an unschedulable pod waits for, and whether a change would requeue it.
+
+The scheduler sets an unschedulable pod aside until an event occurs that might help it, such as a node being added.
+It then *requeues* the pod, which means that it puts the pod back in line for another attempt.
+
+In these functions, `framework` holds the scheduler's plugins, and `decision` is the result of the failed attempt.
+"""
 
 from collections.abc import Iterable, Mapping
 from typing import Any

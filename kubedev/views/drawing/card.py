@@ -1,4 +1,7 @@
-"""The HTML frame (card) around a diagram, a question or any other output of a lab."""
+"""The HTML frame (card) around a diagram, a question or any other output of a lab.
+
+A card has the CSS class `kdl`, and the classes of the elements inside it start with `kdl-`.
+"""
 
 from functools import cache
 from html import escape
@@ -30,7 +33,10 @@ def card_style() -> str:
 
 
 def card_html(kind: str, body: str, attributes: str = "") -> str:
-    """Wrap HTML in a card that includes its own style sheet, so that it works on any page."""
+    """Wrap HTML in a card that includes its own style sheet, so that it works on any page.
+
+    `kind` says what the card shows, such as "question". It is stored in the `data-kubedev` attribute.
+    """
     # The two "ignore" classes stop MathJax from reading dollar signs as formulas.
     return (
         f'<div class="kdl tex2jax_ignore mathjax_ignore" data-kubedev="{kind}" {attributes}>'

@@ -1,4 +1,4 @@
-"""Line icons, as SVG paths around the origin. Each is about 28 px wide, except "cpu" (48) and "memory" (68)."""
+"""Line icons, as SVG paths centered on (0, 0). Each is about 28 px wide, except "cpu" (48) and "memory" (68)."""
 
 from typing import Literal
 

@@ -1,4 +1,7 @@
-"""Draw a node's devices in the diagram of `Cluster.show`, and describe which pods hold them."""
+"""Draw a node's devices in the diagram of `Cluster.show`, and describe which pods hold them.
+
+A pod *holds* a device if the kubelet has allocated the device to it. The `scene` is the diagram that is being drawn.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

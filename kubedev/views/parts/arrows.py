@@ -1,6 +1,10 @@
 """Arrows between the cards of a diagram, and the messages that travel along them.
 
-A message, such as a gRPC call from one component to another, is drawn as a rounded label called a pill.
+A diagram is a tree of *parts*, and drawing a part yields *marks*, which are shapes with a position (see
+`kubedev.views.part`). A *card* is a `Box` or `Panel` mark, and a panel can contain other cards. Each mark has a *key*,
+a string that identifies it. Keys that start with `lit/` belong to the highlighted arrow and its message.
+
+A message, such as a gRPC call from one component to another, is drawn as a rounded label called a *pill*.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -27,10 +31,11 @@ class Arrow:
 
     Attributes:
         label: The text next to the arrow while it has no message.
-        detour: Whether the arrow goes around the cards in between. Such an arrow is drawn only while it has a message.
+        detour: Whether the arrow bends around any cards that lie between its source and its target. Such an arrow is
+            drawn only while it has a message.
         message: The text of a message that travels along the arrow. An arrow with a message is highlighted.
         short_message: A shorter text to use if the message doesn't fit.
-        message_number: The message's number in the log. A new number restarts the animation.
+        message_number: The message's number in the cluster's message log. A new number restarts the animation.
     """
 
     source: str

@@ -8,7 +8,10 @@ __all__ = ["MAX_UPDATES_PER_SECOND", "Throttle"]
 
 MAX_UPDATES_PER_SECOND = 20
 BURST = 4
-"""The number of updates that can be sent back to back after a pause, so that a single event isn't delayed."""
+"""The number of updates that can be sent back to back after a pause.
+
+One event can cause several updates in a row, and this lets them reach the page without a delay.
+"""
 
 
 class Throttle:

@@ -40,7 +40,7 @@ SYSTEM_DEFAULT_CONSTRAINTS = (
     TopologySpreadConstraint(5, "topology.kubernetes.io/zone", "ScheduleAnyway"),
 )
 SPREAD_OWNERS = {("v1", "ReplicationController"), ("apps/v1", "ReplicaSet"), ("apps/v1", "StatefulSet")}
-"""The (apiVersion, kind) of the controllers whose pods the default constraints spread."""
+"""Kinds of controllers, as (apiVersion, kind). The default constraints apply to the pods that these controllers own."""
 
 
 @dataclass(frozen=True, slots=True)

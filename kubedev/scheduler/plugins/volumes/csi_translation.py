@@ -1,7 +1,8 @@
 """Translate in-tree volumes into their CSI equivalents.
 
 An *in-tree* volume uses a legacy plugin that is built into Kubernetes, such as `awsElasticBlockStore`. A plugin is
-*migrated* on a node once a CSI driver has replaced it there. An annotation on each CSINode lists those plugins.
+*migrated* on a node once a CSI driver has replaced it there. Each node's CSINode object has an annotation that lists
+the migrated plugins.
 
 Go source: `k8s.io/csi-translation-lib`.
 """
@@ -101,7 +102,7 @@ def is_migrated(plugin: InTreePlugin, csi_node: CSINode | None) -> bool:
 
 
 def counts_against_limit(plugin: InTreePlugin, csi_node: CSINode | None) -> bool:
-    """Return whether the plugin's volumes count against the CSI driver's limit.
+    """Return whether the plugin's volumes count toward the number of volumes that its CSI driver can attach to a node.
 
     Portworx volumes count only if the CSINode's annotation lists their plugin as migrated.
 

@@ -58,7 +58,11 @@ def check_volume_provisions(
 def has_enough_capacity(
     storage: Storage, claim: PersistentVolumeClaim, storage_class: StorageClass, node: Node
 ) -> bool:
-    """Return whether the driver has capacity for the claim on this node, or doesn't use capacity tracking."""
+    """Return whether the CSI driver has enough storage for the claim on this node.
+
+    A driver reports its free storage in CSIStorageCapacity objects. If its CSIDriver doesn't set `storageCapacity`, it
+    is assumed to have enough.
+    """
     driver = storage.csi_drivers.get(storage_class.provisioner)
     if claim.storage is None or driver is None or not driver.storage_capacity:
         return True

@@ -1,4 +1,8 @@
-"""Describe a change that might make a pod fit, and simulate it on a copy of the cluster."""
+"""Describe a change that might make a pod fit, and simulate it on a copy of the cluster.
+
+The cluster is a `SchedulerView`, an immutable snapshot of what the scheduler knows. A change never modifies the view
+that it is given, and never touches the real cluster.
+"""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
