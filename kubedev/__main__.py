@@ -42,7 +42,7 @@ COMMANDS = {
     ),
     "place": (
         "kubedev.tools.place",
-        "simulate scheduling many pods on the nodes of a dump",
+        "show where a batch of new pods would land on your cluster's nodes",
     ),
     "anonymize": ("kubedev.tools.anonymize", "anonymize a cluster dump so that you can share it"),
     "reset": ("kubedev.tools.reset", "restore the original labs and delete your saved answers"),

@@ -85,8 +85,8 @@ def _parser() -> Parser:
     parser.add_argument(
         "file",
         nargs="?",
-        help="a Python file with your own plugin class (see lab 14), which is polled for its devices every "
-        "second. Use FILE:NAME if the file has several classes",
+        help="a Python file with your own plugin class (see lab 14). kubedev asks the class for its devices "
+        "every second. Use FILE:NAME if the file has several classes",
     )
     parser.add_argument(
         "--resource", default="example.com/gpu", help="the resource name (default: %(default)s)"
@@ -95,7 +95,10 @@ def _parser() -> Parser:
         "--devices", type=int, default=1, help="the number of devices, named d0, d1 and so on (default: 1)"
     )
     parser.add_argument(
-        "--numa", type=int, default=0, help="the number of NUMA nodes to spread them over (default: none)"
+        "--numa",
+        type=int,
+        default=0,
+        help="the number of NUMA nodes to spread the devices over (default: none)",
     )
     parser.add_argument(
         "--kubelet-socket",

@@ -100,7 +100,9 @@ def _check_endpoint(observed: Observations) -> Finding:
     if dial_failed and dialed != path:
         return failed(f"{endpoint!r} is read as part of a URL, so the kubelet dials {dialed!r}")
     if dial_failed and (not endpoint or "/" in endpoint):
-        return failed(f"{endpoint!r} is joined to the socket directory, so the kubelet dials {path!r}")
+        return failed(
+            f"{endpoint!r} is read as a path inside the socket directory, so the kubelet dials {path!r}"
+        )
     if posixpath.dirname(path) != posixpath.normpath(observed.directory) and ".." in endpoint.split("/"):
         return warning(f"{endpoint!r} points outside the socket directory")
     return passed(endpoint)

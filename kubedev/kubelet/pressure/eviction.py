@@ -56,7 +56,7 @@ class Outcome(StrEnum):
     LOCAL_LIMITS = "pods that exceeded a local storage limit were evicted"
     # Read this name as "no resource is in short supply". It can't be renamed, because exported files contain it.
     NOTHING_SHORT = (
-        "no threshold is due, because none has both outlasted its grace period and been measured again"
+        "no threshold has been met for its whole grace period, or its signal has no new measurement"
     )
     RECLAIMED = "removing dead containers and unused images freed enough space"
     NOT_RANKED = "there is no pod ranking for this signal"

@@ -1,4 +1,4 @@
-"""Find and run the headless browser that prints decks as PDF handouts and converts diagrams to images."""
+"""Find and run the headless browser that prints slide decks as PDF handouts and converts diagrams to images."""
 
 import os
 import shutil

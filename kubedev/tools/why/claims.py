@@ -121,7 +121,7 @@ def describe_claim_failure(
     for key in (key for why in status.why if isinstance(why, UnavailableClaims) for key in why.keys):
         allocation = claims.claim(key).allocation
         devices = abbreviate([str(one.id) for one in allocation.devices] if allocation else [], MAX_NAMES)
-        yield f"The ResourceClaim {key} already has devices that can't be reached from here: {devices}."
+        yield f"The ResourceClaim {key} is already allocated, and these nodes can't use its devices: {devices}."
     if "does not exist" in status.message:
         yield from _describe_missing_classes(claims, pod)
     if not failed:

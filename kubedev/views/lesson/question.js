@@ -1,4 +1,4 @@
-// The body of a question's click and keydown handler. `this` is the card.
+// The body of a question's click and keydown handler. `this` is the element that holds the whole question.
 if (event.type === "keydown") {
   if (event.key.startsWith("Arrow")) event.stopPropagation();
   return;

@@ -42,7 +42,9 @@ MAX_CANDIDATES = 24
 
 @dataclass(frozen=True)
 class Attempt:
-    """A sequence of changes, with the cluster, the pod, and the queue events that result from them.
+    """A sequence of changes, and the cluster and pod that result from them.
+
+    It also has the cluster events that the changes would cause, which decide when the scheduler retries the pod.
 
     `allow_preemption` says whether the scheduler may preempt other pods. `precomputed` holds the values of `decision`
     and `groups` if the caller already has them.
