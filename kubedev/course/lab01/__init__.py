@@ -102,7 +102,7 @@ def sidecar_first() -> Question:
         context="The pod has a sidecar, an init container and an app container, and no overhead.",
         data=pods.SIDECAR_FIRST,
         choices=[
-            Choice(4, "4 CPUs", "That is what the pod needs once `server` runs, but startup needs more."),
+            Choice(4, "4 CPUs", "That is enough once `server` runs, but the pod needs more before then."),
             Choice(6, "6 CPUs", "`load-model` is the largest container, but it isn't running alone."),
             Choice(7, "7 CPUs"),
             Choice(10, "10 CPUs", "You added up all three, but `load-model` exits before `server` starts."),

@@ -205,7 +205,7 @@ def _parse_segment(segment: Segment, source: str, remarks: Remarks) -> list[Any]
         if looks_like_json:
             _check_json(segment)
         raise InputError(
-            f"this is neither JSON nor YAML ({error}). Check whether it is cut off. {HOW_TO_DUMP}"
+            f"this is neither JSON nor YAML ({error}). The input may have been cut off. {HOW_TO_DUMP}"
         ) from None
 
 
