@@ -251,11 +251,11 @@ def _with_reusable(
     runs_to_completion = init is not None and not init.restartable
     for block in blocks:
         mask = mask_of(block.numa_affinity)
-        before = by_mask.get(mask, {}).get(block.type, 0)
+        reusable_bytes = by_mask.get(mask, {}).get(block.type, 0)
         if runs_to_completion:
-            by_mask.setdefault(mask, {})[block.type] = max(before, block.size)
-        elif before:
-            by_mask[mask][block.type] = max(0, before - block.size)
+            by_mask.setdefault(mask, {})[block.type] = max(reusable_bytes, block.size)
+        elif reusable_bytes:
+            by_mask[mask][block.type] = max(0, reusable_bytes - block.size)
     return replace(state, reusable={pod.uid: by_mask} if by_mask else {})
 
 
@@ -267,8 +267,8 @@ def _without_reused(
     Source: `policy_static.go: updateInitContainersMemoryBlocks`.
     """
     names = [c.name for c in pod.init_containers]
-    before = names[: names.index(container.name)] if container.name in names else names
-    finished_inits = [c.name for c in pod.init_containers if c.name in before and not c.restartable]
+    earlier_names = names[: names.index(container.name)] if container.name in names else names
+    finished_inits = [c.name for c in pod.init_containers if c.name in earlier_names and not c.restartable]
     for block in blocks:
         remaining = block.size
         for name in finished_inits:

@@ -227,15 +227,15 @@ def _count(hints: WideHints) -> int | None:
             return 0
         found = memo.get((index, state))
         if found is None:
-            without = tuple(
-                _forget_finished(c, s, suffix_masks[index + 1])
+            if_skipped = tuple(
+                _simplify_state(c, s, suffix_masks[index + 1])
                 for c, s in zip(hints.covers, state, strict=True)
             )
-            chosen = tuple(
-                _forget_finished(c, _count_node(c, s, nodes[index]), suffix_masks[index + 1])
+            if_added = tuple(
+                _simplify_state(c, _count_node(c, s, nodes[index]), suffix_masks[index + 1])
                 for c, s in zip(hints.covers, state, strict=True)
             )
-            found = count_choices(index + 1, without) + (count_choices(index + 1, chosen) << _SLOT)
+            found = count_choices(index + 1, if_skipped) + (count_choices(index + 1, if_added) << _SLOT)
             memo[index, state] = found
             if len(memo) > MAX_STATES:
                 raise _TooManyStatesError
@@ -263,7 +263,7 @@ def _count_node(cover: Cover, state: tuple[int, int], node: int) -> tuple[int, i
     return need, counted
 
 
-def _forget_finished(cover: Cover, state: tuple[int, int], remaining: int) -> tuple[int, int]:
+def _simplify_state(cover: Cover, state: tuple[int, int], remaining: int) -> tuple[int, int]:
     """Simplify a cover's state, so that equivalent states are equal and share one cached result.
 
     `remaining` is the mask of the nodes that are still to be considered. If an amount isn't on any of those nodes, it
@@ -273,6 +273,6 @@ def _forget_finished(cover: Cover, state: tuple[int, int], remaining: int) -> tu
     if need <= 0:
         return 0, 0
     still_relevant = [
-        p for p, (nodes, _) in enumerate(cover.amounts) if counted >> p & 1 and nodes & remaining
+        index for index, (nodes, _) in enumerate(cover.amounts) if counted >> index & 1 and nodes & remaining
     ]
-    return need, sum(1 << p for p in still_relevant)
+    return need, sum(1 << index for index in still_relevant)

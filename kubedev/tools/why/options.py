@@ -86,7 +86,9 @@ def load_cluster(options: argparse.Namespace, files: Sequence[str], progress: Pr
     progress.show("running kubectl")
     live = fetch_cluster(Kubectl(options.context, options.kubeconfig), options.namespace)
     fetched = [
-        Source(f"kubectl's {kind} list", one.data) for kind, one in live.kubectl_results.items() if one.data
+        Source(f"kubectl's {kind} list", result.data)
+        for kind, result in live.kubectl_results.items()
+        if result.data
     ]
     dump = read_dump([*fetched, *files], progress)
     if not dump.nodes and not options.manifests:

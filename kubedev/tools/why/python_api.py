@@ -90,7 +90,7 @@ class DumpedCluster:
         Raises ValueError if the name doesn't match exactly one pod.
         """
         selected = [select_by_name(self._dump, pod)] if pod else all_waiting(self._dump)
-        view = self.world([one.pod for one in selected])
+        view = self.world([selection.pod for selection in selected])
         return Explanation(
             build_report(self._dump, view, selected, include_node_results=False, brief=not pod)
         )
