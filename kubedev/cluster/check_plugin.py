@@ -15,7 +15,11 @@ from kubedev.deviceplugin.checks import CHECKS, Check, Observations, Verdict, ob
 __all__ = ["OPTIONAL_CHECKS", "in_memory_checks", "observe_plugin", "run_in_memory_checks"]
 
 OPTIONAL_CHECKS = ("preferred-answer", "preferred-choice", "pre-start", "cdi-names")
-"""The checks that only apply to a plugin that asks for optional calls or returns CDI devices."""
+"""The checks that don't apply to every plugin.
+
+They apply only if a plugin enables GetPreferredAllocation or PreStartContainer, or returns CDI (Container Device
+Interface) devices.
+"""
 
 
 def observe_plugin(plugin: Plugin) -> Observations:
@@ -39,8 +43,9 @@ def observe_plugin(plugin: Plugin) -> Observations:
 def in_memory_checks() -> tuple[Check, ...]:
     """Return the checks that can run in memory."""
     observed = observe_plugin(Plugin("example.com/gpu", make_devices(2, 2)))
-    # Keep the checks that a correct plugin passes in memory, plus the optional ones. No device changes its health
-    # here, but the health check is still useful because it catches misspelled values.
+    # To find out which checks work in memory, run them all on a correct plugin and keep the ones that pass. Also keep
+    # the optional checks and the health check. No device changes its health in memory, so the health check can't pass,
+    # but it still catches a misspelled value such as "healthy".
     return tuple(
         verdict.duty
         for verdict in run_checks(CHECKS, observed)

@@ -4,8 +4,8 @@ External events come from the user, a plugin, a container or the clock. They can
 immediately.
 
 An event can cause internal events, which are queued in `state.pending` and applied in order, one step each. If an
-external event arrives in between, the pending events continue from the new state. The next scheduling cycle waits
-until the scheduler has seen every change.
+external event arrives in between, the pending events continue from the new state. Whenever the scheduler has new
+changes to see, its next cycle moves to the end of that queue, so that it decides with up-to-date information.
 
 Some events also need I/O, such as starting a plugin or a container, or calling a plugin. `wire.effect_runner`
 performs it after the step and reports the outcome as new events.

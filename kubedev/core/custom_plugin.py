@@ -242,7 +242,7 @@ def _message(
 ) -> T:
     """Convert a dict to a message, using the converter that `converters` has for each key.
 
-    A message is returned as it is.
+    If `value` is already a `message_type`, it is returned unchanged.
     """
     if isinstance(value, message_type):
         return value

@@ -111,7 +111,8 @@ def server_socket_error(path: str) -> str | None:
 def socket_path(socket_dir: str, endpoint: str) -> str:
     """Return the path of a plugin's socket. `endpoint` is the file name from its Register request.
 
-    An endpoint such as `/x` stays inside `socket_dir`, but `../x` points outside it.
+    Even an absolute endpoint, such as `/x`, is treated as relative to `socket_dir`. However, `../x` does point outside
+    that directory.
     """
     path = posixpath.normpath(posixpath.join(socket_dir, endpoint.lstrip("/")))
     return path.removeprefix("/") if path.startswith("//") else path
@@ -193,6 +194,8 @@ def plugin_connected(
 
 def plugin_disconnected(state: DeviceManagerState, resource: str, now: float) -> DeviceManagerState:
     """Mark the active plugin's devices as unhealthy, and start the five-minute grace period.
+
+    During the grace period, the devices still count toward the node's capacity.
 
     Go: `manager.go: PluginDisconnected`.
     """

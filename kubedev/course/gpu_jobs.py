@@ -1,7 +1,7 @@
 """Build the GPU pods and nodes that labs 10 and 11 use.
 
-The same pods work in two ways. `start_cluster` runs them on a simulated cluster, while `make_nodes` and
-`run_scheduling_cycle` call the scheduler directly.
+You can use the pods in two ways. To run them on a simulated cluster, call `start_cluster`. To pass them directly to the
+scheduler, without a cluster, call `make_nodes` and `run_scheduling_cycle`.
 """
 
 import json

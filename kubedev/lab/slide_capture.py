@@ -1,7 +1,7 @@
 """Collect the data that `kubedev slides` needs and that ordinary cell outputs lack.
 
-This module runs in the kernel that executes the lab. It gives each diagram, tour and question an extra output format,
-`VISUAL_MIME`, with a snapshot of its contents.
+This module runs in the kernel that executes the lab. It gives each diagram, question and tour (a series of diagrams
+that the reader steps through) an extra output format, `VISUAL_MIME`, with a snapshot of its contents.
 
 Notebooks from earlier releases have widgets that keep changing after their cell has run. `emit_widget_html` collects
 those after the last cell.
@@ -38,7 +38,7 @@ VISUAL_MIME = "application/vnd.kubedev.visual+json"
 KUBECTL_MIME = "application/vnd.kubedev.kubectl+json"
 
 _MAX_KEY_STEPS = 4
-"""The maximum number of a live diagram's steps that are marked as worth showing on slides."""
+"""The maximum number of steps from one `Cluster.show` diagram that are selected for the slides."""
 
 
 def start_capture() -> None:
@@ -60,7 +60,7 @@ def start_capture() -> None:
     magics.listeners.append(_record_kubectl)
     import_module("kubedev.lab.panel_drawing").SHOW_CONTROLS = False  # type: ignore[attr-defined]
     import_module("kubedev.lab.progress_file").FILE = Path(os.devnull)  # type: ignore[attr-defined]
-    # Released notebooks can still be turned into slides.
+    # These settings are for notebooks from earlier releases, which can also be turned into slides.
     import_module("kubedev.compat.old_lab.explore").RECORDS = True  # type: ignore[attr-defined]
     import_module("kubedev.compat.old_lab.predict").REVEAL = True  # type: ignore[attr-defined]
 
@@ -118,7 +118,7 @@ def _panel_data(panel: Panel) -> dict[str, Any]:
     ]
     history = [panel._frame(step).picture for step in panel._steps()] or pictures
     replay = frames_html(history, len(history) - 1)  # The website's articles use this.
-    # The last step already shows the last change.
+    # Use the final step in place of the last step that changed something, because both show the same outcome.
     return {"steps": figures, "key": [*changes[:-1], len(steps) - 1][-_MAX_KEY_STEPS:], "replay": replay}
 
 

@@ -8,8 +8,10 @@ reports its result through `bind_finished`. Call `tick` when time has passed.
     state, decision, effects = schedule_next(state, now)
 
 The state is immutable. Each step returns the new state and its *effects*, which are API requests such as "bind this
-pod" (see `events`). The caller must carry them out. Each step also clears the queue's log (`without_moves`), so
-the log shows only what that step did.
+pod" (see `events`). The caller must carry them out.
+
+The queue keeps a log of the pods that have moved, for example from backoff to active. Each step starts by clearing that
+log (`without_moves`), so the log shows only what that step did.
 
 As soon as a node is chosen, the scheduler *assumes* the pod, which means that its cache treats the pod as bound.
 
@@ -152,7 +154,11 @@ def start_binding(state: SchedulerState, assumed: Pod, now: float) -> StateAndEf
 
 
 def bind_pod(state: SchedulerState, assumed: Pod, now: float) -> StateAndEffects:
-    """Run the Bind plugins and request the binding. If the pod's ResourceClaims aren't reserved, request that first."""
+    """Run the Bind plugins, and ask the API server to bind the pod.
+
+    If the pod's ResourceClaims aren't reserved yet, only ask the API server to reserve them. `claims_finished` then
+    calls this function again.
+    """
     claim_binding = find_claim_binding(state, assumed.uid)
     if claim_binding is not None and not claim_binding.reserved:
         return state, (BindClaims(assumed, claim_binding.reservations),)
@@ -285,7 +291,7 @@ def unreserve(
         state, decision_after_late_failure(pod, assumed.node_name, status), now
     )
     if send_delete_event and status.is_rejected:
-        # Don't requeue this pod for the event, because the resources that it just released can't help it.
+        # Let the event requeue other pods, but not this one, because releasing its own resources can't help it fit.
         queue = state.queue.move_all(
             ASSIGNED_POD_DELETE, assumed, None, now, lambda other: other.uid != assumed.uid
         )

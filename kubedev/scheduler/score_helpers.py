@@ -33,7 +33,9 @@ DEFAULT_WEIGHTS: Mapping[str, int] = {
 
 
 class Score(NamedTuple):
-    """One plugin's score for one node. `why` holds the numbers behind it, as documented by each plugin.
+    """One plugin's score for one node. `why` holds the data that the score was computed from.
+
+    Each plugin documents what it puts in `why`.
 
     This is a named tuple for speed, because a cycle creates one for every node and plugin.
     """

@@ -1,4 +1,7 @@
-"""In-memory plugins, the counterparts of `rpc/plugin_server.py` and `processes/plugin_process.py`."""
+"""Device plugins that run in memory, without sockets or processes.
+
+They take the place of `rpc/plugin_server.py` and `processes/plugin_process.py`, for example in the browser.
+"""
 
 from collections.abc import Callable
 

@@ -18,7 +18,7 @@ class _TimeoutInterrupt(BaseException):
 
 
 def with_timeout(seconds: float) -> Callable[[Callable[[], Any]], Any]:
-    """Return a runner that calls a function and raises TimeoutError after `seconds`.
+    """Return a function that runs a callable with a time limit. It raises TimeoutError after `seconds`.
 
     For example, `with_timeout(5)(lambda: solve(pods))` returns the result of `solve(pods)` or raises its exception,
     unless it takes more than 5 seconds.

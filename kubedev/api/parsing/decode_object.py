@@ -118,7 +118,7 @@ def with_defaults(obj: Object, gates: Collection[str] = ()) -> Object:
 
 
 def _problems(obj: Object, values: Values, dra_enabled: bool, gates: Collection[str]) -> Iterator[Problem]:
-    # An object from a real API server may be newer than kubedev, so its unknown fields aren't typos.
+    # An object from a real API server may have fields that are too new for kubedev, so don't report them as typos.
     if values["kind"] in FIELDS and not is_from_api_server(values):
         yield from unknown_fields(values, values["kind"], gates=gates)
     if isinstance(obj, Pod):
@@ -151,7 +151,7 @@ def _rejecting_wrong_types(values: Values) -> Iterator[None]:
 
 
 def object_notes(values: Values, dra_enabled: bool, gates: Collection[str] = ()) -> Iterator[str]:
-    """Yield a note for each part of an object that was filled in or has no effect."""
+    """Yield notes that tell the user what kubedev assumed about an object, and which of its fields kubedev ignores."""
     fields = Fields.of(values)
     subject = f"{values['kind']} {name_of(values)}"
     status, spec = fields.child("status"), fields.child("spec")

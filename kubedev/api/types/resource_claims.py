@@ -39,7 +39,8 @@ REQUEST_FIELDS = ("deviceClassName", "selectors", "allocationMode", "count", "ad
 class DeviceConfiguration:
     """Opaque parameters for a driver. If `requests` is empty, they apply to all requests.
 
-    In an allocation, `source` is FromClass or FromClaim.
+    In a claim's allocation result, `source` says where the parameters came from. It is "FromClass" for the DeviceClass,
+    or "FromClaim" for the claim.
     """
 
     driver: str = ""
@@ -49,7 +50,7 @@ class DeviceConfiguration:
 
     @classmethod
     def read(cls, fields: Fields) -> Self:
-        """Read an entry of a config, or raise FieldError."""
+        """Read one entry of a `config` list, or raise FieldError."""
         opaque = fields.child("opaque")
         parameters = opaque.values.get("parameters")
         return cls(opaque.text("driver"), parameters, fields.texts("requests"), fields.text("source"))
@@ -120,7 +121,8 @@ class DeviceRequest:
     def alternatives(self) -> tuple[tuple[str, "DeviceRequest"], ...]:
         """The ways to satisfy the request, as `(full name, request)` pairs.
 
-        These are the subrequests, with names such as `gpu/large`. If there are none, it is just this request.
+        These are the subrequests, with names such as `gpu/large`. A request without subrequests is its own only
+        alternative.
         """
         return tuple(
             (f"{self.name}/{subrequest.name}", subrequest) for subrequest in self.first_available

@@ -1,4 +1,7 @@
-"""Handles DRA drivers. Each simulated driver takes the devices of a device plugin and publishes a ResourceSlice."""
+"""Handle the events of simulated Dynamic Resource Allocation (DRA) drivers.
+
+Each driver gets its devices from a device plugin on the same node, and publishes the healthy ones in a ResourceSlice.
+"""
 
 from kubedev.api.immutable import replace
 from kubedev.cluster import events as e
@@ -11,7 +14,7 @@ __all__ = ["handle_launched", "publish_slices"]
 
 
 def handle_launched(state: ClusterState, event: e.DriverLaunched) -> ClusterState:
-    """Start a driver next to a plugin. It registers with the kubelet and publishes the plugin's devices."""
+    """Start a driver for a device plugin's devices. The driver registers with the kubelet and publishes them."""
     name = driver_name(event.resource)
     driver = DriverState(event.node, name, event.resource, event.devices)
     state = replace(state, drivers={**state.drivers, (event.node, name): driver})

@@ -1,4 +1,8 @@
-"""The names of the *parties*, which are the senders and receivers of messages."""
+"""The names of the *parties*, which are the senders and receivers in the cluster's message log.
+
+The log records what the components of a simulated cluster say to each other. `YOU` is the user. The API server's name
+in the log is "store".
+"""
 
 from typing import Any
 
@@ -7,8 +11,9 @@ __all__ = ["API_SERVER", "SCHEDULER", "YOU", "Line", "plugin_party"]
 YOU, API_SERVER, SCHEDULER = "you", "store", "scheduler"
 
 Line = tuple[str, str, str, str, dict[str, Any]]
-"""A message before it gets its number and time: (kind, sender, receiver, catalog key, values to fill in).
+"""A message that hasn't been given its number and time yet, as (kind, sender, receiver, template key, values).
 
+The key names a text template, such as `pod-created`, and the values fill in its placeholders.
 `kubedev.cluster.state.Message` describes these fields.
 """
 

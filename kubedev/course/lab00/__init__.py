@@ -1,4 +1,8 @@
-"""Lab 00: follow one pod from `kubectl apply` to a container that can use a GPU."""
+"""Lab 00: follow one pod from `kubectl apply` to a container that can use a GPU.
+
+This module defines the lab's interactive parts. A *tour* is a series of diagrams to step through, an *explorer* is a
+diagram with controls, and a *scenario* is a broken cluster for the student to fix.
+"""
 
 from collections.abc import Iterable, Mapping
 from random import Random

@@ -1,4 +1,8 @@
-"""Lab 02: how a device plugin registers with the kubelet, and how that can fail."""
+"""Lab 02: how a device plugin registers with the kubelet, and how that can fail.
+
+This module defines the lab's interactive parts. An *explorer* is a diagram with controls, and a *scenario* is a broken
+cluster for the student to fix.
+"""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager

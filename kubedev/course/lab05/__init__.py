@@ -1,4 +1,8 @@
-"""Lab 05: what NUMA is, and the topology hints that the Device Manager gives for a request."""
+"""Lab 05: what NUMA is, and the topology hints that the Device Manager gives for a request.
+
+This module defines the lab's interactive parts. A *tour* is a series of diagrams to step through, an *explorer* is a
+diagram with controls, and a *scenario* is a broken cluster for the student to fix.
+"""
 
 from dataclasses import replace
 

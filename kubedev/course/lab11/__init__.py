@@ -204,7 +204,7 @@ def wait_for_gpus(gpus: int, interval: int) -> Retries:
             events: list[e.Event] = [e.ClockAdvanced(1)]
             if second % interval == 0 and second // interval <= gpus:
                 events.append(e.PodDeletionRequested(cluster.pod(small_pods.pop().name).uid, None))
-            # Post the events directly, because Cluster.do would skip to the end of the backoff.
+            # Post the events directly, because Cluster.do would also advance the clock to the end of the pod's backoff.
             for event in events:
                 cluster.simulation.post(event)
                 cluster.simulation.wait()

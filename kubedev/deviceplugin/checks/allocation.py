@@ -40,7 +40,7 @@ _CDI_NAME = re.compile(
 
 
 def check_calls_succeeded(results: tuple[CallResult, ...], observed: Observations) -> Finding:
-    """Check that some calls succeeded in time. Report the first call that failed, or the slowest if none failed."""
+    """Check that all calls in `results` succeeded in time. Report the first failure, or else the slowest call."""
     if not results:
         return not_tested("an earlier check failed" if observed.calls_labeled("one") else NO_DEVICE)
     for result in results:
@@ -94,9 +94,10 @@ def _check_several_devices(observed: Observations, label: str) -> Finding:
 
 
 def _invalid_call_results(observed: Observations, label: str) -> tuple[list[CallResult], Finding | None]:
-    """Return the invalid Allocate calls with this label, and a finding if the check can stop early.
+    """Return the deliberately invalid Allocate calls with this label, and the check's result if it is already known.
 
-    There is a finding if the plugin exited or hung, or if it doesn't implement Allocate.
+    The result is already known if the plugin exited or hung, or if it doesn't implement Allocate. Otherwise, it is
+    None, and the caller must examine the responses.
     """
     results = list(observed.calls_labeled(label))
     exits = [end for end in observed.ended if end.stage == label]
@@ -191,8 +192,8 @@ def _check_no_duplicates(observed: Observations) -> Finding:
 def _sources_by_target(response: ContainerAllocateResponse) -> Iterator[tuple[str, str, list[str]]]:
     """Yield (kind, container path, host paths) for the devices and mounts in a response.
 
-    More than one host path means that the container path appears more than once. A CDI device has no paths, so its name
-    is used for both.
+    More than one host path means that the container path appears more than once. A CDI (Container Device Interface)
+    device has no paths, so its name stands in for both the container path and the host path.
     """
     kinds = (
         ("the device", [(device.container_path, device.host_path) for device in response.devices]),

@@ -53,6 +53,8 @@ __all__ = [
 class Limits:
     """The timeouts of a test run, in seconds, and the settings of the memory check.
 
+    The memory check looks for leaks by calling Allocate many times and measuring the plugin's memory use.
+
     Each timeout applies separately, no matter how long the earlier steps took.
 
     Attributes:
@@ -62,9 +64,9 @@ class Limits:
         pre_start: How long to wait for the response to PreStartContainer.
         own_socket: How long to wait for the plugin to notice that its socket was deleted.
         restart: How long to wait for the plugin to register after a kubelet restart.
-        renamed: How long to wait for the plugin to notice a kubelet.sock that was moved into place. This is also
-            the time that a plugin gets to register again after an error.
-        held: How long the kubelet that never replies to Register keeps running after the plugin has called it.
+        renamed: How long to wait for the plugin to notice a new socket that was renamed to kubelet.sock. It is also
+            how long to wait for the plugin to register again after an error.
+        held: In the `silent` stage, how long the kubelet leaves the plugin's Register call unanswered before it exits.
         end: How long to wait for the plugin to exit after SIGTERM.
         total: Has no effect. It remains so that code written for earlier releases still runs.
         allocations: The number of Allocate calls that the memory check makes.
@@ -257,8 +259,8 @@ class Observations:
         left: The sockets that it left behind when it exited, or None if the run didn't get that far.
         health_changes: The results of the user's health and recovery commands.
         watcher_errors: The errors that the kubelet logged about sockets in plugins_registry.
-        invalid_text: Describes a string that wasn't valid UTF-8. This covers the messages that aren't stored in
-            the other fields, such as the responses during the memory check.
+        invalid_text: A description of a string from the plugin that wasn't valid UTF-8, or "". It is needed for
+            messages that the other fields don't store, such as the responses during the memory check.
         untestable: Why the plugin couldn't reach the test's kubelet, if that wasn't the plugin's fault.
         health_command: Whether the user gave a command that makes a device fail.
     """

@@ -1,4 +1,7 @@
-"""Checks of the optional calls, of memory use, and of how a plugin handles restarts and shutdown.
+"""Checks of a plugin's optional calls, its memory use, and how it handles restarts and shutdown.
+
+The optional calls are GetPreferredAllocation and PreStartContainer. The kubelet only makes them if the plugin enables
+them in its response to GetDevicePluginOptions.
 
 `CHECKS`, at the end of the file, lists the checks. Each one has a function that examines what was observed while the
 plugin ran. `observations.py` explains the stages of a run, such as `own socket` and `silent`.
@@ -28,7 +31,7 @@ __all__ = ["CHECKS", "INVALID_ALLOCATE_LABELS"]
 
 USES_PLUGIN_WATCHER = "the plugin registers through plugins_registry, so it doesn't need kubelet.sock"
 NOT_REACHED = "an earlier check failed"
-LEAK_BYTES = 64 << 20  # This much growth would exceed a typical plugin's memory limit.
+LEAK_BYTES = 64 << 20  # Growth of this size fails the check, because it exceeds a typical memory limit.
 MIN_GROWTH_BYTES = 2 << 20
 """Less growth than this during the second half of the memory check counts as noise."""
 SLOW_EXIT_SECONDS = 5.0

@@ -36,7 +36,10 @@ class StaticPolicy:
         return self.topology.details.cpus - self.reserved
 
     def take(self, available: CPUSet, count: int) -> CPUAssignment:
-        """Take CPUs with the algorithm that the options select. Go: `policy_static.go: takeByTopology`."""
+        """Choose `count` of the available CPUs. The policy's options determine which algorithm is used.
+
+        Go: `policy_static.go: takeByTopology`.
+        """
         return _take(self.topology, self.options, available, count)
 
 
@@ -65,8 +68,8 @@ def new_policy(
     Raises CPUManagerError if the kubelet wouldn't start.
 
     `reservation` is the amount of CPU reserved for the system and Kubernetes, or None if there is none. The static
-    policy requires a reservation, and rounds it up to whole CPUs. If `reserved` isn't empty, it says which CPUs to
-    reserve.
+    policy requires a reservation, and rounds it up to whole CPUs. `reserved` holds the IDs of the specific CPUs to
+    reserve. If it is empty, the policy chooses them.
 
     Source: `cpu_manager.go: NewManager`.
     """

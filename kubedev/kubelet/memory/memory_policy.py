@@ -79,9 +79,9 @@ def new_policy(
 
     Raises MemoryManagerError if the kubelet wouldn't start.
 
-    `reservation` is the total for the whole machine, which is the sum of systemReserved, kubeReserved, and the hard
-    eviction threshold. `reserved` is the `reservedMemory` setting, which divides that total among the NUMA nodes.
-    The Static policy requires the two totals to be equal.
+    `reservation` is the amount of memory to reserve on the whole machine. It is the sum of systemReserved,
+    kubeReserved, and the hard eviction threshold. `reserved` is the `reservedMemory` setting, which says how much to
+    reserve on each NUMA node. The Static policy requires those amounts to add up to `reservation`.
 
     Source: `memory_manager.go: NewManager`.
     """

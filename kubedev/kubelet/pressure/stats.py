@@ -173,10 +173,10 @@ def _is_local(volume: Fields) -> bool:
 
 
 def request_quantity(pod: Pod, resource: str) -> Quantity:
-    """Return a pod's request for a resource, as eviction and kubelet preemption count it.
+    """Return a pod's request for a resource, as the kubelet counts it when choosing pods to evict or preempt.
 
-    This is the sum over the app containers, or the largest request of an init container or sidecar if that is
-    greater. A pod-level request overrides both. Pod overhead is added only if the request isn't zero.
+    We add up the requests of the app containers. If a single init container or sidecar requests more than that sum, we
+    use its request instead. A pod-level request overrides both. Pod overhead is added only if the result isn't zero.
     """
     total = Quantity()
     for container in pod.containers:

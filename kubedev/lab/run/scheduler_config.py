@@ -39,9 +39,10 @@ class SchedulerConfigLoader:
     def initial_events(self, file: str | Path | None) -> list[e.Event]:
         """Return the events that configure a new cluster's scheduler. `file` is a path or YAML text.
 
-        If `file` is None, the default profile is used, with the custom plugins and any feature-gated plugins enabled at
-        all of their extension points. Raises ConfigurationError for an invalid configuration, and ManifestError if the
-        file can't be read.
+        If `file` is None, the scheduler uses the default profile. The custom plugins are added to it, and so are any
+        plugins that a feature gate turns on. Each of them runs at every extension point that it implements.
+
+        Raises ConfigurationError for an invalid configuration, and ManifestError if the file can't be read.
         """
         if file is not None:
             text, _ = read_text(file)

@@ -49,8 +49,8 @@ class Scenario:
     def grade(self, cluster: Any, at_start: Sequence[bool]) -> CheckResult:
         """Check a cluster against the goals. The result doesn't include the solution.
 
-        `at_start` is what `progress` returned when the cluster was created. If that hasn't changed, the exercise counts
-        as unfinished instead of failed.
+        `at_start` is what `progress` returned when the cluster was created. If exactly the same goals are met now, the
+        exercise counts as unfinished instead of failed.
         """
         met = self.progress(cluster)
         goals = [(goal.sentence, done) for goal, done in zip(self.goals, met, strict=True)]

@@ -1,4 +1,4 @@
-"""Track a pod's volumes after its node has been chosen, until they are bound.
+"""Track a pod's volumes from the time that the scheduler picks the pod's node until the volumes are bound.
 
 The scheduler doesn't bind volumes itself. It either reserves a PersistentVolume for a claim, or annotates the
 claim with the selected node. The PersistentVolume controller and the provisioner do the rest, and the scheduler
@@ -42,8 +42,9 @@ class PodBinding:
     """The updates to volumes and claims that a pod is waiting for before it can be bound.
 
     - `volumes` and `claims` are the new versions to write.
-    - `bound_claims` runs parallel to `volumes`, and has the `namespace/name` of the claim that gets each volume.
-    - `before` has the old version of each object that hasn't changed yet. A watch event removes the object's entry.
+    - `bound_claims[i]` is the `namespace/name` of the claim that gets `volumes[i]`.
+    - `before` holds each of these volumes and claims as it was before the update. An entry is removed once a watch
+      event shows that the object has changed.
     - `deadline` is the time at which the wait times out, in seconds. It is None until the writes start.
     """
 

@@ -55,7 +55,7 @@ class Shortfall:
 
     @property
     def devices(self) -> int:
-        """The number of devices that the node can reach."""
+        """The total number of devices that are accessible from the node, whether or not they are usable."""
         return self.usable + sum(count for _, count in self.ruled_out)
 
 
@@ -69,7 +69,11 @@ def find_shortfalls(allocator: Allocator, node: Node) -> tuple[Shortfall, ...]:
 
 
 class _TracedSearch(Search):
-    """A search that records why it failed. Only the furthest request that it reached is recorded."""
+    """A search that records why it failed.
+
+    The search allocates the requests in order and backtracks when one fails. We only record the failure of the latest
+    request in that order that it ever reached.
+    """
 
     def __init__(self, allocator: Allocator, pools: Sequence[Pool]) -> None:
         super().__init__(allocator, pools)
@@ -83,8 +87,9 @@ class _TracedSearch(Search):
             self.furthest_request, self.shortfalls = index, {}
         shortfall = self._count(self.requests[index][0], self.chosen[index])
         previous = self.shortfalls.get(shortfall.request)
-        # Ignore counts that reach the needed number. They occur during backtracking, when a constraint has
-        # forgotten its attribute value and so no longer rules out any device.
+        # Keep the attempt with the most usable devices, but ignore a later attempt that seems to have enough. That
+        # happens when backtracking has released all the devices that a matchAttribute constraint covers. The constraint
+        # then has no value to compare with, so the devices that it ruled out look usable again.
         if previous is None or previous.usable < shortfall.usable < shortfall.needed:
             self.shortfalls[shortfall.request] = shortfall
 

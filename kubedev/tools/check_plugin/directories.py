@@ -35,7 +35,10 @@ class Directories:
     folder: str = ""
 
     def translate(self, path: str) -> str:
-        """Convert a path that the plugin sees under /var/lib/kubelet (with `--isolate`) to the path that we see."""
+        """Convert a path as the plugin sees it to the path of the same file in this process.
+
+        The two differ with `--isolate`, which makes our temporary directories appear to the plugin as /var/lib/kubelet.
+        """
         path = posixpath.normpath(path)
         for mount in sorted(MOUNTS, key=len, reverse=True) if self.folder else ():
             if path.startswith(f"{mount}/"):
@@ -54,7 +57,7 @@ def temporary_directories() -> Iterator[Directories]:
     with ExitStack() as cleanup:
         folder = short_path = create_private_directory(max_length=max_length)
         cleanup.callback(remove_folder, folder)
-        if len(os.fsencode(folder)) > max_length:  # TMPDIR is long, and /tmp is read-only.
+        if len(os.fsencode(folder)) > max_length:  # TMPDIR is too long, and /tmp isn't writable.
             descriptor = os.open(folder, os.O_RDONLY)
             cleanup.callback(os.close, descriptor)
             short_path = f"/proc/{os.getpid()}/fd/{descriptor}"

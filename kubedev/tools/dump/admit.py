@@ -1,6 +1,7 @@
 """Run API server admission on pods that were written by hand.
 
-Admission applies the PriorityClasses, RuntimeClasses, and LimitRanges in the dump. This module calls them policies.
+Admission applies the PriorityClasses, RuntimeClasses, and LimitRanges from a dump, which is a saved copy of a cluster's
+objects. This module calls those three kinds of objects *policies*.
 """
 
 from collections.abc import Iterable, Sequence

@@ -1,6 +1,8 @@
-"""Reject pods and nodes with a negative amount of a resource.
+"""Reject pods and nodes that have a negative amount of a resource in a dump (a saved copy of a cluster's objects).
 
-An API server never stores such an object, so the file was edited or damaged, and any answer about it would be wrong.
+An API server never stores such an object, so the dump must have been edited or damaged. Any analysis based on it would
+be wrong.
+
 Go: `ValidateResourceQuantityValue`.
 """
 
@@ -26,7 +28,7 @@ def checked_pod(pod: Pod) -> Pod:
 
 
 def checked_resize(resize: Resize | None) -> Resize | None:
-    """Return a pod's unfinished resize unchanged, or raise FieldError if it has a negative amount."""
+    """Check a pod's in-progress resize, if any. Return it unchanged, or raise FieldError if an amount is negative."""
     for container, requests in resize.held.items() if resize else ():
         _check(f"status.containerStatuses[{container}].resources.requests", requests)
     return resize

@@ -1,4 +1,7 @@
-"""Build a scheduler whose cache holds the objects of a dump, so that we can ask where it would put a pod."""
+"""Build a scheduler whose cache holds the objects of a dump, so that we can ask where it would put a pod.
+
+A dump is a saved copy of a cluster's objects, such as the output of `kubectl get -o yaml`.
+"""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
@@ -36,8 +39,8 @@ OWNER_KINDS = ("ReplicationController", "ReplicaSet", "StatefulSet")
 class SchedulerView:
     """The cluster as the scheduler saw it when the dump was taken. It is immutable.
 
-    `rules` says which Kubernetes version to simulate. With --live, `kubectl_results` says which kinds kubectl could
-    and couldn't list.
+    `rules` says which Kubernetes version to simulate. If the objects were read from a running cluster (`--live`),
+    `kubectl_results` says which kinds of objects kubectl could and couldn't list.
     """
 
     state: SchedulerState
@@ -98,7 +101,7 @@ class LoadedCluster:
     kubectl_results: Mapping[str, KubectlResult] = field(default_factory=dict, repr=False)
 
     def __post_init__(self) -> None:
-        # Manifests that are loaded later need the gates.
+        # Store the feature gates in the dump, because any manifests that are loaded later must be parsed with them.
         self.dump.gates = self.rules.gates | ({NEWER_POD_FIELDS} if self.rules.cluster_is_newer else set())
 
     def scheduler_view(self, pods: Iterable[Pod] = ()) -> SchedulerView:
@@ -110,8 +113,9 @@ class LoadedCluster:
 def build_view(dump: Dump, pods: Iterable[Pod] = (), rules: VersionRules | None = None) -> SchedulerView:
     """Build the scheduler's view of a dump. By default, the Kubernetes version is detected from the dump.
 
-    `pods` are the pods that will be scheduled. They aren't added to the view, but they determine which node images
-    are loaded and whether Dynamic Resource Allocation must be on.
+    `pods` are the pods that will be scheduled. They aren't added to the view, but they affect it in two ways. We only
+    load a node's list of container images if it has an image that one of these pods uses. And if a pod has
+    ResourceClaims, we turn on Dynamic Resource Allocation.
     """
     pods = tuple(pods)
     rules = rules or choose_rules(dump)
@@ -156,7 +160,9 @@ def profiles_for(dump: Dump, gates: frozenset[str]) -> tuple[Framework, ...]:
     from kubedev.scheduler.configuration.errors import ConfigurationError
     from kubedev.scheduler.configuration.loading import configuration_reader
 
-    try:  # the file was read before the version was known, and the default plugins depend on the version
+    # Parse the configuration now, because its default plugins depend on the Kubernetes version. The version wasn't
+    # known yet when the file was read.
+    try:
         return configuration_reader(gates=gates)(dump.scheduler_document).profiles
     except ConfigurationError as error:
         raise DumpError(f"KubeSchedulerConfiguration: {error}") from None

@@ -1,4 +1,4 @@
-"""Build the JSON objects that `kubedev kubelet` prints, one per line.
+"""Build the JSON objects that `kubedev kubelet` prints, one per line. That command runs a simulated kubelet.
 
 There are lines for events (the kubelet's inputs), for effects (the actions that it takes) and for the results of
 commands. The `event` key holds the type of the line. The other keys are named after the fields of Kubernetes' messages.
@@ -38,7 +38,7 @@ Line = dict[str, Any]
 
 
 def event_line(state: KubeletState, event: KubeletEvent) -> Line | None:
-    """Return the line for an event, given the state before it, or None if the event isn't worth printing."""
+    """Return the line for an event, or None if it isn't worth printing. `state` is the state before the event."""
     match event:
         case PluginRegistering(_, request):
             return {

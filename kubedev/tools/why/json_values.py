@@ -1,4 +1,4 @@
-"""Convert the parts of an explanation to the JSON values of `kubedev why --json`.
+"""Build the JSON output of `kubedev why --json`, which explains why a pod is Pending or was rejected by its kubelet.
 
 The keys are a public format, which labs/docs/why-json.md describes. They can't be renamed, so some differ from the
 names of the fields that they come from.

@@ -1,4 +1,9 @@
-"""Draw whether a pod fits on each node, and how the nodes' rejection reasons form the `FailedScheduling` message."""
+"""Draw whether a pod fits on each node, and how the nodes' rejection reasons form the `FailedScheduling` message.
+
+Each node is drawn as a *card*, which is a box with one bar per resource. The node's rejection reasons appear on the
+card's bottom edge as rounded labels, called *pills*. The event message is below the cards, and each reason in the
+message gets its own box, called a *chip*.
+"""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
@@ -19,7 +24,9 @@ MAX_CARDS = 3
 _LABELS = {CPU: "CPU", MEMORY: "Memory", EPHEMERAL_STORAGE: "Storage", PODS: "Pods", "nvidia.com/gpu": "GPU"}
 _ROW_HEIGHT = 56
 _PILL_STEP = 28
-_OVERFLOW_SHARE = 1 / 3  # The fraction of a bar's area that lies beyond the allocatable line.
+_OVERFLOW_SHARE = (
+    1 / 3
+)  # The fraction of a bar's width that is set aside for requests that exceed allocatable.
 _MAX_CHIPS = 5
 _MAX_TICKS = 24
 
@@ -150,7 +157,7 @@ def _draw_labels(canvas: Canvas, area: Box, comparison: ResourceComparison, chec
     name = canvas.text(area.x, y, label, size=13, bold=True, max_width=(limit_x - area.x) / 2)
     color = "unhealthy" if insufficient else "muted"
     available_width = limit_x - name.right - 10
-    # Long numbers also use the space of the shortfall label.
+    # If the arithmetic is too long to fit, leave out the shortfall label (such as "2 short") and use its space too.
     if text_width(comparison.arithmetic, 13, bold=insufficient) > available_width + 2:
         available_width += overflow
         canvas.text(

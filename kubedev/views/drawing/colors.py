@@ -53,7 +53,11 @@ def resolve_colors(svg: str, theme: Theme) -> str:
 
 @cache
 def theme_variables() -> str:
-    """Return CSS that defines every color. It follows JupyterLab or VS Code, and otherwise the system."""
+    """Return CSS that defines every color.
+
+    In JupyterLab or VS Code, the colors follow the editor's light or dark theme. Elsewhere, they follow the operating
+    system's theme.
+    """
     light, dark = (
         f"color-scheme:{scheme};" + ";".join(f"--kd-{name}:{pair[index]}" for name, pair in COLORS.items())
         for index, scheme in enumerate(("light", "dark"))

@@ -1,4 +1,4 @@
-// The body of the click and keydown handler of a tour, which is a series of steps. `this` is the card.
+// The body of the click and keydown handler of a tour, which is a series of steps. `this` is the element that holds it.
 const hasModifier = event.shiftKey || event.ctrlKey || event.metaKey || event.altKey;
 const keyDirection = hasModifier ? 0 : { ArrowLeft: -1, ArrowRight: 1 }[event.key];
 const move = event.type === "click" ? Number(event.target.closest("[data-move]")?.dataset.move) : keyDirection;

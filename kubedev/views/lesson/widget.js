@@ -1,4 +1,5 @@
-// Shows a card and sends the reader's input to the kernel, one message at a time.
+// Shows a card, which is an interactive box in a lab, such as a question or a diagram with controls. The reader's input
+// is sent to the Jupyter kernel one message at a time.
 
 const WAITING_NOTE_DELAY_MS = 3000; // after this long, the card says that it is waiting for the kernel
 const FOCUSABLE = "button, select, input, summary, [tabindex]";
@@ -16,7 +17,7 @@ function positions(part) {
   return new Map([...part.querySelectorAll("[data-key]")].map((shape) => [shape.dataset.key, shape.getBBox()]));
 }
 
-/** Slide each shape that has a key from its position in `before` to its current one. */
+/** Animate each shape from its old position to its current one. `before` maps each `data-key` to the old position. */
 function animateFrom(before, part) {
   if (matchMedia("(prefers-reduced-motion: reduce)").matches) return;
   for (const shape of part.querySelectorAll("[data-key]")) {
@@ -28,7 +29,10 @@ function animateFrom(before, part) {
   }
 }
 
-/** Replace a part's content, but keep the focus, the open sections, and a slider that is being dragged. */
+/**
+ * Replace the content of one part of the card (an element with `data-part`). The keyboard focus stays where it is, open
+ * sections stay open, and a slider doesn't jump while it is being dragged.
+ */
 function updatePart(part, updated, moreToCome) {
   const slider = part.querySelector("input[type=range]");
   if (slider) {

@@ -1,4 +1,7 @@
-"""The tables that accompany the path diagram (see `path.py`). They list devices, pods, messages and unhealthy nodes."""
+"""The tables that accompany the diagram of a pod's path from the API server to its device (see `path.py`).
+
+They list devices, pods, messages and unhealthy nodes.
+"""
 
 from functools import lru_cache
 

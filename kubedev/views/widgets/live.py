@@ -1,4 +1,7 @@
-"""Display a diagram as a widget, or a series of diagrams (frames) as HTML that works without a kernel."""
+"""Display a diagram as a widget, or a series of diagrams (frames) as standalone HTML.
+
+The HTML works without a running Jupyter kernel, for example in a saved notebook.
+"""
 
 import base64
 import gzip

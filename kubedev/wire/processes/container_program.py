@@ -30,7 +30,8 @@ def main(pod: str, container: str, mode: str) -> None:
 
     If `mode` is "keep-running", the program runs until it gets SIGTERM or its parent closes stdin.
     """
-    # A signal that arrives just before a blocking read could be missed, so signals wake `select` through a pipe.
+    # Python could miss a signal that arrives just before `select` starts to block. To prevent that, each signal writes
+    # a byte to this pipe, which `select` also watches.
     read_end, write_end = os.pipe()
     os.set_blocking(write_end, False)
     signal.set_wakeup_fd(write_end)

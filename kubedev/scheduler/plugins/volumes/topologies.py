@@ -42,7 +42,7 @@ class VolumeTopology(NamedTuple):
 
 
 def volume_topologies(volume: PersistentVolume) -> tuple[VolumeTopology, ...]:
-    """Parse a volume's zone and region labels. A label is ignored if its list of values has an empty item.
+    """Parse a volume's zone and region labels. A label is ignored if any of its values is empty, as in `a__`.
 
     Go: `getPVTopologies`.
     """

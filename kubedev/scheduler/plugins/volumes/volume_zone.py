@@ -52,7 +52,10 @@ class VolumeZone:
         return tuple(found), SUCCESS if found else Status(Code.SKIP), None
 
     def filter(self, state: tuple[VolumeTopology, ...], pod: Pod, node_info: NodeInfo) -> Status:
-        """Filter out the node if it doesn't match a volume's label. `Status.why` has the first such label."""
+        """Filter out the node if it isn't in the zone and region of each of the pod's volumes.
+
+        The `why` field of the returned Status holds the first volume label that the node doesn't match.
+        """
         labels = node_info.node.labels
         if not any(label in labels for label in TOPOLOGY_LABELS):
             return SUCCESS

@@ -1,6 +1,6 @@
 """The landing page's drawings.
 
-They are a small animation of how a pod gets a GPU, and an illustration for each part of the course.
+The page has a short animation of how a pod gets a GPU, and one illustration for each part of the course.
 """
 
 from kubedev.views.drawing import Canvas

@@ -46,7 +46,7 @@ class Links:
         labs: The folder of labs that is being published.
         articles: The names of the labs that get a web page.
         address: The repository's URL, or "" if it has none.
-        student: Whether to drop links to solutions and instructor notes.
+        student: Whether the site is for students, in which case links to solutions and instructor notes are dropped.
         images: The linked images, by their paths in the site.
         sources: The linked source files, by their paths in the site.
     """

@@ -2,7 +2,7 @@
 // deck for printing.
 
 const isPrintRequested = /print-pdf/.test(location.search);
-// Hide the parameter from reveal.js, which would replace our layout with its own.
+// Remove print-pdf from the URL, because reveal.js would otherwise replace our print layout with its own.
 if (isPrintRequested) history.replaceState(null, "", location.pathname + location.hash);
 
 const reveal = new Reveal(document.querySelector(".reveal"), {
@@ -84,11 +84,13 @@ function toggleTheme() {
   root.dataset.jpThemeLight = dark;
 }
 
-// Panning a diagram that is taller than the slide, so that its changes stay in view
+// Panning a diagram that is taller than the slide, so that its changes stay in view. A `scene` is the element that
+// holds the diagram's SVG and crops it to the height that fits on the slide.
 
 /**
- * A mark is one shape in a diagram, and its key is in `data-k`. These weights, by key prefix, say how important it is
- * to keep a changed mark in view. A message in flight ("lit/") is the most important.
+ * A mark is one shape in a diagram, and its key is in `data-k`. Each entry here is [key prefix, weight]. The higher the
+ * weight, the more important it is to keep the mark in view when it changes. The marks of the message that is being
+ * sent have keys that start with "lit/", and they are the most important.
  */
 const WEIGHTS = [["lit/", 12], ["", 1]];
 const weight = (key) => WEIGHTS.find(([start]) => key.startsWith(start))[1];

@@ -1,7 +1,9 @@
 """Propose changes that might make a pod fit. `search` then tests each one with the scheduler.
 
-The `propose_` functions all take the same arguments. `groups` are the sets of nodes that the scheduler filtered out
-for the same reason, and a group's closest node is the one that comes closest to fitting the pod.
+The `propose_` functions all take the same arguments. Each of the `groups` is a set of nodes that the scheduler filtered
+out for the same reason. A group's *closest node* is the one on which the pod comes closest to fitting.
+
+Each change has a `cost`, which says how disruptive it is compared with the others. Cheaper changes are suggested first.
 """
 
 import json
@@ -68,7 +70,8 @@ def propose_tolerations(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
         added = Toleration(taint.key, operator, exact, taint.effect)
         fields = {"key": taint.key, "operator": operator, "value": exact, "effect": taint.effect}
         entry = json.dumps({name: value for name, value in fields.items() if value})
-        from_condition = taint.key.startswith("node.kubernetes.io/")  # then it's better to fix the node
+        # Kubernetes adds these taints when something is wrong with a node, so it's better to fix the node instead.
+        from_condition = taint.key.startswith("node.kubernetes.io/")
         yield ProposedChange(
             cost=60 if from_condition else 10,
             kind="toleration",
@@ -88,8 +91,8 @@ def propose_removing_taints(
 ) -> Iterator[ProposedChange]:
     """Propose removing each blocking taint from one node.
 
-    It picks the node that the pod would get if it tolerated the taint. If the group has no such node, it picks the
-    group's closest node.
+    We pick the node that the scheduler would choose if the pod tolerated the taint. If the scheduler wouldn't choose a
+    node from this group, we pick the group's closest node.
     """
     for group in groups:
         taint = group.taint
@@ -170,7 +173,8 @@ def propose_smaller_requests(
 ) -> Iterator[ProposedChange]:
     """Propose lowering the pod's requests to what is free on each group's closest node.
 
-    If nothing is free and the request exceeds the whole node, propose the node's allocatable amount instead.
+    If none of a resource is free, and the pod requests more than the node's entire allocatable amount, propose lowering
+    the request to that amount instead.
     """
     seen = set()
     for group in groups:
@@ -201,7 +205,9 @@ def propose_smaller_requests(
 
 
 def describe_request_settings(pod: Pod, names: Iterable[str]) -> Iterator[str]:
-    """Yield the settings that give the pod its amounts, such as "`cpu: 2` in the requests of container app".
+    """Describe where the pod's spec requests each of these resources, and how much it requests there.
+
+    An example is "`cpu: 2` in the requests of container app".
 
     For devices and huge pages, the limit must equal the request, so the text mentions both.
     """

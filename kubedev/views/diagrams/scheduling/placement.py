@@ -1,6 +1,7 @@
 """Draw how pods use each node's devices.
 
-Each device is one slot wide, and a pod covers as many slots as it requests, so the gaps show what still fits.
+Each node is drawn as a row of slots, with one slot per device. A pod covers one slot for each device that it requests,
+so the empty slots show how much room is left.
 """
 
 from collections.abc import Collection, Sequence
