@@ -1,7 +1,8 @@
 """Helpers that make cheap modified copies of immutable state, by sharing everything that didn't change.
 
 `replace` works like `dataclasses.replace`, but is about six times as fast. `SharedMap` is an immutable mapping that
-is cheap to update. Changing one pod in a map of 50,000 copies only a few hundred references.
+is cheap to update. For example, if a map holds 50,000 pods and one of them changes, only a few hundred references are
+copied.
 """
 
 from collections.abc import Callable, ItemsView, Iterator, Mapping, ValuesView
@@ -88,8 +89,8 @@ class SharedMap(Mapping[K, V], Generic[K, V]):
 
     Each item gets a sequence number when it is added, and `_numbers` is a hash table from keys to those numbers.
     The items are stored in `_chunks`, where each chunk covers `_size` consecutive numbers. A change copies one
-    chunk and the table of chunks. Those two are smallest when `_size` is about the square root of the number of
-    items.
+    chunk and the table of chunks. Larger chunks make for a smaller table, so a change copies the least in total when
+    `_size` is about the square root of the number of items.
     """
 
     __slots__ = ("_chunks", "_length", "_next", "_numbers", "_size")

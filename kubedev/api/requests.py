@@ -1,12 +1,14 @@
 """Compute a pod's total request, which the scheduler and the kubelet use to decide whether the pod fits.
 
-Init containers run one at a time before the app containers, so only their peak counts. Sidecars are init
-containers that keep running, so each one counts from the moment it starts.
+Init containers run one at a time before the app containers, so their requests aren't added up. Only the most that is
+needed at any one time counts. Sidecars are init containers that keep running, so each one counts from the moment it
+starts.
 
-Two things can change that total in newer versions. A pod-level request replaces the containers' total, and a
-container that is being resized counts with the larger of its old and new request.
+Newer Kubernetes versions add two rules. A pod-level request replaces the containers' total. While a container is being
+resized, the larger of its old and new requests counts. `pod.gates` says which of these features are enabled.
 
-A "resource list" is Kubernetes' term for a mapping from resource names to quantities.
+A "resource list" is Kubernetes' term for a mapping from resource names to quantities. "Scoring" is the step in which
+the scheduler ranks the nodes that a pod fits on.
 
 Go source: `k8s.io/component-helpers/resource/helpers.go: PodRequests` and `pkg/scheduler/framework/types.go:
 Resource, calculateResource`.
@@ -157,7 +159,11 @@ def _gated_arithmetic(
 
 
 def _resized(container: Container, resize: Resize) -> Container:
-    """Return a container with the requests that count during a resize. Go: `determineContainerReqs`."""
+    """Return a container with the requests that count during a resize. Go: `determineContainerReqs`.
+
+    For each resource, the larger of the current and the new request counts. If the kubelet will never grant the resize,
+    only the current requests count.
+    """
     reported = resize.held.get(container.name)
     if reported is None:
         return container
@@ -226,8 +232,8 @@ def max_lists(left: ResourceList, right: ResourceList) -> ResourceList:
 class Resource:
     """A resource list converted to integers: millicores, bytes and counts. They overflow like Go's int64.
 
-    `scalar_resources` holds devices, huge pages and the like. An entry of 0 isn't the same as no entry, because
-    Kubernetes treats a pod as requesting nothing only if it has no entries.
+    `scalar_resources` holds devices, huge pages and the like. An entry of 0 isn't the same as no entry. Kubernetes
+    has a special case for pods that request nothing, and a pod with an entry of 0 doesn't qualify for it.
     """
 
     milli_cpu: int = 0
@@ -330,7 +336,8 @@ def calculate_resource(pod: Pod) -> tuple[Resource, Resource]:
     """
     if pod.gates:
         arithmetic = pod_arithmetic(pod)
-        # With pod-level requests, a default applies only if nothing in the pod requests that resource.
+        # If the pod has pod-level requests, scoring only assumes a default for a resource that neither the pod nor
+        # any of its containers requests.
         missing = {name: amount for name, amount in SCORING_DEFAULTS.items() if name not in arithmetic.total}
         non_zero = to_integer_resource(
             pod_arithmetic(pod, missing if arithmetic.pod_level else SCORING_DEFAULTS).total
@@ -357,7 +364,8 @@ def compute_pod_resource_request(pod: Pod, switches: Collection[str] = ()) -> Re
     """Return the request that the scheduler checks against a node, with scalar resources sorted by name.
 
     Negative amounts become 0. In v1.32, a huge quantity overflows int64, so the pod appears to fit
-    (kubernetes/kubernetes#128684). Pass `FIX_QUANTITY_OVERFLOW` in `switches` to prevent that.
+    (kubernetes/kubernetes#128684). `switches` names the bug fixes to turn on (see `kubedev.api.switches`). Include
+    `FIX_QUANTITY_OVERFLOW` in it to prevent the overflow.
     """
     if pod.resize is not None:  # a resize only matters for a pod that is already on a node
         pod = replace(pod, resize=None)

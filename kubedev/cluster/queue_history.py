@@ -1,8 +1,11 @@
-"""Searches a cluster's history for activity in the scheduling queue.
+"""Search a cluster's history for activity in the scheduling queue.
 
-That includes pods that move between the queues, queueing hints, and scheduling attempts. A queueing hint is a scheduler
-plugin's answer to whether a change in the cluster could make a rejected pod schedulable. The queue keeps the latest
-hint results in its `asked` field. The parameter `since` is always a step number.
+A history is a numbered sequence of steps, and each step holds the cluster's state after one event. The parameter
+`since` is always a step number.
+
+The activity includes pods that move between the queues, queueing hints, and scheduling attempts. A queueing hint is a
+scheduler plugin's answer to whether a change in the cluster could make a rejected pod schedulable. The queue keeps the
+latest hint results in its `asked` field.
 """
 
 from collections.abc import Iterator, Sequence

@@ -100,11 +100,19 @@ class DeviceRequest:
     required: int
 
 
-# The rule behind each step of an allocation, in the order the rules apply.
+# The rule behind each step of an allocation. The rules are listed in the order in which they apply.
 #
-# The first six are checks that can end a request early. For example, "held healthy" checks that the devices that the
-# container already holds are still healthy. "available" checks that enough devices are free, and "rest" checks that
-# none are still missing at the end. All the others name a set that devices are taken from.
+# Most rules are checks that can end a request:
+# - "same request": If the container already holds devices, it still requests the same number.
+# - "running": A container that kept running while the kubelet restarted needs no new devices.
+# - "registered": The resource is registered.
+# - "healthy": The resource has at least one healthy device.
+# - "held healthy": The devices that the container already holds are still healthy.
+# - "needed": The container still needs at least one device.
+# - "available": Enough devices are free.
+# - "rest": No devices are still missing at the end.
+#
+# Each of the other rules names a set that devices are taken from.
 Rule = Literal[
     "same request",
     "running",
@@ -220,7 +228,8 @@ class _Allocation:
     def fail(self, rule: Rule, error: str) -> Outcome:
         """Finish with an error and no devices."""
         state = self.state
-        # v1.32 leaks the devices reserved so far. FIX_LEAKED_ALLOCATION releases them.
+        # In v1.32, the devices reserved so far stay reserved, which is a bug. They are only released here if
+        # kubedev's optional fix for that bug is turned on (see `kubedev.api.switches`).
         if FIX_LEAKED_ALLOCATION in state.switches:
             state = replace(state, allocated_devices=allocated_by(state.pod_devices))
         failed = replace(self, steps=(*self.steps, Step(rule, error)))
@@ -237,13 +246,13 @@ class _Allocation:
 def devices_to_allocate(
     state: DeviceManagerState, request: DeviceRequest, reusable: Ids = NO_DEVICES, affinity: int | None = None
 ) -> Conversation[DeviceManagerState, DevicesToAllocate]:
-    """Choose a container's devices of one resource.
+    """Choose the devices for one container's request for one resource.
 
-    `reusable` holds the devices of the pod's earlier init containers, and `affinity` is the topology manager's NUMA
-    mask.
+    `reusable` holds the devices of the pod's earlier init containers. `affinity` is a bit mask of the NUMA nodes that
+    the topology manager picked.
 
-    The chosen devices are only reserved, in `state.allocated_devices`. They are recorded as the container's later, once
-    the plugin's Allocate call has succeeded.
+    This function only reserves the chosen devices, in `state.allocated_devices`. The kubelet assigns them to the
+    container later, once the plugin's Allocate call has succeeded.
 
     Go: `manager.go: devicesToAllocate`.
     """

@@ -33,7 +33,7 @@ CHECKPOINT_FILE = "kubelet_internal_checkpoint"
 
 @dataclass(frozen=True, slots=True)
 class CapacityLine:
-    """The device counts and plugin status behind one resource's capacity.
+    """One resource's device counts and the status of its plugin, which together determine its capacity.
 
     `plugin` is one of:
 
@@ -107,7 +107,7 @@ def _remove_resources(state: DeviceManagerState, resources: Collection[str]) -> 
 def update_plugin_resources(
     state: DeviceManagerState, pod_uid: str, allocatable: Mapping[str, int]
 ) -> Mapping[str, int]:
-    """Return the allocatable amounts that the kubelet's own Fits check should use for this pod.
+    """Return the allocatable amounts that the kubelet should use when it checks whether this pod fits on the node.
 
     If the pod already holds devices, `sanitize_node_allocatable` adjusts the amounts. For any other pod, they are
     returned unchanged.
@@ -134,7 +134,7 @@ def should_reset_extended_resource_capacity(file_names: Collection[str], switche
     """Return whether the kubelet should set extended resources to 0 at startup.
 
     The kubelet does this if it finds no checkpoint file, because the node then looks like a new machine. `file_names`
-    lists the files in the plugin directory.
+    lists the files in the plugin directory. `switches` names the bug fixes to turn on (see `kubedev.api.switches`).
 
     Go: `manager.go: ShouldResetExtendedResourceCapacity`.
     """
@@ -156,8 +156,8 @@ def allocated_resources_status(
 ) -> Mapping[str, Mapping[str, str]]:
     """Return the health of a container's devices for the pod's status, keyed by resource and then by ID.
 
-    `before` is the previous status. The result keeps its entries for resources that the container has no devices of. If
-    the feature gate is off, the previous status is returned unchanged.
+    `before` is the previous status. If it lists a resource and the container now has no such devices, that entry is
+    kept. If the ResourceHealthStatus feature gate is off, the previous status is returned unchanged.
 
     A device that its plugin no longer lists counts as healthy. The kubelet doesn't report this status for init
     containers.

@@ -96,7 +96,8 @@ class Plugin:
 def make_devices(count: int, numa: int = 0) -> tuple[Device, ...]:
     """Create `count` healthy devices, named d0, d1 and so on.
 
-    The devices are spread over `numa` NUMA nodes in consecutive blocks. If `numa` is 0, they have no topology.
+    The devices are spread evenly over `numa` NUMA nodes. For example, with 4 devices and 2 NUMA nodes, d0 and d1 are on
+    NUMA node 0, and d2 and d3 are on NUMA node 1. If `numa` is 0, the devices have no topology information.
     """
     if count < 0 or numa < 0:
         raise PluginError(f"the numbers of devices and NUMA nodes must be 0 or more, not {count} and {numa}")
@@ -128,10 +129,11 @@ def set_health(plugin: Plugin, device_id: str, healthy: bool) -> Plugin:
 
 
 def set_listed(plugin: Plugin, device_id: str, listed: bool) -> Plugin:
-    """Add a device back to the end of the plugin's list, or remove it if `listed` is false. Return the updated plugin.
+    """Hide a device from the plugin's device list or put it back, and return the updated plugin.
 
-    If several devices have this ID, they all move. Nothing changes if the device is already in the requested state.
-    Raises PluginError if the plugin has no such device.
+    If `listed` is false, the device moves from `devices` to `left_out`. If it is true, the device moves back to the end
+    of `devices`. If several devices have this ID, they all move. Nothing changes if the device is already in the
+    requested state. Raises PluginError if the plugin has no such device.
     """
     known = tuple(sorted((*plugin.devices, *plugin.left_out), key=lambda device: device.id))
     moved = tuple(
@@ -222,8 +224,8 @@ def variable_name(resource: str) -> str:
     """Return the name of the environment variable that lists a container's devices of this resource.
 
     For example, `a.com/b-c` gives `KUBEDEV_A_COM_B_dash_C`. Lowercase letters become uppercase, and digits stay as they
-    are. The slash and the domain's dots become `_`. Every other character is spelled out, so that two resources never
-    share a variable.
+    are. The slash and the domain's dots become `_`. All other characters get an escape sequence, such as `_dash_` for
+    a hyphen, so that two resources never share a variable.
     """
     domain, _, kind = resource.partition("/")
     domain_part = "_".join("".join(map(_escape_char, label)) for label in domain.split("."))

@@ -45,9 +45,10 @@ def handle_request(
 ) -> "tuple[KubeletState, PodResourcesAnswer]":
     """Handle a PodResources request, and return the new state and the response.
 
-    Only List changes the state, because it makes the device manager release the devices of inactive pods. Get
-    returns an error unless the KubeletPodResourcesGet feature gate is on. Devices and CPUs are sorted, whereas Go
-    returns them in random order.
+    A List request makes the device manager release the devices of pods that have finished or were deleted. No other
+    request changes the state. A Get request returns an error unless the KubeletPodResourcesGet feature gate is on.
+
+    kubedev sorts the devices and CPUs in a response, whereas a real kubelet returns them in random order.
     """
     match request:
         case ListPodResourcesRequest():
@@ -127,8 +128,8 @@ def _claims(state: "KubeletState", pod: Pod, container: Container) -> Iterator[D
 def _devices(resources: Mapping[str, Mapping[str, Device]]) -> tuple[ContainerDevices, ...]:
     """Return one entry for each NUMA node of each device.
 
-    A device without topology information gets a single entry. As in Go, a device whose topology lists no NUMA nodes
-    gets none.
+    A device without topology information gets a single entry. If a device has topology information but its list of NUMA
+    nodes is empty, the device is left out, as it is in a real kubelet.
 
     Source: `container_manager.go: containerDevicesFromResourceDeviceInstances`.
     """

@@ -103,7 +103,11 @@ class BackOff:
         return 0.0 if expired else max(self.ended + self.wait - now, 0.0)
 
     def next(self, now: float) -> "BackOff":
-        """Return the backoff after another restart. The delay doubles up to a limit, or resets after a long run."""
+        """Return the backoff after another restart.
+
+        The delay doubles each time, up to MAX_BACK_OFF. It goes back to INITIAL_BACK_OFF if the container ran for
+        more than twice MAX_BACK_OFF before it exited.
+        """
         expired = not self.wait or self.ended - self.changed > 2 * MAX_BACK_OFF
         return replace(
             self, wait=INITIAL_BACK_OFF if expired else min(2 * self.wait, MAX_BACK_OFF), changed=now
@@ -184,7 +188,7 @@ def record_exit(record: PodRecord, container: str, exit_code: int, now: float) -
 
 
 def record_start(record: PodRecord, container: str, now: float) -> PodRecord:
-    """Record that a container is starting. If it has exited before, advance its backoff."""
+    """Record that a container is starting. If this is a restart, also set the delay before its next restart."""
     back_offs = {n: b.next(now) if n == container else b for n, b in record.back_offs}
     return replace(record, starting=record.starting | {container}, back_offs=tuple(back_offs.items()))
 
@@ -192,8 +196,9 @@ def record_start(record: PodRecord, container: str, now: float) -> PodRecord:
 def recover_record(record: PodRecord, reboot: bool) -> PodRecord:
     """Return the record that a restarted kubelet can rebuild from the container runtime.
 
-    After a reboot, no container is running. Unless its restart policy is Never, the pod starts over from its init
-    containers. With the OnFailure policy, app containers that have succeeded don't run again.
+    `reboot` is true if the whole node restarted, so no container is running anymore. In that case, the pod starts over
+    from its init containers, unless its restart policy is Never. With the OnFailure policy, app containers that have
+    succeeded don't run again.
     """
     running, exits = record.running, dict(record.exits)
     if reboot:

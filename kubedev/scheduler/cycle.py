@@ -27,7 +27,7 @@ __all__ = ["Decision", "Outcome", "PluginAnswer", "first_by_name", "schedule_one
 
 
 class Outcome(Enum):
-    """How a cycle ended. If the pod wasn't scheduled, the value is the reason in its PodScheduled condition."""
+    """How a cycle ended. If the pod wasn't scheduled, the value becomes the `reason` of its PodScheduled condition."""
 
     SCHEDULED = "Scheduled"
     UNSCHEDULABLE = "Unschedulable"
@@ -49,8 +49,10 @@ class Decision:
     - `message` is the explanation shown to the user. It is empty if the pod was scheduled.
     - `found` is the result of filtering the nodes, or None if filtering didn't run.
     - `nominated_node_name` is the pod's new nomination. None keeps the current one, and "" clears it.
-    - `unschedulable_plugins` names the plugins that rejected the pod. They decide which events requeue it.
-    - `pending_plugins` names the plugins that returned the Pending code (see `status.Code`).
+    - `unschedulable_plugins` names the plugins that rejected the pod. When the cluster changes, the scheduling queue
+      asks these plugins whether the pod is worth another attempt.
+    - `pending_plugins` names the plugins that returned the Pending code, which means that the pod is waiting for
+      something outside the scheduler (see `status.Code`).
     - `next_start` is the index of the node that the next cycle checks first.
     - `framework` is the scheduler profile that ran the cycle.
     """

@@ -1,6 +1,7 @@
 """`kubedev place`: simulate scheduling many pods on a real cluster's nodes, and show where each would run.
 
-The cluster comes from a dump, which is a saved copy of its objects, or from kubectl with --live.
+The cluster comes from a dump, which is a saved copy of its objects, or from kubectl with --live. The result is a
+`Placement`, which says which node each pod got, or why it got none.
 """
 
 import argparse

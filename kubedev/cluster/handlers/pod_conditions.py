@@ -54,9 +54,10 @@ def _with_time(condition: Condition, time: float | None) -> Condition:
 
 
 def with_gated_condition(pod: Pod, now: float) -> Pod:
-    """Add the SchedulingGated condition to a new pod that has scheduling gates, as the API server does.
+    """If a new pod has scheduling gates, set PodScheduled to False with the reason SchedulingGated.
 
-    Go: `pkg/registry/core/pod/strategy.go: applySchedulingGatedCondition`.
+    The API server does this when it creates the pod. Go: `pkg/registry/core/pod/strategy.go:
+    applySchedulingGatedCondition`.
     """
     if not pod.scheduling_gates or any(c.type == "PodScheduled" for c in pod.conditions):
         return pod

@@ -1,4 +1,8 @@
-"""Detects stale events. Threads and processes run concurrently, so their events can be outdated when they arrive."""
+"""Detect stale events, which are out of date by the time they arrive.
+
+An event here is an input to the simulation, such as "this plugin exited", and not a Kubernetes Event. Threads and
+processes send events concurrently, so the cluster can change while an event is on its way.
+"""
 
 from kubedev.cluster import events as e
 from kubedev.cluster.state import ClusterState

@@ -1,4 +1,4 @@
-"""Lab 10: how the scheduler chooses between nodes, and how to make it pack GPU pods onto few nodes."""
+"""Lab 10: how the scheduler chooses between nodes, and how to make it put GPU pods on as few nodes as possible."""
 
 from collections.abc import Sequence
 

@@ -1,4 +1,7 @@
-"""The exercises of lab 10: write a score function, and fix a scheduler configuration that packs the wrong resource."""
+"""The exercises of lab 10: write a score function, and fix a scheduler configuration that packs the wrong resource.
+
+To "pack" a resource is to prefer the nodes where the most of it is already requested, so that other nodes stay free.
+"""
 
 from collections.abc import Callable, Mapping
 from random import Random
@@ -20,7 +23,10 @@ __all__ = ["gpu_score_exercise", "packing_the_wrong_thing"]
 
 
 def _ask_scheduler(request: int, requested: int, allocatable: int) -> int:
-    """Return the scheduler's MostAllocated score. It takes two nodes, because a single feasible node isn't scored."""
+    """Return the scheduler's MostAllocated score for a node.
+
+    This creates two identical nodes, because the scheduler skips scoring if the pod fits on only one.
+    """
     nodes = [make_node([PodSketch("existing", requested)], allocatable, number) for number in (1, 2)]
     scores = run_scheduling_cycle(
         PodSketch("new", request), nodes, load_profile("MostAllocated by GPUs")
@@ -64,7 +70,7 @@ def _draw_case(case: Mapping[str, int], _expected: object, _actual: object) -> D
 
 
 def _judge(case: Mapping[str, int], actual: object) -> str | None:
-    """Return None if the score is right. A wrong value gives "", because it needs no further explanation.
+    """Return None if the score is right. Otherwise, return an explanation, which is empty if the value is simply wrong.
 
     A float is wrong even if it has the right value, because the scheduler would reject it.
     """

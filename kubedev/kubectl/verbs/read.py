@@ -1,4 +1,7 @@
-"""The read-only commands: `get`, `describe`, `events`, `api-resources` and `version`."""
+"""The read-only commands: `get`, `describe`, `events`, `api-resources` and `version`.
+
+Each function returns the text that its command prints.
+"""
 
 import json
 

@@ -85,7 +85,7 @@ class Reservation:
 
     @property
     def total(self) -> Quantity:
-        """The sum of the three amounts. It has the format (binary or decimal suffixes) of the first nonzero one."""
+        """The sum of the three amounts. The first nonzero one decides whether it prints with a suffix like Mi or M."""
         return ZERO + self.system + self.kube + self.eviction
 
 
@@ -181,7 +181,10 @@ def _format_as_go_struct(quantity: Quantity) -> str:
 
 
 def cgroup_limits(machine: Machine, config: NodeAllocatableConfig) -> dict[str, ResourceConfig | None]:
-    """Return the limits of the kubepods, system-reserved, and kube-reserved cgroups, or None for no change."""
+    """Return the limits of the kubepods, system-reserved, and kube-reserved cgroups, by cgroup name.
+
+    A value of None means that the kubelet leaves that cgroup alone.
+    """
     capacity: Mapping[str, Quantity] = internal_capacity(machine)
     if ENFORCE_PODS in config.enforce:
         capacity = node_allocatable_absolute(capacity, config)

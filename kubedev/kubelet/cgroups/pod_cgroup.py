@@ -1,5 +1,8 @@
 """The cgroup settings that the kubelet derives from a pod spec, for the pod, its containers, and its sandbox.
 
+The sandbox is the environment that the container runtime creates for a pod's containers to run in. Linux enforces a CPU
+limit with a CFS (Completely Fair Scheduler) quota, which is the CPU time that a cgroup may use in each period.
+
 Go source: `pkg/kubelet/cm/helpers_linux.go: ResourceConfigForPod`, `pkg/kubelet/kuberuntime:
 generateLinuxContainerResources, calculateSandboxResources`, `k8s.io/component-helpers/resource: PodLimits`.
 """
@@ -126,8 +129,10 @@ def pod_limits(pod: Pod, overhead: bool = True) -> ResourceList:
 def resource_config_for_pod(pod: Pod, settings: CgroupSettings) -> ResourceConfig:
     """Return the settings of the pod's cgroup.
 
-    CPU or memory is limited only if the pod has a pod-level limit for it, or every container has a limit. Without
-    CustomCPUCFSQuotaPeriod, the quota is computed for a 100 ms period, but the configured period is still written.
+    CPU or memory is limited only if the pod has a pod-level limit for it, or every container has a limit.
+
+    The cgroup always gets the period in `settings.cfs_period`. However, if the CustomCPUCFSQuotaPeriod feature gate
+    is off, the quota is computed as if that period were 100 ms.
     """
     requests, limits = pod_requests(pod), pod_limits(pod)
     per_container = [{**own_limits, **_pod_level_limits(pod)} for own_limits in _effective_limits(pod)[1]]
@@ -210,7 +215,10 @@ def _container_huge_pages(limits: ResourceList) -> dict[str, int]:
 
 
 def _memory_qos(container: Container, settings: CgroupSettings) -> dict[str, str]:
-    """Return the MemoryQoS files: memory.min (the request) and memory.high (the point where throttling begins)."""
+    """Return the contents of the cgroup files that the MemoryQoS feature sets, by file name.
+
+    memory.min is the container's request, and memory.high is the usage at which the kernel starts to throttle it.
+    """
     request, limit = (amounts.get(MEMORY, ZERO).value() for amounts in (container.requests, container.limits))
     files = {MEMORY_MIN: str(request)} if request else {}
     ceiling = limit or max(settings.allocatable_memory or 0, 0)

@@ -2,8 +2,9 @@
 
 Each adapter takes its manager's state out of the kubelet's state, calls the manager, and puts the new state back.
 
-A *hint provider* reports which NUMA nodes could satisfy a request, and later allocates the resource. Allocation is
-a *conversation*, which is a generator that yields calls to device plugins and receives their answers.
+A *hint* names a set of NUMA nodes that could satisfy a request. A *hint provider* reports the hints for its resource,
+and later allocates that resource. Each `allocate` method returns a *conversation*, which is a generator that yields
+calls to device plugins and receives their answers.
 """
 
 from collections.abc import Mapping
@@ -107,6 +108,7 @@ class CPUProvider:
 
 
 def _without_stale_cpus(state: KubeletState) -> KubeletState:
+    """Release the CPUs of pods that are no longer active, unless a restarted kubelet is still receiving its pods."""
     if not state.devices.sources_ready:
         return state
     return replace(state, cpus=cpu_manager.remove_stale_state(state.cpus, state.active_pods()))
@@ -143,6 +145,7 @@ class MemoryProvider:
 
 
 def _without_stale_memory(state: KubeletState) -> KubeletState:
+    """Release the memory of pods that are no longer active, unless a restarted kubelet is still receiving its pods."""
     if not state.devices.sources_ready:
         return state
     return replace(state, memory=memory_manager.remove_stale_state(state.memory, state.active_pods()))

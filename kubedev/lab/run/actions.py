@@ -76,7 +76,10 @@ def action(method: Callable[Concatenate[S, P], R]) -> Callable[Concatenate[S, P]
 
 
 def register_unrecorded(method: Callable[..., Any]) -> None:
-    """Register a method as an action, but don't record its calls. This suits methods like `seek` and `reset`."""
+    """Register a method as an action, but don't record its calls.
+
+    Use this for methods that move through the history or clear it, such as `seek` and `reset`.
+    """
     ACTIONS[method.__name__] = inspect.signature(method)
 
 

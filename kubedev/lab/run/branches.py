@@ -1,6 +1,9 @@
 """The base class of `Cluster`, which lets you rewind a cluster's history and branch off from an earlier point.
 
-A cluster's history is a sequence of numbered steps, each with an event and the state that resulted from it.
+A cluster's history is a sequence of numbered steps, each with an event and the state that resulted from it. At some
+steps, one component sends a message to another, such as a call from the kubelet to a plugin. A message is "in flight"
+until it has been delivered. The cluster has "settled" when it has no events to handle and no operations in progress.
+
 The cluster is always in one of three modes:
 
 - "live": You see the newest step of the live run, which is the main simulation. Only this run can have real processes.
@@ -188,7 +191,8 @@ class Branches:
         """Go to a step of the history. Queries then describe that step, and an action starts a fork there.
 
         Args:
-            step: The number of the step, such as an earlier value of `position`. The last step is the present.
+            step: The number of the step, such as an earlier value of `position`. If it is the newest step, the
+                cluster is no longer rewound.
 
         Raises:
             IndexError: If the history has no such step.
@@ -242,7 +246,7 @@ class Branches:
         self._actions[self.simulation] = (*earlier, RecordedAction(step, {"do": "go_live"}))
 
     def back_to_live(self) -> None:
-        """Return to the present of the live run, discarding the fork."""
+        """Go to the newest step of the live run, and discard the fork if there is one."""
         if self._fork is not None:
             self._fork.close()
         self._fork = self._forked_at = self._replay_step = None
@@ -289,7 +293,7 @@ class Branches:
         Path(path).write_text(self.history.to_json())
 
     def load(self, path: str | Path) -> None:
-        """Load an exported run, which continues as a fork. Call `go_live` to make it the live run.
+        """Load an exported run as a fork, at its last step. Call `go_live` to make it the live run.
 
         Args:
             path: A file that `export` wrote.

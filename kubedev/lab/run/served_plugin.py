@@ -1,4 +1,4 @@
-"""A Python object that a cluster serves as a device plugin."""
+"""Control a device plugin that the user wrote as a Python object and that now runs in a cluster."""
 
 from kubedev.cluster import events as e
 from kubedev.cluster.handlers.plugins import events_to_update_devices
@@ -33,7 +33,11 @@ class ServedPlugin:
         self._cluster.do(e.PluginKilled(self.node, self.name))
 
     def refresh(self) -> None:
-        """Call `list_and_watch` again, and send the list if it has changed. Raises ValueError if the call fails."""
+        """Call your plugin's `list_and_watch` method again, and send the device list to the kubelet if it has changed.
+
+        The plugin is restarted if a device is new or has moved to other NUMA nodes. Raises ValueError if the call
+        fails.
+        """
         devices = self._plugin.devices()
         if self._plugin.list_error:
             raise ValueError(str(self._plugin.list_error))

@@ -1,4 +1,7 @@
-"""Test the student's function on an exercise's cases, and explain the smallest one that fails."""
+"""Test the student's function on an exercise's cases, and explain the smallest one that fails.
+
+A case is a dict with the arguments for one call to the function.
+"""
 
 import inspect
 import traceback

@@ -1,9 +1,9 @@
 """`Lesson`, which holds the interactive parts of one lab.
 
-There are five kinds of part, and a notebook uses them through the methods `tour`, `ask`, `explore` and `check`:
+There are five kinds of parts, and a notebook uses them through the methods `tour`, `ask`, `explore` and `check`:
 
 - A tour is a series of diagrams that the student steps through.
-- A question is a multiple-choice prediction.
+- A question asks the student to predict what will happen, and offers several choices.
 - An explorer is a diagram that usually has controls.
 - An exercise is a function or class for the student to write.
 - A scenario is a cluster that starts with a problem for the student to fix.
@@ -70,7 +70,8 @@ class Lesson:
     def add_exercise(self, name: str) -> _Decorator[Exercise | Checklist]:
         """Register a function that returns an `Exercise` or a `Checklist`.
 
-        `name` is the name of the function or class that the student must write.
+        An `Exercise` is graded with test cases, and a `Checklist` is graded against a list of requirements. `name` is
+        the name of the function or class that the student must write.
         """
         self._require_unused(name, self.exercises, self.scenarios)
         return lambda build: self.exercises.setdefault(name, cache(build))
@@ -144,7 +145,7 @@ class Lesson:
 
     def _finish(self, name: str, result: CheckResult, solution: Callable[[], str]) -> CheckResult:
         """Save a check's result, and add the solution to it unless solutions are turned off."""
-        if result.status != "unfinished":  # Run All on an untouched notebook doesn't count as an attempt.
+        if result.status != "unfinished":  # Running the unedited starter code doesn't count as an attempt.
             progress_file.save_check(f"{self.number}:{name}-check", result.passed)
         hide_solution = STUDENT_MARKER.exists() or os.environ.get(STUDENT_VARIABLE)
         return result if hide_solution else replace(result, solution=solution())

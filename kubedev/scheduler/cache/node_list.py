@@ -1,4 +1,4 @@
-"""The ordered list of nodes for a scheduling cycle, which is built lazily."""
+"""The ordered list of nodes for a scheduling cycle. The list isn't built until something reads it."""
 
 from kubedev.api.immutable import SharedMap
 from kubedev.core.node_info import NodeInfo

@@ -1,7 +1,8 @@
 """Allocate a node's devices to ResourceClaims, for dynamic resource allocation (DRA).
 
 A claim has one or more requests. A request asks either for a number of matching devices, or for all of them
-(`All` mode). A request with `firstAvailable` has subrequests instead, which are tried in order.
+(`All` mode). A request with `firstAvailable` has subrequests instead, which are tried in order. The devices come from
+pools. A pool is a named set of devices that a driver publishes in one or more ResourceSlices.
 
 The allocator is a backtracking search. Each request takes matching devices one at a time, in the order in which the
 device pools list them. If a later request can't be satisfied, earlier requests release their devices and try the next
@@ -266,8 +267,8 @@ class Search:
 
         `needed` is the number of devices to take, and `start` is the index of the first device to try.
 
-        Go tries a request's devices in every order. We reach the same result faster by trying them only in list
-        order, and by giving up early if too few are left.
+        The Go code tries every ordering of the same devices, such as both (a, b) and (b, a). We reach the same result
+        faster by trying them only in list order, and by giving up early if too few are left.
         """
         if needed <= 0:
             return self.allocate_request(index + 1)
@@ -312,9 +313,10 @@ class Search:
         return id not in self.in_use and not any(id in taken for taken in self.taken)
 
     def too_few_remain(self, claim_index: int, request_data: RequestData, start: int, needed: int) -> bool:
-        """Return whether the devices from index `start` on certainly include fewer than `needed` suitable ones.
+        """Return whether we already know that `self.devices[start:]` has fewer than `needed` suitable devices.
 
-        A device that violates a constraint now isn't suitable, because taking more devices can't fix the violation.
+        The answer is False if the selectors haven't been evaluated yet for one of the free devices. A device that
+        violates a constraint now isn't suitable, because taking more devices can't fix the violation.
         """
         outcomes: list[tuple[DeviceID, StepOutcome, ConstraintMismatch | None]] = []
         for _, candidate in self.devices[start:]:

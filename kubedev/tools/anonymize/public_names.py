@@ -30,7 +30,7 @@ DOMAINS = words(
     file.csi.azure.com cinder.csi.openstack.org csi.vsphere.vmware.com pxd.portworx.com topology.gke.io
     topology.ebs.csi.aws.com topology.cinder.csi.openstack.org topology.disk.csi.azure.com example.com"""
 )
-"""Well-known drivers, and the domains that come before the slash in a key or a resource name."""
+"""Well-known driver names, and well-known prefixes of keys and resource names (`nvidia.com` in `nvidia.com/gpu`)."""
 
 KEY_NAMES = words(
     """cpu memory pods storage ephemeral-storage gpu tpu fpga neuron neuroncore efa gaudi i915 xe pod-eni
@@ -108,7 +108,7 @@ CEL_WORDS = words(
     charAt isInteger asInteger asApproximateFloat add sub major minor patch isLessThan isGreaterThan compareTo
     optional of orValue hasValue value sets intersects equivalent min max sum isSorted"""
 )
-"""CEL's variables, macros and functions."""
+"""The variables, macros and functions of the Common Expression Language (CEL), which device selectors use."""
 
 MESSAGE_WORDS = words(
     """0 a active affinity affinity/selector all allocatable allocate allocated already an and annotation anti-affinity

@@ -94,7 +94,8 @@ class _FeatureFinder:
         for claim in self._claims_of(pod):
             for request, device_class in self._requests_of(claim):
                 for owner, selectors in ((claim, request.selectors), (device_class, device_class.selectors)):
-                    # A claim without a manifest was generated from a template, and new templates are validated.
+                    # An object with a UID came from a real API server. A claim without a manifest was generated from a
+                    # template. That template came from an API server too, because kubedev validates new templates.
                     is_stored = not owner.manifest or "uid" in (owner.manifest.get("metadata") or {})
                     if is_stored and not all(map(_compiles, selectors)):
                         return True

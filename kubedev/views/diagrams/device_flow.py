@@ -25,7 +25,7 @@ _ROW_HEIGHT, _PADDING, _SUMMARY_HEIGHT, _SMALL_CELL = 32, 4, 240, 15
 
 
 def count_of(count: int, noun: str) -> str:
-    """Return "1 GPU" or "2 GPUs"."""
+    """Return a count with its noun in the singular or plural, such as "1 GPU" or "2 GPUs"."""
     return f"{count} {noun}" + "s" * (count != 1)
 
 
@@ -175,7 +175,8 @@ class DeviceFlow:
                 if color is not None:
                     ribbons[color].append((source, target, [link[3] for link in run]))
         for color in sorted(ribbons, key=lambda color: (color == "accent-flow", color != "free-flow")):
-            with canvas.group(opacity=0.6 if color == "free-flow" else None):  # so that blue stands out
+            # Fade the ribbons of free devices, so that the other ribbons stand out.
+            with canvas.group(opacity=0.6 if color == "free-flow" else None):
                 for source, target, devices in ribbons[color]:
                     self._draw_ribbon(canvas, source, target, devices, color)
 
@@ -201,7 +202,11 @@ class DeviceFlow:
         color: Color | None = None,
         starred: Collection[str] = (),
     ) -> Box:
-        """Draw a stack's outline and its devices. A `color` highlights it."""
+        """Draw a stack's outline and its devices, and return the outline.
+
+        `mark_of` returns the style in which to draw a device, such as "free". If `color` is given, the outline is
+        thicker and has that color. The devices in `starred` get a star, which shows that the plugin prefers them.
+        """
         box = self.box(stack)
         if stack.boxed:
             canvas.rect(

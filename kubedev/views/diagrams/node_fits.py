@@ -33,7 +33,11 @@ class ResourceComparison:
 
     @property
     def unit(self) -> tuple[int, str]:
-        """The divisor and the suffix of the largest unit that shows all three amounts exactly."""
+        """The unit in which to display the amounts, as (divisor, suffix).
+
+        For bytes, this is the largest unit in which `requested`, `request` and `allocatable` are all multiples of
+        0.25, so that they need no rounding.
+        """
         if self.resource not in (MEMORY, EPHEMERAL_STORAGE):
             return (1000 if self.resource == CPU else 1), ""
         amounts = (self.requested, self.request, self.allocatable)

@@ -123,7 +123,10 @@ class Surface:
         at: Point | None = None,
         scale: float = 1,
     ) -> None:
-        """Draw any SVG path, optionally moved to `at` and scaled. It doesn't count toward an automatic height."""
+        """Draw any SVG path, optionally moved to `at` and scaled.
+
+        If the surface has no fixed height, it doesn't grow to fit the path.
+        """
         transform = (
             f"translate({_points(at or (0, 0))}) scale({_number(scale)})" if at or scale != 1 else None
         )
@@ -221,9 +224,10 @@ class Surface:
         mono: bool = False,
         anchor: Anchor = "start",
     ) -> Box:
-        """Draw text wrapped to `width`, with its top at `y`. It may use `code`, **bold** and line breaks.
+        """Draw text wrapped to `width`, with its top at `y`.
 
-        With `mono`, the text is shown verbatim, which suits Kubernetes' own messages.
+        The text can contain line breaks, and Markdown's syntax for `code` and **bold**. If `mono` is true, that
+        syntax isn't interpreted and the text is set in a monospace font. Use that for Kubernetes' own messages.
         """
         step = round(size * 1.4)
         lines = [

@@ -57,9 +57,10 @@ class Scene:
             self._marks.append(drawing)
 
     def add_button(self, key: str, right: float, y: float, name: str, action: Action) -> float:
-        """Add a button whose right edge is at `right`, centered on `y`. Its label is the text `live.button.NAME`.
+        """Add a button whose right edge is at the x coordinate `right`, centered vertically on `y`.
 
-        Return the `right` to use for another button to its left.
+        The label is looked up with `ui_text`, under the key `live.button.<name>`. Return the x coordinate to pass as
+        `right` for the next button, which goes to the left of this one.
         """
         if not self.interactive:
             return right

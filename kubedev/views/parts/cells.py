@@ -1,4 +1,7 @@
-"""Diagram parts that show devices as cells, and the legend for their symbols."""
+"""Diagram parts that show devices as square cells, and the legend for their symbols.
+
+A part is a building block of a diagram that lays itself out for a given width (see `kubedev.views.part`).
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -17,7 +20,8 @@ from kubedev.views.texts import ui_text
 __all__ = ["Device", "DeviceCells", "Legend"]
 
 
-# Each entry is (cell size, column pitch, row pitch). These sizes leave room for the owner's name below each cell.
+# Each entry is (cell size, column pitch, row pitch), where a pitch is the distance from the start of one cell to the
+# start of the next. These sizes leave room for the owner's name below each cell.
 _SIZES_WITH_OWNER = ((44, 70, 66), (44, 62, 66), (38, 64, 59), (38, 56, 59))
 
 

@@ -1,4 +1,8 @@
-"""Usage bars. Each shows the amount in use, a new request (outlined) and any overflow."""
+"""Horizontal bars that show how much of a resource is in use.
+
+A bar can also show a new request, which is drawn as an outline. If that request doesn't fit, the bar continues past the
+capacity line. That extra section is called the overflow.
+"""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -31,7 +35,7 @@ class UsageBar:
 
 
 class UsageBars(Part):
-    """A stack of bars, each scaled so that all of their capacities line up.
+    """A stack of bars. Each bar has its own scale, so that its full capacity is as wide as that of the others.
 
     Names appear in front of the bars if there is room. An overflow starts at the capacity line and is cut off at
     the right edge.

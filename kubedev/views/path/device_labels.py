@@ -1,4 +1,7 @@
-"""The states, short names and tooltips of the devices in the path diagram (see `path.py`)."""
+"""The states, short names and tooltips of the devices in the path diagram.
+
+That diagram shows a pod's path from the API server to its device (see `path.py`).
+"""
 
 from collections.abc import Sequence
 from functools import lru_cache

@@ -5,6 +5,9 @@ itself. That is why playback works in a saved notebook without a kernel. The ker
 user's actions. If the user changes the cluster at an earlier frame, the kernel continues with a copy of the cluster
 (a fork) and replaces all later frames. stage.js is the browser side of this widget.
 
+A diagram can contain controls, such as buttons. Each control has a key, which is a string that identifies it. When the
+user operates a control, the page sends an action, which is a dict that says what to do.
+
 `Stage.put` is safe to call from any thread and at any rate, because updates to the browser are throttled.
 """
 
@@ -46,7 +49,7 @@ Mode = Literal["live", "memory", "fork", "asleep", "paused", "closed", "plain", 
 - "memory": The cluster simulates its processes.
 - "fork": The cluster is a copy that continues from an earlier step.
 - "asleep": The cluster stopped its processes while it was idle.
-- "paused": The widget doesn't follow the cluster at the moment.
+- "paused": The widget isn't being updated when the cluster changes.
 - "closed": The cluster has been shut down.
 - "plain": There is no cluster, just a fixed series of diagrams.
 - "turned": There is no cluster, and the user has changed one of the diagram's controls.
@@ -236,7 +239,7 @@ class Stage(SharedAssetsWidget):
         return out | {"steps": steps}
 
     def _full_state(self) -> dict[str, Any]:
-        """Return the widget's complete state, which the page knows as `whole`.
+        """Return the widget's complete state, which the page calls `whole`.
 
         Saved notebooks contain these keys, so they keep their short names:
 
@@ -245,7 +248,9 @@ class Stage(SharedAssetsWidget):
         - `ticks` has the [kind, label, clock] of each frame, for the timeline.
         - `acts` and `graphs` say whether the widget handles actions and can draw graphs.
         - `limit` is the size limit for saved frames, and `words` has the labels of the user interface.
-        - `move` counts the user's moves, so that the page can ignore a jump that was sent before the latest one.
+        - `move` counts how many times the user has gone to another frame or sent an action. If the kernel tells the
+          page to jump to a frame, but the user has done one of those things in the meantime, the page ignores the
+          jump.
         - `code` is Python code that repeats the user's actions, and `ghost` describes where a fork began.
         - `report` is the error or note below the diagram, and `at` is the index of the frame on screen.
 
@@ -296,8 +301,8 @@ class Stage(SharedAssetsWidget):
     def _frame_index(self, content: Mapping[str, Any]) -> int:
         """Return the index of the frame that a message from the page refers to.
 
-        If the message has `end`, the page is at its last frame. That stands for our newest frame, even if the page
-        hasn't received it yet.
+        If the message has `end`, the page is showing the last frame that it has. In that case, return the index of the
+        kernel's newest frame, even if the page hasn't received that frame yet.
         """
         last = len(self._frames) - 1
         return last if content.get("end") else min(max(int(content["at"]), 0), last)

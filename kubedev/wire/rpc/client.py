@@ -1,5 +1,7 @@
 """The gRPC client that the kubelet uses to call a plugin.
 
+As in Go, to "dial" a plugin means to open a connection to it.
+
 Go source: `pkg/kubelet/cm/devicemanager/plugin/v1beta1/client.go`.
 """
 
@@ -24,7 +26,8 @@ CHANNEL_OPTIONS = [
     ("grpc.default_authority", "localhost"),
     # Channels share connections by default, so a new channel could end up talking to a deleted socket.
     ("grpc.use_local_subchannel_pool", 1),
-    # Keep the flow control window at 64 KiB. If it could grow, thousands of unread lists would be buffered here.
+    # Keep the HTTP/2 flow control window at 64 KiB. If it could grow, the client would buffer thousands of device
+    # lists that the kubelet hasn't read yet.
     ("grpc.http2.bdp_probe", 0),
     # Retry every 50 to 200 ms if the plugin isn't listening yet.
     ("grpc.initial_reconnect_backoff_ms", 50),
@@ -118,7 +121,8 @@ class PluginClient:
     def list_and_watch(self, on_list: OnList, on_end: OnEnd) -> None:
         """Read the ListAndWatch stream on a new thread, until the stream ends or the client is closed.
 
-        The next list isn't read until `on_list` returns, so a slow callback slows the plugin down.
+        `on_list` is called with each device list. The next one isn't read until it returns, so a slow callback slows
+        the plugin down. `on_end` is called with the reason that the stream ended.
         """
         self._start_thread(lambda: on_end(self._read_stream(on_list)))
 

@@ -56,7 +56,7 @@ class PluginServer:
         return self._server.owns_path()
 
     def start(self) -> None:
-        """Start serving. Raises SocketDirectoryError."""
+        """Start serving. Raises SocketDirectoryError if the socket can't be created."""
         self._server.start()
 
     def end_streams(self) -> None:
@@ -76,7 +76,10 @@ class PluginServer:
         self._server.stop(remove_socket=False)
 
     def changed(self) -> None:
-        """Send the current device list on every stream. A slow kubelet only gets the last `MAX_QUEUED_LISTS` lists."""
+        """Send the current device list on every ListAndWatch stream.
+
+        If the kubelet falls more than `MAX_QUEUED_LISTS` lists behind, the oldest ones are dropped.
+        """
         self._send(self._state().devices)
 
     def _send(self, devices: tuple[Device, ...] | None) -> None:

@@ -1,6 +1,7 @@
-"""Propose the most disruptive changes: removing other pods, and adding a node.
+"""Propose the most disruptive ways to make a pending pod fit: removing other pods, and adding a node.
 
-`groups` are the sets of nodes that the scheduler filtered out for the same reason.
+In these functions, `view` is the cluster as the scheduler sees it. `groups` holds the nodes that the scheduler filtered
+out for the pod, grouped by the reason.
 """
 
 from collections.abc import Iterator, Sequence

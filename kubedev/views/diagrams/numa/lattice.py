@@ -1,7 +1,11 @@
-"""Draw every set of a machine's NUMA nodes (every mask), and show each resource's topology hint for it.
+"""Draw all combinations of a machine's NUMA nodes, and show which ones could satisfy each resource request.
 
-The masks form a lattice. Single nodes are in the bottom row, and each mask is linked to the masks above it that
-have one more node.
+A combination of NUMA nodes is called a mask. A machine with two NUMA nodes has the masks {0}, {1} and {0, 1}. The
+kubelet creates a topology hint for each mask that can satisfy a request. The hint is "preferred" if its mask has as few
+NUMA nodes as the hardware allows.
+
+The masks are drawn as a lattice. Those with one NUMA node are in the bottom row, and each mask is linked to the masks
+in the next row up that contain it.
 """
 
 import math
@@ -64,7 +68,7 @@ _LEGEND: dict[Verdict, str] = {
 
 
 def mask_graph(hardware: Hardware, hints: Sequence[ResourceHints]) -> "nx.DiGraph[str]":
-    """Return a graph with a node for each mask, and an edge to each mask that has one more NUMA node.
+    """Return a graph with a node for each mask. An edge leads from a mask to each mask that adds one NUMA node to it.
 
     A graph node is named like "{0, 1}". Its `hints` attribute maps each resource to a `Verdict`, and its `free`
     attribute maps each resource to the amount that is free on the mask's NUMA nodes.
@@ -139,7 +143,8 @@ def draw_lattice(
 ) -> "nx.DiGraph[str]":
     """Draw the masks in an area of the given size at the canvas's top left corner, and the NUMA nodes below them.
 
-    `best` is the merged hint to highlight. Return the graph of masks that was drawn.
+    `best` is the hint that the Topology Manager chose after combining the hints of all resources. Its mask is
+    highlighted. Return the graph of masks that was drawn.
     """
     graph = mask_graph(hardware, hints)
     best_mask = best.numa_node_affinity if best else None

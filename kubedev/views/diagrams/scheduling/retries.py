@@ -42,7 +42,10 @@ class Retries:
 
 
 def read_retries(history: History, pod: str) -> Retries:
-    """Follow the pod with this `namespace/name` through a history. Raises ValueError if it never was in the queue."""
+    """Collect a pod's time in the scheduling queue from a cluster's history.
+
+    `pod` is the pod's `namespace/name`. Raises ValueError if the pod was never in the queue.
+    """
     moves: list[tuple[float, Place]] = []
     attempts: list[Attempt] = []
     deletions: list[float] = []
