@@ -95,8 +95,8 @@ def _check_device_ids(observed: Observations) -> Finding:
         counts = Counter(device.id for device in listed.devices)
         if duplicates := [id_ for id_, count in counts.items() if count > 1]:
             return failed(
-                f"{format_ids(duplicates)} listed more than once, so the kubelet counts {len(counts)} devices "
-                f"instead of {len(listed.devices)}"
+                f"the plugin listed {format_ids(duplicates)} more than once, so the kubelet counts {len(counts)} "
+                f"devices instead of {len(listed.devices)}"
             )
     ids = [device.id for device in observed.devices()]
     if "" in ids:

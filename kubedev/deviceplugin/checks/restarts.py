@@ -283,7 +283,7 @@ _TERMINATION = "kubernetes.io, Pod Lifecycle: Termination of Pods"
 CHECKS = (
     Check(
         "preferred-answer",
-        "GetPreferredAllocation succeeds in time if the options ask for it. An error rejects the pod.",
+        "If the plugin enables GetPreferredAllocation, the call succeeds in time. If it fails, the pod is rejected.",
         f"{_MANAGER}: callGetPreferredAllocationIfAvailable; {_ENDPOINT}: getPreferredAllocation",
         "Implement the call, or remove it from the options.",
         "calls",
@@ -291,7 +291,7 @@ CHECKS = (
     ),
     Check(
         "preferred-choice",
-        "The preference has the requested size, uses only available devices, and includes the required ones.",
+        "The plugin suggests the requested number of devices, picks only available ones, and includes required ones.",
         f"{_MANAGER}: devicesToAllocate (uses the valid part of the preference)",
         "Choose from available_deviceIDs, begin with must_include_deviceIDs, and stop at allocation_size.",
         "calls",
@@ -299,7 +299,7 @@ CHECKS = (
     ),
     Check(
         "pre-start",
-        "PreStartContainer succeeds within 30 s if the options ask for it.",
+        "If the plugin enables PreStartContainer, the call succeeds within 30 s.",
         f"{_ENDPOINT}: preStartContainer; v1beta1 constants.go: KubeletPreStartContainerRPCTimeoutInSecs",
         "Implement the call, or remove it from the options. If it fails, the container doesn't start.",
         "calls",
@@ -381,7 +381,7 @@ CHECKS = (
         "stays-up",
         "The plugin doesn't exit by itself.",
         "kubernetes.io, Device Plugins: Device plugin implementation (it runs in serving mode)",
-        "Read the plugin's output. It should only exit when it is told to, or when the kubelet restarts.",
+        "Read the plugin's output. The plugin should only exit when it is told to, or when the kubelet restarts.",
         "whole",
         _check_stays_up,
     ),

@@ -30,7 +30,7 @@ def admit_pods(pods: Iterable[Pod], policies: Sequence[AdmissionPolicy], remarks
         if name := missing_runtime_class(pod, policies):
             remarks.doubt(
                 f"RuntimeClass {name} isn't in the dump. It can add overhead, a node selector, and tolerations to "
-                "a pod, and the API server rejects the pod if it doesn't exist."
+                "a pod. If the RuntimeClass doesn't exist in the cluster, the API server rejects the pod."
             )
         try:
             try:

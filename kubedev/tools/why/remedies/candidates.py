@@ -32,7 +32,7 @@ SPREAD_RELAXATIONS: tuple[tuple[int, str, str, str, dict[str, Any]], ...] = (
     (
         32,
         "spread over nodes that it tolerates",
-        "Leave nodes with untolerated taints out of the pod's topology spread",
+        "Make the pod's topology spread ignore nodes whose taints the pod doesn't tolerate",
         "nodeTaintsPolicy: Honor",
         {"node_taints_policy": "Honor"},
     ),
