@@ -131,9 +131,9 @@ def _validate_reserved_memory(
             totals[resource] = totals.get(resource, Quantity()) + quantity
     types = {r for r in required_totals if r == MEMORY or is_huge_page_resource_name(r)}
     for resource in sorted(types | totals.keys()):
-        allocatable, total = required_totals.get(resource, Quantity()), totals.get(resource, Quantity())
-        if allocatable != total:
+        required, total = required_totals.get(resource, Quantity()), totals.get(resource, Quantity())
+        if required != total:
             raise MemoryManagerError(
                 f"the total amount {quote(str(Quantity() + total))} of type {quote(resource)} is not equal to the "
-                f"value {quote(str(Quantity() + allocatable))} determined by Node Allocatable feature"
+                f"value {quote(str(Quantity() + required))} determined by Node Allocatable feature"
             )

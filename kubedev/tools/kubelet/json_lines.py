@@ -126,7 +126,7 @@ def device_lines(state: KubeletState) -> list[Line]:
     allocated but belongs to no pod has a `note`.
     """
     manager = state.devices
-    holdings = {(holdings.resource, holdings.device): holdings for holdings in who_holds(manager)}
+    holdings = {(holding.resource, holding.device): holding for holding in who_holds(manager)}
     allocated = {*holdings, *reserved_without_record(manager)}
     listed_resources = manager.healthy_devices.keys() | manager.unhealthy_devices.keys()
     lines = []
