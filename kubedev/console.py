@@ -97,10 +97,10 @@ def read_file(path: str | os.PathLike[str]) -> str:
 
 
 def read_bytes(path: str | os.PathLike[str], limit: int | None = None) -> bytes:
-    """Read a file, or a pipe that a shell provides, such as `<(...)` or `/dev/stdin`.
+    """Read a regular file, or a pipe under /dev, such as `/dev/stdin` or the one that a shell creates for `<(...)`.
 
-    Raises OSError if the file is larger than `limit` bytes (by default `MAX_FILE_BYTES`). Named pipes and devices
-    also raise OSError, because reading them could block forever.
+    Raises OSError if the file is larger than `limit` bytes (by default `MAX_FILE_BYTES`). It also raises OSError for
+    any other pipe and for a device, because reading those could block forever.
     """
     name = os.fspath(path)
     if not name:  # Path would treat it as the current directory

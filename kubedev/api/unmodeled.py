@@ -77,7 +77,7 @@ VOLUME_FIELDS = frozenset(
 class UnmodeledField:
     """A field that kubedev ignores, such as `spec.workloadRef`.
 
-    `reason` continues a sentence that starts with the path.
+    `path` and `reason` together form a sentence, so a reason looks like "has a value that kubedev can't read".
     """
 
     path: str

@@ -1,8 +1,9 @@
 """An event loop that runs on its own thread, or on the caller's thread on platforms without threads.
 
-In the browser, which has no threads, `put` handles the item before it returns. If another loop is already running,
-the item waits until that loop has finished. That way, a widget that shows a cluster updates only once, after the
-cluster has handled all of its events.
+In the browser, which has no threads, `put` normally handles the item before it returns. The exception is when one
+loop's handler calls `put` on a second loop. The item then waits until the first loop has emptied its queue. For
+example, a cluster and the widget that shows it each have a loop. The widget updates only once, after the cluster has
+handled all of its events.
 """
 
 import queue

@@ -30,7 +30,10 @@ class PodInfo:
     """A pod together with the resources and host ports that it needs on a node.
 
     `resource` is the pod's total request. `non_zero` is the CPU and memory that scoring uses, with defaults for missing
-    requests. `terms` holds the parsed pod affinity terms. If one term is invalid, its whole list is left empty.
+    requests.
+
+    `terms` holds the parsed pod affinity terms in four lists, for required and preferred affinity and anti-affinity. If
+    a term is invalid, the list that it belongs to is left empty.
     """
 
     pod: Pod
@@ -150,7 +153,7 @@ class NodeInfo:
     def remove_pod(self, pod: Pod) -> Self:
         """Return a copy without the pod that has this UID. Raises KeyError if there is no such pod.
 
-        Three details match Go:
+        These three behaviors may be surprising, but the real scheduler has them too:
 
         - The last pod in the list moves into the removed pod's position.
         - Host ports are a set, so if two pods share a port, removing either pod frees it.

@@ -35,8 +35,8 @@ OS_LABEL, NODE_OS = "kubernetes.io/os", "linux"
 class PredicateAdmission:
     """The result of the predicates. `reason` and `message` go into a rejected pod's status, and are otherwise empty.
 
-    `insufficient` lists the resources that the node lacks. A critical pod can be admitted anyway, in which
-    case `preemption` lists the pods to evict.
+    `insufficient` lists the resources that the node lacks. A critical pod, such as a static pod or one with a system
+    priority class, can be admitted anyway. In that case, `preemption` lists the pods to evict.
     """
 
     admit: bool
@@ -55,12 +55,13 @@ def admit_by_predicates(
 ) -> PredicateAdmission:
     """Check whether the pod fits on the node alongside the other pods, and report the first failure.
 
-    `scalars` overrides the node's allocatable amounts of scalar resources, such as devices and huge pages. The
-    caller increases these amounts to cover the devices that the pod already holds. `switches` names the enabled
-    feature flags.
+    `scalars` overrides the node's allocatable amounts of scalar resources, such as devices and huge pages. The node's
+    status may list fewer devices than are already allocated, for example right after a kubelet restart. The caller
+    then passes higher amounts, so that a pod isn't rejected for lack of devices that it already holds. `switches` names
+    the enabled feature flags.
 
-    A request for an extended resource that the node doesn't list is ignored, because the
-    kubelet assumes that it is a cluster-level resource managed elsewhere.
+    A request for an extended resource that the node doesn't list is ignored, because the kubelet assumes that it is a
+    cluster-level resource managed elsewhere.
     """
     if pod.labels.get(OS_LABEL, NODE_OS) != NODE_OS:
         text = "Failed to admit pod as the `kubernetes.io/os` label doesn't match node label"

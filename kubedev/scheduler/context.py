@@ -1,4 +1,4 @@
-"""The cluster data that plugins can read in addition to the pod and the node."""
+"""The cluster data that scheduler plugins can read in addition to the pod and the node that they are checking."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,8 +1,10 @@
 """Convert diagrams into JSON documents for the browser, and compute the patches between them.
 
-A document holds a diagram's tables, and an SVG fragment for each of its shapes (marks). A patch lists the
-fragments that changed, the marks that were removed, and the table rows that differ. picture.js applies the
-patches, whether they come from a running kernel or were saved in a page.
+A document holds a diagram's tables, and an SVG fragment for each of its shapes. A shape is called a *mark*, and its
+*key* is a unique name that stays the same from one version of the diagram to the next.
+
+A patch lists the fragments that changed, the marks that were removed, and the table rows that differ. picture.js
+applies the patches, whether they come from a running kernel or were saved in a page.
 """
 
 from collections.abc import Iterable, Sequence
@@ -56,7 +58,7 @@ class JsonPatch(TypedDict, total=False):
         head: The new title, caption, alt text, width and height.
         gone: The keys of the marks to remove.
         set: [key, position] for a mark that only moved, and [key, position, fragment] for one that changed. A new
-            mark has a fourth item, which is the key of the previous mark, or "" if the new mark comes first.
+            mark has a fourth item, which is the key of the mark to insert it after, or "" to insert it first.
         rows: Table changes, each as [table index, first changed row, number of rows to remove, rows to insert].
         whole: A complete new document. It is sent instead of the other fields if the tables' columns changed.
     """

@@ -1,9 +1,11 @@
 """The in-memory transport, which runs a kubelet and its plugins on one thread without sockets or gRPC.
 
-It is used in the browser, on platforms without Unix sockets, and after the user rewinds a cluster and continues from an
-earlier step. It behaves like `rpc/server.py`, `rpc/client.py` and a plugin process, except that everything is
-synchronous. For example, the kubelet's registration callback has already run when a plugin's `start` returns. The tests
-in tests/contract run against both this transport and the gRPC one.
+A transport carries the messages between a kubelet and its device plugins. This one is used in the browser, on
+platforms without Unix sockets, and after the user rewinds a cluster and continues from an earlier step.
+
+It behaves like `rpc/server.py`, `rpc/client.py` and a plugin process, except that everything is synchronous. For
+example, the kubelet's registration callback has already run when a plugin's `start` returns. The tests in
+tests/contract run against both this transport and the gRPC one.
 """
 
 import errno
@@ -97,7 +99,7 @@ class MemoryListener:
         self._transport.on_register = None
 
     def abandon(self) -> None:
-        """Do nothing, because there is no socket file to remove."""
+        """Do nothing. A gRPC server removes its socket file here before the process exits, but this one has no file."""
 
 
 class MemoryPodResources:
@@ -107,7 +109,7 @@ class MemoryPodResources:
         self._transport = transport
 
     def abandon(self) -> None:
-        """Do nothing, because there is no socket file to remove."""
+        """Do nothing. A gRPC server removes its socket file here before the process exits, but this one has no file."""
 
     def stop(self) -> None:
         """Stop serving."""
@@ -134,7 +136,11 @@ class MemoryClient:
             on_answer(self.call(call))
 
     def call(self, call: Call) -> Answer:
-        """Return the plugin's response. A dial that would time out fails immediately instead of waiting."""
+        """Return the plugin's response.
+
+        A "Dial" call only connects to the plugin. If the plugin isn't listening, that call returns a timeout error
+        immediately instead of waiting.
+        """
         if self._closed:
             return _CLOSED
         server = self._find_server()

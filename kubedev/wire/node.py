@@ -1,4 +1,8 @@
-"""The I/O of one simulated node, and the `Backend` interface that creates its sockets and plugins."""
+"""Run the sockets and device plugins of one simulated node, and report what happens to them as cluster events.
+
+A node's *transport* carries the messages between its kubelet and its plugins, either over gRPC or in memory. The
+`Backend` interface creates the transports and the plugins.
+"""
 
 import logging
 import posixpath
@@ -64,7 +68,7 @@ class Backend(Protocol):
         """Make a plugin serve as if it had already registered."""
 
     def reply_callback(self, handle: PluginHandle) -> Reply:
-        """Return the function that delivers the kubelet's Register response to a plugin that was adopted."""
+        """Return the function that delivers the kubelet's Register response to a plugin that `adopt` recreated."""
 
     def close(self) -> None:
         """Clean up the directories and processes that the backend created."""
@@ -83,7 +87,7 @@ def _endpoint_of(plugin: PluginState) -> str:
 
 
 class Node:
-    """The I/O of one node's kubelet, and the plugins that run on the node."""
+    """One node's device plugins, and the servers and connections that its kubelet uses to talk to them."""
 
     def __init__(self, name: str, backend: Backend, post: Post, register_ids: Iterator[int]) -> None:
         self._backend, self._post = backend, post
@@ -107,7 +111,11 @@ class Node:
         self.start(plugin)
 
     def start(self, plugin: PluginState) -> None:
-        """Make a plugin serve and register. Skip its `serving` event if the cluster has already received one."""
+        """Make a plugin serve and register.
+
+        A plugin sends a `serving` event once it is listening on its socket. That event isn't passed on if the cluster
+        state already shows the plugin as serving.
+        """
         self._create_plugin(plugin, skip_serving_event=plugin.phase == "serving").start()
 
     def _create_plugin(self, plugin: PluginState, skip_serving_event: bool = False) -> PluginHandle:
@@ -175,7 +183,7 @@ class Node:
         self._backend.adopt(self._create_plugin(plugin))
 
     def expect_reply(self, register_id: int, plugin: PluginState) -> None:
-        """Route the response to a pending Register call to the adopted plugin that sent it."""
+        """Route the response to a pending Register call to the plugin that sent it, after `adopt` has recreated it."""
         self.kubelet_io.expect_reply(register_id, self._backend.reply_callback(self.plugins[plugin.name]))
 
     def close(self) -> None:

@@ -36,7 +36,7 @@ __all__ = [
 KUBELET_SOCKET = "kubelet.sock"
 CHECKPOINT = "kubelet_internal_checkpoint"
 MAX_SOCKET_PATH = 103 if sys.platform == "darwin" else 107
-"""The maximum length of a Unix socket's path, in bytes. The system allows 104 or 108, including a final null byte."""
+"""The maximum length of a Unix socket's path, in bytes. macOS allows 104 and Linux 108, including a final null byte."""
 _MAX_SOCKET_NAME_LENGTH = 37
 """The length of the longest file name that `transport.endpoint_name` returns."""
 

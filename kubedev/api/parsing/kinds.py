@@ -81,11 +81,18 @@ TYPES: dict[tuple[str, str], type[Object]] = {
 }
 VERSIONS = {kind: version for version, kind in TYPES}
 BUILT_IN_GROUPS = {version.rpartition("/")[0] for version in VERSIONS.values()} | {"extensions"}
-"""The built-in API groups. In one of these, a known kind with the wrong apiVersion is an error."""
+"""Kubernetes' own API groups.
+
+If an object uses one of these groups and has a known kind, a wrong apiVersion is an error. In any other group, the
+object could be a custom resource that happens to have the same kind.
+"""
 
 
 def flatten(document: Any, path: str = "") -> Iterator[tuple[str, Values]]:
-    """Yield (path, object) for each object in a document. A list, such as a PodList, yields its items."""
+    """Yield (path, object) for each object in a document. A list, such as a PodList, yields its items.
+
+    The path says where the object is in the document, such as `items[2]`.
+    """
     if not isinstance(document, Mapping):
         raise ValueError(expected("an object with apiVersion, kind and metadata", document))
     kind = document.get("kind") or ""

@@ -1,4 +1,4 @@
-"""Decide whether skipping a kind that kubedev doesn't model could change where a pod is scheduled."""
+"""kubedev skips objects whose kind it doesn't model. Decide whether that could change where a pod is scheduled."""
 
 __all__ = ["ADMISSION_KINDS", "is_harmless"]
 

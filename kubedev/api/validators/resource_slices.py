@@ -1,5 +1,8 @@
 """Validate ResourceSlices, with the API server's error messages.
 
+A ResourceSlice lists devices that a driver offers through Dynamic Resource Allocation. The rules differ between
+Kubernetes versions, so `gates` names the features of the simulated version (see `api.versions`).
+
 Go: `pkg/apis/resource/validation/validation.go: ValidateResourceSlice`.
 """
 

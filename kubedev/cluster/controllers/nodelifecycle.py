@@ -78,7 +78,7 @@ def unreachable_at(since: float) -> float:
 
 
 def mark_unknown_request(node: Node, now: float) -> MarkNode | None:
-    """Return the request that sets an unreachable node's conditions to Unknown, or None if they already are."""
+    """Return the node update that sets an unreachable node's conditions to Unknown, or None if they already are."""
     by_type = {condition.type: condition for condition in node.conditions}
     for name in NODE_CONDITIONS:
         never_posted = name not in by_type

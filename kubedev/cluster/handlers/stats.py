@@ -56,8 +56,8 @@ def handle_machine_usage_set(state: ClusterState, event: e.MachineUsageSet) -> C
 def nodes_to_check(state: ClusterState) -> list[str]:
     """Return the sorted names of the nodes that need eviction checks.
 
-    A node needs them if usage has been set for it or for one of its pods, or if it has been checked before. The
-    kubelet's `look` holds the result of its latest check.
+    A node needs them if usage has been set for it or for one of its pods, or if it has been checked before. A kubelet
+    stores the result of its latest check in its `look` attribute, so that attribute is None until the first check.
     """
     pods = state.store.pods
     with_usage = {pods[uid].node_name for uid, _ in state.usage if uid in pods} | set(state.machine_usage)

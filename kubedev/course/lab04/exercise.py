@@ -1,6 +1,7 @@
 """The exercise of lab 04: pick a container's GPUs. Any choice that a real kubelet could make is accepted.
 
-A GPU is "aligned" if it's on a NUMA node in the container's affinity, and "preferred" if the plugin recommends it.
+A GPU is "aligned" if it's on one of the NUMA nodes that the Topology Manager chose for the container. Those nodes are
+the container's NUMA affinity. A GPU is "preferred" if the device plugin recommends it.
 """
 
 from collections.abc import Collection, Mapping
@@ -130,7 +131,7 @@ def _never_rejects(
 
 
 def allocation_exercise() -> Exercise:
-    """Have the student pick a container's GPUs."""
+    """Return the exercise, in which the student writes a function that picks a container's GPUs."""
     solve = devices_to_allocate
     return Exercise(
         solution=devices_to_allocate,

@@ -61,7 +61,7 @@ def _capacity_and_allocatable(state: ClusterState, resource: str) -> tuple[int, 
 
 
 def wait_for_list(cluster: Cluster, plugin: Any, timeout: float = 30) -> None:
-    """Wait until the node's status matches the plugin's current list, and print the status."""
+    """Wait until the node's capacity and allocatable match the plugin's current device list, and print them."""
     devices = plugin.list_and_watch()
     expected = len(devices), sum(device["health"] == HEALTHY for device in devices)
     try:

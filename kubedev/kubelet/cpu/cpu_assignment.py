@@ -73,8 +73,8 @@ class Accumulator:
         self.free = self.free.keep_only(self.free.cpus - step.cpus)
         self.needed -= len(step.cpus)
 
-    # Ordering. Units with the fewest free CPUs come first, and smaller units are grouped by the unit they are
-    # in.
+    # Ordering. Units with the fewest free CPUs come first. The outer units are sorted first, and then the units inside
+    # each of them. For example, all cores of the first socket come before any core of the second socket.
 
     def numa_nodes(self) -> list[int]:
         """Return the NUMA nodes that have a free CPU, in the order to try them."""

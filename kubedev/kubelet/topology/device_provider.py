@@ -1,8 +1,10 @@
 """The device manager's topology hints.
 
 A hint is a set of NUMA nodes that could satisfy a request. This module collects a pod's requests and devices, and
-`hints.device_hints` computes the hints from them. The `count` parameter chooses between two implementations that
-give the same result (see `hints.CountFunction`).
+`hints.device_hints` computes the hints from them.
+
+The `count` parameter is the function that counts the devices in each set of NUMA nodes. There are two such functions,
+and they give the same result (see `hints.CountFunction`).
 
 Source: `pkg/kubelet/cm/devicemanager/topology_hints.go: GetTopologyHints, GetPodTopologyHints`.
 """
@@ -55,8 +57,8 @@ def get_pod_topology_hints(
 ) -> StateAndHints:
     """Return the new state and the hints for a whole pod.
 
-    If its containers already hold devices, these are counted together. Unlike a container's hints, a pod's hints
-    don't include devices that can be reused from init containers.
+    If the pod's containers already hold devices, the hints are computed from all of those devices combined. Unlike a
+    container's hints, a pod's hints don't include devices that can be reused from init containers.
     """
     state = update_allocated_devices(state, active_pods)
     hints = {}

@@ -1,4 +1,4 @@
-"""CallOutcome the student's function so that its errors, prints and endless loops don't disturb the notebook."""
+"""Call the student's function so that its errors, output and endless loops don't disturb the notebook."""
 
 import dis
 import io

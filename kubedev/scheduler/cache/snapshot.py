@@ -73,11 +73,14 @@ class NodeCheck(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class NodeChecker:
-    """Runs a profile's filters for one pod, one node at a time.
+    """Runs the scheduler's filter plugins for one pod, one node at a time.
 
     Other pods of equal or higher priority may be nominated to a node, and they may or may not end up running there.
     The pod has to fit in both cases. If they do run there, they use up resources. If they don't, they can't satisfy
     the pod's affinity.
+
+    `framework` has the plugins of the pod's scheduler profile. `state` is the cycle state, which is the data that those
+    plugins computed for the pod in their PreFilter step.
 
     Go: `pkg/scheduler/framework/runtime/framework.go: RunFilterPluginsWithNominatedPods`.
     """
@@ -94,7 +97,10 @@ class NodeChecker:
         return cls(framework, pod, nominator, state, framework.filters(state))
 
     def with_state(self, state: CycleState) -> "NodeChecker":
-        """Return a checker that uses a different cycle state. Preemption needs this to try out victims."""
+        """Return a checker that uses a different cycle state.
+
+        Preemption uses this to check whether the pod would fit if certain other pods were evicted.
+        """
         return (
             self if state is self.state else replace(self, state=state, calls=self.framework.filters(state))
         )

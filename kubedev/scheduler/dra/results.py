@@ -27,10 +27,14 @@ def build_allocation_result(
 ) -> AllocationResult:
     """Build a claim's allocation.
 
-    `classes` pairs each request's name with its DeviceClass, and `taken` pairs each chosen device with its slice.
+    `classes` pairs each request's name with its DeviceClass. `taken` pairs each chosen device with the ResourceSlice
+    that lists it.
 
-    The result also has the devices' configuration. It lists each class's entries once, and then the claim's entries.
-    Entries for subrequests that weren't chosen are left out.
+    The result also has the configuration for the devices. The entries from the DeviceClasses come first, and they
+    appear only once even if several requests use the same class. The claim's own entries follow.
+
+    A request can list alternatives, which are called subrequests and have names like `gpu/large`. An entry that applies
+    only to alternatives that weren't chosen is left out.
     """
     config: dict[str, tuple[DeviceConfiguration, ...]] = {}
     chosen: set[str] = set()
@@ -59,7 +63,7 @@ def build_allocation_result(
 def node_selector_of(
     claim: ResourceClaim, slices: Sequence[ResourceSlice]
 ) -> tuple[NodeSelectorTerm, ...] | None:
-    """Return a selector for the nodes that can reach all these slices, or None if every node can.
+    """Return a selector for the nodes that can use the devices in all these ResourceSlices, or None if every node can.
 
     Go: `createNodeSelector`.
     """

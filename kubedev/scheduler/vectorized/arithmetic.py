@@ -1,4 +1,4 @@
-"""Array versions of the Go-compatible arithmetic in `score_helpers`."""
+"""Array versions of the division and rounding in `score_helpers`. They follow Go's rounding rules, not Python's."""
 
 import numpy as np
 

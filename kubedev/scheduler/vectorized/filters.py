@@ -1,4 +1,6 @@
-"""Vectorized versions of the default filters.
+"""Vectorized versions of the scheduler's default filter plugins, which use NumPy to check all nodes at once.
+
+They work on a `Table`, which has a row for each node and a NumPy array for each column, such as allocatable CPU.
 
 A filter that depends only on the Node object runs once per node, using the plugin's own `filter` method. Its results
 are cached for later pods with the same requirements. The other filters use array arithmetic.
@@ -88,8 +90,9 @@ def node_only_filter(
 ) -> Filter:
     """Build a caching filter for a plugin that depends only on the Node object.
 
-    `pod_key` returns the parts of the pod and of the plugin's state that affect the result. `node_key` does the same
-    for a node. Pods with equal keys share their results, and so do nodes.
+    `pod_key` returns the parts of the pod and of the plugin's state that affect the result, such as the pod's
+    tolerations. A later pod with the same key reuses the results. `node_key` returns the parts of a node that affect
+    the result, such as its taints. The plugin runs only once for all the nodes that have the same key.
     """
 
     def verdict(table: Table, plugin: Any, state: Any, pod: Pod) -> Verdict:

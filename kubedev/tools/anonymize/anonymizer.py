@@ -1,7 +1,10 @@
-"""Anonymize a set of objects together, so that each name gets the same replacement everywhere.
+"""Anonymize the objects in a dump together, so that each name gets the same replacement everywhere.
+
+A dump is a saved copy of a cluster's objects. Only the kinds and fields on the allow-list (`allow_list.py`) are kept.
 
 The goal is that `kubedev why` reaches the same verdict (whether and where a pod fits) on the anonymized dump. If
-something is lost that could change the verdict, the output includes a doubt, a sentence that `why` shows as a warning.
+something is lost that could change the verdict, the output includes a sentence that says so. Such a sentence is
+called a doubt, and `kubedev why` shows it as a warning.
 """
 
 import json
@@ -26,7 +29,7 @@ SCHEDULING_GROUPS = ("resource.k8s.io", "scheduling.", "kueue.", "volcano.sh", "
 """If an object's API group contains one of these strings, leaving the object out might change a verdict."""
 CONFIGURATIONS = words("KubeSchedulerConfiguration KubeletConfiguration")
 MAX_STATEFUL_SET_REPLICAS = 1000
-"""The number of a StatefulSet's replicas for which the names of volume claims are tracked."""
+"""The maximum number of replicas per StatefulSet whose volume claim names `_derive_claim_names` registers."""
 
 
 def _json_encoder() -> Callable[[Any], str]:
@@ -91,7 +94,7 @@ class Anonymizer:
         self._derive_claim_names(kind, obj)
         if kind == "ResourceSlice":
             self._copier.selectors.add_slice(obj, copy)
-            self._objects.append(copy)  # its devices may still gain attributes
+            self._objects.append(copy)  # not encoded yet, because CEL selectors may add attributes
         else:
             self._objects.append(self._encode(copy))
         return True

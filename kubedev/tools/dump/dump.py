@@ -1,6 +1,7 @@
 """Read a dump, which is a saved copy of a cluster's objects, into memory.
 
-If an object appears more than once, the newest copy wins. Anything that is skipped or adjusted gets a note.
+If an object appears more than once, the newest copy wins. Whenever some input is skipped or adjusted, the dump
+records a note, which is a sentence that tells the user about it.
 """
 
 import json
@@ -71,9 +72,10 @@ class Dump:
         kubelet: The parsed KubeletConfiguration, if there is one.
         node_files: The kubelet checkpoints and PodResources responses in the input.
         kubelet_versions: The number of nodes that run each kubelet version.
-        object_builder: The `fast_json.ObjectBuilder`, or None if msgspec isn't installed.
+        object_builder: A `fast_json.ObjectBuilder`, which builds pods and nodes quickly from JSON. It is None if the
+            optional msgspec package isn't installed.
         api_versions: Every apiVersion that was seen.
-        gates: The feature gates of the cluster's version. Set this before loading manifests.
+        gates: The feature gates that are on in the cluster's Kubernetes version. Set this before loading manifests.
         admission_rules: The (kind, namespace, name) of each quota and webhook. kubedev doesn't model them.
     """
 
@@ -234,9 +236,10 @@ class _Builder:
         dump.objects.setdefault(kind, {})[key] = obj
 
     def finish(self) -> None:
-        """Run admission on the handwritten pods, and report what was skipped.
+        """Apply the API server's defaults and admission to the handwritten pods, and report what was skipped.
 
-        A handwritten pod is one that no API server has stored. It can't be admitted until all the policies are read.
+        A handwritten pod is one that no API server has stored. Admission has to wait until the end, because it needs
+        the PriorityClasses, RuntimeClasses and LimitRanges, which may come after the pod in the input.
         """
         dump = self._dump
         if self._duplicate_count > MAX_DUPLICATES:

@@ -1,7 +1,8 @@
-"""`kubedev slides`: run labs and turn each one into a slide deck that needs no kernel and no network.
+"""`kubedev slides`: run labs and turn each one into a slide deck that needs no Jupyter kernel and no network.
 
-There are two kinds of deck. The default is a talk, which shows only a lab's key diagrams and commands and uses the
-lab's text as speaker notes. With `--full`, the deck shows the whole notebook.
+A lab is one of the course's Jupyter notebooks. There are two kinds of deck. The default is a talk, which shows only a
+lab's key diagrams and commands and uses the lab's text as speaker notes. With `--full`, the deck shows the whole
+notebook.
 """
 
 import argparse
@@ -63,7 +64,8 @@ class Options:
     """The options for a deck.
 
     Attributes:
-        code: Which code cells to show.
+        code: Which code cells to show. It is "all", "none" or "read", which hides the code that only produces a
+            diagram, chart or question.
         sections: A list of sections such as "1,3-4", or None for the default ones.
         deeper: Whether to include the optional section "Going deeper".
         full: Whether to show the whole notebook instead of a talk.

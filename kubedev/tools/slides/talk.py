@@ -1,7 +1,7 @@
 """Plan a talk from an executed notebook: which cells get a slide, under which headline, and with which notes.
 
-A talk shows a lab's diagrams, questions and commands, and turns the text around them into speaker notes. Three
-cell tags adjust the plan:
+A talk is a slide deck for one lab, which is a notebook of the course. It shows the lab's diagrams, questions and
+commands, and turns the text around them into speaker notes. Three cell tags adjust the plan:
 
 - `talk:skip` leaves a cell out.
 - `talk:show` forces a cell onto a slide.
@@ -69,8 +69,8 @@ def plan_talk(
 ) -> Talk:
     """Plan the slides for a notebook that has been run.
 
-    `sections` has the numbers of the sections to include. By default, all but the optional ones are included, and
-    `deeper` adds those too. Image paths are relative to `folder`.
+    `sections` has the numbers of the sections to include. The default is every section except the optional "Going
+    deeper" section and its subsections. Pass `deeper=True` to add those. Image paths are relative to `folder`.
     """
     talk = Talk()
     for section in split_sections(notebook):
@@ -192,7 +192,11 @@ class _Planner:
         return [" ".join(block.split()) for block in self._blocks() if is_paragraph(block)]
 
     def _exercise_task(self) -> str:
-        """Return an exercise's first paragraph, up to where it explains how to use the notebook."""
+        """Return the opening sentences of an exercise, which state the task.
+
+        Stop at the end of the first paragraph, or at the first sentence with the word "cell". Such a sentence explains
+        how to use the notebook, so it doesn't belong on a slide.
+        """
         task = takewhile(
             lambda sentence: not re.search(r"\bcell\b", sentence), text_sentences(self._paragraphs()[0])
         )

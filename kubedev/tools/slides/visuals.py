@@ -1,4 +1,7 @@
-"""The slides of a lab's talk, and the figures, listings and text on them."""
+"""The slides of a talk, and the figures, listings and text on them.
+
+A talk is a slide deck that shows the key parts of one of the course's notebooks. `talk.py` chooses those parts.
+"""
 
 from dataclasses import dataclass, field
 from typing import Any, Literal

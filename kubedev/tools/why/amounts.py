@@ -67,7 +67,8 @@ def format_requests(resource: Resource) -> str:
 def describe_insufficient_resource(shortage: InsufficientResource) -> str:
     """Describe how much of a resource the pod needs and how much the node has free.
 
-    Memory and storage are shown in the largest unit in which the rounded numbers still add up.
+    Memory and storage are rounded to the largest unit that doesn't make the line misleading. For example, if Gi would
+    give "2Gi needed, 2Gi free", a smaller unit is used.
     """
     # No request is negative, so a negative sum has overflowed, and subtracting it would be meaningless.
     if shortage.used < 0:
@@ -89,8 +90,11 @@ def format_shortage(name: str, needed: str, free: str, allocatable: str, used: s
 def adds_up_when_rounded(numbers: tuple[int, ...], size: int) -> bool:
     """Return whether a shortage still makes sense after rounding to two decimal places of a unit of `size` bytes.
 
-    `numbers` has the needed, free, allocatable, and used bytes. After rounding, needed must still exceed free, free
-    must still equal allocatable minus used, and the numbers must not be too small for the unit.
+    `numbers` has the needed, free, allocatable, and used bytes. All of these must be true after rounding:
+
+    - Needed is more than free.
+    - Free equals allocatable minus used.
+    - Needed is at least 0.01, and either needed or allocatable is at least 1.
     """
     needed, free, capacity, used = (round(number / size, 2) for number in numbers)
     adds_up = needed > free and abs(capacity - used - free) < 0.001

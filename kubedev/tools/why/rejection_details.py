@@ -83,10 +83,14 @@ def describe_rejection(view: SchedulerView, pod: Pod, info: NodeInfo, status: St
 
 
 def describe_emptiest_domain(view: SchedulerView, pod: Pod, skew: Skew) -> Iterator[str]:
-    """Name the nodes in the domain with the fewest matching pods, and any taints that keep the pod off those nodes."""
+    """Name the nodes in the domain with the fewest matching pods, and any taints that keep the pod off those nodes.
+
+    Yield nothing if the skew wasn't measured against that domain. This happens when there are fewer domains than the
+    constraint's `minDomains`, because the scheduler then uses 0 as the minimum.
+    """
     state = count_for_filter(pod, hard_constraints(pod), view.nodes)
     smallest = state.smallest.get(skew.topology_key)
-    if smallest is None or smallest[0][1] != skew.min_match_num:  # the minimum isn't a domain's count
+    if smallest is None or smallest[0][1] != skew.min_match_num:
         return
     value = smallest[0][0]
     constraints = [one for one in state.constraints if one.topology_key == skew.topology_key]

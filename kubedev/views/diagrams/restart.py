@@ -1,4 +1,8 @@
-"""Read a kubelet's latest restart from a cluster's history. `restart_timeline` draws it."""
+"""Collect the facts about a kubelet's latest restart, so that `restart_timeline` can draw it.
+
+The facts come from the cluster's history, which has every event and the state after it. The *checkpoint* is the file
+in which the kubelet saves its device allocations, so that it can restore them after a restart.
+"""
 
 from dataclasses import dataclass
 from typing import Any

@@ -18,7 +18,8 @@ __all__ = ["DEVICE_STYLES", "Canvas", "DeviceMark"]
 DeviceMark = Literal["free", "taken", "other", "unhealthy", "unhealthy-taken", "reusable", "unknown"]
 """The style in which to draw a device.
 
-"taken" means allocated to the pod that the diagram is about, and "other" means allocated to another pod.
+"taken" means allocated to the pod that the diagram is about, and "other" means allocated to another pod. "reusable"
+means that an init container was given the device, so a later container in the same pod can have it too.
 """
 
 DEVICE_STYLES: dict[str, tuple[Color, Color, Color, str]] = {
@@ -133,7 +134,7 @@ class Canvas(Surface):
     ) -> None:
         """Draw an arrow through the points, with a label on its longest segment.
 
-        A gray arrow has a plain label. Any other color makes it thicker and puts the label in a pill.
+        A gray arrow has a plain label. Any other color makes the arrow thicker and puts the label in a rounded box.
         """
         is_gray = color == "edge"
         self.line(*points, color=color, width=1.4 if is_gray else 2.2, dashed=dashed, arrow=True)
@@ -224,9 +225,9 @@ class Canvas(Surface):
     ) -> Box:
         """Draw a device centered on (x, y). If it is smaller than 24 px, its label appears only in the tooltip.
 
-        `control` is for explorers, which are diagrams with controls such as sliders and lists. It is the name of a
-        control, and a click on the device sets that control to the device's label. `key` lets an explorer animate the
-        device when it moves.
+        `control` and `key` are for interactive diagrams, which have controls such as sliders and lists. `control` names
+        one of those controls, and clicking the device sets that control to the device's label. `key` identifies the
+        device when the diagram is redrawn, so that a change in its position can be animated.
         """
         if mark not in DEVICE_STYLES:
             raise ValueError(f"unknown device mark {mark!r} (choose from {', '.join(DEVICE_STYLES)})")
@@ -304,7 +305,8 @@ class Canvas(Surface):
     ) -> Box:
         """Draw a legend in a row that is centered on `y` and wraps at `width`.
 
-        Each entry is a pair of a `DeviceMark` or color name and its meaning, such as `("taken", "this pod")`.
+        Each entry is a (sample, meaning) pair, such as `("taken", "this pod")`. The sample is either a `DeviceMark` or
+        the name of a color.
         """
         limit = self.width if width is None else x + width
         left, middle, right = x, y, x

@@ -27,8 +27,10 @@ class ListingRow:
 class Listing(Part):
     """A table that is drawn as part of a diagram.
 
-    `mono_columns` has the indexes of the columns that use a monospace font. `caption` and `headings` aren't drawn. If
-    `caption` is set, the rows are repeated in an HTML table below the diagram, which uses both.
+    `mono_columns` has the indexes of the columns that use a monospace font.
+
+    If `caption` is set, the rows are repeated in an HTML table below the diagram. `caption` and `headings` appear only
+    in that HTML table, and not in the diagram itself.
     """
 
     def __init__(

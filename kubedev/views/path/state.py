@@ -1,6 +1,7 @@
 """The data that the path diagram shows, as plain values that don't depend on a cluster.
 
-`scene.path_state` builds a `PathState`, and `path.path_picture` draws it.
+The path diagram follows a pod from the API server, through the scheduler and the kubelet, to its device. It shows
+one step of the cluster's history at a time. `scene.path_state` builds a `PathState`, and `path.path_picture` draws it.
 """
 
 from dataclasses import dataclass
@@ -85,9 +86,10 @@ class ContainerView:
 
 @dataclass(frozen=True, slots=True)
 class NodeView:
-    """A node. `files` are the names in its socket directory, and `kubelet` describes the kubelet's current activity.
+    """A node.
 
-    `conditions` lists only the node's abnormal conditions, such as MemoryPressure.
+    `files` lists the directory that holds the sockets of its kubelet and device plugins. `kubelet` describes what the
+    kubelet is doing. `conditions` lists only the node's abnormal conditions, such as MemoryPressure.
     """
 
     name: str
@@ -120,7 +122,8 @@ class MessageView:
         text: The text for the log.
         label: A short version, such as `Allocate` or `bind`, for places where `text` doesn't fit.
         sentence: A caption such as "the kubelet asks the plugin to prepare device 2". The default is `text`.
-        about: For a message to or from a plugin, its resource. For a container, the name of its pod.
+        about: The plugin's resource name if the message is to or from a plugin, or the pod's name if it is to or from
+            a container.
         file: The socket that the message goes through.
         node: The node that the message belongs to.
         stream: Whether the message is part of a gRPC stream.

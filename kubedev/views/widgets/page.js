@@ -1,5 +1,7 @@
-// Loads a widget's code. page.py prepends NAMES, the list of scripts that this type of widget needs. All widgets share
-// one model that holds the scripts and the style sheet, so that a page receives them only once.
+// Loads a widget's code. page.py prepends NAMES, the list of scripts that this type of widget needs.
+//
+// In ipywidgets, a model is an object whose data the kernel sends to the browser. All of kubedev's widgets share one
+// model that holds the scripts and the style sheet, so that a page receives them only once.
 
 const modules = (globalThis.kubedevModules ??= new Map()); // source text -> its module or <style> element
 

@@ -1,6 +1,10 @@
-// The browser side of the Stage widget (stage.py). It is appended to picture.js. The page holds every frame of a run as
-// a patch and steps through the frames by itself. It tells the kernel which frame is on screen and what the reader
-// does. All views of one widget show the same frame.
+// The browser side of the Stage widget (stage.py). It is appended to picture.js.
+//
+// The widget shows a series of diagrams. Each diagram is a frame, and the whole series is a run. The kernel sends each
+// frame as a patch, which lists its differences from the frame before it. The page keeps all the frames, so it can step
+// through them by itself. It tells the kernel which frame is on screen and what the reader (the notebook's user) does.
+//
+// A notebook can display the same widget in several places. Each of those is a view, and all views show the same frame.
 //
 // `whole` is the widget's complete state, and `Stage._full_state` describes its fields. Without a kernel, as in a saved
 // notebook, the run is a recording. You can still step through it, but its controls do nothing.
@@ -10,8 +14,10 @@ const MS_PER_CHARACTER = 35; // extra milliseconds for each character of its cap
 const SPEEDS = [0.5, 1, 4];
 const LABEL_GAP = 10; // pixels between two labels on the timeline
 const HEARTBEAT_MS = 120_000; // milliseconds between reports to the kernel that the page is visible
-const MAX_RESERVED_HEIGHT = 480; // pixels; frames are padded to the tallest one, up to this, so the controls stay put
-const REPORT_DELAY_MS = 60; // milliseconds to wait for further moves before telling the kernel the current frame
+// Every frame is padded to the height of the tallest one, so that the controls below it don't move. The padding never
+// makes a frame taller than this many pixels.
+const MAX_RESERVED_HEIGHT = 480;
+const REPORT_DELAY_MS = 60; // milliseconds that the reader must stay on a frame before the kernel is told about it
 
 /** Whether the reader has asked for reduced motion. */
 const prefersReducedMotion = () => matchMedia("(prefers-reduced-motion: reduce)").matches;
@@ -62,7 +68,10 @@ class Run {
     return this.docs.length - 1;
   }
 
-  /** The frame on screen. `end` says that it is our last frame, so the kernel should use its own newest one. */
+  /**
+   * The index of the frame on screen. `end` is true if it is the last frame that the page has. The kernel may already
+   * have newer frames, so it then uses its newest frame instead of `at`.
+   */
   get position() {
     return { at: this.at, end: this.at >= this.last };
   }
@@ -89,16 +98,16 @@ class Run {
       }
       whole.ticks.push(...update.ticks);
     }
-    const isStale = update.move < this.move; // the reader has moved since the kernel sent this
+    const isStale = update.move < this.move; // the reader has changed frames or acted since the kernel sent this
     if ("at" in update && !isStale) {
       this.at = this.reportedAt = Math.min(update.at, this.last);
       this.playing = false;
     } else if ("keep" in update || update.resume) {
-      const frameReplaced = this.at > this.last || this.at >= update.keep; // or removed
+      const frameReplaced = this.at > this.last || this.at >= update.keep; // the frame on screen was removed or replaced
       if ("begin" in update && !isStale) this.at = update.begin;
       this.at = Math.min(this.at, this.last);
       const shouldFollow = wasLast || frameReplaced || this.acted || this.playing || update.resume;
-      const scrolledAway = this.wasVisible && !this.visibleViews.size; // when the reader comes back, show the present
+      const scrolledAway = this.wasVisible && !this.visibleViews.size; // if so, skip ahead to the last frame
       if (shouldFollow && (!whole.play || prefersReducedMotion() || scrolledAway)) this.at = this.last;
       if (shouldFollow && this.at < this.last) this.play();
       else if (this.at >= this.last) this.pause(); // there is nothing more to play
@@ -169,7 +178,8 @@ class Run {
 
   act(action, control) {
     if (this.recorded) return;
-    // A click during playback acts on the present. Only a deliberate step back starts a new branch of history.
+    // An action on an earlier frame forks the cluster, which means that a copy continues from that frame. That should
+    // only happen if the reader went back on purpose, so an action during playback applies to the last frame.
     if (this.playing || performance.now() - this.touchedAt < 1000) this.at = this.last;
     this.pause();
     clearTimeout(this.reportTimer);

@@ -39,7 +39,7 @@ class PluginThread:
         self._send_command(f"set {count}")
 
     def set_listed(self, device_id: str, listed: bool) -> None:
-        """Remove a device from the list, or put it back. Raises PluginError."""
+        """Remove a device from the list that the plugin sends to the kubelet, or put it back. Raises PluginError."""
         self._send_command(f"{'list' if listed else 'leave-out'} {device_id}")
 
     def freeze(self) -> None:

@@ -1,5 +1,7 @@
 """gRPC servers on Unix sockets, including the kubelet's registration server on kubelet.sock.
 
+The real kubelet is written in Go, so these servers copy the limits and error messages of Go's gRPC library.
+
 A server binds to a hidden file name and then renames the socket to its real path. That way, clients never see a
 socket that isn't serving yet. It also keeps gRPC from deleting the path on shutdown, when the path may already
 belong to another server.
@@ -260,8 +262,9 @@ class RegistrationServer:
         self._server.abandon()
 
     def _register(self, request: RegisterRequest, context: grpc.ServicerContext) -> Empty:
-        # If this call spent the whole dial timeout waiting for a thread, don't wait that long again. A real kubelet
-        # would have started dialing immediately, and would have given up by now on a plugin that isn't listening.
+        # Registration connects back to the plugin, and gives up after DIAL_TIMEOUT seconds. A real kubelet starts
+        # trying right away, but this call may have waited for a free thread. If it has already waited that long and
+        # the plugin still isn't listening, fail now, as a real kubelet would.
         if self._server.seconds_queued() >= DIAL_TIMEOUT:
             socket = socket_path(os.path.dirname(self.path), request.endpoint)
             if not is_listening(socket):

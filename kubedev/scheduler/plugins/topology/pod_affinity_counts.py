@@ -1,7 +1,8 @@
 """Count the cluster's pods for the InterPodAffinity plugin. This happens once per cycle, and not once per node.
 
 Pods are counted per *topology domain*, which is the set of nodes that share a label's value, such as one zone. The
-*incoming* pod is the one being scheduled.
+*incoming* pod is the one being scheduled. A *term* is one rule in a pod's affinity or anti-affinity. It selects other
+pods, and its `topologyKey` names the label that defines the domains.
 
 Go source: `pkg/scheduler/framework/plugins/interpodaffinity/{filtering,scoring}.go`.
 """
@@ -55,7 +56,10 @@ class FilterState:
 
 
 def count_for_filter(pod: Pod, terms: AffinityTerms, context: Context) -> FilterState:
-    """Count the cluster's pods for the filter. The terms' namespace selectors must already be resolved."""
+    """Count the cluster's pods for the filter.
+
+    The caller must already have replaced each term's `namespaceSelector` with the names of the matching namespaces.
+    """
     namespace_labels = context.namespace_labels.get(pod.namespace, {})
     existing, affinity, anti_affinity = _new_counts(), _new_counts(), _new_counts()
     affinity_terms = terms.required_affinity
@@ -99,9 +103,10 @@ def matching_anti_affinity_terms(
 
 
 def count_points(pod: Pod, terms: AffinityTerms, context: Context, hard_weight: int) -> Points:
-    """Compute each domain's points from the preferred terms of the incoming pod and of the existing pods.
+    """Compute each domain's points, which are added to the score of every node in that domain.
 
-    An existing pod's required affinity terms count too, with the weight `hard_weight`.
+    The points come from the preferred terms of the incoming pod and of the existing pods. An existing pod's required
+    affinity terms count too, with the weight `hard_weight`.
     """
     namespace_labels = context.namespace_labels.get(pod.namespace, {})
     points = _new_counts()

@@ -34,7 +34,9 @@ def build_pages(
 ) -> Path:
     """Build the site's static pages inside the folder `scratch`, and return the folder that holds them.
 
-    `folder` has the labs and the manual. `names` lists the labs that get a web page (an article) and slides.
+    `folder` has the labs, which are notebooks, and the Markdown files of the user manual. `names` lists the labs that
+    get a web page (an article) and slides. If `student` is true, the site has no solutions, instructor notes or
+    speaker notes. `on_lab` is called with each lab's name once that lab is done.
     """
     labs = [lab for lab in course(folder) if lab.name in names]
     links = Links(folder, names, repository(), student)

@@ -192,7 +192,7 @@ function fitQuestion(block, page) {
 function fitPicture(block) {
   const [scene, svg, steps] = [".kd-scroll", "svg", ".kd-steps"].map((part) => block.querySelector(part));
   const { first, steps: later } = JSON.parse(block.querySelector("script[type='application/json']").textContent);
-  // A head is an array with the caption (index 1), width (3) and height (4) of one step.
+  // Each step's `head` is the array [title, caption, alt text, width, height].
   const heads = [first.head, ...later.map((step) => step.head ?? step.whole?.head)].filter(Boolean);
   const width = Math.max(PICTURE_LAYOUT_WIDTH, ...heads.map(([, , , width]) => width));
   const height = Math.max(...heads.map(([, , , , stepHeight]) => (stepHeight / width) * PICTURE_WIDTH));
@@ -267,7 +267,7 @@ function positionContent(page) {
     page.style.paddingTop = `${CONTENT_TOP + 0.3 * Math.max(SLIDE_HEIGHT - page.offsetHeight, 0)}px`;
 }
 
-/** Lay out one of the notebook's sub-slides, and return the slides that it takes up. */
+/** Spread the cells of one <section> over as many slides as they need, and return those slides. */
 function layOut(section) {
   const pages = paginate([...section.children].filter((node) => node.matches(".block")).flatMap(splitProse));
   for (const page of pages) {
@@ -279,7 +279,10 @@ function layOut(section) {
   return pages;
 }
 
-/** Lay out a slide and its sub-slides. Each speaker note is attached to all slides since the previous note. */
+/**
+ * Lay out a stack, which is a slide and its sub-slides as the notebook's cell metadata defines them. A speaker note
+ * describes the slides before it, so it is copied to every slide between the previous note and itself.
+ */
 function layOutStack(stack) {
   let pagesSinceNote = [];
   for (const section of [...stack.children]) {

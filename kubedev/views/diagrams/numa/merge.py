@@ -1,6 +1,8 @@
 """Draw how the Topology Manager merges the hints of all resources, and whether its policy admits the pod.
 
-Each hint has a mask, which is a set of NUMA nodes.
+A *mask* is a set of NUMA nodes. Each resource, such as CPUs or GPUs, offers a *hint* for every mask that could
+satisfy its request. A hint is *preferred* if its mask has as few NUMA nodes as the request allows. To merge the hints,
+the Topology Manager tries combinations of one hint per resource, intersects their masks, and keeps the best result.
 """
 
 from collections.abc import Sequence
