@@ -56,8 +56,10 @@ def check_calls_succeeded(results: tuple[CallResult, ...], observed: Observation
             f"{_describe_call(slowest)} took {slowest.seconds:.1f} s, "
             "and the kubelet can't admit other pods while it waits"
         )
+    # A response that is too large fails the message-size check instead of this one.
+    succeeded = sum(call_error(result) is None for result in results)
     return passed(
-        f"{len(results)} of {len(results)} calls succeeded, the slowest in {slowest.seconds * 1000:.0f} ms"
+        f"{succeeded} of {len(results)} calls succeeded, the slowest in {slowest.seconds * 1000:.0f} ms"
     )
 
 

@@ -39,6 +39,7 @@ from kubedev.deviceplugin.checks import (
     run_checks,
     valid_calls,
 )
+from kubedev.deviceplugin.checks.allocation import check_calls_succeeded
 from kubedev.deviceplugin.checks.observations import MemorySize, PluginExit, StreamEnd, WaitResult
 from kubedev.tools.check_plugin.report import as_json, as_junit, outcome
 from kubedev.wire.memory import MemoryTransport
@@ -248,6 +249,13 @@ def test_a_closed_stream_fails_unless_the_plugin_registers_again() -> None:
 
 
 # Allocate
+
+
+def test_an_oversized_response_is_not_counted_as_a_successful_call():
+    seen = observed()
+    first, second, *_ = seen.calls_labeled("one")
+    error = RpcError("ResourceExhausted", "grpc: received message larger than max (5000000 vs. 4194304)")
+    assert "1 of 2" in check_calls_succeeded((replace(first, answer=error), second), seen).seen
 
 
 def spec(path: str, host: str = "") -> DeviceSpec:
