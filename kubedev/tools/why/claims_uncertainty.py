@@ -66,13 +66,15 @@ class _FeatureFinder:
         self.claims, self.has_taint_rules = claims, has_taint_rules
         self.unmodeled_devices: dict[DeviceID, tuple[PoolDevice, tuple[Feature, ...]]] = {}
         self.devices_by_request: dict[tuple[str, tuple[str | None, ...]], list[DeviceID]] = {}
-        for one in claims.slices.values():
+        for resource_slice in claims.slices.values():
             # Shared counters only affect the devices that consume them, and `device_features` reports those.
-            inherited = [feature for feature in slice_features(one) if feature.field != "sharedCounters"]
-            for device in one.devices:
+            inherited = [
+                feature for feature in slice_features(resource_slice) if feature.field != "sharedCounters"
+            ]
+            for device in resource_slice.devices:
                 if features := (*inherited, *device_features(device)):
-                    id = DeviceID(one.driver, one.pool.name, device.name)
-                    self.unmodeled_devices[id] = PoolDevice(id, device, one), features
+                    id = DeviceID(resource_slice.driver, resource_slice.pool.name, device.name)
+                    self.unmodeled_devices[id] = PoolDevice(id, device, resource_slice), features
 
     def features_for(self, pod: Pod) -> Iterator[tuple[str, Feature]]:
         """Yield each unmodeled feature that can affect the pod, as (the object that uses it, the feature)."""
@@ -130,11 +132,11 @@ class _FeatureFinder:
         for pool_device, features in (
             self.unmodeled_devices[id] for id in ids if id in self.unmodeled_devices
         ):
-            yield from ((f"ResourceSlice {pool_device.slice.name}", one) for one in features)
+            yield from ((f"ResourceSlice {pool_device.slice.name}", feature) for feature in features)
 
     def _extended_resource_features(self, pod: Pod) -> Iterator[tuple[str, Feature]]:
         containers = (*pod.init_containers, *pod.containers)
-        names = {name for one in containers for name in (*one.requests, *one.limits)}
+        names = {name for container in containers for name in (*container.requests, *container.limits)}
         for name in sorted(name for name in names if name.startswith(IMPLICIT_RESOURCE_PREFIX)):
             yield f"pod {key_of(pod)}", Feature(EXTENDED_RESOURCES.name, name)
         for device_class in self.claims.classes.values():

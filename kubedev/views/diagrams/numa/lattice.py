@@ -83,15 +83,15 @@ def mask_graph(hardware: Hardware, hints: Sequence[ResourceHints]) -> "nx.DiGrap
         {hint.numa_node_affinity: hint.preferred for hint in hints_as_tuple(provider.hints)}
         for provider in hints
     ]
-    counted = [
+    free_by_mask = [
         {m.counts.mask: m.counts.available + m.counts.reusable for m in provider.masks} for provider in hints
     ]
     graph: nx.DiGraph[str] = nx.DiGraph()
     for mask in iterate_bit_masks(hardware.nodes):
         nodes = nodes_of(mask)
         verdicts, free = {}, {}
-        for provider, listed, counts in zip(hints, offered_hints, counted, strict=True):
-            verdict = {True: "preferred", False: "possible", None: "impossible"}[listed.get(mask)]
+        for provider, preferred_by_mask, counts in zip(hints, offered_hints, free_by_mask, strict=True):
+            verdict = {True: "preferred", False: "possible", None: "impossible"}[preferred_by_mask.get(mask)]
             verdicts[provider.resource] = "any" if provider.hints is None else verdict
             # The kubelet skips counting if the whole machine has too little of a resource, so count here instead.
             free[provider.resource] = counts[mask] if counts else hardware.free(provider.resource, nodes)
