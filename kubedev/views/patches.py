@@ -98,18 +98,20 @@ def make_patch(old: Document, new: Document) -> JsonPatch:
     if _columns(old) != _columns(new):
         return {"whole": to_json(new)}
     retained = _retained_marks(old, new)
-    out: JsonPatch = {}
+    patch: JsonPatch = {}
     if _head(old) != _head(new):
-        out["head"] = _head(new)
+        patch["head"] = _head(new)
     if removed_keys := [key for key, _, _ in old.marks if key not in retained]:
-        out["gone"] = removed_keys
+        patch["gone"] = removed_keys
     if changed := list(_changed_marks(retained, new)):
-        out["set"] = changed
+        patch["set"] = changed
     if rows := [
-        d for i, (a, b) in enumerate(zip(old.tables, new.tables, strict=True)) if (d := _row_change(i, a, b))
+        change
+        for i, (old_table, new_table) in enumerate(zip(old.tables, new.tables, strict=True))
+        if (change := _row_change(i, old_table, new_table))
     ]:
-        out["rows"] = rows
-    return out
+        patch["rows"] = rows
+    return patch
 
 
 def make_patches(pictures: Sequence[Picture]) -> tuple[JsonDocument, list[JsonPatch]]:

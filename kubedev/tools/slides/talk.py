@@ -182,10 +182,10 @@ class _Planner:
     def _blocks(self) -> list[str]:
         cells = [c for c in self.section.cells if c.cell_type == "markdown"]
         return [
-            b
+            block
             for cell in cells
             if slide_type(cell) not in ("skip", "notes")
-            for b in split_blocks(cell.source)
+            for block in split_blocks(cell.source)
         ]
 
     def _paragraphs(self) -> list[str]:
@@ -336,10 +336,10 @@ class _Planner:
         # The 0.25 breaks ties in favor of the cell that comes after this one.
         closest = sorted(range(len(cells)), key=lambda other: abs(other - index - 0.25))
         matching = (
-            s
+            sentence
             for other in closest
-            for s in cell_sentences([cells[other]])
-            if words.lower() in strip_markup(s).lower()
+            for sentence in cell_sentences([cells[other]])
+            if words.lower() in strip_markup(sentence).lower()
         )
         return as_headline(next(matching, ""))
 
