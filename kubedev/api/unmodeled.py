@@ -23,7 +23,7 @@ from kubedev.api.versions import (
 
 __all__ = ["UnmodeledField", "unmodeled_fields"]
 
-UNKNOWN_REASON = f"is unknown to kubedev, whose newest rules are those of Kubernetes {NEWEST_VERSION}"
+UNKNOWN_REASON = f"is unknown to kubedev, which models Kubernetes only up to version {NEWEST_VERSION}"
 
 # Unknown fields that don't affect scheduling: everything outside spec and status, and a few newer fields. A node's
 # `declaredFeatures` only matter to pods that need such a feature, and `_needs_declared_features` reports those pods.
@@ -159,7 +159,7 @@ def _unknown_volume_sources(spec: Fields) -> Iterator[UnmodeledField]:
 
 def _needs_declared_features(spec: Fields) -> Iterator[UnmodeledField]:
     """Yield the settings for which a newer scheduler checks the node's `status.declaredFeatures`."""
-    reason = "can limit the pod to nodes that declare a feature, which kubedev doesn't model"
+    reason = "can restrict the pod to nodes with certain status.declaredFeatures, which kubedev doesn't model"
     if spec.boolean("hostNetwork") and spec.values.get("hostUsers") is False:
         yield UnmodeledField("spec.hostUsers", reason)
     for part in ("initContainers", "containers"):

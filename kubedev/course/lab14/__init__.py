@@ -67,7 +67,7 @@ def wait_for_list(cluster: Cluster, plugin: Any, timeout: float = 30) -> None:
     try:
         cluster.wait(lambda state: _capacity_and_allocatable(state, plugin.resource) == expected, timeout)
     except ClusterError:
-        print(f"The plugin's list didn't reach the kubelet within {timeout:g} seconds.")
+        print(f"The plugin's device list didn't reach the kubelet within {timeout:g} seconds.")
     capacity, allocatable = _capacity_and_allocatable(cluster.state, plugin.resource)
     print(f"{plugin.resource}: capacity {capacity}, allocatable {allocatable}")
 

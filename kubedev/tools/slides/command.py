@@ -239,7 +239,9 @@ def _plan_talk_or_none(notebook: Path, document: NotebookNode, options: Options)
     )
     talk = plan_talk(document, notebook.parent, options.code, sections=numbers, deeper=options.deeper)
     if not talk.slides:
-        raise BrokenLabError("nothing in this notebook gets a slide. Add a heading or a cell with output")
+        raise BrokenLabError(
+            "this notebook has nothing to put on a slide. Add a heading or a cell with output"
+        )
     return talk
 
 

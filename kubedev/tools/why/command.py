@@ -167,7 +167,7 @@ def _select_pods(cluster: LoadedCluster, name: str, options: argparse.Namespace)
         if (problem := cluster.kubectl_results["Pod"].problem) and not key.startswith(
             f"{cluster.namespace}/"
         ):
-            hint = f" Listing pods is {problem}, so select the pod's namespace with -n."
+            hint = f" kubectl couldn't list all pods ({problem}), so select the pod's namespace with -n."
         raise DumpError(f"pod {key} not found.{hint}")
     return [select_by_name(dump, key)]
 
@@ -180,7 +180,9 @@ def _note_namespace_scope(report: dict[str, Any], cluster: LoadedCluster, all_na
             f"This list covers namespace {cluster.namespace}. Add -A to see all namespaces."
         )
     elif pods is not None and pods.problem:
-        report["uncertain"].append(f"This list is incomplete, because listing pods is {pods.problem}.")
+        report["uncertain"].append(
+            f"This list is incomplete, because kubectl couldn't list all pods ({pods.problem})."
+        )
         report["certain"] = False
 
 

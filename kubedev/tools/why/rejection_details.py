@@ -60,7 +60,7 @@ def describe_rejection(view: SchedulerView, pod: Pod, info: NodeInfo, status: St
             yield (
                 f"With this pod, {why.topology_key}={why.value} would have "
                 f"{format_count(why.match_num + why.self_match_num, 'matching pod')}, "
-                f"and the minimum is {why.min_match_num}. "
+                f"and the minimum across domains is {why.min_match_num}. "
                 f"That is a skew of {why.skew}, but maxSkew is {why.max_skew}."
             )
             yield from describe_emptiest_domain(view, pod, why)
@@ -122,9 +122,9 @@ def describe_affinity_term(view: SchedulerView, pod: Pod, node: Node, term: Affi
     matching = [key_of(one) for one in pods_in_domain(view, term.topology_key, value) if term.matches(one)]
     domain = f"{term.topology_key}={value}"
     yield (
-        f"In {domain}, the rule matches {abbreviate(matching, MAX_NAMES)}."
+        f"In {domain}, the pod's affinity or anti-affinity rule matches {abbreviate(matching, MAX_NAMES)}."
         if matching
-        else f"No pod in {domain} matches the rule's selector ({format_selector(term.selector)})."
+        else f"No pod in {domain} matches the selector of the pod's affinity rule ({format_selector(term.selector)})."
     )
 
 

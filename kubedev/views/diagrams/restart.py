@@ -155,7 +155,7 @@ def read_restart(history: History, node: str, resource: str = "") -> Restart:
         resource = known[0]
     if resource not in known:
         raise ValueError(
-            f"name a resource that had a device plugin on {node} before the restart "
+            f"the resource must be one that had a device plugin on {node} before the restart "
             f"(choose from: {', '.join(known) or 'none'})"
         )
 

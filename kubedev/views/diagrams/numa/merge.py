@@ -67,7 +67,9 @@ def draw_merge(
     device sets.
     """
     if len(admission.alignments) > 1 or not hints:
-        raise ValueError("can only draw one merge, for a pod that requests exclusive CPUs or devices")
+        raise ValueError(
+            "the pod must request exclusive CPUs or devices, and have one container or use the `pod` scope"
+        )
     hints = sorted(hints, key=lambda provider: provider.resource != CPU)
     decision = admission.alignments[0].decision if admission.alignments else None
     combination = winning_combination(decision.merge) if decision and decision.merge else {}
@@ -192,16 +194,14 @@ def _explain(
     if decision and not decision.admit:
         empty = [resource_label(provider.resource) for provider in hints if provider.hints == ()]
         if empty:
-            reason = f"No mask has enough for the {empty[0]} request."
+            reason = f"No set of NUMA nodes can satisfy the {empty[0]} request."
         elif decision.policy == RESTRICTED:
             reason = "No mask is preferred by every resource, and `restricted` requires that."
         else:
             reason = "This policy needs a single NUMA node that every resource prefers, and there isn't one."
         return "rejected with `TopologyAffinityError`", reason
     if admission.refusal:
-        reason = (
-            "The policy allows it, but too little is free. The scheduler wouldn't normally pick this node."
-        )
+        reason = "The policy allows the pod, but the node is too full. The scheduler would normally avoid this node."
         return f"rejected with `{admission.refusal.reason}`", reason
     placement = f"It gets {describe_placement(after)}."
     if decision is None:
