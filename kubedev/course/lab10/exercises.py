@@ -149,7 +149,7 @@ def packing_the_wrong_thing() -> Scenario:
     """Have the student fix a configuration that packs CPUs instead of GPUs, and then remove the misplaced pod."""
 
     def solution(broken: Cluster) -> None:
-        # The configuration packed CPU and memory, so notebook followed data-prep.
+        # The old configuration scored CPU and memory, so it put notebook on the same node as data-prep.
         broken.apply("""
         apiVersion: kubescheduler.config.k8s.io/v1
         kind: KubeSchedulerConfiguration

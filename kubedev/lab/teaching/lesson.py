@@ -184,7 +184,7 @@ class Lesson:
     def _require_unused(self, name: str, *registries: Mapping[str, object]) -> None:
         # `kubedev progress` recognizes checks by the ending "-check".
         if not isinstance(name, str) or not re.fullmatch(r"[\w.-]+", name) or name.endswith("-check"):
-            raise ValueError(f'a name must be like "two-pods" and must not end with "-check", got {name!r}')
+            raise ValueError(f'a name must look like "two-pods" and must not end with "-check", got {name!r}')
         if any(name in registry for registry in registries):
             raise ValueError(f"lab {self.number} already has a part called {name!r}")
 

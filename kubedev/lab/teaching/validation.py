@@ -113,7 +113,7 @@ def _exercise_problems(lesson: Lesson, name: str) -> Iterator[str]:
         yield from _checklist_problems(name, exercise)
         return
     if exercise.reference is exercise.solution:
-        yield "the reference must ask the simulator, so it can't be the solution itself"
+        yield "`reference` must get its result from the simulator, so it can't be the solution itself"
     if not exercise.hints or len(exercise.mistakes) < 2:
         yield "an exercise needs hints and at least two likely mistakes"
     namespace: dict[str, Any] = {}
@@ -141,7 +141,7 @@ def _checklist_problems(name: str, checklist: Checklist) -> Iterator[str]:
     if not (result := checklist.grade(namespace[name])).passed:
         yield f"the solution fails its own check:\n{result!r}"
     if checklist.grade(lambda *_: None).status != "unfinished":
-        yield "an empty answer meets a requirement"
+        yield "a function that does nothing already meets one of the requirements"
     for number, mistake in enumerate(checklist.mistakes, 1):
         if checklist.grade(mistake).passed:
             yield f"mistake {number} passes, so the requirements don't cover it"

@@ -100,7 +100,8 @@ class DeviceFlow:
                 "and the table lists their IDs."
             )
         return (
-            "The IDs are too long to draw, so the devices are numbered. The table has both." * self._numbered
+            "The IDs are too long to draw, so the devices are numbered. The table has the IDs."
+            * self._numbered
         )
 
     def box(self, stack: Stack) -> Box:

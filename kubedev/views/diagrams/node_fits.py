@@ -77,7 +77,7 @@ class NodeFit:
     def verdict(self) -> str:
         """The verdict in a few words."""
         if not self.checked:
-            return "This check is skipped."
+            return "Not checked."
         if any(comparison.insufficient for comparison in self.comparisons):
             return "The pod doesn't fit."
         return "A later filter fails." if self.reasons else "The pod fits."
