@@ -2,8 +2,9 @@
 
 from collections.abc import Mapping
 
+from kubedev.api.immutable import replace
+from kubedev.api.matching.node_selector import Term, required_node_affinity
 from kubedev.api.objects import Node, Pod
-from kubedev.api.selectors import NodeSelectorTerm
 
 __all__ = ["missing_labels"]
 
@@ -16,32 +17,28 @@ def missing_labels(pod: Pod, node: Node) -> Mapping[str, str]:
     selected = {
         key: value for key, value in (pod.node_selector or {}).items() if node.labels.get(key) != value
     }
-    affinity = pod.affinity.node_affinity if pod.affinity else None
-    if affinity is None or affinity.required is None:
+    required = required_node_affinity(pod)
+    if required.terms is None:
         return selected
-    options: list[Mapping[str, str]] = [
-        needed for term in affinity.required if (needed := missing_for_term(term, node)) is not None
+    options = [{**missing_for_term(term, {**node.labels, **selected}), **selected} for term in required.terms]
+    working = [
+        labels for labels in options if required.matches(replace(node, labels={**node.labels, **labels}))
     ]
-    return {**sorted(options, key=len)[0], **selected} if options else {}
+    return min(working, key=len, default={})
 
 
-def missing_for_term(term: NodeSelectorTerm, node: Node) -> Mapping[str, str] | None:
-    """Return the labels that the node needs to match one term, or None if setting labels isn't enough."""
+def missing_for_term(term: Term, labels: Mapping[str, str]) -> Mapping[str, str]:
+    """Return the labels to set for a term's unmet `In` and `Exists` requirements.
+
+    The term may have other requirements, so the caller must check that these labels are enough.
+    """
     needed: dict[str, str] = {}
-    if term.match_fields:
-        return None
-    for requirement in term.match_expressions:
-        value = node.labels.get(requirement.key)
-        if requirement.operator == "In":
-            if value not in requirement.values:
-                needed[requirement.key] = requirement.values[0] if requirement.values else ""
-        elif requirement.operator == "Exists":
-            if value is None:
-                needed[requirement.key] = ""
-        elif (
-            (requirement.operator == "NotIn" and value in requirement.values)
-            or requirement.operator not in ("NotIn", "DoesNotExist")
-            or (requirement.operator == "DoesNotExist" and value is not None)
-        ):
-            return None
+    requirements = term.labels.requirements
+    for requirement in requirements:
+        key = requirement.key
+        if requirement.operator in ("In", "Exists") and not requirement.matches({**labels, **needed}):
+            for value in requirement.values or ("",):
+                if all(other.matches({key: value}) for other in requirements if other.key == key):
+                    needed[key] = value
+                    break
     return needed

@@ -60,6 +60,42 @@ def test_only_new_grouping_labels_are_suggested(label, suggested, tmp_path):
     assert ["selector"] in kinds(report)
 
 
+def requirement(key, operator, *values):
+    return {"key": key, "operator": operator, "values": list(values)}
+
+
+@pytest.mark.parametrize(
+    ("field", "requirements", "labels"),
+    [
+        ("matchExpressions", [requirement("cores", "Gt", "4")], ["team=research"]),
+        ("matchExpressions", [requirement("cores", "Lt", "16")], ["team=research"]),
+        ("matchFields", [requirement("metadata.name", "In", "a")], ["team=research"]),
+        ("matchExpressions", [requirement("team", "In", "sales", "research")], ["team=research"]),
+        (
+            "matchExpressions",
+            [requirement("pool", "In", "web", "batch"), requirement("pool", "NotIn", "web")],
+            ["pool=batch", "team=research"],
+        ),
+        ("matchExpressions", [requirement("cores", "Gt", "8")], []),
+        ("matchFields", [requirement("metadata.name", "NotIn", "a")], []),
+        ("matchExpressions", [requirement("team", "NotIn", "research")], []),
+        ("matchExpressions", [], []),
+    ],
+)
+def test_labels_are_named_only_if_they_satisfy_the_node_affinity_too(field, requirements, labels, tmp_path):
+    worker = node("a")
+    worker["metadata"]["labels"]["cores"] = "8"
+    required = {"nodeSelectorTerms": [{field: requirements}]}
+    affinity = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": required}}
+    web = pod("web", spec={"nodeSelector": {"team": "research"}, "affinity": affinity})
+    report = explain(dump(tmp_path, worker, web))
+    if labels:
+        assert sorted(shlex.split(how(report, "label"))[4:]) == labels
+    else:
+        assert "team=research" not in json.dumps(report["groups"])
+        assert ["label"] not in kinds(report)
+
+
 @pytest.mark.parametrize("owner", ["DaemonSet", "Node"])
 def test_an_ordinary_pod_is_removed_instead_of_one_tied_to_the_node(owner, tmp_path):
     agent = owned(pod("agent", "a", {"priority": -1}, cpu="2"), owner)
