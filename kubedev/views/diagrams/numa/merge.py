@@ -87,7 +87,7 @@ def draw_merge(
     return Diagram(
         canvas,
         title,
-        "Each mask is a set of NUMA nodes. The diagram shows what each resource says about it.",
+        "Each mask is a set of NUMA nodes. The diagram compares the hints for each mask.",
         alt=f"{title}. {reason}".replace("`", ""),
         tables=[mask_table(graph, hints), before.table()],
         graph=with_devices(graph, before),
