@@ -184,7 +184,7 @@ class CustomPlugin:
 class _InvalidResultError(Exception):
     """The user's method returned an invalid value.
 
-    The converters below raise it with a description of what they expected.
+    The converters below raise this exception with a description of what they expected.
     """
 
 

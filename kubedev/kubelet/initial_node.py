@@ -17,7 +17,10 @@ DEPRECATED_LABELS = {
     "topology.kubernetes.io/zone": "failure-domain.beta.kubernetes.io/zone",
     "topology.kubernetes.io/region": "failure-domain.beta.kubernetes.io/region",
 }
-"""Maps a label to its deprecated name. The last three have no default, so a node gets them only if it sets a value."""
+"""Maps a label to its deprecated name.
+
+The last three labels have no default. A node only gets both names of such a label if it already has one of them.
+"""
 DEFAULT_LABELS = {"kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64"}
 HEALTHY_CONDITIONS = (
     ("MemoryPressure", "False", "KubeletHasSufficientMemory", "kubelet has sufficient memory available"),

@@ -1,7 +1,7 @@
 """Find the YAML and JSON in text that was copied from a terminal or a web page, or built up with the shell's `>>`.
 
 Such text can also contain shell prompts, warnings, logs and Markdown. This module cuts it into segments that
-`yaml_reader` can parse, and records a message for the user in `Remarks` about what it skipped.
+`yaml_reader` can parse, and uses `Remarks` to tell the user what was skipped.
 """
 
 import json

@@ -121,8 +121,8 @@ class DeviceRequest:
     def alternatives(self) -> tuple[tuple[str, "DeviceRequest"], ...]:
         """The ways to satisfy the request, as `(full name, request)` pairs.
 
-        These are the subrequests, with names such as `gpu/large`. A request without subrequests is its own only
-        alternative.
+        These are the subrequests, with names such as `gpu/large`. If there are no subrequests, the only alternative is
+        the request itself.
         """
         return tuple(
             (f"{self.name}/{subrequest.name}", subrequest) for subrequest in self.first_available
@@ -131,7 +131,7 @@ class DeviceRequest:
 
 @dataclass(frozen=True, slots=True)
 class DeviceConstraint:
-    """A rule that the devices allocated for `requests` must all have the same value for `match_attribute`.
+    """A rule for the devices allocated to `requests`: they must all have the same value for `match_attribute`.
 
     If `requests` is empty, the rule applies to all of the claim's requests.
     """

@@ -71,7 +71,7 @@ class SchedulerView:
         return info if info is not None and info.name else None
 
     def decide(self, pod: Pod, preempting: bool = True, start: int = 0) -> Decision:
-        """Return the scheduler's decision if this pod were next in the queue.
+        """Return what the scheduler would decide if this pod were next in the queue.
 
         Pass `preempting=False` to skip preemption. `start` is the index of the first node to check.
         """

@@ -49,7 +49,7 @@ class PluginInfo:
     """A plugin's response to GetInfo on `socket`. Bytes that aren't valid UTF-8 are kept as lone surrogates.
 
     `name` is the resource name. `endpoint` is the path where the plugin serves the device plugin API. If the plugin
-    left it empty, it is the same as `socket`.
+    reported an empty path, `endpoint` is the same as `socket`.
     """
 
     socket: str
