@@ -28,7 +28,8 @@ __all__ = [
 class Problem:
     """A validation error for one field.
 
-    `str()` gives the API server's exact message. `advice` is kubedev's suggestion for fixing it, and isn't included.
+    `str()` gives the API server's exact message. `advice` is kubedev's suggestion for fixing the field, and isn't part
+    of that message.
     """
 
     field: str
@@ -68,7 +69,7 @@ def forbidden(field: str, detail: str, advice: str = "") -> Problem:
 
 
 def duplicate(field: str, value: str, advice: str = "") -> Problem:
-    """Return the error for a repeated value that must be unique."""
+    """Return the error for a value that must be unique but is repeated."""
     return Problem(field, f"Duplicate value: {go_value(value)}", advice)
 
 

@@ -1,4 +1,4 @@
-"""Build the GPU pods and nodes that labs 10 and 11 use.
+"""Build the GPU pods and nodes for labs 10 and 11.
 
 You can use the pods in two ways. To run them on a simulated cluster, call `start_cluster`. To pass them directly to the
 scheduler, without a cluster, call `make_nodes` and `run_scheduling_cycle`.
@@ -70,9 +70,9 @@ def _load_pod(manifest: str) -> Pod:
 
 
 def make_node(pods: Iterable[PodSketch], gpus: int = 8, number: int = 1) -> NodeInfo:
-    """Return a node named `gpu-node-{number}` that has 16 CPUs and 64 GiB of memory, and runs `pods`.
+    """Return a node named `gpu-node-{number}` that runs `pods`.
 
-    The pods' start times are one second apart.
+    The node has 16 CPUs and 64 GiB of memory. The pods' start times are one second apart.
     """
     node = new_node(f"gpu-node-{number}")
     amounts = {**node.allocatable, GPU: Quantity.parse(str(gpus))}

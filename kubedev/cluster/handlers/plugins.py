@@ -69,7 +69,7 @@ def handle_device_listed(state: ClusterState, event: e.DeviceListed) -> ClusterS
 def plugin_at(state: ClusterState, node: str, resource: str, socket: str) -> PluginState | None:
     """Return the plugin that serves a resource on a socket.
 
-    If there is none, return the first plugin for that resource whose socket isn't known yet, or None.
+    If there is none, return the resource's first plugin whose socket isn't known yet. Failing that, return None.
     """
     candidates = [p for p in state.plugins.values() if (p.node, p.resource) == (node, resource)]
     found = next((p for p in candidates if p.socket and f"/{socket}".endswith(f"/{p.socket}")), None)

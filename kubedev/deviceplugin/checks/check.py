@@ -1,7 +1,7 @@
-"""The types that describe a conformance check of a device plugin and its result.
+"""The types that describe a device plugin conformance check and the check's result.
 
-A test run puts the plugin through several *stages*, such as starting it and restarting the kubelet. It records what the
-plugin did as `Observations`. A check only examines those observations, and never calls the plugin itself.
+A test run puts the plugin through several *stages*, such as starting it and restarting the kubelet. The run records the
+plugin's behavior as `Observations`. A check only examines those observations, and never calls the plugin itself.
 """
 
 from collections.abc import Callable

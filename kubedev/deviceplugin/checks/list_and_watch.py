@@ -107,7 +107,7 @@ def _check_device_ids(observed: Observations) -> Finding:
 
 
 def _check_health(observed: Observations) -> Finding:
-    """Check that each health value is valid, and that any device that became unhealthy later recovered."""
+    """Check that each health value is valid, and that every device that became unhealthy eventually recovered."""
     if not observed.devices():
         return not_tested("no device was listed" if observed.listed else NO_LIST)
     health_values = dict.fromkeys(device.health for listed in observed.listed for device in listed.devices)

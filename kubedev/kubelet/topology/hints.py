@@ -1,4 +1,4 @@
-"""Generate topology hints, which say which NUMA nodes could satisfy a request.
+"""Generate topology hints, which list the NUMA nodes that could satisfy a request.
 
 A resource gets one hint for each set of NUMA nodes (a mask) that has enough of the resource available. The kubelet
 later merges the hints of all resources to choose one mask. Two things about hints are easy to miss:
@@ -69,8 +69,8 @@ class MaskCounts:
     """The number of devices or CPUs in one mask. A device counts if any of its NUMA nodes is in the mask.
 
     `all` includes unhealthy and allocated devices, and `available` counts only free ones. A device is *reusable* if
-    an earlier init container of the same pod had it. `reusable` counts those inside the mask, and `left_out` counts
-    those outside it.
+    an earlier init container of the same pod had it. `reusable` counts the reusable devices inside the mask, and
+    `left_out` counts those outside it.
     """
 
     mask: int
@@ -84,7 +84,7 @@ class MaskCounts:
 class MaskVerdict:
     """Whether one mask becomes a hint, and whether that hint is preferred.
 
-    Two verdicts rule out a mask. `too few` means that it doesn't have enough free or reusable devices for the request.
+    Two verdicts rule out a mask. `too few` means that the mask has too few free or reusable devices for the request.
     `reusable left out` means that one of the pod's reusable devices is outside the mask.
     """
 
@@ -130,7 +130,8 @@ class CountFunction(Protocol):
     """A function that counts the devices or CPUs in each mask.
 
     `nodes_by_id` maps every device of the resource to its NUMA nodes. `available` holds the free devices, and
-    `reusable` holds those of the pod's earlier init containers. IDs that are missing from `nodes_by_id` aren't counted.
+    `reusable` holds the devices that the pod's earlier init containers had. IDs that are missing from `nodes_by_id`
+    aren't counted.
     """
 
     def __call__(
@@ -246,7 +247,7 @@ def wide_topology_hints(
     reusable: AbstractSet[T],
     numa_nodes: Sequence[int],
 ) -> ResourceHints:
-    """Describe the hints as a WideHints object without listing masks, so that any number of nodes works."""
+    """Describe the hints as a WideHints object without listing masks, so that this works for any number of nodes."""
     all_nodes = mask_of(numa_nodes)
 
     def amounts(*groups: AbstractSet[T]) -> tuple[tuple[int, int], ...]:

@@ -1,7 +1,8 @@
 """Actions on a cluster as plain data, such as `{"do": "set_health", "device": "d0", "healthy": False}`.
 
-A diagram's buttons send actions in this format, and a cluster records its method calls in it. The `@action` decorator
-registers a method as an action, `perform_action` runs an action, and `format_as_code` formats one as Python.
+A diagram's buttons send actions in this format, and a cluster uses the same format to record its method calls. The
+`@action` decorator registers a method as an action, `perform_action` runs an action, and `format_as_code` formats one
+as Python.
 """
 
 import inspect

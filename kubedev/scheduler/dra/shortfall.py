@@ -38,7 +38,7 @@ class Shortfall:
     """The reason why a request or subrequest couldn't get enough devices on one node.
 
     - `wants_all` says whether the request asks for all matching devices.
-    - `needed` is the number of devices that the request needs, and `usable` is the number that nothing rules out.
+    - `needed` is the number of devices that the request needs, and `usable` is the number that aren't ruled out.
     - `ruled_out` pairs each obstacle with the number of devices that it rules out. A device with several obstacles is
       counted only for the first one.
     - `in_use` lists the devices that are ruled out because they are allocated to other claims.
@@ -62,7 +62,7 @@ class Shortfall:
 def find_shortfalls(allocator: Allocator, node: Node) -> tuple[Shortfall, ...]:
     """Explain the first request that the search can't satisfy, with one Shortfall for each of its subrequests.
 
-    The result is empty if the claims fit. Raises AllocationError like `Allocator.allocate`.
+    The result is empty if the claims fit. Raises AllocationError, as `Allocator.allocate` does.
     """
     search = _TracedSearch.for_node(allocator, node)
     return () if search.run() else tuple(search.shortfalls.values())
@@ -71,8 +71,8 @@ def find_shortfalls(allocator: Allocator, node: Node) -> tuple[Shortfall, ...]:
 class _TracedSearch(Search):
     """A search that records why it failed.
 
-    The search allocates the requests in order and backtracks when one fails. We only record the failure of the latest
-    request in that order that it ever reached.
+    The search allocates the requests in order and backtracks when one fails. We only record the failure of the
+    furthest request that the search reached.
     """
 
     def __init__(self, allocator: Allocator, pools: Sequence[Pool]) -> None:

@@ -26,8 +26,8 @@ Q = TypeVar("Q", bound=QueueState)
 class QueueOperation(Generic[Q]):
     """A mutable working copy of the queue for one operation. `result` turns it back into an immutable queue.
 
-    `nominator` tracks the nodes where preemption has made room for waiting pods. `moves` logs each move of a pod, with
-    its *trigger*, which is what caused it. `asked` logs whether each event requeued each waiting pod, and why.
+    `nominator` tracks the nodes where preemption has made room for waiting pods. `moves` logs each move of a pod and
+    the *trigger* that caused the move. `asked` logs whether each event requeued each waiting pod, and why.
     """
 
     def __init__(self, before: Q, now: float) -> None:
@@ -128,7 +128,7 @@ class QueueOperation(Generic[Q]):
         """Return whether the pod `new` is in flight.
 
         If it is, record the events, so that `replay_events` can check them if the attempt fails. If `old` is given, the
-        pod was updated, so also replace the queue's copy of it with `new`.
+        pod was updated, so also replace the queue's copy of the pod with `new`.
 
         Go: `activeQueue.addEventsIfPodInFlight`.
         """

@@ -1,8 +1,8 @@
 """The NodeVolumeLimits plugin, which enforces each CSI driver's limit on the volumes attached to a node.
 
-An *in-tree* volume uses a legacy plugin that is built into Kubernetes, such as `awsElasticBlockStore`. It counts
-against the limit of the CSI driver that replaces that plugin. An *inline* volume is defined in the pod, without a
-claim.
+An *in-tree* volume uses a legacy plugin that is built into Kubernetes, such as `awsElasticBlockStore`. The volume
+counts against the limit of the CSI driver that replaces that plugin. An *inline* volume is defined in the pod, without
+a claim.
 
 Go source: `pkg/scheduler/framework/plugins/nodevolumelimits/csi.go`.
 """
