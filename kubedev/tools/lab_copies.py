@@ -51,8 +51,8 @@ FINGERPRINTS_FILE = ".kubedev-copies.json"
 RELEASED_FINGERPRINTS_FILE = Path(__file__).parents[1] / "compat" / "released_labs.json"
 """The fingerprints of the lab files in earlier releases of kubedev.
 
-Those releases didn't write `FINGERPRINTS_FILE`, so this file is how we recognize their unedited copies. Each lab file
-is listed both with and without instructor notes.
+Those releases didn't write `FINGERPRINTS_FILE`, so we use these fingerprints to recognize unedited copies of their
+labs. Each lab file is listed both with and without instructor notes.
 """
 
 
@@ -75,7 +75,7 @@ def work_folder() -> Path:
 
 
 def prepare_work_folder(*, upgrade: bool = True) -> Path:
-    """Return the folder that the user works in. If kubedev is installed from a wheel, copy the labs into it first.
+    """Return the folder that the user works in. If kubedev is installed from a wheel, copy the labs there first.
 
     With `upgrade=False`, only missing files are copied.
     """

@@ -136,7 +136,7 @@ ADDED_FIELDS = {
     ("Container", "restartPolicyRules"): CONTAINER_RESTART_FIELDS,
     ("CSIDriverSpec", "nodeAllocatableUpdatePeriodSeconds"): CSI_UPDATE_PERIOD_FIELD,
 }
-"""The fields that 1.32 doesn't have, by type and name, and the feature of the versions that accept each one."""
+"""The fields added after 1.32, by type and name. Each value is the feature that a version needs to accept the field."""
 
 OFTEN_MISPLACED = ("cpu", "memory", "gpu", "labels", "annotations", "namespace", "replicas", "template")
 """Names that belong to no type in `TYPES`, but that are valid elsewhere in a manifest."""
@@ -158,8 +158,8 @@ def unknown_fields(
     """Yield a problem for each field of `value` that its type doesn't have, with a suggestion for what was meant.
 
     `suffix` is only for recursive calls. It is "V1" inside an object that has the layout of resource.k8s.io/v1.
-    `gates` are the features of the Kubernetes version. With `NEWER_POD_FIELDS`, a pod's spec may have fields that
-    kubedev doesn't know, unless they look like mistakes. `api.unmodeled` reports those fields instead.
+    `gates` are the features of the Kubernetes version. With `NEWER_POD_FIELDS`, an unknown field in a pod's spec is
+    accepted unless it looks like a mistake. `api.unmodeled` reports the fields that are accepted this way.
     """
     if not path and type_name != "Pod":
         gates = frozenset(gates) - {NEWER_POD_FIELDS}
@@ -198,7 +198,8 @@ def unknown_fields(
 def _could_be_newer(type_name: str, key: str) -> bool:
     """Return whether an unknown field in a pod could come from a newer version, rather than being a mistake.
 
-    A field that is spelled almost like a valid one is a typo, and a field of another type is probably misplaced.
+    A field that is spelled almost like a valid one is a typo. A field that belongs to another type is probably
+    misplaced.
     """
     if type_name in ("Pod", "PodTemplate") or not re.fullmatch(r"[a-z][A-Za-z0-9]*", key):
         return False

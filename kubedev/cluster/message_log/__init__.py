@@ -1,4 +1,4 @@
-"""Turn events into the messages that `Cluster.messages` lists and the cluster diagram shows.
+"""Turn events into the messages that appear in `Cluster.messages` and in the cluster diagram.
 
 A message doesn't store its text. It stores the key of a text template in `kubedev/texts`, and the values to fill in.
 `kubedev.cluster.state.Message` describes the fields. Start with `event_messages.py`.

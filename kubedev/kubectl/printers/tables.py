@@ -42,7 +42,7 @@ def node_roles(node: Json) -> str:
 
 
 def event_source(event: Json) -> str:
-    """Return the component that reported an Event and the node that it runs on, as in `kubelet, gpu-node-1`."""
+    """Return the component that reported an Event, followed by that component's node, as in `kubelet, gpu-node-1`."""
     return ", ".join(filter(None, (dig(event, "source.component"), dig(event, "source.host"))))
 
 

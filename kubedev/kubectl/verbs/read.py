@@ -1,6 +1,7 @@
 """The read-only commands: `get`, `describe`, `events`, `api-resources` and `version`.
 
-Each function returns the text that its command prints.
+Each function returns the text that its command prints. Messages that the real kubectl also prints, such as
+"--show-labels option cannot be used with json printer", keep kubectl's wording.
 """
 
 import json

@@ -1,8 +1,8 @@
 """Decide whether `kubedev why` and `kubedev place` can be sure of their results, and collect the caveats to print.
 
 Both commands work from a *dump*, which is the saved output of `kubectl get` for a real cluster. A *verdict* is
-kubedev's prediction for one pod. A *doubt* is a sentence that says why a verdict might be wrong, for example because
-the dump lacks a kind of object or the pod uses a feature that kubedev doesn't model.
+kubedev's prediction for one pod. A *doubt* is a sentence that says why a verdict might be wrong. For example, the dump
+may lack some kind of object, or the pod may use a feature that kubedev doesn't model.
 """
 
 import re
@@ -48,7 +48,7 @@ class Caveats:
 
     Attributes:
         rules: The Kubernetes version whose rules kubedev used.
-        cluster_version: The version that most nodes in the dump run.
+        cluster_version: The most common version among the nodes in the dump.
         uncertain: The doubts. If there are none, the result is certain.
         notes: Other remarks, such as which objects were skipped.
         missing: Sentences about the kinds of objects that could matter but aren't in the dump.
@@ -79,8 +79,8 @@ def collect_caveats(
 ) -> Caveats:
     """Collect the caveats for these verdicts, by looking for input that is missing or that kubedev doesn't model.
 
-    The doubts in the result start with the pods that the real scheduler couldn't schedule although kubedev finds room
-    for them. Next come `known_doubts`, which the caller has already found, and then all other doubts.
+    The first doubts in the result are about pods that fit according to kubedev, but that the real scheduler couldn't
+    schedule. Next come `known_doubts`, which the caller has already found, and then all other doubts.
     """
     inventory = Inventory(dump, view.kubectl_results)
     missing: list[str] = []
