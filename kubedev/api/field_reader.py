@@ -38,7 +38,7 @@ class Fields:
 
     @classmethod
     def of(cls, value: object, path: str = "") -> "Fields":
-        """Wrap a JSON object. None counts as an empty object, and any other value raises FieldError."""
+        """Wrap a JSON object, treating None as an empty object. Raises FieldError if the value is of another type."""
         if value is None:
             return cls({}, path)
         if not isinstance(value, Mapping):

@@ -1,10 +1,10 @@
 """The state of the device manager, which is the part of the kubelet that assigns devices to containers.
 
-The state has the node's devices, the device plugins that offer them, and the *allocation records*. Each record lists
-the devices of one resource that one container got. The device manager saves the records in a *checkpoint* file, so that
-they survive a kubelet restart.
+The state has the node's devices, the device plugins that offer them, and the *allocation records*. Each record covers
+one container and one resource, and lists the devices that the container got. The device manager saves the records in a
+*checkpoint* file, so that they survive a kubelet restart.
 
-The state is immutable. Functions never change its mappings in place, and return a new state instead.
+The state is immutable. Functions return a new state instead of changing the mappings in place.
 
 Go source: `pkg/kubelet/cm/devicemanager/manager.go: ManagerImpl` and `pod_devices.go`.
 """
@@ -199,7 +199,7 @@ def _devices_with_numa_nodes(device_ids: DevicesPerNUMA) -> dict[str, Device]:
 
 
 def is_device_plugin_resource(state: DeviceManagerState, resource: str) -> bool:
-    """Return whether a plugin offers this resource, or any of its devices are allocated to a pod.
+    """Return whether this resource is offered by a plugin or has devices that are allocated to a pod.
 
     The device manager skips all other resources.
 

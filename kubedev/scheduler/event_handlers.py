@@ -1,7 +1,8 @@
 """Apply watch events to the scheduler's cache and queue.
 
 The cache holds the nodes and the pods that are assigned to them. The queue holds the pods that still need a node. When
-something changes, the queue gets a *cluster event*, such as "a node was added", and retries the pods that it may help.
+something changes, the queue gets a *cluster event*, such as "a node was added". The queue then retries the pods that
+the event might help.
 
 A handler takes the object before the change (`old`) and after it (`new`). `old` is None for an addition, and `new`
 is None for a deletion. Some handlers also return *effects*, which are requests for the caller to carry out (see
@@ -131,7 +132,7 @@ def node_changed(state: SchedulerState, old: Node | None, new: Node | None, now:
 def notify_queue(
     state: SchedulerState, events: Iterable[ClusterEvent], old: Any, new: Any, now: float
 ) -> SchedulerState:
-    """Send cluster events to the queue, which requeues the pods that they might help."""
+    """Send cluster events to the queue, which requeues the pods that those events might help."""
     queue = state.queue
     for event in events:
         queue = queue.move_all(event, old, new, now)

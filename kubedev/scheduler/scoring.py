@@ -133,6 +133,7 @@ def check_range(plugin: str, normalized: Iterable[int]) -> None:
     """Raise ScoreError if a normalized score is outside the range 0 to 100."""
     for value in normalized:
         if not 0 <= value <= MAX_NODE_SCORE:
+            # This message is Kubernetes' own, including the missing "be".
             raise ScoreError(
                 f'applying score defaultWeights on Score plugins: plugin "{plugin}" returns an invalid score '
                 f"{value}, it should in the range of [0, {MAX_NODE_SCORE}] after normalizing"

@@ -35,7 +35,7 @@ def reusable_devices(earlier: list[tuple[str, set[str]]]) -> set[str]:
 def _allocate(requests: Sequence[tuple[str, int]]) -> Allocation:
     """Allocate GPUs to containers given as (kind, GPU count) pairs.
 
-    An extra container that needs no GPUs is added at the end, so that the result shows what it could reuse.
+    An extra container that needs no GPUs is added at the end. The result then shows what that container could reuse.
     """
     containers = [ContainerSpec(f"container-{n}", kind, gpus) for n, (kind, gpus) in enumerate(requests)]
     return allocate_pod([*containers, ContainerSpec("next", "app", 0)], _GPUS)

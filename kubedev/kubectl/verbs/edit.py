@@ -1,4 +1,7 @@
-"""The commands that change one field of an object: `label`, `taint`, `cordon` and `uncordon`."""
+"""The commands that change one field of an object: `label`, `taint`, `cordon` and `uncordon`.
+
+Most error messages are kubectl's own, so keep their wording even where it is awkward.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace

@@ -43,7 +43,7 @@ class NodeAffinity:
 
     @classmethod
     def with_added_affinity(cls, added: NodeAffinityRules) -> "NodeAffinity":
-        """Build the plugin from `NodeAffinityArgs.addedAffinity`. Raises SelectorError if it is invalid."""
+        """Build the plugin from `NodeAffinityArgs.addedAffinity`. Raises SelectorError if the affinity is invalid."""
         required = None if added.required is None else parse_required_terms(added.required)
         if errors := [error for term in required or () for error in term.errors]:
             raise SelectorError(errors)

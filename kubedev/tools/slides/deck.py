@@ -5,7 +5,8 @@ of HTML, and `reveal/deck.js` measures how many blocks fit on a slide. The other
 key diagrams. It is in `talk_html.py`, and uses `page_html` from this module.
 
 Each block has a kind, which becomes its CSS class. A "card" is the box in which a lesson shows a diagram, question or
-exercise result. A "picture" is an animated diagram of a cluster. `pictures` holds the final HTML of every widget.
+exercise result. A "picture" is an animated diagram of a cluster. The `pictures` argument holds the final HTML of every
+widget.
 """
 
 import base64
@@ -44,7 +45,7 @@ __all__ = [
 CodeMode = Literal["read", "all", "none"]
 """Which code cells to show. "read", the default, hides only the code behind diagrams, charts and questions."""
 
-# reveal.js, reveal.css and notes.js are unmodified files of reveal.js 4.6.1. Its MIT license is in the same folder.
+# reveal.js, reveal.css and notes.js are unmodified files from reveal.js 4.6.1. Its MIT license is in the same folder.
 _ASSETS = Path(__file__).with_name("reveal")
 # Matches the print rules in reveal.css. They are removed, because deck.css has its own.
 _REVEAL_PRINT_RULES = re.compile(r"@media print\{(?:[^{}]+\{[^{}]*\})*\}")
@@ -82,7 +83,7 @@ def deck_html(
 ) -> str:
     """Return a deck that shows a whole notebook, which must already have been run.
 
-    `pictures` has the HTML of its diagrams and questions by widget model ID. Image paths are relative to
+    `pictures` has the HTML of the notebook's diagrams and questions, by widget model ID. Image paths are relative to
     `folder`. `minutes` is the planned duration, for the timer in the speaker view.
     """
     stacks = _stacks(notebook, _DeckInputs(pictures, folder, code))
@@ -237,7 +238,7 @@ def _highlight_cell(source: str) -> str:
 
 
 def highlighted(source: str, lexer: str) -> str:
-    """Return source code as HTML, colored by the Pygments lexer of this name."""
+    """Return source code as HTML, with syntax highlighting. `lexer` is the name of a Pygments lexer."""
     return str(Highlight2HTML(pygments_lexer=lexer)(source, language=lexer))  # type: ignore[no-untyped-call]
 
 

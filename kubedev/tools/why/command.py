@@ -1,6 +1,7 @@
 """`kubedev why`: explain why a pod is Pending or was rejected by a kubelet.
 
-The command reads a dump, which is a saved copy of a cluster's objects. With --live, it gets them from kubectl instead.
+The command reads a dump, which is a saved copy of a cluster's objects. With --live, the objects come from kubectl
+instead.
 
 If the user names a pod or passes -f, the command prints a full report. Otherwise, it prints a brief report, which
 lists every waiting pod without searching for fixes.

@@ -35,7 +35,7 @@ def draw_restart(
     """Draw a kubelet restart.
 
     `columns` is the number of columns to show. If `hide_answers` is true, the new kubelet's healthy devices and
-    allocatable are replaced with question marks, so that a lab can ask about them.
+    allocatable count are replaced with question marks, so that a lab can ask about them.
     """
     canvas = Canvas()
     pods = sorted(restart.pods, key=lambda pod: (not pod.error, not pod.devices))

@@ -54,7 +54,7 @@ def why_claims_are_unusable(storage: Storage, pod: Pod) -> str:
     A claim is unusable if it is missing, lost or being deleted. The claim for an `ephemeral` volume is created for one
     specific pod, so it is also unusable if this pod doesn't own it.
 
-    Go: `podHasPVCs`.
+    The messages are Kubernetes' own. Go: `podHasPVCs`.
     """
     for pod_claim in pod_claims(pod):
         claim = storage.claims.get(f"{pod.namespace}/{pod_claim.name}")

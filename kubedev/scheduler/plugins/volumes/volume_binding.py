@@ -78,7 +78,7 @@ class VolumeBinding:
     def pre_filter(
         self, pod: Pod, nodes: Sequence[NodeInfo], context: Context
     ) -> tuple[PodVolumeClaims | None, Status, None]:
-        """Validate the pod's claims and group them by binding state. Skip the filter if it has none."""
+        """Validate the pod's claims and group them by binding state. Skip the filter if the pod has no claims."""
         if not any(True for _ in pod_claims(pod)):
             return None, Status(Code.SKIP), None
         if why := why_claims_are_unusable(context.storage, pod):
@@ -96,7 +96,7 @@ class VolumeBinding:
     def filter(self, state: PodVolumeClaims, pod: Pod, node_info: NodeInfo) -> Status:
         """Filter out the node unless every claim can have a volume there.
 
-        If the node is filtered out, `Status.why` holds the `PodVolumes` that explains it.
+        If the node is filtered out, `Status.why` holds the `PodVolumes` object that explains why.
         """
         try:
             found = find_pod_volumes(state, node_info.node, self.gates)
@@ -121,6 +121,7 @@ def find_pod_volumes(claims: PodVolumeClaims, node: Node, gates: frozenset[str] 
     if not selected_other_node:
         static, unmatched = find_matching_volumes(claims, to_match, node)
         provisions = check_volume_provisions(claims.storage, [*to_provision, *unmatched], node)
+    # These messages are Kubernetes' own, so keep their wording.
     reasons = {
         message(VOLUME_NODE_CONFLICT, gates): conflict,
         "node(s) didn't find available persistent volumes to bind": selected_other_node
