@@ -78,7 +78,7 @@ def devices_on(nodes: Nodes, ids: str) -> tuple[Device, ...]:
 
 
 def full_resource_name(short: str) -> str:
-    """Expand a short resource name, such as `gpu` to `example.com/gpu`. `cpu` and `memory` stay as they are."""
+    """Expand a short resource name. For example, `gpu` becomes `example.com/gpu`. `cpu` and `memory` don't change."""
     return short if short in (CPU, MEMORY) else f"example.com/{short}"
 
 
@@ -129,7 +129,10 @@ class Machine:
 
     @classmethod
     def set_up(cls, config: KubeletConfig) -> Self:
-        """Create a machine from a kubelet configuration. Raises ValueError with Kubernetes' message if it's invalid."""
+        """Create a machine from a kubelet configuration.
+
+        Raises ValueError with Kubernetes' message if the configuration is invalid.
+        """
         return cls(new_kubelet(Node("numa-node"), "", config))
 
     # Changes
@@ -141,7 +144,7 @@ class Machine:
         return replace(self, kubelet=replace(self.kubelet, devices=state))
 
     def moved(self, id_: str, nodes: Nodes) -> Self:
-        """Return the machine after the plugin has reported a device on different NUMA nodes."""
+        """Return the machine after the plugin has reported that a device is now on the given NUMA nodes."""
         (moved_device,) = devices_on(nodes, id_)
         return self._change_device(id_, lambda device: replace(device, numa_nodes=moved_device.numa_nodes))
 

@@ -1,6 +1,7 @@
 """Writing device counts to the node's status, and restarting the kubelet.
 
-Both return the new state and a tuple of *effects*, which are requests for the caller to carry out (see `events.py`).
+`write_node_status` and `restart` both return the new state and a tuple of *effects*, which are requests that the caller
+must carry out (see `events.py`).
 
 Source: `pkg/kubelet/nodestatus/setters.go: MachineInfo`, `pkg/kubelet/kubelet_node_status.go`.
 """

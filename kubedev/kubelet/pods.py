@@ -2,8 +2,8 @@
 
 Only the parts that affect devices are simulated. Images, sandboxes, and probes are left out.
 
-`Phase` is the kubelet's internal stage for a pod, which is more detailed than `pod.status.phase`. `api_phase`
-converts one to the other.
+Internally, the kubelet tracks each pod's `Phase`, which is more detailed than `pod.status.phase`. `api_phase` converts
+the internal phase to the API's phase.
 
 Source: `pkg/kubelet/pod_workers.go`, `pkg/kubelet/kuberuntime/kuberuntime_manager.go: computePodActions,
 doBackOff`, `pkg/kubelet/kubelet_pods.go: getPhase`.
@@ -121,7 +121,7 @@ class PodRecord:
     Attributes:
         reason, message: The reason and message for the pod's status. During an eviction, they aren't reported
             until the containers have exited.
-        starting, running: The names of the containers that are starting and running.
+        starting, running: The names of the containers that are starting, and of those that are running.
         exits: The last exit code of each container that has exited.
         back_offs: The restart backoff of each container that has exited.
         waiting_for: The name of a container that failed to start. The kubelet retries it at the next node status

@@ -1,7 +1,8 @@
 """Type-check a Common Expression Language (CEL) expression before it is evaluated. Go: `cel-go/checker/checker.go`.
 
 In this module, a `node` is a node of the expression's syntax tree, and `scope` maps each variable's name to its type.
-Errors point to `node.at`, which is the node's character offset in the expression.
+Errors point to `node.at`, which is the node's character offset in the expression. The error messages are copied from
+cel-go, so don't reword them.
 """
 
 from collections.abc import Callable, Mapping, Sequence

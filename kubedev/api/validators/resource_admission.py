@@ -41,7 +41,10 @@ def admin_access_problems(obj: object, namespace_labels: Mapping[str, str]) -> P
 
 
 def dra_object_notes(values: Mapping[str, Any], gates: Collection[str] = ()) -> Iterator[str]:
-    """Yield a note for each part of a valid DRA object that has no effect, and for a pod's unmodeled use of DRA."""
+    """Yield a note for each part of a valid DRA object that will be ignored.
+
+    For a pod, yield a note for each use of DRA that kubedev doesn't model.
+    """
     if values["kind"] == "Pod":
         yield from _implicit_resource_notes(Fields.of(values))
     if values["kind"] not in _KINDS:

@@ -34,7 +34,7 @@ __all__ = ["describe"]
 
 
 def describe(before: "ClusterState", event: e.Event, after: "ClusterState") -> Iterator["Message"]:
-    """Yield the messages of one event. Most events have one, and internal bookkeeping has none."""
+    """Yield the messages for an event. Most events produce one message, but internal bookkeeping produces none."""
     from kubedev.cluster.state import Message
 
     number = len(before.messages)

@@ -1,4 +1,7 @@
-"""The commands that look inside a container: `logs` and `exec`."""
+"""The commands that look inside a container: `logs` and `exec`.
+
+Most of the error messages are copied from Kubernetes, so don't reword them.
+"""
 
 import re
 

@@ -1,4 +1,4 @@
-"""Choose the *victims* on one node, which are the pods to preempt. No pod is actually removed here.
+"""Choose the *victims* (the pods to preempt) on one node. No pod is actually removed here.
 
 The *incoming pod* is the pending pod that needs room. The scheduler simulates removing all pods that have a lower
 priority. If the incoming pod then fits, the scheduler adds back (*reprieves*) as many of them as it can. It first

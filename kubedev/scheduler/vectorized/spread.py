@@ -126,7 +126,7 @@ def nodes_with_all_labels(table: Table, constraints: Sequence[Constraint]) -> Bo
 
 
 def count_matching(table: Table, constraint: Constraint, pod: Pod) -> Ints:
-    """Count each node's pods that match the constraint."""
+    """For each node, count the pods that match the constraint."""
     return table.column(*_matching_pods_column(constraint, pod))
 
 

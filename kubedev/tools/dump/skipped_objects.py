@@ -1,4 +1,4 @@
-"""Keep track of the objects that kubedev doesn't use in a dump, which is a saved copy of a cluster's objects.
+"""Keep track of the objects that kubedev skips when it reads a dump (a saved copy of a cluster's objects).
 
 Harmless objects are only counted in an informational note. If an object could change whether a pod fits, the report
 shows a warning about it. The code calls such a warning a "doubt".
@@ -26,8 +26,8 @@ MAX_WORKLOADS_REPORTED = 20
 class SkippedObjects:
     """Collects the skipped objects.
 
-    It updates the arguments in place: `remarks` gets the notes and doubts, `counts` gets the number of objects of
-    each kind, and `admission_rules` gets the (kind, namespace, name) of each quota and webhook.
+    The constructor's arguments are updated in place: `remarks` gets the notes and doubts, `counts` gets the number of
+    objects of each kind, and `admission_rules` gets the (kind, namespace, name) of each quota and webhook.
     """
 
     def __init__(
@@ -88,13 +88,16 @@ class SkippedObjects:
     def expect_pods(self, entry: Entry) -> None:
         """Record a workload, such as a Deployment, that seems to come from a manifest instead of an API server.
 
-        If the dump has none of its pods, `report` suggests passing the manifest with -f.
+        If the dump has none of the workload's pods, `report` suggests passing the manifest with -f.
         """
         if len(self._handwritten_workloads) < MAX_WORKLOADS_REPORTED:
             self._handwritten_workloads.append(entry)
 
     def report(self, pods: Collection[str]) -> None:
-        """Add the notes and doubts that must wait until the whole dump is read. `pods` has each `namespace/name`."""
+        """Add the notes and doubts that must wait until the whole dump has been read.
+
+        `pods` has the `namespace/name` of each pod in the dump.
+        """
         for entry in self._handwritten_workloads:
             spec = entry.values().get("spec")
             has_template = not isinstance(spec, dict) or spec.keys() - {"selector", "replicas"}

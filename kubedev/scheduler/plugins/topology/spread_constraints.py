@@ -91,8 +91,8 @@ def default_constraints(
 ) -> tuple[Constraint, ...]:
     """Return the cluster's default constraints for a pod that has none of its own.
 
-    They select the pods that belong to the same Services and controller as this pod. A pod without a Service or a
-    controller gets no constraints.
+    They select the pods that belong to the same Services and controller as this pod. A pod with neither a Service nor
+    a controller gets no constraints.
 
     Go: `buildDefaultConstraints`, `DefaultSelector`.
     """

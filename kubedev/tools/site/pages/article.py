@@ -33,7 +33,7 @@ def short_title(lab: Outline) -> str:
 class Article:
     """The web page for one lab.
 
-    `files` has the data that the page loads on demand, keyed by its path in the site.
+    `files` has the data files that the page loads on demand. Each key is a file's path in the site.
     """
 
     def __init__(self, lab: Outline, notebook: NotebookNode, links: Links) -> None:

@@ -28,7 +28,7 @@ def replica_set_of(pod: Pod) -> str:
 
 
 def replica_set_metadata(view: SchedulerView, pod: Pod) -> Fields | None:
-    """Return the metadata of the pod's ReplicaSet, if it is in the dump."""
+    """Return the metadata of the pod's ReplicaSet, or None if that ReplicaSet isn't in the dump."""
     key = ("ReplicaSet", pod.namespace, replica_set_of(pod))
     found = (one for one in view.state.listers.workloads if (one.kind, one.namespace, one.name) == key)
     return next((Fields.of(one.manifest).child("metadata") for one in found), None)
@@ -58,7 +58,10 @@ def revision_of(view: SchedulerView, pod: Pod) -> int:
 
 
 def blocking_old_pod(view: SchedulerView, pod: Pod) -> Pod | None:
-    """Return a pod from an earlier revision of the same Deployment whose removal would make this pod fit."""
+    """Return an old pod whose removal would make `pod` fit, or None.
+
+    The old pod must belong to an earlier revision of the same Deployment.
+    """
     deployment = deployment_of(view, pod)
     if not deployment:
         return None

@@ -97,7 +97,8 @@ def draw_placement(hardware: Hardware, pod: str, *, control: str | None = None) 
 def draw_panel(canvas: Canvas, x: float, hardware: Hardware, *, only_node: int | None = None) -> None:
     """Draw the machine in a half-width panel, and say whether the pod is aligned.
 
-    If the machine is small, a simple tree of its topology is drawn below it. `only_node` selects a single NUMA node.
+    For a small machine, the panel also shows the topology as a simple tree. `only_node` limits the drawing to one
+    NUMA node.
     """
     bottom = draw_hardware(Canvas(), 12, 42, PANEL_WIDTH - 24, hardware).bottom
     canvas.panel(x, 0, PANEL_WIDTH, max(PANEL_HEIGHT, bottom + 96))
