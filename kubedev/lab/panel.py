@@ -92,7 +92,7 @@ class Panel(Stage):
         self._attach()
 
     def _attach(self) -> None:
-        """Start following the cluster, and pause the diagram that did so before."""
+        """Start following the cluster, and pause the diagram that was following it before."""
         if self.lab._panel is not None:
             self.lab._panel.sleep()
         self.lab._panel = self
@@ -135,8 +135,8 @@ class Panel(Stage):
     def link(self, widget: Any, action: Mapping[str, Any], name: str = "") -> None:
         """Keep an ipywidget in sync with an action, as in `link(checkbox, {"do": "set_health", "device": "d0"})`.
 
-        The widget's value becomes one of the action's arguments, and `name` says which one. You can leave it out if the
-        action is missing exactly one required argument. Raises ValueError if the link can't be made.
+        The widget's value becomes one of the action's arguments, and `name` says which one. You can leave out `name` if
+        the action is missing exactly one required argument. Raises ValueError if the link can't be made.
         """
         self._links.add(widget, action, name)
 
@@ -158,7 +158,7 @@ class Panel(Stage):
     def _frame(self, step: int) -> Frame:
         history = self.lab.history
         state = history[step].state
-        # The oldest step has nothing to be compared with, because a long history drops the steps before it.
+        # A long history drops its early steps, so the oldest remaining step has nothing to be compared with.
         earlier_messages = history[max(step - 1, history.first)].state.messages
         new_messages = state.messages[len(earlier_messages) :]
         options: dict[str, Any] = {"width": self._width, "node": self._node}
@@ -180,7 +180,7 @@ class Panel(Stage):
         """Send the new frames to the page. If `all_frames` is false, send only the newest one."""
         with self._lock:
             while not self._try_add_frames(all_frames):
-                pass  # The cluster switched to another history meanwhile.
+                pass  # The cluster switched to another history in the meantime.
         self._links.sync_widgets(performed.action for performed in self.lab.actions)
 
     def _try_add_frames(self, all_frames: bool) -> bool:
@@ -189,7 +189,7 @@ class Panel(Stage):
         Return False without sending anything if the cluster's history was replaced in the meantime.
 
         `fields` goes to `Stage.put`, which explains `at`, `begin` and `resume`. `since` is the frame at which the
-        diagram starts, and `ghost` says where the fork left the live run.
+        diagram starts, and `ghost` says where the fork branched off from the live run.
         """
         lab, history = self.lab, self.lab.history
         oldest_step = history.first

@@ -98,8 +98,8 @@ def _check_several_devices(observed: Observations, label: str) -> Finding:
 def _invalid_call_results(observed: Observations, label: str) -> tuple[list[CallResult], Finding | None]:
     """Return the deliberately invalid Allocate calls with this label, and the check's result if it is already known.
 
-    The result is already known if the plugin exited or hung, or if it doesn't implement Allocate. Otherwise, it is
-    None, and the caller must examine the responses.
+    The result is already known if the plugin exited or hung, or if it doesn't implement Allocate. Otherwise, the
+    result is None, and the caller must examine the responses.
     """
     results = list(observed.calls_labeled(label))
     exits = [end for end in observed.ended if end.stage == label]

@@ -15,15 +15,15 @@ _MAX_LINES = 10
 class Applied(Manifests):
     """The objects that were applied.
 
-    Printing it shows one line per object, followed by the `notes`. These are remarks for the user, such as a warning
-    that a setting has no effect.
+    Printing this result shows one line per object, followed by the `notes`. The notes are remarks for the user, such as
+    a warning that a setting has no effect.
     """
 
     __slots__ = ()
 
     @classmethod
     def of(cls, loaded: Manifests, notes: Iterable[str]) -> Self:
-        """Create the result from the loaded manifests, and append `notes` to their own notes."""
+        """Create the result from the loaded manifests, and append `notes` to the manifests' own notes."""
         return cls(loaded.objects, loaded.skipped, (*loaded.notes, *notes), loaded.configurations)
 
     def __repr__(self) -> str:

@@ -61,7 +61,7 @@ class NodeActions(Branches):
 
     @action
     def label(self, label: str, node: str = "") -> None:
-        """Add a label to a node, or change its value.
+        """Add a label to a node, or change the value of an existing label.
 
         Args:
             label: The label as `key=value`, such as `zone=b`.
@@ -94,7 +94,8 @@ class NodeActions(Branches):
     def delete_node(self, node: str = "") -> None:
         """Delete a Node object while its machine keeps running.
 
-        Its pods are garbage collected as the clock advances. If the kubelet restarts, it registers the node again.
+        The node's pods are garbage collected as the clock advances. If the kubelet restarts, it registers the node
+        again.
 
         Args:
             node: The node's name. The default is the first node.

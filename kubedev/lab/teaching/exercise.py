@@ -17,7 +17,7 @@ Case = Mapping[str, Any]
 """The arguments of one call, by parameter name."""
 
 _TRIES_PER_CASE = 20
-"""Random cases can repeat, so we generate up to this many for each distinct case that we need."""
+"""Random cases can repeat, so we make up to this many attempts for each distinct case that we need."""
 
 
 @dataclass(frozen=True)
@@ -36,7 +36,7 @@ class Exercise:
 
     Attributes:
         solution: The answer that students can reveal.
-        reference: A function with the same parameters that gets the correct result from the simulator.
+        reference: A function that gets the correct result from the simulator. It has the same parameters as `solution`.
         hints: The hints, in the order in which they are offered.
         mistakes: Likely wrong answers, each with its own hint.
         random_case: Generates a case.
@@ -44,7 +44,7 @@ class Exercise:
         count: The number of cases to test.
         ordered: Whether the order of the items in a result matters.
         judge: For exercises with several correct results. `judge(case, result)` returns None to accept a result, or a
-            sentence that says what is wrong with it.
+            sentence that says what is wrong with the result.
         judge_note: If `judge` is set, the feedback on a failing case shows this sentence next to the expected result.
         describe: `describe(case, result)` explains a result in a sentence.
         diagram: `diagram(case, expected, actual)` draws a failing case.

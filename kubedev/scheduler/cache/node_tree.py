@@ -74,7 +74,7 @@ class NodeTree:
 
 @lru_cache(maxsize=8)
 def interleave_zones(zones_key: IdentityKey[Zones]) -> tuple[str, ...]:
-    """Interleave the zones' nodes. This is cached, because every scheduling attempt needs it and it rarely changes."""
+    """Interleave the zones' nodes. The result rarely changes and every scheduling attempt needs it, so it is cached."""
     zones = zones_key.value
     longest = max((len(names) for _, names in zones), default=0)
     return tuple(names[i] for i in range(longest) for _, names in zones if i < len(names))

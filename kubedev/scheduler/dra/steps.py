@@ -46,8 +46,9 @@ NOT_RULED_OUT = (StepOutcome.TAKEN, StepOutcome.GIVEN_BACK)
 class SelectorMismatch:
     """A selector that a device doesn't match.
 
-    `device_class` names the class that the selector comes from, and is empty if it comes from the request. `number` is
-    the selector's index. An empty `expression` means that no selector ran, because the device is of an unknown kind.
+    `device_class` names the class that the selector comes from, and is empty if the selector comes from the request.
+    `number` is the selector's index. An empty `expression` means that no selector ran, because the device is of an
+    unknown kind.
     """
 
     device_class: str
@@ -60,7 +61,7 @@ class ConstraintMismatch:
     """A matchAttribute constraint that a device violates. `number` is the constraint's index in the claim.
 
     `so_far` is the attribute value that the chosen devices share, or None if no device has been chosen yet. `found`
-    is this device's value, or None if it lacks the attribute.
+    is this device's value, or None if the device lacks the attribute.
     """
 
     number: int
@@ -82,9 +83,10 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class Allocation:
-    """The outcome of the search on one node. `results` has an entry for each claim, or is None if they don't fit.
+    """The outcome of the search on one node.
 
-    `left_out` counts the steps that weren't recorded because there were too many.
+    `results` has an entry for each claim, or is None if the claims don't fit. `left_out` counts the steps that weren't
+    recorded because there were too many.
     """
 
     node: str
