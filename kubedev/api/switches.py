@@ -4,8 +4,8 @@ With no switches on, kubedev behaves like the chosen Kubernetes version, bugs in
 a bug fix, it is the number of the Kubernetes issue, such as "130145", so that you can look it up. For a feature
 gate, it is the gate's name. `versions.py` lists the features that newer versions turn on by default.
 
-One difference from Kubernetes has no switch. kubedev rejects a quantity with more than 10,000 digits when written
-out (`quantity.MAX_LENGTH`), because such a number takes minutes to process and could hang the program.
+One difference from Kubernetes has no switch. kubedev rejects a quantity that would have more than 10,000 digits if
+written out in full (`quantity.MAX_LENGTH`), because such a number takes minutes to process and could hang the program.
 """
 
 from collections.abc import Iterable, Mapping

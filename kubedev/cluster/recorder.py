@@ -7,6 +7,7 @@ The data in this module is computed from the history instead of being stored in 
 back to an earlier step, the cluster shows the Events of that moment. A history that is exported to a file doesn't have
 to contain them, either.
 
+The Events' messages, such as "Marking for deletion Pod ...", keep Kubernetes' wording.
 Go: `pkg/kubelet/events/event.go`, `client-go/tools/record/events_cache.go`.
 """
 

@@ -9,7 +9,7 @@ parentheses.
 4. The kubelet counts the devices, and reports 8 as the node's capacity and allocatable (`capacity`).
 5. A pod requests one GPU. The scheduler adds up the requests of the pods already on the node (`node_info`), and
    checks that one more GPU fits (`fits`). The scheduler sees only counts, never device IDs.
-6. The kubelet admits the pod. It asks the plugin which device it prefers (`preferred_allocation`), and chooses one
+6. The kubelet admits the pod. It asks for the plugin's preference (`preferred_allocation`), and chooses a device
    (`allocation`). It then calls the plugin's Allocate method and records the response (`device_manager`).
 7. The kubelet saves that record to a file, so that the allocation survives a kubelet restart (`checkpoint`).
 8. The container starts with the environment variables, mounts, and device nodes from the response (`run_options`).

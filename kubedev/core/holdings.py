@@ -1,8 +1,8 @@
 """List which container holds which device.
 
-The kubelet's device manager keeps an *allocation record* for each container and resource, which lists the devices that
-the container got. The records are nested by pod, container and resource. This module flattens them into one row per
-device, which is easier to search or to show in a table or graph.
+The kubelet's device manager keeps an *allocation record* for each container and resource. A record lists the devices
+that the container got. The records are nested by pod, container and resource. This module flattens them into one row
+per device, which is easier to search or to show in a table or graph.
 """
 
 from collections.abc import Iterator

@@ -4,6 +4,7 @@ Each function has a list of overloads. An overload gives the parameter and resul
 implementation for the evaluator. In an operator's name, such as `_+_`, the underscores stand for the operands. `A` and
 `B` are type parameters.
 
+Error messages such as "modulus by zero" and "no such overload" keep cel-go's wording.
 Go source: `cel-go/common/stdlib/standard.go`, `k8s.io/apiserver/pkg/cel/library/{quantity,semverlib}.go`.
 """
 

@@ -19,8 +19,8 @@ MAX_WORK = 1_000_000
 State = Char | Anchor | list[int]
 """One state of the matcher.
 
-A `Char` or `Anchor` is a test, and the matcher moves to the next state if it passes. A list holds the indexes of the
-states to jump to, in order of preference.
+A `Char` or `Anchor` is a test. If the test passes, the matcher moves to the next state. A list holds the indexes of
+the states to jump to, in order of preference.
 """
 
 
@@ -102,7 +102,7 @@ def search(pattern: str, text: str, start: int = 0) -> tuple[int, int] | None:
 
 
 def find_all(pattern: str, text: str) -> Iterator[str]:
-    """Yield the matches that don't overlap. An empty match right after another match doesn't count."""
+    """Yield all non-overlapping matches. An empty match right after another match doesn't count."""
     if len(compile_regex(pattern)) * len(text) ** 2 > MAX_WORK * 10:
         raise LimitError(f"matching a regular expression takes more than {MAX_WORK:,} steps")
     position, last_end = 0, -1

@@ -118,7 +118,7 @@ def map_of(reader: Reader, key: Callable[[str], Any] = str) -> Reader:
 
     `reader` decodes the map's values. Each value starts out as None, which suits slices, maps and pointers.
 
-    `key` converts each key, and raises ValueError if it is invalid.
+    `key` converts each key, and raises ValueError for an invalid key.
     """
 
     def read(value: Any, existing: Any, path: str) -> Any:
@@ -202,7 +202,7 @@ def _require_type(expected: type[Any], value: Any, path: str) -> Any:
 
 
 def quote(source: str) -> str:
-    """Encode a string as Go does. It escapes characters that are unsafe in HTML, and keeps other valid Unicode."""
+    """Encode a string as Go does. Go escapes characters that are unsafe in HTML, and keeps other valid Unicode."""
     return f'"{ESCAPED.sub(_escape, source)}"'
 
 

@@ -1,6 +1,7 @@
 """Validation helpers for Dynamic Resource Allocation objects.
 
-They check the names of drivers, devices and attributes, and check lists for their length and for duplicates.
+They check the names of drivers, devices and attributes. They also report lists that are too long or contain duplicates.
+The error messages keep Kubernetes' wording.
 
 Go source: `pkg/apis/resource/validation/validation.go`.
 """

@@ -113,7 +113,7 @@ def match_field_problems(requirement: NodeSelectorRequirement, path: str) -> Pro
 
 
 def operator_problems(operator: str, values: tuple[str, ...], path: str) -> Problems:
-    """Check a label operator, and that it has the right number of values."""
+    """Check that a label operator is valid and has the right number of values."""
     if operator in ("In", "NotIn"):
         if not values:
             yield required(f"{path}.values", NO_VALUES)
@@ -169,7 +169,7 @@ def pod_term_problems(term: PodAffinityTerm, path: str) -> Problems:
 def spread_problems(
     constraint: TopologySpreadConstraint, later_constraints: Iterable[TopologySpreadConstraint], path: str
 ) -> Problems:
-    """Check a topology spread constraint, and that no later one has the same `topologyKey` and `whenUnsatisfiable`."""
+    """Check a topology spread constraint. No later one may have the same `topologyKey` and `whenUnsatisfiable`."""
     action = constraint.when_unsatisfiable
     if constraint.max_skew <= 0:
         yield invalid(f"{path}.maxSkew", constraint.max_skew, NOT_POSITIVE)
@@ -218,7 +218,7 @@ def toleration_problems(toleration: Toleration, path: str) -> Problems:
 
 
 def validate_taints(taints: tuple[Taint, ...], path: str) -> Problems:
-    """Check a node's taints, and that no two of them have the same key and effect."""
+    """Check a node's taints. No two of them may have the same key and effect."""
     for i, taint in enumerate(taints):
         field_path = f"{path}[{i}]"
         yield from invalid_each(f"{field_path}.key", taint.key, names.qualified_name_problems(taint.key))

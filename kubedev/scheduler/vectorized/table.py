@@ -3,11 +3,11 @@
 A *snapshot* is the list of nodes and their pods at the start of a scheduling cycle. Each node has a row, and the rows
 are in the order in which the scheduler filters the nodes. A *mask* is an array with one bool for each row.
 
-A table is reused for later snapshots, and only the rows that changed are rewritten. Usually only one row changes
-between two cycles, for the node that got the previous pod. The table is only a cache and isn't part of the scheduler's
+A table is reused for later snapshots, and only the rows that changed are rewritten. Between two cycles, usually
+the only change is to the node that got the previous pod. The table is only a cache and isn't part of the scheduler's
 state, so it can be updated to match any snapshot, including an older one.
 
-A *scalar resource* is any resource other than CPU, memory, ephemeral storage and pods, such as a GPU.
+A *scalar resource* is any resource other than CPU, memory, ephemeral storage and pods. GPUs are one example.
 """
 
 import threading
@@ -34,7 +34,7 @@ MAX_CACHED_COLUMNS = 256
 MAX_TABLES = 3
 """The number of tables that each thread keeps."""
 MAX_LOG_LENGTH = 100_000
-"""The length at which a table discards its change logs and its derived columns."""
+"""When a change log grows past this length, the table discards both of its logs and all its derived columns."""
 
 BASE_COLUMNS = ("pods", "max_pods", *(f"{kind}/{name}" for name in (CPU, MEMORY, EPHEMERAL_STORAGE) for kind in
            ("requested", "allocatable")), f"non-zero/{CPU}", f"non-zero/{MEMORY}")  # fmt: skip
@@ -229,7 +229,7 @@ class Table:
 
 
 class Domains:
-    """The nodes' topology domains for one label key. A domain is the set of nodes that have the same value.
+    """The nodes' topology domains for one label key. The nodes in a domain have the same value for that label.
 
     `numbers` gives each distinct value a number, and `ids` has that number for each node. `has_label` marks the
     nodes that have the label.

@@ -90,8 +90,8 @@ class Box:
 def spread(count: int, start: float, end: float, max_step: float | None = None) -> list[float]:
     """Divide the range from `start` to `end` into `count` equal slots, and return their centers.
 
-    For example, `spread(2, 0, 100)` is `[25, 75]`. `max_step` limits the size of a slot, in which case the slots
-    are centered in the range.
+    For example, `spread(2, 0, 100)` is `[25, 75]`. `max_step` limits the size of a slot. If the slots then don't
+    fill the range, they are centered in it.
     """
     step = (end - start) / max(count, 1)
     if max_step is not None:

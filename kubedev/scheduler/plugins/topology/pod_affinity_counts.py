@@ -144,7 +144,7 @@ def _count(counts: Counts, node: Node, terms: Iterable[AffinityTerm], amount: in
 
 
 def _count_matching(counts: Counts, node_info: NodeInfo, term: AffinityTerm, weight: int = 1) -> None:
-    """Add `weight` to the node's domain for each of its pods that matches the term."""
+    """Find the node's pods that match the term, and add `weight` to the node's domain once for each match."""
     value = node_info.node.labels.get(term.topology_key)
     if value is not None:
         matching = sum(1 for info in node_info.pods if term.matches(info.pod))

@@ -1,4 +1,4 @@
-"""Read from a cluster's history how a kubelet's view of one resource changed over time."""
+"""Use a cluster's history to work out how a kubelet's view of one resource changed over time."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
