@@ -1,5 +1,7 @@
 """The pod conditions that the kubelet sets. Probes aren't simulated, so a running container is always ready.
 
+The reasons and messages are Kubernetes' own.
+
 Source: `pkg/kubelet/status/generate.go`, `pkg/kubelet/kubelet_pods.go: generateAPIPodStatus`.
 """
 

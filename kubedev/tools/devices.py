@@ -64,7 +64,7 @@ def query_kubelet(socket: str) -> tuple[ListPodResourcesResponse, AllocatableRes
     if isinstance(listed, RpcError):
         raise KubeletQueryError(_describe_rpc_error(path, "List", listed))
     if isinstance(allocatable, RpcError):
-        # A kubelet returns one of these two gRPC codes if it has this call turned off or is too old to have it.
+        # A kubelet returns one of these two gRPC codes if the call is disabled, or if the kubelet is too old.
         if allocatable.code not in ("Unknown", "Unimplemented"):
             raise KubeletQueryError(_describe_rpc_error(path, "GetAllocatableResources", allocatable))
         return listed, None
@@ -89,8 +89,8 @@ def by_numa_node(listed: ListPodResourcesResponse, allocatable: AllocatableResou
     """Combine the responses of List and GetAllocatableResources into the data for `--json`.
 
     `numa_nodes` lists each NUMA node's devices and memory, with the containers that hold them. Devices without
-    topology information are under a node whose ID is null. A device's `allocatable` is true if the kubelet lists it as
-    healthy, and false if it doesn't. It is null if the kubelet doesn't support GetAllocatableResources.
+    topology information are under a node whose ID is null. A device's `allocatable` is true if the kubelet lists the
+    device as healthy, and false otherwise. The field is null if the kubelet doesn't support GetAllocatableResources.
 
     `cpus` is separate because the API doesn't report a CPU's NUMA node. `claims` is present only if a container uses
     a ResourceClaim.

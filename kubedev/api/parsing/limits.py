@@ -30,7 +30,10 @@ MAX_MANIFEST_BYTES = 64 << 20
 """The maximum size of one manifest, before and after decompression."""
 
 MAX_GZIP_RATIO = 300
-"""The maximum compression ratio of gzipped input. It applies only if the result exceeds `MAX_MANIFEST_BYTES`."""
+"""The maximum compression ratio of gzipped input.
+
+This limit applies only if the decompressed data is larger than `MAX_MANIFEST_BYTES`.
+"""
 
 MAX_DEPTH = 500
 """How deeply lists and objects may be nested."""
@@ -62,7 +65,7 @@ class InputError(ValueError):
 def check_size(
     size: int, limit: int, what: str = "the input", advice: str = "Split it into smaller files"
 ) -> None:
-    """Raise InputError if `size` bytes are over the limit."""
+    """Raise InputError if `size` exceeds `limit`. Both are in bytes."""
     if size > limit:
         raise InputError(f"{what} is larger than the limit of {limit >> 20} MiB. {advice}")
 

@@ -171,7 +171,7 @@ def host_port_conflicts(containers: tuple[Container, ...], path: str) -> Problem
 
 
 def host_network_problems(pod: Pod) -> Problems:
-    """Check that each host port equals its container port, which `hostNetwork` requires."""
+    """Check that each host port equals its container port, as `hostNetwork` requires."""
     for i, container in enumerate(pod.containers):
         for j, port in enumerate(container.ports):
             if port.host_port != port.container_port:
@@ -252,7 +252,10 @@ def resource_name_problems(name: str, field: str, is_pod_level: bool = False) ->
 
 
 def quantity_problems(name: str, quantity: Quantity, field: str) -> Problems:
-    """Check that a quantity isn't negative, and is an integer for devices. Go: `ValidateResourceQuantityValue`."""
+    """Check that a quantity is zero or more. A quantity of devices must also be an integer.
+
+    Go: `ValidateResourceQuantityValue`.
+    """
     if quantity.sign() < 0:
         yield invalid(field, str(quantity), "must be greater than or equal to 0")
     must_be_integer = name in COUNTED_OBJECTS or names.is_extended_resource_name(name)

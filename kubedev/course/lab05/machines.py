@@ -43,8 +43,8 @@ def build_machine(
 ) -> Machine:
     """Return a machine with `nodes` NUMA nodes, and `gpus` GPUs that are spread evenly over them.
 
-    `in_use`, `unhealthy` and `without_topology` list GPU IDs, such as "d0". They name the GPUs that another pod has,
-    that have failed, and that report no NUMA node.
+    `in_use`, `unhealthy` and `without_topology` list GPU IDs, such as "d0". The GPUs in `in_use` belong to another
+    pod, those in `unhealthy` have failed, and those in `without_topology` report no NUMA node.
     """
     distances = {
         node: [LOCAL_DISTANCE if node == other else REMOTE_DISTANCE for other in range(nodes)]

@@ -2,6 +2,8 @@
 
 The kubelet evicts every pod that does. Unlike with memory pressure, it doesn't have to rank the pods and pick one.
 
+The eviction messages are Kubernetes' own, including the trailing spaces.
+
 Go source: `pkg/kubelet/eviction/eviction_manager.go: localStorageEviction`.
 """
 
@@ -21,7 +23,7 @@ def find_exceeded_limit(pod: Pod, stats: PodStats, image_fs: bool) -> str | None
     """Return the eviction message for the first storage limit that the pod exceeds, or None.
 
     The emptyDir limits are checked first, then the pod's total, then each container's. With a dedicated image
-    filesystem (`image_fs`), a container's writable layer doesn't count toward its limit.
+    filesystem (`image_fs`), a container's writable layer doesn't count toward that container's limit.
     """
     for messages in (
         _empty_dir_violations(pod, stats),

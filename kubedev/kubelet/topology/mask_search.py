@@ -1,4 +1,4 @@
-"""A branch-and-bound search for the best set of NUMA nodes of a given size, used by `merge_by_search`.
+"""A branch-and-bound search for the best way to choose a given number of NUMA nodes. `merge_by_search` uses it.
 
 A *mask* is a set of NUMA nodes, stored as the bits of an int, so masks can be compared as numbers. For example, {0, 1}
 is 0b011, which is lower than {0, 2} (0b101). The caller supplies the *conditions* that a mask must meet, such as having

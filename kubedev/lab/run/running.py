@@ -3,7 +3,7 @@
 A suspended cluster keeps its state but stops running, and it starts again the next time it is used.
 
 A real cluster (one that uses gRPC) runs processes. Hosted notebooks such as Binder have little memory, so only a few
-real clusters may run. A cluster that runs in memory only costs a thread, so its limit is higher.
+real clusters may run. An in-memory cluster costs only a thread, so more of those may run.
 
 This module holds references only to running clusters, so an unused suspended cluster can be garbage collected.
 """
@@ -76,7 +76,7 @@ def _close_all() -> None:
 def _clean_up_at_exit() -> None:
     # Jupyter gives a kernel only 2.5 s to exit. If time runs out, the processes die with the kernel, but the socket
     # directories would be left behind. So we remove the directories first. `atexit` runs handlers in reverse order,
-    # which is why that handler is registered last.
+    # which is why `remove_private_directories` is registered last.
     for handler in (_close_all, remove_private_directories):
         atexit.unregister(handler)
         atexit.register(handler)

@@ -71,7 +71,7 @@ _MAIN_PATH_Y, _RARE_STATES_TOP = 140, 250
 
 
 def life_cycle_graph() -> "nx.MultiDiGraph[str]":
-    """Return the transition table as a graph. Each edge's key is its event, and its `label` describes it.
+    """Return the transition table as a graph. Each edge's key is an event, and `label` describes that event.
 
     The table's "absent" phase becomes two nodes, "Not registered" and "Removed".
     """
@@ -89,8 +89,8 @@ def life_cycle_graph() -> "nx.MultiDiGraph[str]":
 def trace_registration(history: History, node: str) -> list[Transition]:
     """Return the transitions of the first registration on a node.
 
-    A kubelet that restarts loses its registrations, and creates a disconnected one for each resource in its checkpoint
-    file. If that has happened, return the transitions of that restored registration instead.
+    When a kubelet restarts, it loses its registrations. It then creates a disconnected registration for each resource
+    in its checkpoint file. If that has happened, return the transitions of the restored registration instead.
     """
     path: list[Transition] = []
     client: int | None = None

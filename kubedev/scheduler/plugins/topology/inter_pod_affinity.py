@@ -26,6 +26,7 @@ from kubedev.scheduler.status import SUCCESS, Code, Status
 
 __all__ = ["DomainPoints", "InterPodAffinity"]
 
+# These messages are Kubernetes' own.
 AFFINITY_REASON = "node(s) didn't match pod affinity rules"
 ANTI_AFFINITY_REASON = "node(s) didn't match pod anti-affinity rules"
 EXISTING_ANTI_AFFINITY_REASON = "node(s) didn't satisfy existing pods anti-affinity rules"

@@ -23,7 +23,7 @@ ZERO_BYTES = Quantity.of(0)
 
 
 def is_bound_to(volume: PersistentVolume, claim: PersistentVolumeClaim) -> bool:
-    """Return whether the volume's `claimRef` refers to the claim. The UID is compared only if it is set.
+    """Return whether the volume's `claimRef` refers to the claim. UIDs are compared only if `claimRef` has a UID.
 
     Go: `IsVolumeBoundToClaim`.
     """

@@ -49,7 +49,7 @@ def search_steps(pod: Pod, node: NodeInfo, trial: NodeTrial) -> list[SearchStep]
     """Return the steps of the scheduler's search for victims on one node, starting with the node's current pods.
 
     The scheduler simulates removing all lower-priority pods. Then it adds them back one at a time, and keeps each one
-    that still leaves room for `pod`. `trial` is its record of this search.
+    that still leaves room for `pod`. `trial` is the scheduler's record of this search.
     """
     running = tuple(info.pod for info in node.pods)
     steps = [SearchStep("Start", node.name, running, False, f"No room for {pod.name}")]
