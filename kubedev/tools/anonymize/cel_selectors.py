@@ -12,7 +12,14 @@ import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
-from kubedev.api.cel import CompileError, EvaluationError, compile_selector, view_of
+from kubedev.api.cel import (
+    CompileError,
+    EvaluationError,
+    LimitError,
+    UnmodeledError,
+    compile_selector,
+    view_of,
+)
 from kubedev.api.cel.lexer import Token, UInt, tokens
 from kubedev.api.field_reader import FieldError, Fields
 from kubedev.api.types.resource_slices import BasicDevice
@@ -107,9 +114,10 @@ class Selectors:
 
     def _verify_or_precompute(self, text: str, renamed: str) -> str:
         """Return the renamed selector if it selects the same devices as the original, or else a precomputed one."""
-        evaluate_original, evaluate_renamed = _compile_evaluator(text), _compile_evaluator(renamed)
+        evaluate_original = _compile_evaluator(text, self._warn_unchecked)
+        evaluate_renamed = _compile_evaluator(renamed)
         if evaluate_original is None:
-            self.problems.append(UNCHECKED_WARNING)
+            self._warn_unchecked()
             return renamed if evaluate_renamed is None else "'unreadable"
         fill = self._rules.names.fill
         mentioned = _mentioned_names(list(tokens(text)))
@@ -128,6 +136,10 @@ class Selectors:
             return renamed
         return self._precompute([old for old, _ in results])
 
+    def _warn_unchecked(self) -> None:
+        if UNCHECKED_WARNING not in self.problems:
+            self.problems.append(UNCHECKED_WARNING)
+
     def _precompute(self, results: Sequence[bool | None]) -> str:
         """Store each device's result in a new attribute, and return a selector that reads that attribute."""
         self.precomputed_count += 1
@@ -141,10 +153,13 @@ class Selectors:
         return f"device.attributes['{PRECOMPUTED_DOMAIN}'].{name}"
 
 
-def _compile_evaluator(text: str) -> Callable[[str, Values], bool | None] | None:
+def _compile_evaluator(
+    text: str, on_unknown: Callable[[], None] = lambda: None
+) -> Callable[[str, Values], bool | None] | None:
     """Compile a selector into a function of a driver and a device, or return None if it doesn't compile.
 
-    The function returns whether the device matches. If evaluation raises an error, it returns None.
+    The function returns whether the device matches. If evaluation raises an error, it returns None. If kubedev can't
+    work out what Kubernetes would answer, the function calls `on_unknown` and returns the result that `why` assumes.
     """
     try:
         selector = compile_selector(text)
@@ -156,6 +171,10 @@ def _compile_evaluator(text: str) -> Callable[[str, Values], bool | None] | None
             return selector.matches(view_of(driver, BasicDevice.read(Fields.of(device))))
         except (EvaluationError, FieldError):
             return None
+        except (UnmodeledError, LimitError) as error:
+            on_unknown()
+            # This must agree with the allocator's `find_selector_mismatch`.
+            return True if isinstance(error, UnmodeledError) and selector.unmodeled else None
 
     return evaluate
 

@@ -144,3 +144,39 @@ def test_dropped_kinds_and_files_are_reported(tmp_path: Path, capsys: pytest.Cap
     assert any("devices.json" in line for line in errors)
     assert main(["anonymize", dump(tmp_path, *acme_objects())]) == 0
     assert capsys.readouterr().err == ""
+
+
+@pytest.mark.parametrize(
+    ("expression", "scheduled"),
+    [
+        ("ip('10.1.2.3').family() == 4", True),
+        ("device.driver.matches(r'\\p{Greek}acme')", True),
+        ("[?optional.of('acme')].size() == 1", True),
+        ("device.driver == 'gpu.acme.com' && string(1e30) != ''", False),
+        ("device.driver.acme(", False),
+    ],
+)
+def test_a_selector_that_cannot_be_evaluated_is_hidden_and_noted(expression, scheduled, tmp_path):
+    def resource(kind, spec, **metadata):
+        metadata = {"name": "acme", **metadata}
+        return {"apiVersion": "resource.k8s.io/v1", "kind": kind, "metadata": metadata, "spec": spec}
+
+    worker = node("a")
+    worker["status"]["nodeInfo"]["kubeletVersion"] = "v1.34.3"
+    pool = {"name": "a", "generation": 1, "resourceSliceCount": 1}
+    devices = {"driver": "gpu.acme.com", "nodeName": "a", "pool": pool, "devices": [{"name": "d0"}]}
+    request = {"name": "gpu", "exactly": {"deviceClassName": "acme"}}
+    objects = [
+        worker,
+        resource("ResourceSlice", devices),
+        resource("DeviceClass", {"selectors": [{"cel": {"expression": expression}}]}),
+        resource("ResourceClaim", {"devices": {"requests": [request]}}, namespace="default"),
+        pod("web", spec={"resourceClaims": [{"name": "gpu", "resourceClaimName": "acme"}]}),
+    ]
+    assert explain(dump(tmp_path, *objects))["scheduled"] == scheduled
+    result, _ = anonymized(objects)
+    assert [secret for secret in SECRETS if secret in json.dumps(result)] == []
+    assert result["items"][-1]["kind"] == "AnonymizerNotes"
+    copy = dump(tmp_path, *result["items"])
+    assert explain(copy)["scheduled"] == scheduled
+    assert main(["why", copy, "--strict"]) == 2
