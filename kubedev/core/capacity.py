@@ -1,4 +1,4 @@
-"""Compute a node's capacity and allocatable from its devices.
+"""Compute a node's capacity and allocatable amounts from its devices.
 
 Capacity counts all devices of a resource. Allocatable counts the healthy ones, whether or not a pod holds them.
 When a plugin stops, its devices become unhealthy, so allocatable drops to 0 immediately. Capacity stays the
@@ -38,7 +38,7 @@ class CapacityLine:
     `plugin` is one of:
 
     - `active`: the plugin hasn't stopped.
-    - `stopped`: the plugin is in its grace period, so its devices still count.
+    - `stopped`: the plugin is in its grace period, so its devices still count toward capacity.
     - `expired`: the grace period is over, so the resource is deleted.
     - `missing`: there are devices but no plugin. This shouldn't happen, and the resource is deleted.
     """
@@ -138,7 +138,7 @@ def should_reset_extended_resource_capacity(file_names: Collection[str], switche
 
     Go: `manager.go: ShouldResetExtendedResourceCapacity`.
     """
-    # v1.32 mistakes any file that isn't hidden for a checkpoint, even kubelet.sock. With FIX_CHECKPOINT_DETECTION,
+    # v1.32 treats every non-hidden file as a checkpoint, even kubelet.sock. With FIX_CHECKPOINT_DETECTION,
     # only the real checkpoint file counts.
     if FIX_CHECKPOINT_DETECTION in switches:
         return CHECKPOINT_FILE not in file_names
@@ -156,11 +156,11 @@ def allocated_resources_status(
 ) -> Mapping[str, Mapping[str, str]]:
     """Return the health of a container's devices for the pod's status, keyed by resource and then by ID.
 
-    `before` is the previous status. If it lists a resource and the container now has no such devices, that entry is
-    kept. If the ResourceHealthStatus feature gate is off, the previous status is returned unchanged.
+    `before` is the previous status. Its entry for a resource is kept if the container no longer has any devices of that
+    resource. If the ResourceHealthStatus feature gate is off, the previous status is returned unchanged.
 
-    A device that its plugin no longer lists counts as healthy. The kubelet doesn't report this status for init
-    containers.
+    If a plugin no longer lists a device, that device counts as healthy. The kubelet doesn't report device health for
+    init containers.
 
     Go: `manager.go: UpdateAllocatedResourcesStatus`.
     """

@@ -167,7 +167,7 @@ class NodeUpdated:
 class KubeletRestarted:
     """The kubelet restarted. Its checkpoints survive, and so do running containers unless `reboot` is set.
 
-    Its pods are then delivered again as `PodBound` events, followed by `SourcesReady`. `checkpoint` is the content
+    The node's pods are then delivered again as `PodBound` events, followed by `SourcesReady`. `checkpoint` is the text
     of the device manager's checkpoint file, or None if the file is missing. `config` is the new configuration, or
     None to keep the current one.
     """
@@ -233,14 +233,17 @@ class OpenStream:
 
 @dataclass(frozen=True, slots=True)
 class CloseStream:
-    """Close the connection of `client`."""
+    """Close the plugin connection whose ID is `client`."""
 
     client: int
 
 
 @dataclass(frozen=True, slots=True)
 class Reply:
-    """Respond to a plugin's Register call. `error` is None on success, or the message of a gRPC Unknown error."""
+    """Respond to a plugin's Register call. `error` is None on success.
+
+    Otherwise, the call fails with the gRPC code Unknown, and `error` is the message.
+    """
 
     register_id: int
     resource: str

@@ -224,7 +224,7 @@ def _sync_loop(state: KubeletState, now: float) -> StepResult:
 
 
 def _handle_bound_pod(state: KubeletState, event: events.PodBound, now: float) -> StepResult:
-    """Start admitting a new pod, or one that is delivered again after a kubelet restart.
+    """Start admitting a pod that is new or has been delivered again after a kubelet restart.
 
     A pod that has finished or is being deleted skips admission.
     """
@@ -272,7 +272,7 @@ def _resume_admission(state: KubeletState, now: float) -> StepResult:
 
 
 def _sync_pod(state: KubeletState, uid: str, now: float) -> StepResult:
-    """Start the pod's containers that are ready to start, and report its status."""
+    """Start any containers in the pod that are ready to start, and report the pod's status."""
     effects: Effects = ()
     # A start that needs no plugin call finishes immediately, which may let the next container start.
     while pod_outcome(state.pods[uid]) is None and (

@@ -1,4 +1,4 @@
-"""The clusters of lab 09, and a shortcut for asking the scheduler about a pod without creating it."""
+"""The clusters of lab 09, and a shortcut for asking the scheduler about a pod without creating the pod."""
 
 from collections.abc import Mapping, Sequence
 
@@ -47,7 +47,7 @@ BUSY_PODS = (
 
 
 def start_cluster(pods: Sequence[str], *, nodes: int = 3, name: str = "cluster") -> Cluster:
-    """Start nodes with 16 CPUs, 64 GiB and 4 GPUs each, and create the pods in the given manifests."""
+    """Start nodes with 16 CPUs, 64 GiB and 4 GPUs each, and create pods from the given manifests."""
     cluster = Cluster(nodes=nodes, name=name, transport="memory")
     for node in cluster.state.store.nodes:
         cluster.start_plugin(GPU, devices=4, node=node)
@@ -62,7 +62,7 @@ def nodes_of(cluster: Cluster) -> tuple[NodeInfo, ...]:
 
 
 def make_node(requested: Amounts, allocatable: Amounts) -> NodeInfo:
-    """Return a node with these allocatable amounts, and with one pod on it whose requests are `requested`."""
+    """Return a node with these allocatable amounts. The node runs one pod, whose requests are `requested`."""
     amounts = {name: Quantity.parse(str(amount)) for name, amount in {"pods": 110, **allocatable}.items()}
     return NodeInfo.of(
         Node("gpu-node-1", capacity=amounts, allocatable=amounts), [make_pod("existing", requested)]

@@ -1,7 +1,7 @@
 """The Memory Manager's topology hints, which list the sets of NUMA nodes that can supply a container's memory.
 
-If no set of nodes has enough memory, the result is an empty mapping. The Topology Manager treats that as
-having no preference, so the pod is rejected later, when the allocation fails.
+If no set of nodes has enough memory, the result is an empty mapping. The Topology Manager takes that to
+mean "no preference", so the pod is rejected later, when the allocation fails.
 
 Source: `pkg/kubelet/cm/memorymanager/policy_static.go: GetTopologyHints, GetPodTopologyHints`.
 """

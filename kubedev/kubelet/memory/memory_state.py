@@ -41,9 +41,9 @@ MEMORY_MANAGER_STATE_PATH = "/var/lib/kubelet/memory_manager_state"
 
 
 class MemoryManagerError(ValueError):
-    """An error that stops the kubelet from starting or fails an allocation.
+    """An error that makes an allocation fail or stops the kubelet from starting.
 
-    If Kubernetes has a message for the error, this is the same message.
+    If Kubernetes has a message for the error, that message is used verbatim.
     """
 
 
@@ -63,7 +63,7 @@ class MemoryTable:
 
 @dataclass(frozen=True, slots=True)
 class NUMANodeState:
-    """The memory of one NUMA node by type (such as `memory` or `hugepages-2Mi`), and the group that it belongs to.
+    """The memory of one NUMA node by type (such as `memory` or `hugepages-2Mi`), and the node's group.
 
     A group is a set of NUMA nodes that together supply a container's memory. `cells` lists the nodes in the group,
     including this one. A node that isn't in a group lists only itself.
@@ -97,7 +97,8 @@ Assignments = Mapping[str, Mapping[str, tuple[Block, ...]]]
 
 
 # Writing. We first convert the dataclasses to JSON values, and build both the file and its checksum from those.
-# The checksum needs JSON values because Go hashes null and an empty list differently, and a dataclass loses that.
+# The checksum needs JSON values because Go hashes null and an empty list differently. The dataclasses
+# don't keep that distinction.
 
 
 def write_state(policy: str, machine: MachineState, assignments: Assignments) -> str:
@@ -224,7 +225,7 @@ def _list_text(values: list[Any] | None, member: Callable[[Any], str]) -> str:
 def read_state(
     source: str, policy: str, path: str = MEMORY_MANAGER_STATE_PATH
 ) -> tuple[MachineState, Assignments]:
-    """Parse a checkpoint into the machine state and the assignments. Raises MemoryManagerError if it is invalid."""
+    """Return a checkpoint's machine state and assignments. Raises MemoryManagerError if the file is invalid."""
     try:
         return _restore(source, policy)
     except (MemoryManagerError, JSONError) as error:

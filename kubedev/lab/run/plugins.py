@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 __all__ = ["PluginActions"]
 
 _METHOD_TIMEOUT = 20
-"""How long each method of a plugin that the user wrote may run, in seconds."""
+"""The time limit, in seconds, for each method call on a plugin that the user wrote."""
 
 
 class PluginActions(Branches):
@@ -55,17 +55,18 @@ class PluginActions(Branches):
     ) -> None:
         """Start a device plugin, and wait until it has registered with the kubelet.
 
-        The new plugin replaces any plugin for the same resource on that node, unless you give it a `name`.
+        Unless you give it a `name`, the new plugin replaces any plugin for the same resource on that node.
 
         Args:
             resource: The resource that the plugin advertises, such as `nvidia.com/gpu`.
-            devices: A list of devices, or a number of healthy devices, which are named `d0`, `d1` and so on.
+            devices: A list of devices, or the number of healthy devices to create. Created devices are named `d0`,
+                `d1` and so on.
             numa: The number of NUMA nodes to spread the devices over, if `devices` is a number. With 0, the
                 devices have no topology.
             node: The node's name. The default is the first node.
             preferred_allocation: Whether the plugin supports GetPreferredAllocation.
             name: A name that lets this plugin run alongside another one for the same resource, on its own socket.
-                Other methods then refer to it as `example.com/gpu#name`.
+                Other methods then refer to the plugin as `example.com/gpu#name`.
             registers_again: Whether the plugin registers again after the kubelet restarts.
             pre_start: Whether the plugin asks the kubelet to call PreStartContainer.
 
@@ -254,7 +255,7 @@ class PluginActions(Branches):
         """Return a timeline of a resource's ListAndWatch messages, device health and node status.
 
         Args:
-            resource: The resource to show. You can leave it out if the node has had only one.
+            resource: The resource to show. You can leave it out if the node has had only one resource.
             node: The node's name. The default is the first node.
 
         Returns:

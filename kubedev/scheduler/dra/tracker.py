@@ -24,7 +24,7 @@ __all__ = ["Claims", "claim_name_of", "is_made_for", "is_reserved_for", "pod_res
 class Claims:
     """The cached DRA objects. DeviceClasses and ResourceSlices are keyed by name, and claims by `namespace/name`.
 
-    - `assumed` has the claims that the scheduler has written, until a watch event confirms the write.
+    - `assumed` has the claims that the scheduler has written. Each stays there until a watch event confirms the write.
     - `in_flight` has the claims whose devices are chosen but not yet written, by UID. Tracking them keeps other claims
       from getting the same devices.
     """
@@ -100,7 +100,7 @@ class Claims:
 
 
 def set_or_remove(objects: Mapping[str, Any], key: str, value: Any) -> dict[str, Any]:
-    """Return a copy with the key set, or removed if the value is None."""
+    """Return a copy of `objects` with `key` set to `value`. If `value` is None, the key is removed instead."""
     if value is not None:
         return {**objects, key: value}
     return {name: item for name, item in objects.items() if name != key}

@@ -23,7 +23,7 @@ class NodeUnschedulable:
     name: str = "NodeUnschedulable"
 
     def filter(self, state: None, pod: Pod, node_info: NodeInfo) -> Status:
-        """Filter out the node if its `spec.unschedulable` is set and the pod doesn't tolerate that."""
+        """Filter out the node if its `spec.unschedulable` is set, unless the pod tolerates `UNSCHEDULABLE_TAINT`."""
         if not node_info.node.unschedulable or any(
             tolerates(t, UNSCHEDULABLE_TAINT) for t in pod.tolerations
         ):

@@ -28,7 +28,7 @@ class Throttle:
         self._timer: threading.Timer | None = None
 
     def send_soon(self) -> None:
-        """Send now if the rate limit allows it, or else as soon as it does."""
+        """Send the update as soon as the rate limit allows, which may be immediately."""
         wait = self._due - (BURST - 1) / MAX_UPDATES_PER_SECOND - self._clock()
         if wait <= 0:
             self.send_now()

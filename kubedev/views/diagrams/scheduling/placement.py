@@ -138,7 +138,7 @@ def draw_placement(
     new_uids: Collection[str] = (),
     show_priorities: bool = False,
 ) -> Diagram:
-    """Draw one row per node, and `pending_pod` below them on the same scale. Highlight the pods in `new_uids`."""
+    """Draw one row per node, with `pending_pod` below the rows at the same scale. Highlight the pods in `new_uids`."""
     canvas, shown, left = Canvas(), nodes[:MAX_ROWS], 160
     counts = [max(node.allocatable.get(resource), node.requested.get(resource)) for node in shown]
     slot_width = min(
