@@ -97,7 +97,7 @@ def healthy_devices(devices: Sequence[Device], listed: Sequence[ListedDevice]) -
 
 
 def resource_slice(node: str, driver: str, devices: tuple[Device, ...], generation: int) -> ResourceSlice:
-    """Return the ResourceSlice that holds all of a node's devices. The node owns it, so it is deleted with the node."""
+    """Return the ResourceSlice that holds all of a node's devices. The slice is deleted with the node, its owner."""
     owner = OwnerReference("Node", node, node, "v1", controller=True)
     pool = ResourcePool(node, generation, 1)
     return ResourceSlice(f"{node}-{driver}", driver, pool, node, devices=devices, owner_references=(owner,))

@@ -54,7 +54,8 @@ class PlannedCall:
     - `together`: allocate a device while other calls are in progress.
     - `containers`: allocate devices to two containers in one call.
     - `preferred` and `pre-start`: the optional calls GetPreferredAllocation and PreStartContainer.
-    - `unknown` and `empty`: invalid requests, for a device that was never listed and for no device.
+    - `unknown`: an invalid request for a device that was never listed.
+    - `empty`: an invalid request that names no devices.
     - `many` and `after restart`: the calls that `kubedev check-plugin` adds to measure memory and to test restarts.
     """
 

@@ -50,8 +50,8 @@ class CgroupSettings:
     """The kubelet settings that affect cgroups. `cfs_period` is in microseconds, and memory is in bytes.
 
     `custom_period` and `memory_qos` are the CustomCPUCFSQuotaPeriod and MemoryQoS feature gates, both off in v1.32.
-    `allocatable_memory` is None if unknown. `unthrottled` has the pod UID and name of each container that gets no CFS
-    quota, because it has exclusive CPUs.
+    `allocatable_memory` is None if unknown. `unthrottled` lists the containers that have exclusive CPUs and therefore
+    get no CFS quota. Each entry is (pod UID, container name).
     """
 
     cfs_quota: bool = True
@@ -129,7 +129,7 @@ def pod_limits(pod: Pod, overhead: bool = True) -> ResourceList:
 def resource_config_for_pod(pod: Pod, settings: CgroupSettings) -> ResourceConfig:
     """Return the settings of the pod's cgroup.
 
-    CPU or memory is limited only if the pod has a pod-level limit for it, or every container has a limit.
+    The cgroup limits CPU only if there is a CPU limit at the pod level or on every container. The same goes for memory.
 
     The cgroup always gets the period in `settings.cfs_period`. However, if the CustomCPUCFSQuotaPeriod feature gate
     is off, the quota is computed as if that period were 100 ms.
@@ -217,7 +217,7 @@ def _container_huge_pages(limits: ResourceList) -> dict[str, int]:
 def _memory_qos(container: Container, settings: CgroupSettings) -> dict[str, str]:
     """Return the contents of the cgroup files that the MemoryQoS feature sets, by file name.
 
-    memory.min is the container's request, and memory.high is the usage at which the kernel starts to throttle it.
+    memory.min is the container's request, and memory.high is the usage at which the kernel starts throttling.
     """
     request, limit = (amounts.get(MEMORY, ZERO).value() for amounts in (container.requests, container.limits))
     files = {MEMORY_MIN: str(request)} if request else {}

@@ -43,7 +43,7 @@ class CPUAssignment:
 
 
 class Accumulator:
-    """The working state of one assignment, which takes CPUs from `free` until `needed` reaches 0.
+    """The working state of one assignment. It takes CPUs from `free` until `needed` reaches 0.
 
     Go: `cpu_assignment.go: cpuAccumulator`.
     """
@@ -99,7 +99,7 @@ class Accumulator:
         return self._within("uncore_cache", "numa_node", self.numa_nodes())
 
     def cpus(self) -> list[int]:
-        """Return the free CPUs, in the order that the strategy takes them."""
+        """Return the free CPUs, in the order in which the strategy takes them."""
         level: Level
         level, units = ("core", self.cores()) if self.strategy == "packed" else ("socket", self.sockets())
         return [cpu for unit in units for cpu in sorted(self.free.cpus_in(level, unit))]

@@ -10,7 +10,7 @@ __all__ = ["MatchAttribute", "lookup_attribute"]
 
 
 class MatchAttribute:
-    """Requires a claim's devices to have the same value for an attribute. Devices that lack it are never allowed.
+    """Requires a claim's devices to have the same value for an attribute. A device without the attribute is rejected.
 
     While the allocator searches for devices, it calls `add` for each device that it tries, and `remove` when it
     backtracks. `value` is the attribute value of the devices that have been added so far.

@@ -37,8 +37,8 @@ class NodeResourcesFit:
     """Filter out nodes that don't have enough of a requested resource, and score the rest by how full they would be.
 
     `resources` lists the resources to score. `shape` maps utilization to score, and is used only by the
-    RequestedToCapacityRatio strategy. The filter doesn't check `ignored_resources`, or resources whose domain (such as
-    `example.com`) is in `ignored_groups`.
+    RequestedToCapacityRatio strategy. The filter skips the resources in `ignored_resources`, and those whose domain
+    (such as `example.com`) is in `ignored_groups`.
     """
 
     strategy: Strategy = Strategy.LEAST_ALLOCATED
@@ -79,10 +79,10 @@ class NodeResourcesFit:
     ) -> tuple[tuple[int, ...], Status]:
         """Compute the pod's request for each scored resource.
 
-        If a container has no CPU request, it counts as 100m. If it has no memory request, it counts as 200Mi.
+        For each container, a missing CPU request counts as 100m, and a missing memory request counts as 200Mi.
         """
         if pod.resources is not None:
-            # In v1.34.3, this plugin filters with the new pod's pod-level requests but scores without them.
+            # In v1.34.3, this plugin uses the new pod's pod-level requests for filtering, but not for scoring.
             pod = replace(pod, resources=None)
         return requests_of(pod, self.resources, SCORING_DEFAULTS), SUCCESS
 

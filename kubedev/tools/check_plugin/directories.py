@@ -35,7 +35,7 @@ class Directories:
     folder: str = ""
 
     def translate(self, path: str) -> str:
-        """Convert a path as the plugin sees it to the path of the same file in this process.
+        """Take a path that the plugin uses, and return the path at which this process can find the same file.
 
         The two differ with `--isolate`, which makes our temporary directories appear to the plugin as /var/lib/kubelet.
         """

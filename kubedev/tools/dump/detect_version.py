@@ -88,7 +88,7 @@ def choose_rules(
     """Choose the version whose rules to use for a cluster.
 
     `override` is the user's choice, if any. With --live, `server` is the version that the API server reported, and
-    `dra_enabled` says whether it serves the DRA API.
+    `dra_enabled` says whether the API server offers the DRA API.
     """
     dra_enabled = dra_enabled or uses_dra(dump)
     if override is not None:
@@ -103,7 +103,7 @@ def choose_rules(
 
 
 def uses_dra(dump: Dump) -> bool:
-    """Return whether the dump has objects or messages that only a cluster with DRA has."""
+    """Return whether the dump has objects or messages that appear only in a cluster with DRA."""
     if any(dump.objects.get(kind) for kind in DRA_KINDS):
         return True
     messages = (one.message for pod in dump.pods.values() if not pod.node_name for one in pod.conditions)

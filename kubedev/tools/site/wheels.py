@@ -125,7 +125,7 @@ def _dependencies(package: Distribution, python: str) -> Iterator[str]:
 
 
 def _files(name: str, package: Distribution) -> Iterator[tuple[str, Path]]:
-    """Yield each file's path in the wheel and on disk, leaving out compiled files and tests."""
+    """Yield (path in the wheel, path on disk) for each file, leaving out compiled files and tests."""
     if name == KUBEDEV_DISTRIBUTION:
         yield from _files_under(_PACKAGE, "kubedev")
         if not is_installed():

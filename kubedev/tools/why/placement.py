@@ -41,7 +41,7 @@ class Placement:
         placed: The node of each pod that was scheduled.
         left: For each pod that couldn't be scheduled, the scheduler's message that says why.
         resources: The names of the resources that the pods request.
-        evictions: For each unscheduled pod that preemption would help, the preemption and the pod's priority.
+        evictions: For each unscheduled pod that preemption would help, the preemption plan and the pod's priority.
         twins: For each new pod that has the same name as a running pod, the node of the running pod.
         caveats: The reasons why the result might be wrong, and other notes.
     """
@@ -138,7 +138,7 @@ def _in_scheduling_order(pods: Iterable[Pod], placed: Mapping[str, str]) -> Iter
     """Yield the pods in the order in which the scheduler tries them. The caller updates `placed` after each one.
 
     Scheduling one pod can satisfy another pod's affinity or spread constraint. So unscheduled pods that have such
-    rules are yielded again, until a whole round places no pod.
+    rules are yielded again, until a whole round goes by without any pod being placed.
     """
     queue = sorted(pods, key=lambda pod: -priority_of(pod))
     while queue:

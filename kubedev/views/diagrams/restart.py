@@ -36,7 +36,7 @@ class PodOutcome:
     """A pod that was running before the restart.
 
     `stopped_containers` names its containers that request the resource but weren't running when the new kubelet
-    started. `error` is the kubelet's message if it rejected the pod, and `phase` is the pod's phase at the end.
+    started. If the kubelet rejected the pod, `error` is its message. `phase` is the pod's phase at the end.
     """
 
     name: str
@@ -52,7 +52,7 @@ class Restart:
 
     Attributes:
         checkpoint: The text of the checkpoint file, or None if there is no file.
-        read_error: The reason that the checkpoint couldn't be read, if any.
+        read_error: Why the checkpoint couldn't be read, or None if there was no error.
         before: The state just before the restart.
         restored: The state right after the new kubelet read the checkpoint.
         after: The state after the plugin's first device list, or the current state if no list has arrived.
@@ -139,7 +139,7 @@ def _outcomes(states: list[ClusterState], node: str, resource: str) -> tuple[Pod
 def read_restart(history: History, node: str, resource: str = "") -> Restart:
     """Return the latest restart of a node's kubelet.
 
-    Raises ValueError if it has never restarted, or if `resource` doesn't identify one of its device resources.
+    Raises ValueError if the kubelet has never restarted, or if `resource` doesn't identify one of its device resources.
     """
     events = {n: history[n].event for n in range(history.first + 1, len(history))}
     restarts = {
