@@ -41,7 +41,7 @@ __all__ = ["fill_placeholders", "main"]
 
 _PLACEHOLDER = re.compile(r"\{(dir|socket|registry)\}")
 _NO_DIRECTORY_MESSAGE = (
-    f"the command doesn't tell the plugin where the test kubelet is, so it would use {REAL_SOCKET_DIR}. "
+    f"the command doesn't tell the plugin where the test kubelet is, so the plugin would use {REAL_SOCKET_DIR}. "
     f"{ISOLATE_HINT} "
     "If the plugin has an option for the path, pass {dir} or {socket} instead."
 )
