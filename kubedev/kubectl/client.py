@@ -124,7 +124,7 @@ class Client:
         return None if obj is None else self.to_json(obj)
 
     def check_served(self, resource: Resource) -> None:
-        """Raise KubectlError if the API server doesn't serve this type, because its feature gate is off."""
+        """Raise KubectlError if this type's feature gate is off, in which case the API server doesn't serve it."""
         if resource.group == "resource.k8s.io" and not self.dra_enabled:
             raise KubectlError(
                 f'error: the server doesn\'t have a resource type "{resource.plural}"',

@@ -113,8 +113,8 @@ def theme_color(name: str, theme: Theme) -> str:
     return light if theme == "light" else dark
 
 
-# The advance widths of the characters 32 to 126 in DejaVu Sans, in hundredths of the font size. It is the
-# widest font that a browser is likely to use, so text that fits in this font fits in the others too.
+# The advance widths of the characters 32 to 126 in DejaVu Sans, in hundredths of the font size. DejaVu Sans is
+# the widest font that a browser is likely to use, so text that fits in this font fits in the others too.
 _WIDTHS = (
     *(32, 40, 46, 84, 64, 95, 78, 27, 39, 39, 50, 84, 32, 36, 32, 34, 64, 64, 64, 64, 64, 64, 64, 64),
     *(64, 64, 34, 34, 84, 84, 84, 53, 100, 68, 69, 70, 77, 63, 58, 77, 75, 29, 29, 66, 56, 86, 75, 79),

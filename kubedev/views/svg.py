@@ -154,7 +154,7 @@ def standalone_svg(picture: Picture, theme: Theme, *, show_controls: bool = Fals
         positioned_fragment(mark) for mark in _visible_marks(picture, show_controls=show_controls)
     )
     sheet = style_sheet(theme)
-    # A `Drawing` refers to its colors by CSS variables.
+    # A `Drawing` refers to its colors through CSS variables.
     if any(isinstance(mark, Drawing) for mark in picture.marks):
         sheet = (
             style_sheet()

@@ -2,6 +2,8 @@
 
 A selector is a CEL (Common Expression Language) expression, such as `device.driver == "gpu.example.com"`.
 
+The messages of CompileError and EvaluationError are Kubernetes' own.
+
 Go source: `k8s.io/dynamic-resource-allocation/cel/compile.go: CompileCELExpression, DeviceMatches`.
 """
 

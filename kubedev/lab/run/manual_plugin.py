@@ -1,7 +1,7 @@
 """A device plugin that you operate by hand, one step at a time.
 
 A cluster can be *suspended*, which closes its sockets and stops its processes but keeps its state. When the cluster
-resumes, a plugin that was serving and registered does both again (see `_release` and `_restore`).
+resumes, the plugin serves and registers again if it had done so before (see `_release` and `_restore`).
 """
 
 import threading
@@ -222,7 +222,7 @@ class ManualPlugin:
         return self._server
 
     def _open_stream_ids(self, state: ClusterState) -> set[int]:
-        """Return the kubelet's IDs for its connections to this plugin that have an open stream."""
+        """Return the ID of each connection on which the kubelet has a stream open to this plugin."""
         return {
             client
             for client, endpoint in state.kubelets[self.node].devices.connections.items()

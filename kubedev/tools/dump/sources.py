@@ -109,7 +109,7 @@ def read_sources(
 
 
 def read_source(name: str, limit: int = MAX_DUMP_BYTES) -> Any:
-    """Return a file or standard input (`-`) in UTF-8, as bytes or a memory map. Raises DumpError."""
+    """Read a file or standard input (`-`), and return UTF-8 as bytes or a memory map. Raises DumpError."""
     data = _read(name, limit)
     if not _is_blank(data):
         return data
@@ -136,7 +136,7 @@ def _read(name: str, limit: int) -> Any:
                 check_size(size, limit)
                 with open(name, "rb") as file:
                     mapped = mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)
-                # zero bytes mean UTF-16, which must be converted
+                # A null byte means that the file is UTF-16, which must be converted.
                 if is_json(mapped) and b"\0" not in mapped[:4]:
                     return mapped
             return to_utf8(read_bytes(name, limit), limit)

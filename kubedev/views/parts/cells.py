@@ -1,6 +1,6 @@
 """Diagram parts that show devices as square cells, and the legend for their symbols.
 
-A part is a building block of a diagram that lays itself out for a given width (see `kubedev.views.part`).
+A part is a building block of a diagram. Each part lays itself out for a given width (see `kubedev.views.part`).
 """
 
 from collections import Counter

@@ -1,5 +1,5 @@
 """The path diagram, which follows a pod from the API server to its device.
 
-`Lab` shows this diagram. `Lab` is the cluster class that the notebooks of earlier kubedev releases use. `scene.py`
+This diagram is shown by `Lab`, the cluster class used in notebooks from earlier releases of kubedev. `scene.py`
 reads a cluster's state and collects the data that the diagram needs.
 """

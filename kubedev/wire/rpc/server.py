@@ -3,7 +3,7 @@
 The real kubelet is written in Go, so these servers copy the limits and error messages of Go's gRPC library.
 
 A server binds to a hidden file name and then renames the socket to its real path. That way, clients never see a
-socket that isn't serving yet. It also keeps gRPC from deleting the path on shutdown, when the path may already
+socket that isn't serving yet. Renaming also keeps gRPC from deleting the path on shutdown, when the path may already
 belong to another server.
 """
 
@@ -192,7 +192,7 @@ class PendingReplies(Generic[R]):
         self._waiting: set[threading.Event] = set()
 
     def wait(self, submit: Callable[[Callable[[R], None]], None], context: grpc.ServicerContext) -> R:
-        """Pass a reply function to `submit`, wait until it is called, and return its argument.
+        """Pass a reply function to `submit`, wait until that function is called, and return the reply.
 
         If the kubelet stops first, the RPC is aborted with the code Unavailable.
         """
@@ -263,8 +263,8 @@ class RegistrationServer:
 
     def _register(self, request: RegisterRequest, context: grpc.ServicerContext) -> Empty:
         # Registration connects back to the plugin, and gives up after DIAL_TIMEOUT seconds. A real kubelet starts
-        # trying right away, but this call may have waited for a free thread. If it has already waited that long and
-        # the plugin still isn't listening, fail now, as a real kubelet would.
+        # trying right away, but this call may have waited for a free thread. If the call has already waited that
+        # long and the plugin still isn't listening, fail now, as a real kubelet would.
         if self._server.seconds_queued() >= DIAL_TIMEOUT:
             socket = socket_path(os.path.dirname(self.path), request.endpoint)
             if not is_listening(socket):

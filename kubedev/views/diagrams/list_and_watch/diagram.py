@@ -40,7 +40,7 @@ def draw_timeline(timeline: ResourceRecord, title: str = "", caption: str = "") 
     """Draw a timeline. Large device lists are drawn as counts, and devices with the same history share a row."""
     moments, canvas = timeline.moments, Canvas()
     start = moments[0].at
-    # If the latest event is very recent, extend the time axis past the present so that there is room to draw it.
+    # If the latest event is very recent, extend the time axis past the present to make room for that event.
     end = max(timeline.now, moments[-1].at + (moments[-1].at - start) / 10, start + 30)
 
     def x_of(seconds: float) -> float:
