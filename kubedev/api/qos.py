@@ -55,7 +55,7 @@ def get_pod_qos(pod: Pod) -> QOSDecision:
     """Return a pod's quality of service (QoS) class, and the rule that decided it. Go: `GetPodQOS`.
 
     If the pod's status already has a class, that one is returned. Otherwise the class is computed from the CPU
-    and memory requests and limits. Devices don't affect it.
+    and memory requests and limits. Devices don't affect the class.
 
     Args:
         pod: A pod whose defaults have been applied, such as one from `load`. This function doesn't fill in a missing

@@ -1,8 +1,9 @@
 """Resource quantities such as `100m`, `1.5Gi`, and `2e3`, which round, print, and overflow as they do in Go.
 
-Go stores a quantity in one of two ways. Most are an int64 times a power of ten, which we call narrow. A number
-with more than 18 digits, or a fraction with a binary suffix, is an arbitrary-precision decimal, which we call
-wide. The two behave differently at the limits of int64, so `Quantity.wide` records which one Go would use.
+Go stores a quantity in one of two ways. Most quantities use the *narrow* form, which is an int64 times a power of ten.
+A number with more than 18 digits, or a fraction with a binary suffix, uses the *wide* form, which is an
+arbitrary-precision decimal. The two forms behave differently at the limits of int64, so `Quantity.wide` records which
+one Go would use.
 
 Go source: `k8s.io/apimachinery/pkg/api/resource/quantity.go` and the other files in that package.
 """
@@ -84,7 +85,7 @@ class Quantity:
     a quantity as Kubernetes does, and `value()` and `milli_value()` convert it to an integer.
 
     Attributes:
-        mantissa: The digits of the number, which is `mantissa * 10**exponent`.
+        mantissa: The digits of the number. The number itself is `mantissa * 10**exponent`.
         exponent: The power of ten.
         format: The kind of suffix to print.
         wide: Whether Go would store the number as an arbitrary-precision decimal instead of an int64.
@@ -257,7 +258,7 @@ class Quantity:
         return f"{text}{DECIMAL_NAMES.get(exponent, '')}"  # Go prints no suffix beyond E (10^18)
 
     def _is_binary(self) -> bool:
-        """Return whether a binary suffix can be used. That takes a whole number whose magnitude is at least 1024."""
+        """Return whether a binary suffix can be used. The number must be whole, with a magnitude of at least 1024."""
         is_small = Quantity(-1024) < self < Quantity(1024)
         is_whole = self.exponent >= 0 or self.mantissa % power_of_ten(-self.exponent) == 0
         return is_whole and not is_small
@@ -270,18 +271,19 @@ class Quantity:
         return f"{'-' * (self.mantissa < 0)}{digits[: self.exponent]}.{digits[self.exponent :]}"
 
     def __add__(self, other: "Quantity") -> "Quantity":
-        """Return the sum, in the format of `self`, or of `other` if `self` is zero. Go: `Add`."""
+        """Return the sum. It has the format of `self`, or that of `other` if `self` is zero. Go: `Add`."""
         return self._plus(other, other.mantissa, other.mantissa)
 
     def __sub__(self, other: "Quantity") -> "Quantity":
-        """Return the difference, in the format of `self`, or of `other` if `self` is zero. Go: `Sub`."""
+        """Return the difference. It has the format of `self`, or that of `other` if `self` is zero. Go: `Sub`."""
         return self._plus(other, wrap_int64(-other.mantissa), -other.mantissa)
 
     def _plus(self, other: "Quantity", narrow: int, mantissa: int) -> "Quantity":
         """Return the sum of this quantity and `mantissa * 10**other.exponent`.
 
         `narrow` is `mantissa` wrapped to an int64, as Go would compute it. It is used if the sum fits in an int64. The
-        two differ only in a subtraction, when negating the other quantity's mantissa overflows.
+        two arguments differ only in a subtraction, and only if negating the other quantity's mantissa causes an
+        overflow.
         """
         format = self.format if self.mantissa else other.format
         exponent = min(self.exponent, other.exponent)
@@ -361,7 +363,7 @@ def is_narrow(digits: str, places: int, scale: int, exponent: int, format: Forma
 
 
 def format_json_number(number: float) -> str:
-    """Format a number as Go's encoding/json does, which treats anything that isn't an int64 as a float64."""
+    """Format a number as Go's encoding/json does. Anything that isn't an int64 is treated as a float64."""
     if isinstance(number, int) and fits_int64(number):
         return str(number)
     try:

@@ -109,7 +109,7 @@ class PreferredSchedulingTerm:
 class NodeAffinity:
     """The nodes that a pod requires and prefers.
 
-    None and an empty tuple mean different things in both fields:
+    In each field, None means something different from an empty tuple:
 
     - A node must match at least one of the `required` terms, so no node matches an empty tuple. If `required` is None,
       every node is allowed.
@@ -158,7 +158,7 @@ class PodAffinityTerm:
 
 @dataclass(frozen=True, slots=True)
 class WeightedPodAffinityTerm:
-    """A term that adds its weight (1 to 100) for each pod that it matches, or subtracts it for anti-affinity."""
+    """A term that adds its weight (1 to 100) for each matching pod. For anti-affinity, the weight is subtracted."""
 
     weight: int
     pod_affinity_term: PodAffinityTerm
@@ -202,7 +202,7 @@ class Affinity:
 
 @dataclass(frozen=True, slots=True)
 class Taint:
-    """A mark on a node that repels pods. The effect is NoSchedule, PreferNoSchedule, or NoExecute."""
+    """A mark that makes a node repel pods. The effect is NoSchedule, PreferNoSchedule, or NoExecute."""
 
     key: str
     value: str = ""
@@ -217,7 +217,7 @@ class Taint:
 class Toleration:
     """A rule that lets a pod ignore matching taints.
 
-    The operator is Exists or Equal, and an empty one means Equal. An empty key or effect matches all keys or effects.
+    The operator is Exists or Equal, and defaults to Equal if empty. An empty key or effect matches all keys or effects.
     """
 
     key: str = ""

@@ -3,7 +3,7 @@
 A plugin serves one resource on one node. It lists its devices, reports their health, and responds to the
 kubelet's four other calls: GetDevicePluginOptions, GetPreferredAllocation, Allocate and PreStartContainer. The
 kubelet decides which container gets a device. The plugin only says what that container needs in order to use
-it.
+the device.
 """
 
 from collections.abc import Iterable
@@ -68,8 +68,8 @@ class Plugin:
       kubelet never connects to it.
     - `left_out` holds devices that are temporarily missing from the plugin's list.
     - `custom` wraps a user-written plugin class. If it is set, that class responds to the kubelet's calls.
-    - `host_device` is an optional device node on the host. If it is set, every device maps to it, and containers
-      get no mount for the driver's files.
+    - `host_device` is an optional device node on the host. If it is set, every device maps to this device node, and
+      containers get no mount for the driver's files.
     """
 
     resource: str
@@ -107,7 +107,7 @@ def make_devices(count: int, numa: int = 0) -> tuple[Device, ...]:
 
 
 def from_custom_plugin(custom: CustomPlugin) -> Plugin:
-    """Create a Plugin from a user-written class, using its current devices and options."""
+    """Create a Plugin from a user-written class, using that class's current devices and options."""
     options, devices = custom.options(), custom.devices()
     supported = options if isinstance(options, DevicePluginOptions) else DevicePluginOptions()
     return Plugin(custom.resource, devices, supported, custom=custom)
@@ -151,7 +151,7 @@ def set_listed(plugin: Plugin, device_id: str, listed: bool) -> Plugin:
 def set_count(plugin: Plugin, count: int) -> Plugin:
     """Change the number of devices to `count`, and return the updated plugin.
 
-    The devices are redistributed over the plugin's NUMA nodes. Those that remain keep their health.
+    The devices are redistributed over the plugin's NUMA nodes. Devices that already existed keep their health.
     """
     health = {device.id: device.health for device in plugin.devices}
     devices = make_devices(count, plugin.numa)
@@ -204,7 +204,7 @@ def build_container_response(plugin: Plugin, device_ids: tuple[str, ...]) -> Con
 
     For example, devices d0 and d3 of `example.com/gpu` give `KUBEDEV_EXAMPLE_COM_GPU=d0,d3`, the device nodes
     /dev/gpu0 and /dev/gpu3, and a mount for the driver's files. Resources under `nvidia.com` also set
-    NVIDIA_VISIBLE_DEVICES, because NVIDIA's container runtime reads it.
+    NVIDIA_VISIBLE_DEVICES, because NVIDIA's container runtime reads that variable.
     """
     ids = ",".join(device_ids)
     envs = [(variable_name(plugin.resource), ids)]

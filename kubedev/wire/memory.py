@@ -72,7 +72,7 @@ class MemoryTransport:
     def ask_pod_resources(
         self, request: PodResourcesRequest, on_answer: Callable[[PodResourcesAnswer], None]
     ) -> None:
-        """Send a request as a monitoring agent would. `on_answer` is called once the kubelet has handled it."""
+        """Send a request as a monitoring agent would. `on_answer` is called after the kubelet handles the request."""
         if self.on_pod_resources is None:
             on_answer(RpcError("Unavailable", f"connection error: no kubelet is running in {self.directory}"))
         else:

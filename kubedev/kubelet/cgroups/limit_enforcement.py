@@ -25,7 +25,7 @@ class WorkloadNeeds:
         work: The total CPU time that it needs, in milliseconds.
         threads: The number of threads that it can run on.
         step: The amount by which its memory use grows in each period, in MiB.
-        peak: The memory use at which it stops growing, in MiB.
+        peak: The memory use at which the growth stops, in MiB.
         periods: The number of periods for which to report CPU and memory use. The workload may run longer than that.
     """
 

@@ -1,14 +1,14 @@
 """Preemption by the kubelet, which evicts pods when a critical pod doesn't fit on the node.
 
 A critical pod is one that the node needs, such as a static pod or a pod with the priority class `system-node-critical`
-(see `is_critical_pod`). The *shortfall* is the amount of each resource that still has to be freed for it.
+(see `is_critical_pod`). The *shortfall* is the amount of each resource that still has to be freed for that pod.
 
 The kubelet avoids evicting pods in the higher QoS classes, so it chooses its victims in three rounds:
 
 1. It assumes that all BestEffort and Burstable pods are gone, and chooses Guaranteed pods for any shortfall that
    remains.
 2. It assumes that those victims and all BestEffort pods are gone, and chooses Burstable pods in the same way.
-3. It chooses BestEffort pods for the shortfall that remains without the victims of the first two rounds.
+3. It assumes that the victims of the first two rounds are gone, and chooses BestEffort pods in the same way.
 
 Within a round, the kubelet repeatedly picks the pod whose requests come closest to covering the shortfall (see
 `distance_of`). Ties go to the smaller memory request, then the smaller CPU request, then the pod that is later in the
@@ -58,7 +58,8 @@ class Requirement:
 class PreemptionChoice:
     """The choice of one victim.
 
-    `missing` is the shortfall before the choice. `distance` is 0 if this pod alone covers it (see `distance_of`).
+    `missing` is the shortfall before the choice. `distance` is 0 if this pod alone covers the shortfall (see
+    `distance_of`).
     """
 
     pod: Pod
@@ -163,6 +164,7 @@ class _NotEnoughError(Exception):
 def _raise_if_missing(missing: Sequence[Requirement]) -> None:
     if missing:
         details = "".join(f"(res: {m.resource}, q: {m.quantity}), " for m in missing)
+        # This is Kubernetes' exact wording.
         raise _NotEnoughError(f"no set of running pods found to reclaim resources: [{details}]")
 
 
@@ -191,9 +193,10 @@ def _choose_by_distance(
 
 
 def distance_of(pod: Pod, missing: Iterable[Requirement]) -> float:
-    """Measure how far evicting a pod is from covering the shortfall. 0 means that it covers all of it.
+    """Measure how far a pod's requests are from covering the shortfall. 0 means that they cover the whole shortfall.
 
-    For each resource, take the fraction of the shortfall that would remain. The distance is the sum of their squares.
+    For each resource, take the fraction of the shortfall that would remain after evicting the pod. The distance is the
+    sum of the squares of those fractions.
     """
     distance = 0.0
     for requirement in missing:
@@ -219,7 +222,7 @@ def subtract(missing: Iterable[Requirement], pods: Sequence[Pod]) -> tuple[Requi
 
 
 def resource_request(pod: Pod, resource: str) -> int:
-    """Return how much of a resource evicting the pod frees, in millicores, bytes, or a count.
+    """Return how much of a resource would be freed by evicting the pod, in millicores, in bytes, or as a count.
 
     Each pod frees one unit of the `pods` resource. Go: `GetResourceRequest`.
     """

@@ -1,4 +1,4 @@
-"""The link between the kubelet and its eviction manager. It runs eviction checks and applies their results.
+"""Connect the kubelet to its eviction manager, by running eviction checks and applying their results.
 
 Source: `pkg/kubelet/eviction/eviction_manager.go: Start`, `pkg/kubelet/nodestatus/setters.go: MemoryPressureCondition,
 DiskPressureCondition, PIDPressureCondition`.
@@ -31,7 +31,8 @@ CONDITION_MESSAGES = {(name, False): (reason, message) for name, _, reason, mess
 def run_eviction_check(state: KubeletState, event: StatsCollected, now: float) -> StepResult:
     """Run one eviction check, and save its result in `state.look`.
 
-    Returns the new state and the effects, which are requests for the caller to carry out, such as stopping a container.
+    Returns the new state and the effects. An effect is an action for the caller to perform, such as stopping a
+    container.
 
     After an eviction, checks are skipped until the evicted pods have terminated or POD_CLEANUP_TIMEOUT has passed.
     """

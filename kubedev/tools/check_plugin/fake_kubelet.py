@@ -1,7 +1,7 @@
 """The fake kubelet of `kubedev check-plugin`. It registers plugins as a real kubelet does, and restarts on demand.
 
 A device plugin can register in two ways. It can call Register on kubelet.sock. Or it can create a socket in the
-plugins_registry directory, where the kubelet finds it and calls GetInfo on it.
+plugins_registry directory, where the kubelet finds the socket and calls GetInfo on it.
 
 The fake kubelet only reports what happens, as events. The checks in `kubedev.deviceplugin.checks` decide whether the
 plugin passes.
@@ -88,7 +88,7 @@ class StreamEnded:
 
 @dataclass(frozen=True, slots=True)
 class SocketRemoved:
-    """A plugin removed its socket from plugins_registry, which deregisters it."""
+    """A plugin removed its socket from plugins_registry, which deregisters the plugin."""
 
     resource: str
 
@@ -251,7 +251,7 @@ class FakeKubelet:
 
 
 def _publish_by_link(temp_path: str, path: str) -> None:
-    """Put the socket at `path` with a hard link, so that a plugin that watches the directory sees a "create" event."""
+    """Hard-link the socket to `path`, so that a plugin that watches the directory sees a "create" event."""
     remove_sockets(os.path.dirname(path), temp_path)
     try:
         os.link(temp_path, path)
@@ -262,6 +262,6 @@ def _publish_by_link(temp_path: str, path: str) -> None:
 
 
 def _publish_by_rename(temp_path: str, path: str) -> None:
-    """Put the socket at `path` by renaming it, so that a plugin that watches the directory sees a "move" event."""
+    """Rename the socket to `path`, so that a plugin that watches the directory sees a "move" event."""
     remove_sockets(os.path.dirname(path), temp_path)
     os.rename(temp_path, path)

@@ -58,10 +58,10 @@ def transport() -> str:
 
 @contextmanager
 def private_folder(*, set_environment: bool = True) -> Iterator[Path]:
-    """Yield a temporary folder for Jupyter's files that other users can't access, and delete it afterward.
+    """Yield a private temporary folder for Jupyter's files, and delete it afterward.
 
-    Inside the block, environment variables point Jupyter and IPython to this folder, so that they don't write to
-    the user's home. The path is short, because kernels create their sockets in it.
+    Other users can't access the folder. Inside the block, environment variables point Jupyter and IPython to it, so
+    that they don't write to the user's home. The path is short, because kernels create their sockets in the folder.
 
     Outside the main thread, pass `set_environment=False` to leave this process's environment unchanged, and pass
     `private_variables(folder)` to the kernel instead.
@@ -128,8 +128,8 @@ def exit_on_signals(message: str = "") -> None:
 def kill_descendants() -> None:
     """Kill this process's children. Their descendants get 3 seconds to exit before they are killed too.
 
-    A kernel may start a new process just as it is killed. To find that one too, this process first becomes the
-    parent of any orphaned descendants.
+    A kernel may start a new process just before being killed. To catch such processes too, this process first makes
+    itself the parent of any orphaned descendants.
     """
     adopt_orphans()
     for pid, (parent, _) in descendants().items():

@@ -17,7 +17,7 @@ class Handshake:
 
     Attributes:
         serving: Whether the plugin was listening on its socket.
-        calls: The calls that the kubelet made to the plugin before it replied.
+        calls: The calls that the kubelet made to the plugin before replying to Register.
         error: The error that the kubelet replied with, or None for success.
         devices: The first device list, or None if none arrived.
         stream_error: The error that ended the stream before the first list, if any.
@@ -59,7 +59,7 @@ def read_handshake(history: History, node: str, sockets: Collection[str] = ()) -
                 open_calls[register_id] = state.kubelets[node].next_client - 1, Handshake(request, serving)
             case FromKubelet(event_node, Ask(call_id, call)) if event_node == node:
                 # `talks` holds the kubelet's conversations. A conversation is a series of calls to a plugin, and
-                # its `about` field is the event that started it.
+                # its `about` field is the event that started the series.
                 conversation = state.kubelets[node].talks.get(call_id)
                 if (
                     conversation

@@ -91,7 +91,8 @@ class Diagram:
         """Return just the drawing, for use inside a card. It follows the page's theme and width."""
         width, height = self.canvas.width + 4, self.canvas.height + 4  # leaves room for outlines at the edge
         # In an untrusted notebook, Jupyter strips our style sheet and the SVG tags but keeps their text, which would
-        # be a jumble of labels. display:none hides that text. Everywhere else, our style sheet overrides it.
+        # be a jumble of labels. display:none hides that text. Everywhere else, our style sheet overrides
+        # display:none.
         return (
             f'<div class="kdl-drawing" style="display:none"><svg viewBox="-2 -2 {width:g} {height:g}" role="img" '
             f'aria-label="{escape(self.description)}" '

@@ -1,7 +1,7 @@
 """The program that every simulated container runs. The command in the pod's manifest is never executed.
 
-It prints its environment and then either exits or waits to be stopped. It runs as a script with only the environment
-that the kubelet built for the container, so it must not import anything outside the standard library.
+The program prints its environment and then either exits or waits to be stopped. It runs as a script with only the
+environment that the kubelet built for the container, so it must not import anything outside the standard library.
 """
 
 import os

@@ -1,7 +1,7 @@
 """Runs a plugin in its own process. `PluginProcess` is used by the parent process, and `_main` runs in the child.
 
-To make plugins start quickly, this module imports very little, and the parent can start the child process before it
-knows which plugin the child will run.
+To make plugins start quickly, this module imports very little, and the parent can start the child process before
+knowing which plugin the child will run.
 """
 
 import json
@@ -82,7 +82,7 @@ def _print_json(event: PluginEvent) -> None:
 
 
 class PluginProcess:
-    """A plugin that runs in a child process, which exits when this process does.
+    """A plugin that runs in a child process. The child exits when its parent does.
 
     `on_event` is called on a background thread. Pass `process` to use a child that was started in advance.
     """

@@ -2,8 +2,8 @@
 
 The plugin starts its gRPC server and registers with the kubelet. It does both again after each kubelet restart.
 
-The loop reads everything from one queue: commands, changes to kubelet.sock, and the kubelet's responses. Its state
-machine is defined in `deviceplugin.life_cycle`. It starts in the state "away", in which no kubelet is reachable.
+The loop reads everything from one queue: commands, changes to kubelet.sock, and the kubelet's responses. The loop's
+state machine is defined in `deviceplugin.life_cycle`. It starts in the state "away", in which no kubelet is reachable.
 """
 
 import os
@@ -28,7 +28,10 @@ UNREACHABLE_CODES = ("Unavailable", "DeadlineExceeded", "Canceled")
 
 @dataclass(frozen=True, slots=True)
 class _Command:
-    """A queued command. Only commands posted with `wait=True` count toward the queue's limit, and set `uses_slot`."""
+    """A queued command.
+
+    `uses_slot` is true if the command counts toward the queue's limit. Only commands posted with `wait=True` do.
+    """
 
     text: str
     uses_slot: bool
@@ -110,7 +113,10 @@ class PluginRunner:
             os.unlink(self._path)
 
     def run(self) -> int:
-        """Run the plugin and return its exit code, which is 1 if the kubelet rejects it or it can't create a socket."""
+        """Run the plugin and return its exit code.
+
+        The code is 1 if the kubelet rejects the plugin, or if the plugin can't create a socket.
+        """
         try:
             require_unix_sockets()
             check_socket_path(self._kubelet_socket)
@@ -157,8 +163,8 @@ class PluginRunner:
     def _check_kubelet(self) -> None:
         previous_identity = self._kubelet_identity
         # Check the plugin's socket before kubelet.sock, so that a kubelet restart between the two checks causes
-        # only one registration. Don't restore a socket that another plugin has replaced. Otherwise, the two plugins
-        # would keep replacing each other's socket.
+        # only one registration. Don't restore a socket that another plugin has replaced, because the two plugins
+        # would then keep replacing each other's socket.
         own_socket_deleted = (
             self._restores_socket and self._phase == "registered" and not os.path.lexists(self._path)
         )

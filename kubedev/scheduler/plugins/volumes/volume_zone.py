@@ -71,7 +71,7 @@ def bound_volume(storage: Storage, namespace: str, claim_name: str) -> Persisten
     """Return the volume that a claim is bound to.
 
     The result is None if the claim won't be bound until its pod is scheduled. If there is no volume for any other
-    reason, the result is an error message.
+    reason, the result is an error message, in Kubernetes' exact wording.
 
     Go: `getPVbyPod`.
     """
