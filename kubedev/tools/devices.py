@@ -32,7 +32,7 @@ SOCKET_HINT = (
 )
 NO_RESOURCES_MESSAGE = (
     "The kubelet reports no devices, exclusive CPUs or pinned memory.\n"
-    "Devices of DRA drivers appear only while a pod holds them, and by default only from Kubernetes 1.34 on."
+    "Devices from DRA drivers appear only while a pod holds them, and by default only from Kubernetes 1.34 on."
 )
 
 Row = dict[str, Any]
@@ -76,7 +76,7 @@ def _describe_rpc_error(path: str, method: str, error: RpcError) -> str:
     if error.message.startswith(UNDECODABLE):
         return (
             f"{path} responded to {method}, but the response can't be decoded ({error}). "
-            "It is damaged, or it contains a string that isn't valid UTF-8, such as a device ID."
+            "Either it is damaged, or one of its strings, such as a device ID, isn't valid UTF-8."
         )
     if error.code == "Unimplemented":
         return f"{path} doesn't serve the PodResources API ({error}). {SOCKET_HINT}"

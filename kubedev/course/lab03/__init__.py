@@ -125,7 +125,7 @@ def partial_list() -> Question:
         answer=status,
         explanation=(
             "**Each message replaces the previous list.** The kubelet now believes that the node has one GPU, and "
-            "that it's unhealthy. A plugin must always send every device, including those that haven't changed."
+            "that this GPU is unhealthy. A plugin must always send every device, including those that haven't changed."
         ),
     )
 

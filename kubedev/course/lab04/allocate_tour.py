@@ -42,7 +42,7 @@ _STEPS = (
     (
         "Create",
         "The kubelet passes the settings to the container runtime",
-        "It adds them to the rest of the container's configuration, such as the image and the pod's volumes.",
+        "The kubelet adds them to the container's other settings, such as the image and the pod's volumes.",
     ),
     (
         "Container",

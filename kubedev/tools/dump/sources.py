@@ -151,7 +151,7 @@ def _expand(argument: str) -> list[str]:
     if URL.match(argument):
         command = f"curl -fsSL {shlex.quote(argument)}"
         raise DumpError(
-            f"kubedev doesn't download files. Pipe `{command}` into it, and pass - as the file name"
+            f"kubedev doesn't download files. Pipe `{command}` into kubedev, and pass - as the file name"
         )
     parts = argument.split(",")
     return [path for part in parts for path in sorted(glob.glob(part)) or [part]]
