@@ -1,6 +1,6 @@
 """Performs a simulated cluster's side effects on sockets, plugins and containers, either real or in memory.
 
-`World` performs the I/O that each event asks for, and then *posts* the outcome, which means that it sends it to the
+`World` performs the I/O that each event asks for, and then *posts* the outcome, that is, sends the outcome to the
 cluster as a new event. All decisions are made elsewhere, in `kubedev.cluster` and the packages that it uses.
 
 A *backend* creates the sockets, plugins and containers. The real backend uses real sockets and processes, and the
@@ -80,7 +80,7 @@ class World:
     def open(self, post: Post, state: ClusterState) -> None:
         """Recreate the plugins, streams and containers that are running in `state`, if the backend can adopt them.
 
-        `post` is the function that delivers all later events to the cluster, but this method posts none itself.
+        `post` is the function that delivers all later events to the cluster. `open` itself posts no events.
         Operations that were in progress stay on hold until `resume_operations` is called.
         """
         self._post = post
@@ -245,6 +245,6 @@ class World:
 
 
 def _skip_first(already_posted: int, post: Post) -> Post:
-    """Return a version of `post` that drops the first events, which an adopted container has already posted."""
+    """Wrap `post` to drop the first `already_posted` events, because an adopted container has already posted them."""
     event_numbers = count(1)
     return lambda event: post(event) if next(event_numbers) > already_posted else None

@@ -74,7 +74,7 @@ class MemoryPlugin:
     def kubelet_appeared(self) -> None:
         """React to a new kubelet.sock: end the old streams, start serving, and register.
 
-        A plugin that is configured not to register again only ends its streams. If no kubelet is listening, the
+        If the plugin is configured to register only once, it just ends its streams. If no kubelet is listening, the
         plugin reports the event "away", which means that the kubelet is unreachable.
         """
         self._server.end_streams()

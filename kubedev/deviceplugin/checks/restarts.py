@@ -1,7 +1,7 @@
 """Checks of a plugin's optional calls, its memory use, and how it handles restarts and shutdown.
 
-The optional calls are GetPreferredAllocation and PreStartContainer. The kubelet only makes them if the plugin enables
-them in its response to GetDevicePluginOptions.
+The optional calls are GetPreferredAllocation and PreStartContainer. The kubelet only makes these calls if the plugin
+enables them in its response to GetDevicePluginOptions.
 
 `CHECKS`, at the end of the file, lists the checks. Each one has a function that examines what was observed while the
 plugin ran. `observations.py` explains the stages of a run, such as `own socket` and `silent`.

@@ -99,11 +99,13 @@ def start(
 ) -> CPUManagerState:
     """Restore the CPU manager's state when the kubelet starts.
 
-    `checkpoint` is the content of the state file, or None if there is no file. Raises CPUManagerError unless
-    the file matches the current policy, the machine's CPUs and the reserved CPUs.
+    `checkpoint` is the content of the state file, or None if there is no file. Raises CPUManagerError if
+    the file doesn't match the current policy, the machine's CPUs or the reserved CPUs.
 
     `by_runtime_id` maps the runtime's container IDs to (pod UID, container name). It is needed to read files
     written before Kubernetes 1.18.
+
+    The error messages are Kubernetes' own, so keep their wording.
 
     Go: `cpu_manager.go: Start` and `policy_static.go: validateState`.
     """
@@ -297,7 +299,7 @@ def _offer_for_reuse(state: CPUManagerState, pod: Pod, container: Container, cpu
 
 
 def remove_container(state: CPUManagerState, pod_uid: str, container: str) -> CPUManagerState:
-    """Return a removed container's CPUs to the default set.
+    """Put a removed container's CPUs back in the default set.
 
     A CPU stays assigned if another container in the pod also has it. That happens when a later container has reused
     an init container's CPU.

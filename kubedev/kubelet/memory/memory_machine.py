@@ -26,6 +26,7 @@ __all__ = [
 
 def check_block_is_valid(machine: MachineState, block: Block, container_label: str) -> None:
     """Raise MemoryManagerError if a block uses a NUMA node or memory type that the machine doesn't have."""
+    # These messages are Kubernetes' own, so keep their wording.
     for node in block.numa_affinity:
         if node not in machine:
             raise MemoryManagerError(
@@ -69,7 +70,7 @@ def free_bytes(machine: MachineState, mask: int, resource: str) -> int:
 
 
 def violates_groups(machine: MachineState, nodes: tuple[int, ...]) -> bool:
-    """Return whether these nodes can't form a group, because one of them is in use alone or in a different group.
+    """Return True if these nodes can't form a group. That happens if one is already in use alone or in another group.
 
     Source: `policy_static.go: isAffinityViolatingNUMAAllocations`.
     """
@@ -98,9 +99,9 @@ def reserve_memory(machine: MachineState, nodes: tuple[int, ...], resource: str,
 def release_memory(machine: MachineState, block: Block) -> MachineState:
     """Release a block's memory.
 
-    A block doesn't record how much it took from each node. So this goes through the block's nodes in order, and frees
-    up to all of the reserved memory on each one, until it has freed the block's size. A node that has no blocks left
-    leaves its group.
+    A block doesn't record how much it took from each node. So this function goes through the block's nodes in
+    order, and frees each node's reserved memory until the total reaches the block's size. When a node has no more
+    blocks, it leaves its group.
 
     Source: `policy_static.go: RemoveContainer`.
     """

@@ -1,7 +1,7 @@
 """Merge the topology hints of all resources to choose the NUMA nodes for a container or pod.
 
-A *hint* says that a set of NUMA nodes, called its *mask*, has enough of one resource. It is *preferred* if the mask is
-as small as the hardware allows (see `hints.py`). The CPU, memory and device managers are the hint *providers*.
+A *hint* says that a set of NUMA nodes, called its *mask*, has enough of one resource. A hint is *preferred* if its mask
+is as small as the hardware allows (see `hints.py`). The CPU, memory and device managers are the hint *providers*.
 
 A *permutation* is a choice of one hint for each resource. To merge a permutation, we intersect its masks, so {0, 1}
 and {1, 2} merge to {1}. The merged hint is preferred only if every hint in the permutation is preferred and all masks
@@ -56,7 +56,7 @@ __all__ = [
 # The number of masks on 16 NUMA nodes. `permutations` raises an error if a resource has more hints than this.
 MAX_LISTED_HINTS = 1 << MAX_NUMA_NODES
 
-# One hint provider's hints, by resource. None or an empty mapping means that it has no preference.
+# One hint provider's hints, by resource. None or an empty mapping means that the provider has no preference.
 ProviderHints = Mapping[str, Hints] | None
 
 
@@ -91,7 +91,8 @@ class NUMAInfo:
 class FilteredHints:
     """One resource's hints, ready to merge.
 
-    `provider` is the index of the manager that supplied the hints. `resource` is None if it reported no resources.
+    `provider` is the index of the manager that supplied the hints. `resource` is None if that manager reported no
+    resources.
 
     If `reason` is `no preference` or `cannot be satisfied`, there is a single hint that allows any NUMA node. That
     hint is preferred in the first case, and not preferred in the second.
@@ -224,7 +225,7 @@ class Permutation:
 
 
 def permutation_count(filtered: Sequence[FilteredHints]) -> int:
-    """Count the permutations. Check this before iterating over them, because there can be billions.
+    """Count the permutations. Check the count before iterating over them, because there can be billions.
 
     If it would take too long to count a resource's hints, that resource is treated as having one hint.
     """

@@ -27,7 +27,7 @@ class Links:
     def add(self, widget: Any, action: Action, name: str = "") -> None:
         """Link a widget to an action, so that the widget's value becomes one of the action's arguments.
 
-        `name` is the name of that argument. You can leave it out if the action is missing exactly one required
+        `name` is the name of that argument. You can omit `name` if the action is missing exactly one required
         argument. Raises ValueError if it is unclear which argument is meant, or if the widget has no value.
         """
         if not widget.has_trait("value"):

@@ -1,4 +1,4 @@
-"""Load the configuration of a cluster's kubelets, and restart them with a new one."""
+"""Load the configuration of a cluster's kubelets, and restart the kubelets with a new configuration."""
 
 from dataclasses import replace
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Watch a cluster on a background thread, and tell the diagram from `Cluster.show` when to update."""
+"""Watch a cluster on a background thread, and tell the `Cluster.show` diagram when to update."""
 
 import threading
 import time

@@ -1,6 +1,6 @@
 """Draw how a pod's later containers reuse the devices of its init containers.
 
-The kubelet allocates devices to one container at a time, and we call each container's allocation its *turn*. The
+The kubelet allocates devices to one container at a time, and each container's allocation is called a *turn*. The
 diagram has a column for each turn. A wide band, called a *ribbon*, follows each device through the columns from left
 to right.
 """
@@ -48,7 +48,7 @@ class Turn:
     Attributes:
         kind: "init", "sidecar" or "app".
         reused: The devices that it took over from earlier init containers.
-        new: The devices that it took from the node's free ones.
+        new: The devices that it took from the node's free pool.
         reusable: The init containers' devices that later containers can still reuse.
         free: The node's devices that are still free afterward.
     """
@@ -105,8 +105,8 @@ def draw_device_reuse(
     """Draw how the node's free devices pass through a pod's containers, and where they end up.
 
     `states` has the device manager's state at the start and after each container. If `error` is given, the allocation
-    failed for the last of those containers. `columns` limits the number of columns, so that a lab can reveal them step
-    by step.
+    failed for the last of those containers. `columns` limits the number of columns, so that a lab can reveal the
+    diagram step by step.
     """
     turns, noun = read_turns(pod, resource, states), device_noun(resource)
     graph = _graph(turns, failed=error is not None)

@@ -85,7 +85,7 @@ class Scene:
         return "accent" if self.involves(party) else None
 
     def message_label(self, source: str, target: str) -> str:
-        """Return the current message's label if it goes from `source` to `target`, or else an empty string."""
+        """Return the current message's label, or "" if the message doesn't go from `source` to `target`."""
         if self.message is None or (self.message.source, self.message.target) != (source, target):
             return ""
         return arrow_label(self.message)

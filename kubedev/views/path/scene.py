@@ -228,7 +228,7 @@ def _pod(state: ClusterState, uid: str) -> PodView:
 
 
 def _condition(state: ClusterState, uid: str) -> tuple[str, str]:
-    """Return the reason and message of the pod's PodScheduled condition if it is False."""
+    """Return the reason and message of the pod's PodScheduled condition, if that condition is False."""
     for condition in state.store.pods[uid].conditions:
         if condition.type == "PodScheduled" and condition.status == "False":
             return condition.reason, condition.message
@@ -244,7 +244,7 @@ def _kubelet_activity(kubelet: KubeletState) -> str:
 
 
 class Log:
-    """The messages between a cluster's components, printed as one line each. `last` keeps only the latest few."""
+    """The messages between a cluster's components, one per line. `last` limits the log to that many recent messages."""
 
     def __init__(self, state: ClusterState, last: int | None = None) -> None:
         messages = state.messages if last is None else state.messages[-last:] if last else ()

@@ -64,7 +64,7 @@ class DeviceView:
 class ResourceView:
     """A resource with the devices that the kubelet knows about.
 
-    `capacity` and `allocatable` come from the node's status, and are None if it doesn't list the resource.
+    `capacity` and `allocatable` come from the node's status, and are None if the status doesn't list the resource.
     """
 
     name: str
@@ -88,8 +88,8 @@ class ContainerView:
 class NodeView:
     """A node.
 
-    `files` lists the directory that holds the sockets of its kubelet and device plugins. `kubelet` describes what the
-    kubelet is doing. `conditions` lists only the node's abnormal conditions, such as MemoryPressure.
+    `files` lists the files in the socket directory that the kubelet and device plugins share. `kubelet` describes what
+    the kubelet is doing. `conditions` lists only the node's abnormal conditions, such as MemoryPressure.
     """
 
     name: str
@@ -116,14 +116,14 @@ class PodView:
 
 @dataclass(frozen=True, slots=True)
 class MessageView:
-    """A message between two components. If `source` equals `target`, it is a decision that one component makes.
+    """A message between two components. If `source` equals `target`, the message records that component's decision.
 
     Attributes:
         text: The text for the log.
         label: A short version, such as `Allocate` or `bind`, for places where `text` doesn't fit.
         sentence: A caption such as "the kubelet asks the plugin to prepare device 2". The default is `text`.
-        about: The plugin's resource name if the message is to or from a plugin, or the pod's name if it is to or from
-            a container.
+        about: The plugin's resource name if the message is to or from a plugin, or the pod's name if the message is
+            to or from a container.
         file: The socket that the message goes through.
         node: The node that the message belongs to.
         stream: Whether the message is part of a gRPC stream.
