@@ -323,7 +323,7 @@ CHECKS = (
     ),
     Check(
         "kubelet-restart",
-        "The plugin registers again after a kubelet restart, which deletes its socket and recreates kubelet.sock.",
+        "The plugin registers again after a restarted kubelet deletes the plugin's socket and recreates kubelet.sock.",
         f"{_RESTARTS}; {_MANAGER}: CleanupPluginDirectory",
         "Watch the socket directory. When kubelet.sock is created, listen on a new socket and then register.",
         "restart",
@@ -349,7 +349,7 @@ CHECKS = (
         "ends",
         "The plugin exits soon after SIGTERM. Kubernetes kills it after 30 s.",
         _TERMINATION,
-        "On SIGTERM, stop the server without waiting for calls to finish, because ListAndWatch never does.",
+        "On SIGTERM, stop the server without waiting for calls to finish, because ListAndWatch never finishes.",
         "end",
         _check_exits_on_sigterm,
     ),
