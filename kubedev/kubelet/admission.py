@@ -6,7 +6,7 @@ The admission handlers run in the same order as in Kubernetes:
 2. The Topology Manager allocates devices, CPUs, and memory to each container.
 3. The kubelet repeats the scheduler's checks against the node's allocatable resources.
 
-A pod that requests too many of a plugin's devices therefore fails in step 2, with UnexpectedAdmissionError.
+So if a pod requests too many of a plugin's devices, it fails in step 2, with UnexpectedAdmissionError.
 The `OutOf...` errors of step 3 appear only for resources that no plugin allocates.
 
 `admit` may have to call device plugins, so it is a `Conversation`. That is a generator that yields each call and

@@ -120,8 +120,8 @@ def prepare_directory(directory: str) -> None:
 def check_directory(directory: str) -> None:
     """Raise SocketDirectoryError if a kubelet can't use the directory. This doesn't change any files.
 
-    The check fails if the path is too long, the directory isn't writable, another kubelet is running in it, the
-    checkpoint is unreadable, or it contains files other than sockets and the checkpoint.
+    The check fails if the directory's path is too long, or if the directory isn't writable, is in use by another
+    kubelet, or contains files other than sockets and the checkpoint. It also fails if the checkpoint is unreadable.
     """
     require_unix_sockets()
     kubelet_socket = os.path.join(directory, KUBELET_SOCKET)

@@ -173,8 +173,8 @@ def _single_numa_hints(resource: FilteredHints) -> FilteredHints:
 
     listed = resource.hints
     if isinstance(listed, WideHints):
-        # WideHints stands for more hints than we could list. Its `first` has the 64 smallest, which includes every
-        # single-node hint, because a machine has at most 64 NUMA nodes.
+        # WideHints stands for more hints than we could list. Its `first` attribute holds the 64 smallest hints.
+        # Those include every single-node hint, because a machine has at most 64 NUMA nodes.
         listed = listed.first
     hints = tuple(filter(fits, listed))
     return FilteredHints(resource.provider, resource.resource, hints, resource.reason)
@@ -260,7 +260,10 @@ class HintProvider(Protocol[S]):
     def get_topology_hints(
         self, state: S, pod: Pod, container: Container
     ) -> tuple[S, Mapping[str, ResourceHints]]:
-        """Return a container's hints by resource. The result is empty if it uses none of this provider's resources."""
+        """Return a container's hints by resource.
+
+        The result is empty if the container uses none of this provider's resources.
+        """
         ...
 
     def get_pod_topology_hints(self, state: S, pod: Pod) -> tuple[S, Mapping[str, ResourceHints]]:

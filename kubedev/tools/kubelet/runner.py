@@ -242,7 +242,7 @@ class KubeletTool:
     # The checkpoint file
 
     def _start_from_checkpoint(self, reboot: bool) -> None:
-        """Restore the state from the checkpoint. If `reboot` is false, the containers are still running."""
+        """Restore the state from the checkpoint. Pass `reboot=False` if the containers are still running."""
         self._checkpoint_on_disk, self._last_checkpoint = self._read_checkpoint(), None
         self._apply(KubeletRestarted(self._checkpoint_on_disk, reboot))
         if self.state.devices.read_error:

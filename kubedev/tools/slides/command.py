@@ -1,7 +1,7 @@
 """`kubedev slides`: run labs and turn each one into a slide deck that needs no Jupyter kernel and no network.
 
 A lab is one of the course's Jupyter notebooks. There are two kinds of deck. The default is a talk, which shows only a
-lab's key diagrams and commands and uses the lab's text as speaker notes. With `--full`, the deck shows the whole
+lab's key diagrams and commands. The lab's text becomes the speaker notes. With `--full`, the deck shows the whole
 notebook.
 """
 
@@ -64,8 +64,8 @@ class Options:
     """The options for a deck.
 
     Attributes:
-        code: Which code cells to show. It is "all", "none" or "read", which hides the code that only produces a
-            diagram, chart or question.
+        code: Which code cells to show. The choices are "all", "none" and "read". With "read", code is hidden if it
+            only produces a diagram, chart or question.
         sections: A list of sections such as "1,3-4", or None for the default ones.
         deeper: Whether to include the optional section "Going deeper".
         full: Whether to show the whole notebook instead of a talk.
@@ -180,7 +180,7 @@ def _write_outputs(notebook: Path, document: NotebookNode, args: argparse.Namesp
         return ui_text("slides.file-written", file=_escaped(file), size=file.stat().st_size / 1e6)
 
     options = Options(args.code, args.sections, args.deeper, args.full, args.notes)
-    _selected_sections(document, options)  # report a wrong section before running the lab
+    _selected_sections(document, options)  # Report an unknown section before running the lab.
     document, pictures = record(notebook, document)
     if (args.pptx or args.figures) and not can_be_talk(document):
         raise BrokenLabError(

@@ -1,4 +1,4 @@
-"""Make sure that the fixes that `kubedev why` suggests are safe to follow.
+"""Make sure that every fix suggested by `kubedev why` is safe to apply.
 
 Commands are quoted for the shell, no node gets a label that might be false, and system pods are left alone.
 """
@@ -26,8 +26,8 @@ HARDWARE_VALUE = re.compile(
 def kubectl_command(command: str, operands: Sequence[str], *flags: str) -> str:
     """Build a kubectl command line for the user to copy.
 
-    The `operands` are names from a file of cluster objects, which we can't trust, so they are quoted for the shell. If
-    one starts with a hyphen, they all go after `--` so that kubectl can't mistake it for a flag.
+    The `operands` are names from an untrusted file of cluster objects, so they are quoted for the shell. If any operand
+    starts with a hyphen, they all go after `--` so that kubectl can't mistake an operand for a flag.
     """
     if any(operand.startswith("-") for operand in operands):
         return f"kubectl {command} {shlex.join([*flags, '--', *operands])}"
