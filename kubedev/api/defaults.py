@@ -75,7 +75,9 @@ def default_pod(pod: Pod, gates: Collection[str] = ()) -> Pod:
 
 
 def without_restart_policies(pod: Pod, gates: Collection[str]) -> Pod:
-    """Remove the `restartPolicy` of each container that isn't a sidecar, in the versions that don't reject it.
+    """Remove `restartPolicy` from every container except sidecars.
+
+    This only applies to the Kubernetes versions that drop the field instead of rejecting the pod.
 
     Go: `dropContainerRestartRules`.
     """
@@ -128,7 +130,7 @@ def apply_gates(pod: Pod, gates: Collection[str]) -> Pod:
 
 
 def merge_label_keys(constraint: TopologySpreadConstraint, labels: Labels) -> TopologySpreadConstraint:
-    """Add a requirement to a constraint's selector for each of the pod's labels that `matchLabelKeys` names.
+    """For each pod label that is listed in `matchLabelKeys`, add a requirement to the constraint's selector.
 
     Go: `mutateTopologySpreadConstraints`.
     """
@@ -149,7 +151,7 @@ def default_pod_level_resources(pod: Pod, resources: PodLevelResources) -> PodLe
     """Fill in `spec.resources`. Go: `defaultHugePagePodLimits`, `defaultPodRequests`.
 
     If the pod has any pod-level limit, each missing request defaults to the total of the containers' requests. If no
-    container requests that resource, it defaults to the pod's limit.
+    container requests that resource, the request defaults to the pod's limit.
     """
     if not resources.requests and not resources.limits:
         return resources

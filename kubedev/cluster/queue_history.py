@@ -3,7 +3,7 @@
 A history is a numbered sequence of steps, and each step holds the cluster's state after one event. The parameter
 `since` is always a step number.
 
-The activity includes pods that move between the queues, queueing hints, and scheduling attempts. A queueing hint is a
+The activity includes scheduling attempts, queueing hints, and pods that move between the queues. A queueing hint is a
 scheduler plugin's answer to whether a change in the cluster could make a rejected pod schedulable. The queue keeps the
 latest hint results in its `asked` field.
 """

@@ -102,8 +102,8 @@ def call_plugin(
     """Call the plugin, and return the caller's state with the plugin's response or an error message.
 
     This function does no I/O. It is a generator (a `Conversation`) that yields `(state, call)`. The code that runs it
-    makes the call and sends back `(state, response)`, because the state may have changed during the call. If the
-    plugin has stopped, the result is an error message and no call is made.
+    makes the call and sends back `(state, response)`. The state is sent back because it may have changed during the
+    call. If the plugin has stopped, the result is an error message and no call is made.
 
     Go: `endpoint.go: allocate, getPreferredAllocation, preStartContainer`.
     """

@@ -68,7 +68,7 @@ class PodInfo:
 def pod_info(pod: Pod) -> PodInfo:
     """Return a pod's PodInfo.
 
-    It is cached, because the kubelet needs one for every pod each time it admits a new pod.
+    The result is cached, because the kubelet needs every pod's PodInfo each time it admits a new pod.
     """
     return _pod_info(IdentityKey(pod))
 
@@ -164,6 +164,7 @@ class NodeInfo:
         """
         info = next((entry for entry in self.pods if entry.pod.uid == pod.uid), None)
         if info is None:
+            # This is Kubernetes' own message.
             raise KeyError(f"no corresponding pod {pod.name} in pods of node {self.name}")
         removed = info if info.pod is pod else pod_info(pod)
         return replace(

@@ -30,7 +30,7 @@ def add_claimed_devices(
     claims: Mapping[str, ResourceClaim],
     drivers: Collection[str],
 ) -> DeviceRunContainerOptions | None:
-    """Add the devices that a container claims to its run options.
+    """Add a container's claimed devices to its run options.
 
     `claims` is keyed by each claim's name in the pod spec, and `drivers` lists the registered DRA drivers.
     Raises ValueError if any of the pod's claims isn't ready.
@@ -58,7 +58,7 @@ def _ready_devices(
     """Return the devices allocated to one of the pod's claims.
 
     Raises ValueError if the claim isn't allocated, isn't reserved for the pod, or needs a driver that hasn't
-    registered.
+    registered. The error messages are the real kubelet's.
     """
     pod_claim = next(entry for entry in pod.resource_claims if entry.name == name)
     claim_name = pod_claim.resource_claim_name or pod.resource_claim_statuses.get(name)

@@ -40,7 +40,7 @@ class PendingConversation:
     """A conversation that is waiting for a plugin to answer `call`. `about` says why the kubelet is calling.
 
     `begun` is the kubelet's state when the conversation started. `answers` holds the answers so far, each paired
-    with the state at the time it arrived. Together, they let the kubelet replay the conversation.
+    with the kubelet's state when that answer arrived. These two fields let the kubelet replay the conversation.
     """
 
     about: Topic
@@ -99,7 +99,7 @@ class KubeletState:
         return self.reconciled_cpus().cpus_of(pod_uid, container)
 
     def unthrottled_containers(self) -> frozenset[tuple[str, str]]:
-        """Return the pod UID and name of each container that has no CFS quota, because its CPUs are exclusive."""
+        """Return (pod UID, container name) for each container whose exclusive CPUs exempt it from the CFS quota."""
         if NO_QUOTA_FOR_EXCLUSIVE_CPUS not in self.config.all_switches:
             return frozenset()
         return frozenset(
@@ -112,7 +112,7 @@ class KubeletState:
     def reconciled_cpus(self) -> CPUManagerState:
         """Return the CPU Manager's state with the CPUs of inactive pods back in the shared pool.
 
-        A real kubelet releases them every ten seconds. The `cpus` field isn't updated until the next admission.
+        A real kubelet releases those CPUs every ten seconds. The `cpus` field isn't updated until the next admission.
         """
         return remove_stale_state(
             self.cpus, [*self.active_pods(), *(record.pod for record in self.found.values())]

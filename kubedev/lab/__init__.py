@@ -1,7 +1,7 @@
 """The parts that labs are built from: the simulated `Cluster`, and the interactive parts of a `Lesson`.
 
-Those parts are tours (diagrams with several steps), explorers (diagrams with controls), questions, and checks of the
-student's work. See labs/docs/writing-a-lab.md.
+The interactive parts are tours (diagrams with several steps), explorers (diagrams with controls), questions, and checks
+of the student's work. See labs/docs/writing-a-lab.md.
 
 Each name is imported on first use, so that a notebook's first cell runs quickly.
 """

@@ -106,7 +106,8 @@ def find_nodes_that_fit_pod(
 def nodes_to_check(pre_filtered: PreFiltered, snapshot: Snapshot) -> tuple[Sequence[NodeInfo], Status | None]:
     """Return the nodes that PreFilter allows, and the status to give to all other nodes.
 
-    If PreFilter allows every node, the status is None. Otherwise, the nodes are sorted by name.
+    If PreFilter allows every node, the status is None and the nodes keep their order. Otherwise, they are sorted by
+    name.
     """
     if pre_filtered.node_names is None:
         return snapshot.node_infos, None

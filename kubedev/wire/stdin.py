@@ -9,9 +9,10 @@ __all__ = ["handle_exit_signals", "read_lines"]
 
 
 def read_lines(descriptor: int) -> Iterator[str]:
-    """Yield the lines of a file descriptor, without their newlines, until the end of the file.
+    """Yield lines from a file descriptor, without their newlines, until the end of the file.
 
-    This avoids `sys.stdin` because a thread that is waiting for input would hold its lock and block Python's exit.
+    This doesn't use `sys.stdin`, because a thread that is waiting for input would hold that stream's lock and stop
+    Python from exiting.
     """
     partial_line = b""
     with suppress(OSError):

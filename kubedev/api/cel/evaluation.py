@@ -30,6 +30,7 @@ __all__ = ["COST_EXCEEDED", "evaluate_expression"]
 
 Scope = Mapping[str, Any]
 """The variables that an expression can use, by name."""
+# These two messages are cel-go's own.
 NO_SUCH_OVERLOAD = "no such overload"
 COST_EXCEEDED = "operation cancelled: actual cost limit exceeded"
 MAX_STEPS = 50_000

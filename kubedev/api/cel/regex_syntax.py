@@ -108,8 +108,8 @@ LINE_ANCHORS = {
 def parse_regex(pattern: str) -> Node:
     """Parse a pattern. Raises RegexError if it is invalid.
 
-    Raises UnmodeledError if it uses a Unicode script class, such as the one for Greek, because kubedev doesn't support
-    those.
+    Raises UnmodeledError if the pattern uses a Unicode script class, such as the one for Greek. kubedev doesn't
+    support those classes.
     """
     parser = _Parser(pattern)
     node = parser.choice()

@@ -99,7 +99,7 @@ def pod_count_problems(workload: Workload) -> Problems:
 
 
 def workload_spec(workload: Workload) -> Fields:
-    """Return the spec that holds the pod template and the number of pods. For a CronJob, that is its Job's spec."""
+    """Return the spec that holds both the pod template and the pod count. For a CronJob, that is its Job's spec."""
     spec = Fields.of(workload.manifest).child("spec")
     return spec.child("jobTemplate").child("spec") if workload.kind == "CronJob" else spec
 
@@ -107,7 +107,7 @@ def workload_spec(workload: Workload) -> Fields:
 def number_of_pods(workload: Workload, resume: bool = False) -> int:
     """Return how many pods a workload starts with. That is 0 for a DaemonSet, whose pods depend on the nodes.
 
-    A suspended Job has none, unless `resume` is true.
+    A suspended Job has no pods, unless `resume` is true.
     """
     spec = workload_spec(workload)
     if workload.kind == "DaemonSet":
@@ -152,7 +152,7 @@ def _claim_templates(workload: Workload) -> list[Fields]:
 
 
 def _with_claim_volumes(pod: Pod, names: Sequence[str]) -> Pod:
-    """Add a volume for each claim template. It replaces any volume with the same name. Go: `updateStorage`."""
+    """Add a volume for each claim template, replacing any volume with the same name. Go: `updateStorage`."""
     claimed = (Volume(name, f"{name}-{pod.name}") for name in names)
     return replace(pod, volumes=(*claimed, *(volume for volume in pod.volumes if volume.name not in names)))
 

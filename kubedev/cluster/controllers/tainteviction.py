@@ -1,8 +1,8 @@
 """The taint eviction controller, which evicts pods from nodes with NoExecute taints.
 
-A pod that doesn't tolerate all of the taints is evicted immediately. Otherwise, it is evicted after the smallest
-`tolerationSeconds` of the matching tolerations. Once an eviction is scheduled, adding another taint that the pod
-tolerates doesn't change its time. The eviction is canceled if the NoExecute taints are removed, or if the pod
+A pod that tolerates all of the taints is evicted after the smallest `tolerationSeconds` of the matching tolerations.
+Any other pod is evicted immediately. Once an eviction is scheduled, its time stays the same even if the node gets
+another taint that the pod tolerates. The eviction is canceled if the NoExecute taints are removed, or if the pod
 tolerates all the remaining ones forever.
 
 Go: `pkg/controller/tainteviction/taint_eviction.go: handleNodeUpdate, processPodOnNode`.
@@ -43,7 +43,7 @@ def seconds_tolerated(pod: Pod, taints: Collection[Taint]) -> float | None:
 
 
 def tolerates_all(pod: Pod, taints: Collection[Taint]) -> bool:
-    """Return whether a pod has a toleration for every taint, even if it lasts 0 seconds."""
+    """Return whether a pod has a toleration for every taint. A toleration counts even if it lasts 0 seconds."""
     return all(any(tolerates(t, taint) for t in pod.tolerations) for taint in taints)
 
 

@@ -99,9 +99,9 @@ def watch_events(state: ClusterState, change: WatchEvent) -> Iterable[e.Event]:
 def _pod_watchers(state: ClusterState, pod: Pod, change: WatchEvent) -> Iterable[e.Event]:
     """Yield the watch events for a change to a bound pod.
 
-    Its kubelet is notified when the pod is bound or marked for deletion. It is also notified when the pod is
-    removed, if it has the pod or is about to get it. On a node with NoExecute taints, the taint eviction controller
-    is notified of new pods and new tolerations.
+    The pod's kubelet is notified when the pod is bound or marked for deletion. If the kubelet has the pod or is about
+    to receive it, the kubelet is also notified when the pod is removed. On a node with NoExecute taints, the taint
+    eviction controller is notified of new pods and new tolerations.
     """
     old = change.old if isinstance(change.old, Pod) else None
     if change.type == "DELETED":
@@ -137,8 +137,8 @@ def pods_sent_to_kubelet(state: ClusterState, node: str) -> Iterator[str]:
 def _concerns_claims(obj: api.Object, change: WatchEvent) -> bool:
     """Return whether the ResourceClaim controller needs to see a change to a pod.
 
-    The controller cares only about pods that have claims. It sees such a pod when it is created, bound, marked for
-    deletion or removed, and when its phase changes.
+    The controller cares only about pods that have claims. It is notified when such a pod is created, bound, marked for
+    deletion or removed, and when the pod's phase changes.
     """
     if not isinstance(obj, Pod) or not obj.resource_claims:
         return False
@@ -150,7 +150,7 @@ def _concerns_claims(obj: api.Object, change: WatchEvent) -> bool:
 
 
 def _claim_watchers(state: ClusterState, claim: ResourceClaim, change: WatchEvent) -> Iterable[e.Event]:
-    """Notify the kubelets of the pods that a ResourceClaim is reserved for."""
+    """Find the pods that a ResourceClaim is reserved for, and return a watch event for each of their kubelets."""
     pods = (state.store.pods.get(consumer.uid) for consumer in claim.reserved_for)
     nodes = {pod.node_name for pod in pods if pod is not None}
     return (e.Watched(node, change) for node in sorted(nodes - {""}))
@@ -222,7 +222,7 @@ def handle_pod_created(state: ClusterState, event: e.PodCreated) -> ClusterState
 
 
 def create_pod(state: ClusterState, pod: Pod) -> ClusterState:
-    """Store a pod with the fields that the API server adds. If its UID has been used before, it gets a new one."""
+    """Store a pod with the fields that the API server adds. A UID that has been used before is replaced."""
     pod = with_gated_condition(with_default_tolerations(apply_gates(pod, state.gates)), state.now)
     pod = replace(pod, phase=pod.phase or "Pending")
     return write(state, replace(pod, uid=api.new_uid(state.store, pod)))

@@ -1,7 +1,7 @@
 """Lab 09: how the scheduler decides that a pod doesn't fit, and how to read the FailedScheduling message.
 
-"Fits" is the scheduler's check that a node has enough of each resource that a pod requests. The lab uses that name
-because the Go function does.
+"Fits" is the scheduler's check that a node has enough of each resource that a pod requests. The name comes from the
+Go function that does the check.
 """
 
 from collections.abc import Collection

@@ -91,9 +91,10 @@ class Package:
 
 
 def package(main: Callable[[], object], resource: str, folder: str | Path | None = None) -> Package:
-    """Write `main` and everything it uses to plugin.py, along with a Dockerfile and a DaemonSet for `resource`.
+    """Write three files for the plugin that serves `resource`: plugin.py, a Dockerfile and a DaemonSet.
 
-    Without `folder`, the files go to a temporary folder that is deleted when Python exits.
+    plugin.py contains `main` and everything that `main` uses. Without `folder`, the files go to a temporary folder that
+    is deleted when Python exits.
 
     Raises ValueError if the code can't run without the notebook, or if `folder` already has one of these files with
     different contents. In both cases, nothing is written.

@@ -89,8 +89,8 @@ class WideMerge:
     def _preferred_by_all(self, families: Sequence[WideHints]) -> Iterator[SearchResult]:
         """Yield the best mask that every family prefers.
 
-        A family prefers a mask that has its minimum number of nodes. With the align-by-socket option, it also prefers a
-        mask that spans the wanted number of CPU sockets.
+        A family prefers the masks that have exactly `min_affinity_size` nodes. With the align-by-socket option, the
+        family also prefers masks that span the wanted number of CPU sockets.
         """
         nodes = self.all_nodes
         for family in families:

@@ -191,12 +191,12 @@ class SchedulingQueue(QueueState):
     def can_skip_backoff(self) -> bool:
         """Return whether `skip_backoff` would move a pod.
 
-        It would if the active queue is empty, and some pod is in backoff because a plugin rejected it.
+        That is the case if the active queue is empty and the backoff queue has a pod that a plugin rejected.
         """
         return not self.active and any(map(_was_rejected, self.backoff.values()))
 
     def skip_backoff(self, now: float) -> "SchedulingQueue":
-        """Activate the next pod in backoff early, if the scheduler has nothing else to do.
+        """If the scheduler has nothing else to do, activate the next pod in the backoff queue ahead of time.
 
         Pods that are in backoff after an error still have to wait. Go: `backoffQueue.popBackoff`.
         """

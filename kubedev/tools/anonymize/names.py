@@ -1,7 +1,7 @@
 """Choose a made-up replacement for every private string in a dump, which is a saved copy of a cluster's objects.
 
-Each string is registered with a role, which says what it names. The role becomes the start of the replacement, so a
-node might become `node07`.
+Each string is registered with a role, which says what kind of thing the string names. The role becomes the start of the
+replacement, so a node might become `node07`.
 
 Replacements must sort like the originals, so they can't be chosen until the whole dump has been read. Until then, each
 string is represented by a placeholder such as `~17~`. That lets us serialize an object as soon as we have copied it.
@@ -17,7 +17,7 @@ __all__ = ["PLACEHOLDER_DELIMITER", "Names", "NumberRanks"]
 PLACEHOLDER_DELIMITER = "~"
 """The character on both sides of a placeholder. It never appears in a string that is kept."""
 ORDERED_ROLES = ("node", "volume", "driver", "pool", "slice")
-"""The scheduler breaks ties by these names, so changing their order could change its decision."""
+"""The scheduler breaks ties by sorting the names that have these roles. A different order could change its decision."""
 ROLES = (
     *ORDERED_ROLES,
     *("namespace", "pod", "scheduler", "zone", "domain", "resource", "device", "attribute", "container"),
@@ -105,7 +105,7 @@ class Names:
     def _keep_driver_order(self) -> None:
         """Add prefixes so that renamed drivers still sort in the same order relative to the public drivers.
 
-        The order matters because the allocator tries drivers by name.
+        The order matters because the allocator tries drivers in alphabetical order.
         """
         if self._roles["driver"] & DOMAINS:
             prefix = "a."

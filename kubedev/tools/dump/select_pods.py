@@ -30,7 +30,7 @@ __all__ = [
 ]
 
 RECENT_GROUPS = 20
-"""How many groups to search for a pod's match. Only the newest groups are searched, which keeps grouping fast.
+"""How many groups to search for an identical pod. Only the newest groups are searched, which keeps grouping fast.
 
 That is enough, because identical pods are usually next to each other.
 """
@@ -104,7 +104,7 @@ def asked_in_manifest(dump: Dump, path: str) -> list[SelectedPod]:
 
 
 def all_waiting(dump: Dump) -> list[SelectedPod]:
-    """Return the pods that wait for a node or were rejected by one, grouping those that differ only in name."""
+    """Return the pods that are waiting for a node or were rejected by one, grouping those that differ only in name."""
     similar: dict[tuple[object, ...], list[Pod]] = {}
     for pod in dump.pods.values():
         if (not pod.node_name and pod.phase in ("", "Pending")) or was_rejected(pod.phase, pod.reason):

@@ -113,7 +113,7 @@ def awaits_scheduler(pod: Pod) -> bool:
 
 
 def warn_about_broken_checkpoints(dump: Dump) -> Iterable[str]:
-    """Yield a note for each kubelet checkpoint in the input that a kubelet couldn't load."""
+    """Check the kubelet checkpoints in the input, and yield a note for each one that a kubelet would fail to load."""
     for file in dump.node_files:
         if file.problem:
             yield f"{file.source}: {file.problem}. A kubelet that starts with this file loses its device assignments."
@@ -199,7 +199,7 @@ def explain_pod(
         return report | gated_report(view, pod, pre_enqueue_status, brief)
     if pod.deletion_timestamp is not None:
         return report | {
-            "message": f"skip schedule deleting pod: {key_of(pod)}",
+            "message": f"skip schedule deleting pod: {key_of(pod)}",  # the real scheduler's message
             "reason": "",
             "condition": None,
         }
@@ -210,7 +210,7 @@ def explain_pod(
 def gated_report(view: SchedulerView, pod: Pod, pre_enqueue_status: Status, brief: bool) -> Values:
     """Build the report for a pod that can't enter the scheduling queue.
 
-    A PreEnqueue plugin holds the pod back if it has scheduling gates or needs an object that doesn't exist yet.
+    If a pod has scheduling gates or needs an object that doesn't exist yet, a PreEnqueue plugin holds the pod back.
     """
     if not pod.scheduling_gates:
         return {
@@ -271,7 +271,8 @@ def decision_report(
 def differing_condition(pod: Pod, message: str) -> Values | None:
     """Return the reason and message of the pod's PodScheduled condition, if the real scheduler disagrees with kubedev.
 
-    `message` is kubedev's own result. Return None if the real scheduler recorded the same message, or no failure.
+    `message` is kubedev's own result. Return None if the real scheduler recorded the same message or didn't record a
+    failure.
     """
     condition = next((one for one in pod.conditions if one.type == "PodScheduled"), None)
     if condition is None or condition.status == "True" or condition.message == message:

@@ -1,8 +1,8 @@
 """Describe how the kubelet picked a container's devices, as a graph and in words.
 
 The input is the *decision*, which is the object that `devices_to_allocate` returns. It records the steps that the
-kubelet took, such as reusing an init container's devices. It also records the sets through which the kubelet narrowed
-down the node's devices, such as "Healthy" and "Available". `allocation.py` draws the diagram.
+kubelet took, such as reusing an init container's devices. It also records the device sets, such as "Healthy" and
+"Available", that the kubelet built as it narrowed down the candidates. `allocation.py` draws the diagram.
 """
 
 from collections.abc import Iterable
@@ -174,7 +174,7 @@ class AllocationStory:
         return tuple(sorted(set(nodes or ()) - {NODE_WITHOUT_TOPOLOGY}))
 
     def mark(self, device: str) -> DeviceMark:
-        """Return the style in which to draw a device before this allocation."""
+        """Return the drawing style that shows what state a device was in before this allocation."""
         sets = self.decision.sets
         if device in sets.reusable:
             return "reusable"

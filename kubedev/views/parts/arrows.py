@@ -49,7 +49,7 @@ class Arrow:
 
     @property
     def key(self) -> str:
-        """The key that identifies the arrow from one step to the next."""
+        """The arrow's key, which stays the same when the diagram is redrawn for the next step."""
         return f"way/{self.source}/{self.target}"
 
 

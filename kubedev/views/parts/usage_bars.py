@@ -35,7 +35,7 @@ class UsageBar:
 
 
 class UsageBars(Part):
-    """A stack of bars. Each bar has its own scale, so that its full capacity is as wide as that of the others.
+    """A stack of bars. Each bar has its own scale, so that all capacities are drawn at the same width.
 
     Names appear in front of the bars if there is room. An overflow starts at the capacity line and is cut off at
     the right edge.

@@ -17,7 +17,7 @@ from kubedev.wire.processes import container_program
 __all__ = ["ContainerCallbacks", "MemoryRuntime", "ProcessRuntime", "Runtime"]
 
 ContainerKey = tuple[str, str]
-"""A container's pod UID and name."""
+"""Identifies a container, as (pod UID, container name)."""
 
 
 @dataclass(frozen=True, slots=True)

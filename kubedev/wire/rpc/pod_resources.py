@@ -86,7 +86,7 @@ class PodResourcesServer:
                 os.rmdir(self._created_directory)
 
     def abandon(self) -> None:
-        """Remove the socket, and its directory if `start` created it, because the process is about to exit."""
+        """Clean up just before the process exits. Remove the socket, and any directory that `start` created for it."""
         self._server.abandon()
         if self._created_directory:
             with suppress(OSError):

@@ -50,7 +50,7 @@ def after_used_claim_change(pod: Pod, old: object, new: PersistentVolumeClaim) -
 
 
 def after_conflicting_pod_deleted(pod: Pod, old: Pod, new: None) -> Hint:
-    """Requeue the pod if a deleted pod in its namespace used one of its disks or claims (VolumeRestrictions)."""
+    """Requeue the pod if it shares a disk or claim with a deleted pod in the same namespace (VolumeRestrictions)."""
     claims = {volume.claim_name for volume in pod.volumes} - {None}
     helps = old.namespace == pod.namespace and any(
         old_volume.claim_name in claims or any(disks_conflict(volume, old_volume) for volume in pod.volumes)

@@ -82,7 +82,7 @@ def _value_count(control: Control) -> int:
 
 
 def _values_to_precompute(control: Control, start: Any) -> list[Any]:
-    """Return the values of a control to precompute, given its starting value."""
+    """Choose which of a control's values to precompute. `start` is the control's starting value."""
     if isinstance(control, Stepper):
         return sorted(control.range, key=lambda value: abs(value - start))[:MAX_VALUES]
     if isinstance(control, Slider):
@@ -108,10 +108,10 @@ def _picks(control: Control, choices: list[Any]) -> list[str]:
 def _moves(
     state: Values, states: list[Values], controls: Mapping[str, Control], choices: Mapping[str, list[Any]]
 ) -> dict[str, dict[str, int]]:
-    """Map each control and pick to the index of the state that it leads to from `state`.
+    """For each possible pick on each control, return the index of the state that the pick leads to from `state`.
 
-    If that state wasn't precomputed, the pick still changes its own control, but it resets the other controls to their
-    starting values.
+    If the resulting state wasn't precomputed, the pick still changes its own control, but it resets the other controls
+    to their starting values.
     """
     start = states[0]
     moves: dict[str, dict[str, int]] = {name: {} for name in controls}

@@ -297,8 +297,8 @@ def _draw_without_topology(
 def _device_sizes(components: Sequence[Component]) -> list[float]:
     """Return the sizes to try for the devices' squares, largest first.
 
-    The two largest sizes, 28 and 34, leave room for a name inside the square. The list starts with the smaller of
-    those that fits every device's name. If neither does, both are left out.
+    The two largest sizes, 28 and 34, leave room for a name inside the square. The list starts with 28 if every name
+    fits at that size, and otherwise with 34. If a name is too long even for 34, both sizes are left out.
     """
     needed = max(
         (text_width(component.name, 13, bold=True) for component in components if component.resource != CPU),

@@ -42,7 +42,7 @@ class Retries:
 
 
 def read_retries(history: History, pod: str) -> Retries:
-    """Collect a pod's time in the scheduling queue from a cluster's history.
+    """Search a cluster's history for what happened to one pod in the scheduling queue.
 
     `pod` is the pod's `namespace/name`. Raises ValueError if the pod was never in the queue.
     """
@@ -173,7 +173,7 @@ def _draw_span(
 
 
 def _graph(retries: Retries) -> "nx.DiGraph[str]":
-    """Link each event that requeued the pod to the attempt that it led to."""
+    """Return a graph that links each scheduling attempt to its cause, such as an event that requeued the pod."""
     import networkx as nx
 
     graph: nx.DiGraph[str] = nx.DiGraph()
