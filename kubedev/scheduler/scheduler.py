@@ -15,6 +15,8 @@ log (`without_moves`), so the log shows only what that step did.
 
 As soon as a node is chosen, the scheduler *assumes* the pod, which means that its cache treats the pod as bound.
 
+Messages such as "skip schedule deleting pod" are Kubernetes' own.
+
 Go source: `pkg/scheduler/scheduler.go`, `schedule_one.go` and `eventhandlers.go`.
 """
 
@@ -214,7 +216,7 @@ def check_volumes(state: SchedulerState, now: float) -> StateAndEffects:
     state = replace(state, bindings=tuple(other.seen_in(storage) for other in state.bindings))
     for binding in state.bindings:
         if binding.deadline is None:
-            # The pod was deleted while it waited for a Permit plugin.
+            # If the pod is no longer assumed, it was deleted while it waited for a Permit plugin.
             if not state.cache.is_assumed(binding.pod):
                 state = release_volumes(state, binding.pod)
             continue

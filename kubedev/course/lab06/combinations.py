@@ -1,7 +1,8 @@
 """A guided tour that merges the topology hints of `trainer`, the pod that is rejected in lab 06.
 
-A *hint* names a set of NUMA nodes (its *mask*) that could satisfy the pod's request for one resource. It is *preferred*
-if no smaller set could do so, even on an empty machine. To *merge* hints, the kubelet intersects their masks.
+A *hint* names a set of NUMA nodes (its *mask*) that could satisfy the pod's request for one resource. A hint is
+*preferred* if no smaller set could satisfy the request, even on an empty machine. To *merge* hints, the kubelet
+intersects their masks.
 
 Each step of the tour merges one combination, which is one CPU hint paired with one GPU hint.
 """

@@ -29,6 +29,7 @@ from kubedev.kubectl.printers.formats import to_yaml
 
 __all__ = ["Update", "plan_update"]
 
+# This is the API server's own message.
 POD_IS_IMMUTABLE = (
     "spec: Forbidden: pod updates may not change fields other than `spec.containers[*].image`,"
     "`spec.initContainers[*].image`,`spec.activeDeadlineSeconds`,`spec.tolerations` (only additions to existing "
@@ -67,8 +68,8 @@ Where the API server would print the field's value as a Go struct, our message h
 class Update:
     """The plan for updating one object.
 
-    `events` are the simulator events (see `cluster.events`) that make the change. `stale_pods` are a workload's pods
-    that must be deleted, because its template changed or it was scaled down.
+    `events` are the simulator events (see `cluster.events`) that make the change. `stale_pods` are the pods that
+    must be deleted because their workload has a new template or was scaled down.
     """
 
     changed: bool = False

@@ -31,7 +31,7 @@ R = TypeVar("R")
 def lift_to_kubelet_state(
     state: KubeletState, conversation: Conversation[DeviceManagerState, R]
 ) -> Conversation[KubeletState, R]:
-    """Wrap a device manager conversation so that it yields and receives the whole kubelet's state."""
+    """Wrap a device manager conversation so that it yields and receives the kubelet's entire state."""
     try:
         devices, call = next(conversation)
         while True:

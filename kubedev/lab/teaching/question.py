@@ -79,8 +79,8 @@ class Question:
 class AskedQuestion:
     """A question that is displayed in a notebook. It saves the student's answers in the progress file under `key`.
 
-    It remembers the answer when it is displayed again. That matters because clicking a choice selects the cell, so the
-    student's next Shift+Enter runs the cell a second time.
+    If the question is displayed again, it still shows the student's answer. That matters because clicking a choice
+    selects the cell, so the student's next Shift+Enter runs the cell a second time.
     """
 
     def __init__(self, key: str, question: Question) -> None:

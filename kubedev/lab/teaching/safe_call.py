@@ -33,7 +33,7 @@ class EndlessLoopError(BaseException):
 
 @dataclass(frozen=True)
 class CallOutcome:
-    """The outcome of one call of the student's function.
+    """The outcome of one call to the student's function.
 
     `arguments` holds the arguments as they were after the call, so it shows whether the function changed them. If the
     call failed, `line` quotes the line of code that raised the error.
@@ -106,7 +106,7 @@ def call_safely(function: Callable[..., Any], arguments: Sequence[Any]) -> CallO
 
 
 def _failing_line(function: Callable[..., Any], error: BaseException) -> str:
-    """Return the last line of the function's own cell or file that ran before the error."""
+    """Return the last line that ran before the error. Only lines in the function's own cell or file count."""
     filename = getattr(getattr(function, "__code__", None), "co_filename", "")
     line_numbers = [
         n for frame, n in traceback.walk_tb(error.__traceback__) if frame.f_code.co_filename == filename

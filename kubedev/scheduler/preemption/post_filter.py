@@ -20,7 +20,7 @@ __all__ = ["FailedCycle", "PostFilterResult", "run_post_filters"]
 
 @dataclass(frozen=True, slots=True)
 class FailedCycle:
-    """The input to a PostFilter plugin, which describes a cycle in which no node fit."""
+    """A cycle in which the pod didn't fit on any node. This is the input to a PostFilter plugin."""
 
     framework: Framework
     pod: Pod

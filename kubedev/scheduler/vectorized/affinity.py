@@ -44,14 +44,14 @@ __all__ = ["FilterState", "ScoreState", "filter_nodes", "pre_filter", "pre_score
 Domain = tuple[str, str]
 """A label's key and value."""
 Points = Mapping[str, Ints]
-"""For each label key, an array with one number per domain. The numbers are scores or counts of matching terms."""
+"""For each label key, an array with one number per domain. Each number is a score or a count of matching terms."""
 
 
 class FilterState(Lazy[object]):
     """The data for the vectorized filter. `resolve` computes the original plugin's state, which only some callers need.
 
     `terms` has the incoming pod's terms. The existing pods can have anti-affinity terms too. For each domain,
-    `existing` counts how many of those match the incoming pod.
+    `existing` counts how many of their terms match the incoming pod.
     """
 
     __slots__ = ("existing", "terms")

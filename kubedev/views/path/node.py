@@ -3,9 +3,9 @@
 This is part of the path diagram (see `path.py`), which follows a pod from the API server to its device. Each component
 is drawn as a card, which is a box with a title.
 
-The diagram advances in steps, and each step shows one message between two components. The functions here receive it as
-`message`. A message that a component sends to itself is called a *decision*, and it appears inside that component's
-card instead of on an arrow.
+The diagram advances in steps, and each step shows one message between two components. In this module, the `message`
+parameter holds the current step's message. A message that a component sends to itself is called a *decision*, and it
+appears inside that component's card instead of on an arrow.
 """
 
 from collections.abc import Iterable
@@ -109,7 +109,7 @@ def _title_row(state: PathState, node: NodeView, title: Label) -> Part:
 
 
 def _other_nodes(state: PathState, node: NodeView) -> Part:
-    """Return the names of the other nodes, or a button that switches to the other node if there is only one."""
+    """Return the other nodes' names. If there is only one and the diagram has controls, return a button to show it."""
     names = [other.name for other in state.nodes if other is not node]
     if state.controls is None or len(names) != 1:
         return Label(ui_text("path.others", names=", ".join(names)) if names else "", "muted", anchor="end")
@@ -120,20 +120,20 @@ def _other_nodes(state: PathState, node: NodeView) -> Part:
 def _message_subject(message: MessageView | None, kind: str) -> str:
     """Identify the plugin or container that sends or receives a message. Return "" if there is none.
 
-    If `kind` is "plugin", return the plugin's resource name. If it is "container", return the name of its pod.
+    If `kind` is "plugin", return the plugin's resource name. If it is "container", return the pod's name.
     """
     return message.about if message is not None and kind in (message.source, message.target) else ""
 
 
 def _shown_plugins(node: NodeView, message: MessageView | None) -> list[PluginView]:
-    """Return the plugins to draw. These are the first few, but always include the one involved in the message."""
+    """Return the first few plugins to draw. A plugin that is involved in the message is always included."""
     involved_resource = _message_subject(message, "plugin")
     ranked = sorted(node.plugins, key=lambda plugin: plugin.resource != involved_resource)[:_MAX_BOXES]
     return [plugin for plugin in node.plugins if plugin in ranked]
 
 
 def _shown_containers(node: NodeView, message: MessageView | None) -> list[ContainerView]:
-    """Return the containers to draw. These are the newest few, but always include the one involved in the message."""
+    """Return the newest few containers to draw. A container that is involved in the message is always included."""
     # If some containers are hidden, the note that counts them takes the place of one box.
     max_shown = _MAX_BOXES - (len(node.containers) > _MAX_BOXES)
     newest = node.containers[::-1]
@@ -182,7 +182,7 @@ def _plugin_card(
     highlighted: bool,
     decision: MessageView | None,
 ) -> Card:
-    """Return a plugin's card. Its title is the resource, unless it is the only plugin on the node."""
+    """Return a plugin's card. If the node has several plugins, the card's title is the resource name."""
     process_text = _describe_process(plugin)
     kill = make_action("kill_plugin", resource=plugin.resource, node=node)
     state = _status_line(process_text if plugin.alive else ui_text("path.plugin.dead"), decision)
@@ -264,8 +264,8 @@ def _container_cards(node: NodeView, message: MessageView | None) -> list[Part]:
 def _short_labels(container: ContainerView, node: NodeView) -> tuple[str, ...]:
     """Return the labels for a container's compact card.
 
-    Normally, these are the container's name and its pod's name. If they are too long for any container on the node,
-    return a single label that tells this container apart from the others.
+    Normally, these are the container's name and its pod's name. If even one container on the node has names that
+    don't fit, return a single label that tells this container apart from the others.
     """
     if all(
         text_width(candidate.name, bold=True) + text_width(candidate.pod) <= _NAMES_WIDTH
