@@ -359,4 +359,4 @@ STORED_TYPES: dict[str, str] = {
     "Code": "scheduler.status:Code",
     "Status": "scheduler.status:Status",
 }
-"""Maps the name that files use for a class to its location, as `module:Class`. The module is relative to `kubedev`."""
+"""Maps each class's stored name to its location, as `module:Class`. The module is relative to `kubedev`."""

@@ -65,7 +65,7 @@ IdLists = Mapping[Any, tuple[str, ...] | None]
 
 @dataclass(frozen=True, slots=True)
 class PodDevicesEntry:
-    """One container's devices of one resource, as stored in the file.
+    """The devices that a container holds for one resource, as stored in the file.
 
     `device_ids` is keyed by NUMA node, and `alloc_resp` is the plugin's Allocate response, encoded as protobuf. In both
     fields, None stands for JSON's `null`, which has a different checksum than an empty value.

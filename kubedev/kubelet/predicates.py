@@ -1,5 +1,7 @@
 """The scheduler's checks (predicates), which the kubelet repeats during admission using its own list of pods.
 
+The rejection messages are Kubernetes' own.
+
 Source: `pkg/kubelet/lifecycle/predicate.go: Admit, generalFilter`, `pkg/scheduler/eventhandlers.go:
 AdmissionCheck`.
 """

@@ -38,8 +38,8 @@ Post = Callable[[e.Event], None]
 class Backend(Protocol):
     """A factory for transports, plugins and containers. They are either all real or all in memory.
 
-    `can_adopt` is true if the backend can adopt the plugins and containers of a saved cluster state, which means
-    recreating them without a restart. Only the in-memory backend can do that.
+    `can_adopt` is true if the backend can adopt the plugins and containers of a saved cluster state. To adopt them is
+    to recreate them without a restart. Only the in-memory backend can do that.
     """
 
     can_adopt: bool
@@ -51,7 +51,7 @@ class Backend(Protocol):
         """Create a container runtime."""
 
     def create_plugin(self, transport: Transport, plugin: Plugin, on_event: OnPluginEvent) -> PluginHandle:
-        """Create a plugin that will serve and register in the directory of `transport` once it is started."""
+        """Create a plugin. Once started, it will serve and register in the directory of `transport`."""
 
     def create_server(
         self, transport: Transport, name: str, state: Callable[[], Plugin], methods: Collection[str]
@@ -87,7 +87,7 @@ def _endpoint_of(plugin: PluginState) -> str:
 
 
 class Node:
-    """One node's device plugins, and the servers and connections that its kubelet uses to talk to them."""
+    """One node's device plugins, plus the servers and connections that the node's kubelet uses to talk to them."""
 
     def __init__(self, name: str, backend: Backend, post: Post, register_ids: Iterator[int]) -> None:
         self._backend, self._post = backend, post
@@ -183,7 +183,10 @@ class Node:
         self._backend.adopt(self._create_plugin(plugin))
 
     def expect_reply(self, register_id: int, plugin: PluginState) -> None:
-        """Route the response to a pending Register call to the plugin that sent it, after `adopt` has recreated it."""
+        """Make sure that a plugin receives the response to its pending Register call.
+
+        Call this after `adopt` has recreated the plugin.
+        """
         self.kubelet_io.expect_reply(register_id, self._backend.reply_callback(self.plugins[plugin.name]))
 
     def close(self) -> None:

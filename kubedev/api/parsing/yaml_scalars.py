@@ -100,7 +100,7 @@ def resolve_scalar(text: str) -> Scalar:
 
 
 def parse_integer(cleaned: str) -> int | None:
-    """Parse an integer in base 2, 8, 10, or 16. Return None if it isn't one, or needs more than 64 bits."""
+    """Parse an integer in base 2, 8, 10, or 16. Return None if the text isn't an integer that fits in 64 bits."""
     match = NUMBER.fullmatch(cleaned)
     if match is None or len(cleaned) > 70:
         return None

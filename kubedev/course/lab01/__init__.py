@@ -1,7 +1,7 @@
-"""Lab 01: how Kubernetes gets from the numbers in a manifest to a pod's effective request and QoS class.
+"""Lab 01: how Kubernetes turns the numbers in a manifest into a pod's effective request and QoS class.
 
-The *effective request* is the amount that the scheduler reserves for the whole pod. It is the most that the pod's
-containers request at any one time, plus the pod's overhead.
+The *effective request* is the amount that the scheduler reserves for the whole pod. It is the largest total that the
+pod's containers request at any one time, plus the pod's overhead.
 """
 
 import json

@@ -1,7 +1,7 @@
 """The exercises of lab 11: choose preemption victims, and fix a high-priority pod that preempts nothing.
 
-The victims are the pods that the scheduler evicts to make room for a new pod. To choose them, it pretends to remove all
-lower-priority pods from a node. Then it adds back each one that still fits, starting with the highest priority.
+The victims are the pods that the scheduler evicts to make room for a new pod. To choose them, the scheduler pretends to
+remove all lower-priority pods from a node. Then it adds back each pod that still fits, highest priority first.
 """
 
 from collections.abc import Callable, Mapping, Sequence

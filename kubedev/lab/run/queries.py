@@ -18,7 +18,7 @@ __all__ = ["Queries"]
 
 
 class Queries(Branches):
-    """Look up objects, devices, logs and processes. If the cluster was rewound, these use the earlier state."""
+    """Look up objects, devices, logs and processes. If the cluster was rewound, the lookups use the earlier state."""
 
     def node(self, name: str = "") -> Node:
         """Return a Node from the API server.
@@ -107,8 +107,8 @@ class Queries(Branches):
     def pids(self) -> dict[str, int]:
         """Return the process ID of each plugin and container, by name.
 
-        If several processes have the same name, the last one keeps it. The others are listed as `NODE/NAME` for a
-        plugin, or `NAMESPACE/POD/NAME` for a container.
+        If several processes have the same name, the last process is listed under that name. The others are listed as
+        `NODE/NAME` for a plugin, or `NAMESPACE/POD/NAME` for a container.
 
         Raises:
             NeedsGrpcError: If the cluster runs in memory, where there are no processes.

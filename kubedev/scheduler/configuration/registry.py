@@ -74,8 +74,8 @@ class PlaceholderPlugin:
 def make_node_resources_fit(args: Args) -> Plugin:
     """Create NodeResourcesFit.
 
-    As in Go, this plugin's arguments are validated when it is created, instead of with the rest of the configuration.
-    So an error names a field by its path within the arguments, without the `profiles[...]` prefix.
+    As in Go, the arguments are validated when the plugin is created, instead of with the rest of the configuration.
+    Error messages therefore give a field's path within the arguments, without the `profiles[...]` prefix.
     """
     if problems := validate_args("NodeResourcesFit", args, ""):
         raise ValueError(problems[0] if len(problems) == 1 else f"[{', '.join(problems)}]")

@@ -20,7 +20,7 @@ class Place(Enum):
     BACKOFF = "backoffQ"
     """The pod is retried when its backoff expires. The default backoffs are 1, 2, 4, 8 and then 10 seconds."""
     UNSCHEDULABLE = "unschedulable"
-    """Plugins rejected the pod. It waits until an event might help it, or until five minutes have passed."""
+    """Plugins rejected the pod. It waits for an event that might help it, or until five minutes have passed."""
     GATED = "gated"
     """A scheduling gate or another PreEnqueue plugin is blocking the pod."""
     IN_FLIGHT = "in flight"

@@ -1,6 +1,6 @@
-"""Read files that were copied from a node and that say which containers hold its devices.
+"""Read *node files*, which are copied from a node and say which containers hold the node's devices.
 
-Such a node file is a kubelet_internal_checkpoint, a response from the kubelet's PodResources API, or the output of
+A node file is a kubelet_internal_checkpoint, a response from the kubelet's PodResources API, or the output of
 `kubedev devices --json`.
 """
 
@@ -18,9 +18,9 @@ MAX_FILE_BYTES = 8 << 20
 
 @dataclass(frozen=True, slots=True)
 class DeviceAssignment:
-    """The devices of one resource that a container holds.
+    """The devices that a container holds for one resource.
 
-    `pod` is the pod's UID if the file is a checkpoint, and its `namespace/name` otherwise.
+    `pod` is the pod's UID if the file is a checkpoint. Otherwise, it is the pod's `namespace/name`.
     """
 
     pod: str

@@ -37,7 +37,7 @@ _FAN_BLADES = "M0 0Q9 0 8.4 8.6M0 0Q4.5 7.8 -3.3 11.5M0 0Q-4.5 7.8 -11.6 2.9"
 
 
 def _soft(color: Color) -> Color:
-    """Return the pale variant of a color, or the card's background if there is none."""
+    """Return the pale variant of a color, or the card's background if the color has no pale variant."""
     return f"{color}-soft" if f"{color}-soft" in COLORS else "card"
 
 
@@ -49,7 +49,7 @@ class Canvas(Surface):
     """
 
     def icon(self, x: float, y: float, name: Icon, *, color: Color = "ink", scale: float = 1) -> Box:
-        """Draw an icon around (x, y)."""
+        """Draw an icon centered on (x, y)."""
         if name not in ICONS:
             raise ValueError(f"unknown icon {name!r} (choose from {', '.join(ICONS)})")
         outline, solid = ICONS[name]
@@ -67,7 +67,7 @@ class Canvas(Surface):
     def panel(
         self, x: float, y: float, width: float, height: float, label: str = "", *, icon: Icon | None = None
     ) -> Box:
-        """Draw a gray area that groups things, such as a node. The label takes up its top 44 px."""
+        """Draw a gray area, such as a node, that groups other things. The label takes up the area's top 44 px."""
         box = self.rect(x, y, width, height, fill="panel", radius=RADIUS_PANEL)
         indent = 46 if icon else 18
         if icon:
@@ -279,7 +279,7 @@ class Canvas(Surface):
         *,
         control: str | None = None,
     ) -> Box:
-        """Draw a graphics card of 84 x 47 px around (x, y), with a note below it. See `device` for the arguments."""
+        """Draw an 84 x 47 px graphics card centered on (x, y), with a note below. See `device` for the arguments."""
         box, is_allocated = Box.around(x, y, 84, 47), mark in ("taken", "unhealthy-taken")
         outline = "accent" if is_allocated else "edge"
         with self.clickable(control, label, label) if control else nullcontext():

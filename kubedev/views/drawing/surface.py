@@ -107,7 +107,7 @@ class Surface:
         stroke_width: float = 1.4,
         dashed: bool = False,
     ) -> Box:
-        """Draw a circle around (x, y)."""
+        """Draw a circle centered on (x, y)."""
         shape = element("circle", cx=x, cy=y, r=radius, **_style(fill, stroke, stroke_width, dashed))
         return self._add(shape, Box.around(x, y, 2 * radius, 2 * radius))
 
@@ -125,7 +125,7 @@ class Surface:
     ) -> None:
         """Draw any SVG path, optionally moved to `at` and scaled.
 
-        If the surface has no fixed height, it doesn't grow to fit the path.
+        Even a surface with no fixed height doesn't grow to fit the path.
         """
         transform = (
             f"translate({_points(at or (0, 0))}) scale({_number(scale)})" if at or scale != 1 else None
@@ -264,7 +264,7 @@ class Surface:
             yield
 
     def layout_problems(self) -> list[str]:
-        """List the text that lies outside the canvas or overlaps other text."""
+        """List each piece of text that lies outside the canvas or overlaps other text."""
         page = Box(0, 0, self.width, self.height).inset(-2)
         return [f"{text!r} is outside the canvas" for text, box in self.texts if not page.contains(box)] + [
             f"{first!r} overlaps {second!r}"
