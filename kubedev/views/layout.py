@@ -6,8 +6,9 @@ tree, it also builds the alt text, and tables that show the diagram's data as te
 
     build_picture(title, caption, Column(Grid(Card("web", Label("...")), Card("db", Label("..."))), Legend(...)))
 
-This module has the containers. `part.py` has the base class `Part` and small parts such as text, and the `parts`
-package has arrows and the parts that display data. All sizes are in pixels.
+This module defines the parts that hold other parts, such as `Row`, `Grid` and `Card`. `part.py` has the base class
+`Part` and small parts such as text. The `parts` package has arrows and the parts that display data. All sizes are in
+pixels.
 """
 
 from collections.abc import Iterator, Sequence
@@ -304,7 +305,7 @@ class Field(Wrapper):
 
 
 class Card(CachedPart):
-    """A container with a title.
+    """A part that has a title and holds other parts.
 
     Args:
         look: The style. "panel" draws a plain background, and any `picture.Look` draws a box with a border.

@@ -2,7 +2,7 @@
 
 The error messages are the API server's. Device selectors are written in CEL (Common Expression Language), and the
 API server rejects those that are too expensive to evaluate. Our cost estimate is a lower bound, so we may accept a
-selector that it would reject.
+selector that the API server would reject.
 
 Go source: `pkg/apis/resource/validation/validation.go`, `pkg/apis/resource/v1/defaults.go`, and for pods
 `pkg/apis/core/validation/validation.go: validatePodResourceClaims, validateResourceClaimNames`.
@@ -90,7 +90,7 @@ def default_request(request: DeviceRequest, gates: Collection[str] = ()) -> Devi
 
 
 def validate_device_object(obj: DeviceObject, gates: Collection[str] = ()) -> Problems:
-    """Yield the reasons why the API server would reject an object of resource.k8s.io."""
+    """Yield the reasons why the API server would reject an object in the resource.k8s.io API group."""
     if not obj.name:
         yield required("metadata.name", "name or generateName is required")
     else:

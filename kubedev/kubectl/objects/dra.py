@@ -19,7 +19,7 @@ __all__ = ["dra_object_body"]
 
 
 def dra_object_body(obj: DeviceObject, gates: Collection[str]) -> Json:
-    """Return a DRA object's `spec` and `status`. Fields that kubedev doesn't simulate are copied from its manifest."""
+    """Return a DRA object's `spec` and `status`. Fields that kubedev doesn't simulate are copied from the manifest."""
     v1beta1 = resource_api_versions(gates)[0] == "v1beta1"
     match obj:
         case DeviceClass():

@@ -1,4 +1,7 @@
-"""`kubectl delete`."""
+"""`kubectl delete`.
+
+Many of the errors and warnings are copied from Kubernetes, so check the original before you reword one.
+"""
 
 from collections.abc import Iterator, Sequence
 

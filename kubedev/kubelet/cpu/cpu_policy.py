@@ -1,5 +1,7 @@
 """Creation and validation of the CPU Manager's policy, which is either `none` or `static`.
 
+The error messages are copied from the kubelet, including their typos, so don't reword them.
+
 Source: `pkg/kubelet/cm/cpumanager/{cpu_manager,policy_static,policy_none,policy_options}.go`.
 """
 

@@ -3,7 +3,7 @@
 Every ten seconds, it compares the node's statistics with the eviction thresholds, updates the node conditions,
 and evicts at most one pod to relieve the pressure. A *signal* is one statistic, such as memory.available, and a
 threshold is *met* when its signal falls below it. *Critical* pods, such as those with a system priority, are never
-evicted. The disk signals are about three file systems, which may be the same one: nodefs holds the kubelet's files,
+evicted. The disk signals cover three file systems, which aren't always separate: nodefs holds the kubelet's files,
 imagefs holds images, and containerfs holds the containers' writable layers.
 
 `synchronize` runs one check, and returns the new state along with every decision it made. All times are in seconds on
@@ -44,7 +44,7 @@ IMMEDIATE_GRACE_PERIOD = 1  # the grace period for an immediate eviction, in sec
 CONTAINERS, IMAGES = "containers", "images"
 
 Reclaim = Callable[[tuple[str, ...]], Summary | None]
-"""A function that runs the named garbage collectors and returns fresh statistics, or None if there are none."""
+"""A function that runs the named garbage collectors and returns fresh statistics, or None if they're unavailable."""
 
 
 class Outcome(StrEnum):
@@ -71,8 +71,8 @@ class EvictionConfig:
 
     - `transition_period` is evictionPressureTransitionPeriod, in seconds.
     - `max_pod_grace_period` is evictionMaxPodGracePeriod, in seconds.
-    - `image_fs` means that images and containers are on a separate file system. If `split_fs` is also set, only
-      the images are.
+    - `image_fs` means that images and containers share a file system that is separate from nodefs. If `split_fs` is
+      also set, that file system holds only the images.
     - `image_fs_error` is set if the layout couldn't be determined.
     """
 
@@ -189,7 +189,7 @@ def _update_thresholds(
     summary: Summary,
     now: float,
 ) -> EvictionRound:
-    """Find the thresholds that are met, track for how long, and update the node conditions."""
+    """Find the thresholds that are met, track how long each has been met, and update the node conditions."""
     observations = observe(summary)
     crossed = t.thresholds_met(thresholds, observations)
     crossed = t.merge_thresholds(crossed, t.thresholds_met(state.met, observations, enforce_min_reclaim=True))
@@ -223,7 +223,7 @@ def _relieve_pressure(
     pods: Sequence[Pod],
     reclaim: Reclaim,
 ) -> EvictionRound:
-    """Try garbage collection first. If that isn't enough, evict the first ranked pod that isn't critical."""
+    """Try garbage collection first. If that isn't enough, evict the first noncritical pod in the ranking."""
     signal, resource = threshold.signal, t.SIGNALS[threshold.signal].resource
     attempt = EvictionEvent("node", "EvictionThresholdMet", f"Attempting to reclaim {resource}")
     collectors = reclaim_collectors(signal, config.image_fs, config.split_fs)
@@ -283,7 +283,8 @@ def admit_under_pressure(conditions: Sequence[str], pod: Pod) -> str:
     """Return the reason why a node with these conditions rejects the pod, or "" if it admits the pod.
 
     Critical pods are always admitted. If MemoryPressure is the only condition, the node rejects only BestEffort
-    pods that don't tolerate its taint. Under any other condition, it rejects every pod that isn't critical.
+    pods that don't tolerate the memory-pressure taint. Under any other condition, the node rejects every pod that isn't
+    critical.
 
     Go: `managerImpl.Admit`.
     """

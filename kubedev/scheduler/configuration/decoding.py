@@ -144,7 +144,7 @@ def decode_plugin_args(name: str, args: Any) -> tuple[list[str], Values]:
 
 
 def read_struct(values: Mapping[str, Any], type_name: str, path: str, strict_errors: list[str]) -> Values:
-    """Decode an object's known fields, and append an error to `strict_errors` for each other field.
+    """Decode an object's known fields, and append an error to `strict_errors` for each unknown field.
 
     A field that is null is treated as missing.
     """

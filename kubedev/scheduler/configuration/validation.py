@@ -146,7 +146,7 @@ def validate_common_queue_sort(profiles: Sequence[Values]) -> Iterator[Any]:
 
 
 def args_of(profile: Values, name: str) -> Any:
-    """Return the arguments in the plugin's last `pluginConfig` entry, or None if it has none."""
+    """Return the arguments in the plugin's last `pluginConfig` entry, or None if there is no such entry."""
     found = [config["args"] for config in profile.get("pluginConfig", ()) if config["name"] == name]
     return found[-1] if found else None
 

@@ -24,7 +24,7 @@ MESSAGE_PIECE = re.compile(
 - a taint, such as `{gpu: true}`
 - a quoted name
 - a resource amount, such as `requested: 4`
-- a word, with an optional prefix that is usually followed by a name, such as `Insufficient` in `Insufficient cpu`
+- a word with an optional prefix. The word after a prefix is usually a name, like `cpu` in `Insufficient cpu`.
 - any other character, except for spaces and harmless punctuation
 """
 COUNT = re.compile(r"[0-9]{1,4}(/[0-9]{1,5})?")

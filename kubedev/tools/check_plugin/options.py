@@ -65,7 +65,7 @@ def parse_options(arguments: Sequence[str]) -> argparse.Namespace:
 
 
 def limits_from(options: argparse.Namespace) -> Limits:
-    """Return the timeouts and the settings of the memory check, based on --timeout and --allocations."""
+    """Return the timeouts and the settings of the memory leak check, based on --timeout and --allocations."""
     limits = DEFAULT_LIMITS if options.timeout is None else DEFAULT_LIMITS.with_timeout(options.timeout)
     if options.allocations is None:
         return limits

@@ -126,8 +126,8 @@ def cluster_from(*dumps: str | os.PathLike[str], kubernetes_version: str | None 
     Args:
         *dumps: The paths of JSON or YAML files, or of folders that contain them. `kubedev why --help` shows the
             kubectl command that creates a dump. All the files are merged into one cluster.
-        kubernetes_version: The version whose scheduling rules to use, such as "1.34". By default, kubedev detects
-            it from the dump.
+        kubernetes_version: Use the scheduling rules of this version, such as "1.34". By default, kubedev detects
+            the version from the dump.
 
     Returns:
         A `DumpedCluster`, which has `why`, `place`, and `decide` methods and lists its `nodes` and `pods`.

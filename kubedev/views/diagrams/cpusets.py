@@ -117,7 +117,10 @@ def _kind(row: ContainerCPUs) -> str:
 def _columns(
     cores: Mapping[int, Sequence[Sequence[int]]], x: float, width: float
 ) -> tuple[dict[int, float], float]:
-    """Return the left edge of each CPU's column and the columns' width, leaving gaps between cores and nodes."""
+    """Return the left edge of each CPU's column and the columns' width.
+
+    There are gaps between cores, and wider gaps between NUMA nodes.
+    """
     offsets: dict[int, float] = {}
     end = 0.0
     for node_cores in cores.values():

@@ -71,9 +71,9 @@ def _read(name: str) -> str:
 
 
 def loader_script(*names: str) -> str:
-    """Return a script that loads the named scripts from the ones that all widgets share.
+    """Return JavaScript that loads some of the scripts that all widgets share. `names` says which scripts.
 
-    Assign it to a widget's `_esm`, which is the attribute where anywidget looks for the widget's JavaScript.
+    Assign the result to a widget's `_esm`, which is the attribute where anywidget looks for the widget's JavaScript.
     """
     return f"const NAMES = {json.dumps([*names, 'restored.js'])};\n{_read('page.js')}"
 
@@ -92,7 +92,8 @@ class SharedAssetsWidget(anywidget.AnyWidget):
 
     @traitlets.default("shared")
     def _default_shared(self) -> _SharedAssets:
-        # Closing all widgets also closes the shared one's connection to the browser (`comm`), so create a new one.
+        # Closing all widgets also closes the shared widget's connection to the browser (`comm`). If that has happened,
+        # create a new shared widget.
         if SharedAssetsWidget._shared_assets is None or SharedAssetsWidget._shared_assets.comm is None:
             style = page_sheet() + _read("stage.css") + _read("question.css")
             scripts = {name: _read(name) for name in _SCRIPTS}

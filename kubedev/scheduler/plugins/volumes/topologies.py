@@ -1,4 +1,4 @@
-"""Determine which nodes can use a volume, from its zone and region labels, node affinity or StorageClass.
+"""Determine which nodes can use a volume, based on the volume's zone and region labels, node affinity or StorageClass.
 
 Go source: `k8s.io/cloud-provider/volume/helpers/zones.go`, `k8s.io/component-helpers/storage/volume/helpers.go`
 and `k8s.io/kubernetes/pkg/apis/core/v1/helper/helpers.go`.
@@ -30,7 +30,7 @@ REGION_BETA = "failure-domain.beta.kubernetes.io/region"
 TOPOLOGY_LABELS = (ZONE_BETA, REGION_BETA, ZONE, REGION)
 BETA_TO_GA = {ZONE_BETA: ZONE, REGION_BETA: REGION}
 ZONE_DELIMITER = "__"
-"""Separates the zones in the label of a volume that spans several, as in `us-east1-a__us-east1-b`."""
+"""If a volume spans several zones, this separates them in its label, as in `us-east1-a__us-east1-b`."""
 
 
 class VolumeTopology(NamedTuple):
