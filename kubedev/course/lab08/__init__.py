@@ -179,8 +179,8 @@ def finished_init_container() -> Question:
         ],
         answer=running,
         explanation=(
-            "**`download` exited long ago, so it doesn't count as running.** The kubelet goes on to check its GPU, "
-            "finds no healthy devices, and rejects the whole pod. It then stops `server`, which was working fine. "
+            "**`download` exited long ago, so it doesn't count as running.** The kubelet goes on to check `download`'s "
+            "GPU, finds no healthy devices, and rejects the whole pod. It then stops `server`, which was working fine. "
             "This is a known bug in Kubernetes 1.32."
         ),
     )

@@ -132,7 +132,7 @@ def _check_deletable(client: Client, obj: Object, to_delete: Sequence[Object]) -
         kind = reference_to(obj).kind.lower()
         raise KubectlError(
             f'error: {kind} "{obj.name}" is in use by {users[0].kind.lower()}/{users[0].name}',
-            "A real cluster would keep it in the Terminating state until it is no longer used. "
+            f"A real cluster would keep the {kind} in the Terminating state until it is no longer used. "
             f"Delete {users[0].kind.lower()}/{users[0].name} first.",
         )
 
@@ -159,7 +159,7 @@ def _warnings(after: Client, deleted: Sequence[Pod]) -> Iterator[str]:
         if pod.uid in after.state.store.pods:
             yield (
                 f"pod/{pod.name} is still Terminating, because the kubelet on {pod.node_name} hasn't "
-                "confirmed that it stopped. Real kubectl would keep waiting here."
+                "confirmed that the pod has stopped. Real kubectl would keep waiting here."
             )
         for owner in pod.owner_references:
             resource = BY_KIND.get(owner.kind)

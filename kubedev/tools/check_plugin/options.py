@@ -19,8 +19,8 @@ _CHECK_IDS = [check.key for check in CHECKS]
 
 _DESCRIPTION = """\
 Test a device plugin, written in any language, without a cluster. This command
-acts as the kubelet. It starts your plugin, allocates its devices, restarts the
-kubelet, and sends SIGTERM."""
+acts as the kubelet. It starts your plugin, allocates its devices, simulates a
+kubelet restart, and finally sends the plugin SIGTERM."""
 
 _EPILOG = f"""\
 placeholders in COMMAND:
@@ -54,7 +54,7 @@ def parse_options(arguments: Sequence[str]) -> argparse.Namespace:
             "--resource is required. Pass the name that the plugin registers, such as example.com/gpu"
         )
     if options.isolate and options.running:
-        parser.error("--isolate can't be used with --running, because it has to start the plugin")
+        parser.error("--isolate can't be used with --running, because --isolate has to start the plugin")
     if options.registry is not None and not options.running:
         parser.error(
             "--registry only works with --running. With -- COMMAND, put {registry} in the command or use --isolate"
@@ -105,7 +105,7 @@ def _parser() -> Parser:
         "--health-command",
         metavar="COMMAND",
         type=_parse_shell_command,
-        help="a shell command that makes a device fail; $DEVICE_ID is the ID of a healthy one",
+        help="a shell command that makes a device fail; $DEVICE_ID is set to the device that it should break",
     )
     add(
         "--recover-command",
@@ -123,7 +123,8 @@ def _parser() -> Parser:
         "--allocations",
         metavar="N",
         type=_parse_allocations,
-        help=f"how many Allocate calls the memory check makes, or 0 to skip it (default: {DEFAULT_LIMITS.allocations})",
+        help="how many Allocate calls to make when checking the plugin for memory leaks, or 0 to skip that check "
+        f"(default: {DEFAULT_LIMITS.allocations})",
     )
     add("--json", action="store_true", help="print a JSON report instead of the table")
     add("--junit", metavar="FILE", help="also write a JUnit XML report")

@@ -198,7 +198,7 @@ def _describe(kubelet: KubeletState, rows: Sequence[ContainerCPUs], pod_uid: str
     if kubelet.cpus.policy is None:
         return (
             "Every container may run on every CPU",
-            "Linux decides from moment to moment which one runs where.",
+            "Linux decides from moment to moment which container runs where.",
         )
     shared = kubelet.reconciled_cpus().default
     pool = f"The shared pool is {format_cpus(shared) or 'empty'}."

@@ -49,7 +49,7 @@ def propose_label_changes(
         yield ProposedChange(
             cost=25,
             kind="selector",
-            description=f"Remove `{key}: {value}` from the pod's nodeSelector, if it can run on other nodes",
+            description=f"Remove `{key}: {value}` from the pod's nodeSelector, if the pod can run on other nodes",
             instructions=(
                 "Edit the manifest and recreate the pod, because an existing pod's nodeSelector can't be changed."
             ),

@@ -91,7 +91,7 @@ def propose_stopping_old_pod_first(view: SchedulerView, pod: Pod) -> Iterator[Pr
             kind="rolling update",
             description=(
                 f"Let the Deployment stop an old pod such as {key_of(old)} first, "
-                "leaving it one replica short for a while"
+                "leaving the Deployment one replica short for a while"
             ),
             instructions=kubectl_command(
                 "patch deployment", [deployment], f"--namespace={pod.namespace}", "--patch", patch
