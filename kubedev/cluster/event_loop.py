@@ -68,7 +68,10 @@ class Loop(Generic[T]):
             self._running = False
 
     def close(self, timeout: float | None = None) -> None:
-        """Stop the loop after it has handled the queued items. Blocks until then, except on the loop's own thread."""
+        """Stop the loop after it has handled the queued items.
+
+        This blocks until the loop has stopped, unless it is called from the loop's own thread.
+        """
         self._inbox.put(_End())
         if self._thread is not None and self._started and threading.current_thread() is not self._thread:
             self._thread.join(timeout)
@@ -97,7 +100,10 @@ _ready_loops: list[Loop[Any]] = []
 
 
 def run_in_background(work: Callable[[], object], name: str) -> Callable[[float | None], None]:
-    """Run `work` on a new thread, or immediately if there are no threads. Return a function that waits for it."""
+    """Run `work` on a new thread, or immediately if the platform has no threads.
+
+    Return a function that waits for `work` to finish.
+    """
     thread = threading.Thread(target=work, name=name, daemon=True)
     try:
         thread.start()

@@ -65,7 +65,7 @@ StringPairs = tuple[tuple[str, str], ...]
 class KubeletConfig:
     """A kubelet's settings, along with the NUMA nodes, CPUs, and memory of its machine.
 
-    By default, each NUMA node has 4 cores with 2 threads each (`cpu_topology`) and 32 GiB (`numa_memory`).
+    By default, each NUMA node has 4 cores with 2 threads each (`cpu_topology`) and 32 GiB of memory (`numa_memory`).
     If `eviction_hard` is None, the kubelet's default thresholds apply. As in the real kubelet,
     `reserved_system_cpus` overrides the CPU amounts in `kube_reserved` and `system_reserved`.
 
@@ -249,7 +249,7 @@ def _enabled_features(
 def _with_default_distances(numa: NUMAInfo) -> NUMAInfo:
     """If the machine has no NUMA distances, put all of its nodes equally far apart.
 
-    A real machine always reports distances, and the prefer-closest-numa-nodes option can't start without them.
+    A real machine always reports distances, and the prefer-closest-numa-nodes option requires them.
     """
     if numa.distances or not numa.nodes:
         return numa

@@ -1,6 +1,6 @@
 """Save the student's answers and progress in a small file next to the notebooks. The file is never uploaded.
 
-Progress counts the first answer to each question, and the best result of each exercise check.
+Progress is based on the first answer to each question and the best result of each exercise check.
 """
 
 import json
@@ -29,7 +29,7 @@ SHIPPED_LABS = Path(__file__).parents[1] / "labs"
 
 
 def load_answer(question: str) -> dict[str, Any]:
-    """Return the saved answer to a question as a dict, such as `{"answer": "4 GPUs"}`. It is empty if there is none."""
+    """Return the saved answer to a question as a dict, such as `{"answer": "4 GPUs"}`, or `{}` if none was saved."""
     found = _load().get(question)
     return found if isinstance(found, dict) else {}
 

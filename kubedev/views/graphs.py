@@ -4,7 +4,7 @@ Graph nodes are strings such as `pod web` or `device gpu-node-1 d0`. Their `kind
 and other attributes of nodes and edges hold the details.
 
 The layout functions of networkx need numpy, which we avoid, so `assign_layers` does a simple layout instead. Each
-function imports networkx when it is called, so that the import doesn't delay a notebook's first diagram.
+function in this module imports networkx only when called, so that the import doesn't delay a notebook's first diagram.
 """
 
 from collections.abc import Hashable, Iterable, Mapping
@@ -94,7 +94,10 @@ def _known_devices(state: DeviceManagerState) -> Iterable[tuple[str, str]]:
 
 
 def _device_name(node: str, device: str, resource: str, state: DeviceManagerState) -> str:
-    """Return a device's name in the graph. It includes the resource if another resource on the node has the same ID."""
+    """Return a device's name in the graph.
+
+    The name includes the resource if another resource on the node has a device with the same ID.
+    """
     others = [
         name
         for name, resource_devices in state.all_devices.items()
@@ -104,7 +107,7 @@ def _device_name(node: str, device: str, resource: str, state: DeviceManagerStat
 
 
 def life_cycle_graph(transitions: Mapping[tuple[str, str], str]) -> "nx.MultiDiGraph":
-    """Convert a table that maps (state, event) to the next state into a graph whose edges are keyed by event."""
+    """Return a graph of states, with edges keyed by event. `transitions` maps (state, event) to the next state."""
     import networkx as nx
 
     graph = nx.MultiDiGraph()

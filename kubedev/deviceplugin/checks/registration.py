@@ -1,8 +1,8 @@
 """Checks of a plugin's startup: serving, registering and reporting its options.
 
 A plugin can register in two ways. It can call Register on kubelet.sock. Or it can create a socket in the kubelet's
-plugins_registry directory, where the kubelet's *plugin watcher* finds it. In that case, the attempt's `watcher` field
-is true.
+plugins_registry directory, where the kubelet's *plugin watcher* finds it. In the second case,
+`RegistrationAttempt.watcher` is true.
 
 `CHECKS`, at the end of the file, lists the checks. Each one has a function that examines what was observed while the
 plugin ran (see `observations.py`).
@@ -75,7 +75,7 @@ def _check_resource_name(observed: Observations) -> Finding:
 
 
 def _first_valid_attempt(observed: Observations) -> RegistrationAttempt | None:
-    """Return the first Register call for the resource that has a valid version and name."""
+    """Return the resource's first Register call that has a valid version and resource name."""
     valid_version = (r for r in observed.registration_attempts() if r.request.version == VERSION)
     return next((r for r in valid_version if is_extended_resource_name(r.request.resource_name)), None)
 

@@ -1,5 +1,7 @@
 """The names of a node's cgroups under the systemd and cgroupfs drivers, and the limits of its QoS cgroups.
 
+The error messages are the kubelet's own.
+
 Go source: `pkg/kubelet/cm/cgroup_manager_linux.go: CgroupName`, `pkg/kubelet/cm/pod_container_manager_linux.go`,
 `pkg/kubelet/cm/qos_container_manager_linux.go: UpdateCgroups`, `pkg/kubelet/cm/container_manager.go:
 ParseQOSReserved`.
@@ -39,7 +41,7 @@ CgroupName = tuple[str, ...]
 """A cgroup's name as path components, such as ("kubepods", "burstable"). It is the same for both drivers."""
 
 SLICE_SUFFIX, POD_PREFIX = ".slice", "pod"
-UNBOUNDED = 1 << 62  # a huge page limit so large that it never applies
+UNBOUNDED = 1 << 62  # a limit on huge pages that is too high to have any effect
 
 
 def new_cgroup_name(base: CgroupName, *components: str) -> CgroupName:
@@ -99,7 +101,7 @@ class CgroupTree:
         return tuple(part.replace("_", "-") for part in last.split("-"))
 
     def pod_uid(self, path: str) -> str | None:
-        """Return the UID of the pod that owns a cgroup, or None if it isn't a pod's cgroup. Go: `IsPodCgroup`."""
+        """Return the UID of the pod that owns a cgroup, or None if no pod owns it. Go: `IsPodCgroup`."""
         name, base = self.name(path), ""
         for qos_class in (BEST_EFFORT, BURSTABLE, GUARANTEED):
             parent = self.of_class(qos_class)
@@ -160,7 +162,10 @@ def update_cgroups(pods: Iterable[Pod], reserved: QOSReserved | None = None) -> 
 
 
 def parse_qos_reserved(flags: Mapping[str, str]) -> dict[str, int]:
-    """Parse qosReserved into percentages. Only memory can be reserved. Raises SettingsError if it is invalid."""
+    """Parse qosReserved into percentages. Raises SettingsError if the setting is invalid.
+
+    Only memory can be reserved.
+    """
     reserved = {}
     for resource, text in sorted(flags.items()):
         if resource != MEMORY:

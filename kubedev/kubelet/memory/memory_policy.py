@@ -1,5 +1,7 @@
 """Creation and validation of the Memory Manager's policy, which is either `None` or `Static`.
 
+The error messages are the kubelet's own, including the typo "covert".
+
 Source: `pkg/kubelet/cm/memorymanager/{memory_manager,policy_static}.go`.
 """
 
@@ -33,7 +35,7 @@ class NUMAMemory:
 
 @dataclass(frozen=True, slots=True)
 class MemoryReservation:
-    """One entry of `reservedMemory`, which gives the amount of each memory type to reserve on a NUMA node."""
+    """The amount of each memory type to reserve on a NUMA node. This is one entry of `reservedMemory`."""
 
     numa_node: int
     limits: Mapping[str, Quantity]
@@ -116,7 +118,7 @@ def _validate_reserved_memory(
     required_totals: Mapping[str, Quantity],
     per_node: Sequence[MemoryReservation],
 ) -> None:
-    """Raise MemoryManagerError unless the reservations name existing NUMA nodes and add up to the required total.
+    """Raise MemoryManagerError unless the reservations are on existing NUMA nodes and add up to the required total.
 
     Source: `memory_manager.go: validateReservedMemory, getTotalMemoryTypeReserved`."""
     node_ids = {node.id for node in nodes}

@@ -33,10 +33,10 @@ class ServedPlugin:
         self._cluster.do(e.PluginKilled(self.node, self.name))
 
     def refresh(self) -> None:
-        """Call your plugin's `list_and_watch` method again, and send the device list to the kubelet if it has changed.
+        """Call your plugin's `list_and_watch` method again. If the device list has changed, send it to the kubelet.
 
-        The plugin is restarted if a device is new or has moved to other NUMA nodes. Raises ValueError if the call
-        fails.
+        The plugin is restarted if a device is new or has moved to other NUMA nodes. Raises ValueError if
+        `list_and_watch` fails.
         """
         devices = self._plugin.devices()
         if self._plugin.list_error:

@@ -1,7 +1,7 @@
 """Utilization arithmetic shared by the NodeResourcesFit and NodeResourcesBalancedAllocation plugins.
 
-A *shape* is a list of points that defines a node's score as a function of its utilization. It is used by the
-RequestedToCapacityRatio strategy.
+A *shape* is a list of points that defines a node's score as a function of its utilization. The
+RequestedToCapacityRatio strategy uses a shape.
 
 Go source: `pkg/scheduler/framework/plugins/noderesources`.
 """

@@ -44,7 +44,7 @@ class ActiveQueue(Mapping[str, QueuedPod]):
         return self._heap.queued if self._heap else None
 
     def with_pod(self, queued: QueuedPod) -> "ActiveQueue":
-        """Return a copy with the pod added behind all pods that sort equally, replacing any older version of it."""
+        """Return a copy with the pod added behind any pods that tie with it. An older version of the pod is removed."""
         pods = self._pods.without(queued.key) if queued.key in self._pods else self._pods
         order = sort_key(queued), self._next_sequence
         heap = merge_heaps(self._heap, Heap(1, order, queued, None, None))
@@ -55,7 +55,7 @@ class ActiveQueue(Mapping[str, QueuedPod]):
         return self._changed(self._pods.without(key), self._heap, 0)
 
     def _changed(self, pods: SharedMap[str, QueuedPod], heap: Heap | None, added: int) -> "ActiveQueue":
-        """Build the new queue, discarding removed pods until the top of the heap is a current one."""
+        """Build the new queue. Entries for removed or replaced pods are discarded from the top of the heap."""
         queue = ActiveQueue()
         heap_size = self._heap_size + added
         while heap and pods.get(heap.queued.key) is not heap.queued:

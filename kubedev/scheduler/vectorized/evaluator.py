@@ -76,8 +76,8 @@ class FilterProgress:
 
     - `statuses` lists the distinct rejection statuses.
     - `rejected` is 0 for a row that has passed so far. A value of n means that the row's status is `statuses[n - 1]`.
-    - `filter_index` says, for each row, which vectorized filter rejected it first. If none did, it is the number of
-      filters. `record` sets it to -1 to mark the row's result as final.
+    - `filter_index` says, for each row, which vectorized filter rejected it first. If none did, the value is the
+      number of filters. `record` sets the value to -1 to mark the row's result as final.
 
     `filter_index` is needed because some filters aren't vectorized and run later, one row at a time. For example, if
     filter 3 rejected a row, filter 1 may still have to run on it. If filter 1 rejects the row too, its status replaces
@@ -187,7 +187,7 @@ class VectorizedEvaluator:
         return run_pre_filter(plugin, pod, context)
 
     def _nominated(self, checker: Lazy[NodeChecker]) -> tuple[int, Status] | None:
-        """Return the row and filter status of the node where preemption made room for the pod, or None."""
+        """If preemption made room for the pod on a node, return that node's row and its filter status."""
         name = self.pod.nominated_node_name
         if not name or self.snapshot.by_name.get(name) is None:
             return None

@@ -123,7 +123,7 @@ class Copier:
             except WrongValueError as error:
                 error.path.insert(0, field)
                 raise
-            # This means that a field has a list or a dict instead of a string, because `CachedRule` can't hash those.
+            # `CachedRule` can't hash a list or a dict, so a TypeError means that a field has one instead of a string.
             except TypeError:
                 wrong_type = WrongValueError("a string")
                 wrong_type.path.append(field)
