@@ -41,15 +41,18 @@ class Entry:
 MAX_WEIGHT = 4_000_000
 """The size limit of a history, which is enough for about 60,000 steps of a small cluster.
 
-A step's *weight* is an estimate of its memory use. Each pod and each container in its state weighs 1. When the
-total exceeds this limit, the history drops the oldest tenth of its steps.
+A step's *weight* is an estimate of its memory use. Each pod and each container in the step's state weighs 1. When
+the total exceeds this limit, the history drops the oldest tenth of its steps.
 """
 BASE_WEIGHT = 60
 """The weight of a state without any pods."""
 DEVICE_WEIGHT = 12
 """The weight of each device in a plugin's list. Every list is stored in full."""
 CONNECTION_WEIGHT = 4
-"""The weight of each plugin connection. Every kubelet step adds it, because the step copies the connection tables."""
+"""The weight of each plugin connection.
+
+This weight is added for every kubelet step, because each such step copies the connection tables.
+"""
 
 
 class History:
@@ -176,7 +179,7 @@ class History:
         try:
             for event in events:
                 history.append(event)
-        except Exception:  # another version of the simulator may have recorded it
+        except Exception:  # another version of the simulator may have recorded this run
             from kubedev.compat.replay import replay_inputs
 
             history = cls._starting_at(first, start)

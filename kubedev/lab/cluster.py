@@ -78,7 +78,7 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
     Args:
         nodes: The number of nodes, or a list of Node objects. The default nodes are named `gpu-node-1`,
             `gpu-node-2` and so on.
-        name: The name that messages use for this cluster.
+        name: What to call this cluster in messages.
         transport: With "grpc", plugins and containers are real processes, and there can be up to 4 nodes. With
             "memory", no process starts, and there can be up to 5,000 nodes. "auto" picks "grpc" for up to 4
             nodes. In the browser-only version, which has no gRPC, every cluster runs in memory.
@@ -182,19 +182,20 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         a pod can gain tolerations and lose scheduling gates.
 
         A Node that lists devices gets a matching device plugin, because a kubelet can only allocate devices that
-        a plugin reports. A resource with more than 10,000 devices gets no plugin, but the scheduler still counts them.
+        a plugin reports. A resource with more than 10,000 devices gets no plugin, but the scheduler still counts
+        those devices.
 
         Applying a KubeSchedulerConfiguration restarts the scheduler, and applying a KubeletConfiguration restarts
         all kubelets.
 
         Args:
             manifest: YAML text, the path of a file, or the name of a sample manifest such as "one-gpu".
-            source: The name that error messages use for the manifest. The default is the file's name.
+            source: What to call the manifest in error messages. The default is the file's name.
             rename: Whether to give a pod a new name if its name is already taken.
 
         Returns:
-            The applied objects. The result's `notes` list the settings that have no effect, and the pods that no
-            scheduler handles.
+            The applied objects. The result's `notes` attribute lists the settings that have no effect, and the pods
+            that no scheduler handles.
 
         Raises:
             ManifestError: If the manifest is invalid or can't be read.
@@ -341,7 +342,7 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         super().post(*events)
 
     def suspend(self) -> None:
-        """Stop the cluster's processes until it is used again. Do nothing if the cluster is busy."""
+        """Stop the cluster's processes until the cluster is used again. Do nothing if the cluster is busy."""
         with self._suspend_lock:
             super().suspend()
             if self.suspended:

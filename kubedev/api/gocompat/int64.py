@@ -69,7 +69,7 @@ def divmod_power_of_ten(number: int, power: int) -> tuple[int, int]:
 
 
 def remove_factors(number: int, factor: int) -> tuple[int, int]:
-    """Divide a number by `factor` as often as it divides evenly. Return the result and the number of divisions.
+    """Divide a number by `factor` as many times as possible without a remainder. Return the result and that count.
 
     For example, (1200, 10) gives (12, 2). The number 0 gives (0, 0).
     """
@@ -83,8 +83,8 @@ def remove_factors(number: int, factor: int) -> tuple[int, int]:
 def wide_scaled_value(number: int, shift: int) -> int:
     """Return `number * 10**shift` as Go's `scaledValue` computes it.
 
-    Every step wraps around on overflow. A result that isn't a whole number is rounded up, but a negative one can end
-    up too high by 1. For example, -1.5 becomes 0 instead of -1.
+    Every step wraps around on overflow. A result that isn't a whole number is rounded up, but a negative result can
+    end up too high by 1. For example, -1.5 becomes 0 instead of -1.
     """
     if shift >= 0:
         power = power_of_ten(shift) if shift <= MAX_DIGITS else MIN_INT64

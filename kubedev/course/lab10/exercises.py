@@ -1,6 +1,6 @@
 """The exercises of lab 10: write a score function, and fix a scheduler configuration that packs the wrong resource.
 
-To "pack" a resource is to prefer the nodes where the most of it is already requested, so that other nodes stay free.
+To "pack" a resource is to prefer the nodes on which it is already most heavily requested, leaving other nodes free.
 """
 
 from collections.abc import Callable, Mapping
@@ -25,7 +25,7 @@ __all__ = ["gpu_score_exercise", "packing_the_wrong_thing"]
 def _ask_scheduler(request: int, requested: int, allocatable: int) -> int:
     """Return the scheduler's MostAllocated score for a node.
 
-    This creates two identical nodes, because the scheduler skips scoring if the pod fits on only one.
+    This creates two identical nodes, because the scheduler skips scoring if the pod fits on only one node.
     """
     nodes = [make_node([PodSketch("existing", requested)], allocatable, number) for number in (1, 2)]
     scores = run_scheduling_cycle(

@@ -7,10 +7,11 @@ A test run is divided into stages, and many observations record the stage in whi
 
 - `start`: the plugin starts, registers and lists its devices.
 - `calls`: the plugin receives valid calls.
-- `unknown` and `empty`: the plugin receives invalid Allocate calls, for an unknown device and for no device.
+- `unknown` and `empty`: the plugin receives invalid Allocate calls. One asks for an unknown device, and the other asks
+  for no device at all.
 - `own socket`: the plugin's socket file is deleted.
 - `restart`: the kubelet restarts.
-- `silent`: the kubelet is replaced by one that never replies to Register, and then by a normal one.
+- `silent`: the kubelet is replaced by one that never replies to Register, and then by a normal kubelet.
 - `end`: the plugin receives SIGTERM.
 - `again`: the plugin is started again.
 - `health`: the user's --health-command makes a device fail.
@@ -66,7 +67,7 @@ class Limits:
         restart: How long to wait for the plugin to register after a kubelet restart.
         renamed: How long to wait for the plugin to notice a new socket that was renamed to kubelet.sock. It is also
             how long to wait for the plugin to register again after an error.
-        held: In the `silent` stage, how long the kubelet leaves the plugin's Register call unanswered before it exits.
+        held: In the `silent` stage, how long the kubelet leaves the plugin's Register call unanswered before exiting.
         end: How long to wait for the plugin to exit after SIGTERM.
         total: Has no effect. It remains so that code written for earlier releases still runs.
         allocations: The number of Allocate calls that the memory check makes.
@@ -127,7 +128,7 @@ class RegistrationAttempt:
 
     Attributes:
         request: The Register request.
-        error: The kubelet's error message, or None if it accepted the plugin.
+        error: The kubelet's error message, or None if the kubelet accepted the plugin.
         serving: Whether the plugin's socket accepted connections when the request arrived.
         options: The plugin's response to GetDevicePluginOptions.
         answered: False if the kubelet deliberately didn't reply.
@@ -259,8 +260,8 @@ class Observations:
         left: The sockets that it left behind when it exited, or None if the run didn't get that far.
         health_changes: The results of the user's health and recovery commands.
         watcher_errors: The errors that the kubelet logged about sockets in plugins_registry.
-        invalid_text: A description of a string from the plugin that wasn't valid UTF-8, or "". It is needed for
-            messages that the other fields don't store, such as the responses during the memory check.
+        invalid_text: If the plugin sent a string that wasn't valid UTF-8, this describes that string. Otherwise, it is
+            "". It covers messages that the other fields don't store, such as the responses during the memory check.
         untestable: Why the plugin couldn't reach the test's kubelet, if that wasn't the plugin's fault.
         health_command: Whether the user gave a command that makes a device fail.
     """
@@ -296,7 +297,10 @@ class Observations:
         return bool(self.registration_attempts()) and all(r.watcher for r in self.registration_attempts())
 
     def devices(self) -> tuple[Device, ...]:
-        """Return the first device list that has a healthy device. If none has one, return the first list, if any."""
+        """Return the first device list that has a healthy device.
+
+        If no list has a healthy device, return the first list, or an empty tuple if there are no lists.
+        """
         lists = [listed.devices for listed in self.listed]
         healthy = (devices for devices in lists if any(device.health == HEALTHY for device in devices))
         return next(healthy, lists[0] if lists else ())

@@ -1,6 +1,8 @@
 """kubectl's JSONPath templates, as used by `-o jsonpath`, `-o custom-columns` and `--sort-by`.
 
 Fields, `*`, `..`, indexes, slices, comparison filters, quoted strings and `range` are supported. Unions are not.
+
+Terse error messages, such as "is not array or slice", are kubectl's own.
 """
 
 import json

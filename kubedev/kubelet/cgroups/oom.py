@@ -1,6 +1,6 @@
 """The oom_score_adj value, which tells the kernel what to kill first when the node runs out of memory.
 
-It matters when memory runs out before the kubelet has had time to evict a pod.
+The value matters when memory runs out before the kubelet has had time to evict a pod.
 
 Go source: `pkg/kubelet/qos/policy.go: GetContainerOOMScoreAdjust`.
 """
@@ -35,8 +35,8 @@ def container_oom_score_adjust(
     values for containers that request more of the machine's memory. A sidecar's value is never higher than that of
     the app container with the smallest request.
 
-    `pod_level_resources` is the PodLevelResources feature gate, which is on by default from v1.34. With it, any memory
-    that the pod requests beyond its containers' requests is divided equally among the containers.
+    `pod_level_resources` is the PodLevelResources feature gate, which is on by default from v1.34. If the gate is on
+    and the pod requests more memory than its containers do, the extra memory is divided equally among the containers.
     """
     if is_node_critical_pod(pod):
         return GUARANTEED_ADJUST
@@ -78,7 +78,7 @@ def _cpu_and_memory(quantities: ResourceList) -> ResourceList:
 
 
 def _unclaimed_memory_share(pod: Pod, requests: ResourceList) -> int:
-    """Return each container's share of the memory that the pod requests beyond its containers' requests, in bytes.
+    """Return each container's share, in bytes, of the pod-level memory request that no container has claimed.
 
     For example, if the pod requests 4 GiB and its two containers request 1 GiB each, the share is 1 GiB.
     """

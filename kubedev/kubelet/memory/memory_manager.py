@@ -5,8 +5,10 @@ node or group of nodes, and groups never overlap. For example, while one contain
 container can be pinned to nodes 0 and 1 together. The reverse is also true. As a result, a pod can be rejected even
 though the machine has enough free memory.
 
-A *block* is the memory of one type, such as `hugepages-1Gi`, that a container was assigned. A *mask* is a set of nodes,
+A *block* is a container's assignment of one type of memory, such as `hugepages-1Gi`. A *mask* is a set of nodes,
 stored as the bits of an int. A *hint* is a mask that could satisfy a request, plus whether that mask is preferred.
+
+The error messages that start with `[memorymanager]` are Kubernetes' own.
 
 Source: `pkg/kubelet/cm/memorymanager/{memory_manager,policy_static}.go`.
 """
@@ -262,7 +264,7 @@ def _with_reusable(
 def _without_reused(
     state: MemoryManagerState, pod: Pod, container: Container, blocks: tuple[Block, ...]
 ) -> MemoryManagerState:
-    """Subtract the memory that this container reuses from the init containers' blocks, so it isn't counted twice.
+    """Shrink the init containers' blocks by the amount that this container reuses, so no memory is counted twice.
 
     Source: `policy_static.go: updateInitContainersMemoryBlocks`.
     """
@@ -322,8 +324,8 @@ def add_container(state: MemoryManagerState, pod: Pod, container: str) -> Memory
 def remove_stale_state(state: MemoryManagerState, active_pods: Collection[Pod]) -> MemoryManagerState:
     """Release the memory of containers that don't belong to an active pod.
 
-    Call this before generating hints or allocating. After a kubelet restart, don't call it until the kubelet has
-    received all of its pods again, because it would release the memory of the pods that haven't arrived yet.
+    Call this before generating hints or allocating. After a kubelet restart, wait until the kubelet has received all
+    of its pods again. An earlier call would release the memory of the pods that haven't arrived yet.
 
     Source: `memory_manager.go: removeStaleState`.
     """

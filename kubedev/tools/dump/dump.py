@@ -50,9 +50,12 @@ REJECTION_REASONS = {
     "PodOSSelectorNodeLabelDoesNotMatch",
     "PodOSNotSupported",
 }
-"""The values of `status.reason` that mean a pod was rejected, evicted, or preempted. So does any `OutOf...` reason."""
+"""The values of `status.reason` that mean a pod was rejected, evicted, or preempted.
+
+Any reason that starts with `OutOf` also counts.
+"""
 MAX_DUPLICATES = 5
-"""The number of duplicate objects that get a note of their own. One more note gives the total."""
+"""The maximum number of duplicate objects that get a note of their own. If there are more, a note gives the total."""
 
 
 @dataclass(slots=True)

@@ -34,7 +34,7 @@ This limit doesn't apply if the cluster runs a newer Kubernetes version than any
 """
 
 Prediction = tuple[Pod, str]
-"""A pod, and the node that it would get. The node is empty if the pod doesn't fit."""
+"""A pod, and the node that it would get. The node's name is an empty string if the pod doesn't fit."""
 
 
 def describe_unmodeled_input(
@@ -126,7 +126,10 @@ def _running_pods_to_check(dump: Dump, view: SchedulerView, chosen_nodes: set[st
 def _check_nodes(
     dump: Dump, view: SchedulerView, predictions: Sequence[Prediction]
 ) -> Iterator[tuple[str, str]]:
-    """Check the nodes that the pods would get. If a pod fits nowhere, check the others too, since any might take it."""
+    """Check the nodes that the pods would get.
+
+    If a pod fits nowhere, check the other nodes too, because any of them might accept the pod.
+    """
     names = [node for _, node in predictions]
     if "" in names:
         names += list(dump.node_documents)[: None if view.rules.cluster_is_newer else MAX_NODES]

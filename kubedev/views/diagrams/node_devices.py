@@ -126,7 +126,7 @@ def _draw_note(canvas: Canvas, x: float, device: DeviceUse) -> None:
 
 
 def _draw_counts(canvas: Canvas, node: NodeDevices, centers: Sequence[float], half_width: float) -> None:
-    """Draw the free, allocatable and capacity counts, each with brackets under the devices that it includes."""
+    """Draw the free, allocatable and capacity counts. Brackets show which devices each count includes."""
     free = [device.mark == "free" for device in node.devices]
     rows = (
         (f"free: {sum(free)}", free, "muted"),

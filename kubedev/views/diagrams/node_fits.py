@@ -21,8 +21,8 @@ _BYTE_UNITS = ((1 << 30, " GiB"), (1 << 20, " MiB"), (1, " B"))
 class ResourceComparison:
     """The comparison for one resource on one node, in the scheduler's units (millicores, bytes or devices).
 
-    `requested` is the total of the pods already on the node, and `request` is the new pod's amount. `insufficient` is
-    true if the scheduler found that the node has too little.
+    `requested` is the total amount requested by the pods already on the node, and `request` is the new pod's amount.
+    `insufficient` is true if the scheduler found that the node has too little of the resource.
     """
 
     resource: str

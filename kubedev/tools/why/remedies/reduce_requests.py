@@ -62,7 +62,7 @@ def without_resource(pod: Pod, name: str) -> Pod:
 def lower_request(pod: Pod, name: str, reduction: int) -> Pod | None:
     """Return a copy of the pod that requests `reduction` less of a resource, or None if the request can't go that low.
 
-    It lowers the pod-level request if there is one, and otherwise the largest container request.
+    If there is a pod-level request, that request is lowered. Otherwise, the largest container request is lowered.
     """
     if (pod_level := pod_level_resources(pod)) is not None and name in pod_level.requests:
         remaining = pod_level_request(pod, name) - reduction
