@@ -1,8 +1,8 @@
 """The messages of the v1 PodResources API, which monitoring agents use to ask a kubelet what its pods were given.
 
 The names and fields follow `k8s.io/kubelet/pkg/apis/podresources/v1/api.proto`, except that `numa_nodes`, a tuple of
-NUMA node IDs, replaces the `topology` field. They are plain dataclasses. Only `kubedev.wire`, the package that does
-the I/O, converts them to protobuf.
+NUMA node IDs, replaces the `topology` field. The messages are plain dataclasses. Only `kubedev.wire`, the package that
+does the I/O, converts them to protobuf.
 """
 
 from dataclasses import dataclass

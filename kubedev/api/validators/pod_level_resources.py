@@ -1,5 +1,7 @@
 """Check a pod's `spec.resources` against the rest of the pod.
 
+The error messages are Kubernetes' own, word for word. Only the advice is kubedev's.
+
 Go source: `pkg/apis/core/validation/validation.go: validatePodResources, validatePodResourceConsistency`.
 """
 

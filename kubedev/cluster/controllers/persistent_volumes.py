@@ -1,9 +1,9 @@
 """The controllers for PersistentVolumes and PersistentVolumeClaims.
 
 They bind claims to volumes, provision new volumes, and create the claims for pods' ephemeral volumes. They react to
-every change of a storage object. Binding is instant, and provisioning takes `PROVISION_SECONDS` of simulated time.
-A new volume is restricted to the zone of the node that the scheduler selected. If there are no zones, it is usable
-everywhere.
+every change to a storage object. Binding is instant, and provisioning takes `PROVISION_SECONDS` of simulated time.
+A new volume is restricted to the zone of the node that the scheduler selected. If there are no zones, the volume
+is usable everywhere.
 
 Go: `pkg/controller/volume/persistentvolume/pv_controller.go`, `pkg/controller/volume/ephemeral/controller.go`.
 """
@@ -61,7 +61,7 @@ def bind_volumes(state: ClusterState, effect: s.BindVolumes) -> ClusterState:
 
 
 def handle_watch_event(state: ClusterState, event: e.Watched) -> ClusterState:
-    """React to a change of a storage object, or to the creation or deletion of a pod with ephemeral volumes."""
+    """React to a change to a storage object, or to the creation or deletion of a pod with ephemeral volumes."""
     pod = event.event.object
     if isinstance(pod, Pod):
         deleted = event.event.type == "DELETED"
@@ -120,7 +120,7 @@ def needed_updates(storage: Storage) -> Iterator[tuple[StorageObject, ...]]:
 
 
 def with_default_class(storage: Storage, claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
-    """Give a claim without a StorageClass the default one.
+    """Assign the default StorageClass to a claim that doesn't name a class.
 
     If there are several defaults, kubedev picks the first by name, while Kubernetes picks the newest.
 
@@ -176,7 +176,7 @@ def bind(volume: PersistentVolume, claim: PersistentVolumeClaim) -> tuple[Storag
 
 
 def sorted_by_name(objects: Iterable[PersistentVolume] | Iterable[PersistentVolumeClaim]) -> list[Any]:
-    """Sort objects by namespace and name. Kubernetes processes them in the order of their watch events."""
+    """Sort objects by namespace and name. Kubernetes uses the order of their watch events instead."""
     return sorted(objects, key=lambda obj: (getattr(obj, "namespace", ""), obj.name))
 
 
@@ -265,7 +265,7 @@ def ephemeral_claim(pod: Pod, volume: Volume, name: str) -> PersistentVolumeClai
 
 
 def delete_owned_claims(state: ClusterState, pod: Pod) -> ClusterState:
-    """Delete the claims that a pod owns, and their provisioned volumes if the reclaim policy is Delete."""
+    """Delete the claims that a pod owns. Also delete their provisioned volumes if the reclaim policy is Delete."""
     storage = state.store.storage
     for claim in list(storage.claims.values()):
         if not any(owner.controller and owner.uid == pod.uid for owner in claim.owner_references):

@@ -47,8 +47,8 @@ UNRESOLVABLE = 1 << (MAX_RESOURCES + 1)
 class NodeResults:
     """One plugin's cached result for each node.
 
-    There are few distinct rejections, so each one gets a number. `codes` has the number for each node, or 0 if the
-    node passed. `statuses` maps each number to its status.
+    There are only a few distinct rejections, so each one gets a number. `codes` has the number for each node, or 0 if
+    the node passed. `statuses` maps each number to its status.
     """
 
     def __init__(

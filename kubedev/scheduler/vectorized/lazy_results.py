@@ -44,8 +44,8 @@ class FilteredRows:
 class LazyNodeToStatus(LazyValue, NodeToStatus):
     """A lazy NodeToStatus that can answer summary questions without computing each node's status.
 
-    `statuses` pairs each distinct rejection with its number of nodes. `unschedulable` has one bit for each item of
-    `nodes`. The bit is set if preemption might help on that node.
+    `statuses` pairs each distinct rejection status with the number of nodes that have it. `unschedulable` has one bit
+    for each item of `nodes`. The bit is set if preemption might help on that node.
     """
 
     statuses: tuple[tuple[Status, int], ...] = ()
@@ -104,7 +104,7 @@ class LazyScores(LazyValue, Scores):
 def lazy_scores(
     reference: Lazy[Scores], num_nodes: int, num_plugins: int, skipped: tuple[str, ...]
 ) -> LazyScores:
-    """Wrap the reference implementation's lazy scores. The two counts let `len` work without computing them."""
+    """Wrap the reference implementation's lazy scores. The two counts let `len` work without computing any scores."""
     return LazyScores(
         LazyMapping(lambda: reference.resolve().totals, num_nodes),
         LazySequence(lambda: tuple(reference.resolve().plugins), num_plugins),

@@ -59,8 +59,8 @@ def nodes_text(nodes: Iterable[int]) -> str:
 class Component:
     """A CPU or a device.
 
-    `nodes` are its NUMA nodes, and `status` is a description such as "used by trainer". `mark` is the style to draw it
-    in. A CPU that is reserved for the system has the mark "unknown".
+    `nodes` are its NUMA nodes, and `status` is a description such as "used by trainer". `mark` is the style in which
+    the component is drawn. A CPU that is reserved for the system has the mark "unknown".
     """
 
     name: str
