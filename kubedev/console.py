@@ -49,7 +49,7 @@ SHUTDOWN_TIMEOUT = 0.7
 _CONTROL_CHARS = "[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028\u2029\u202a-\u202e\u2066-\u2069\ud800-\udfff]"
 
 
-@cache  # compiled on first use, because it would slow down every start
+@cache  # compiled on first use, because compiling at import time would slow down every command
 def _control_char_pattern() -> re.Pattern[str]:
     return re.compile(_CONTROL_CHARS)
 
@@ -144,7 +144,7 @@ class Parser(argparse.ArgumentParser):
         super().error(escape_control_chars(message))
 
     def _print_message(self, message: str, file: Any = None) -> None:
-        """Print a message. Raises OSError if standard output can't be written, which argparse would ignore."""
+        """Print a message. Unlike argparse's version, this raises OSError if it can't write to standard output."""
         stream = file or sys.stderr
         try:
             stream.write(message)

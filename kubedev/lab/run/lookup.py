@@ -96,6 +96,7 @@ def parse_taint(text: str) -> Taint:
     if not key or text.count(":") != 1 or pair.count("=") > 1:
         raise ValueError(f"invalid taint spec: {text}; expected key=value:Effect or key:Effect")
     if effect not in TAINT_EFFECTS:
+        # The text before the semicolon is kubectl's own message.
         raise ValueError(
             f"invalid taint effect: {effect}, unsupported taint effect; expected one of {', '.join(TAINT_EFFECTS)}"
         )

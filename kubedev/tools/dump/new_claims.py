@@ -1,7 +1,7 @@
 """Create the ResourceClaims and PersistentVolumeClaims that new pods need, and bind the volume claims.
 
 A *dump* is a snapshot of a cluster's objects. The new pods come from the user's manifests, and don't exist in that
-cluster yet. In a real cluster, controllers would create and bind their claims before the scheduler could place them.
+cluster yet. In a real cluster, controllers would create and bind the claims before the scheduler could place the pods.
 """
 
 from collections.abc import Sequence
@@ -75,10 +75,10 @@ def _create_volume_claims(dump: Dump, pods: Sequence[Pod]) -> list[PersistentVol
 
 
 def _bind_new_claims(dump: Dump, claims: Sequence[PersistentVolumeClaim]) -> None:
-    """Add the claims to the dump, as the PersistentVolume controller would handle them.
+    """Add the claims to the dump, and handle them as the PersistentVolume controller would.
 
-    A claim without a StorageClass gets the default one. It is then bound to a volume if possible, unless its class
-    waits for the scheduler (WaitForFirstConsumer).
+    A claim without a StorageClass gets the default class. Each claim is then bound to a volume if possible, unless the
+    claim's class waits for the scheduler (WaitForFirstConsumer).
     """
     free_volumes: dict[str, PersistentVolume] = {
         one.name: replace(one, phase=volumes.phase_of(one, Storage()) if one.claim_ref is None else one.phase)

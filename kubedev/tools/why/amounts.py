@@ -26,7 +26,7 @@ EXACT_UNITS = (*BINARY_UNITS[:3], (10**9, "G"), (10**6, "M"), *BINARY_UNITS[3:],
 
 
 def to_quantity(name: str, number: int) -> Quantity:
-    """Convert an amount of the resource `name` to a Kubernetes quantity. For example, 500 of CPU becomes `500m`."""
+    """Convert an amount of the resource `name` to a Kubernetes quantity. For CPU, 500 becomes `500m`."""
     return Quantity(number, MILLI) if name == CPU else Quantity(number)
 
 

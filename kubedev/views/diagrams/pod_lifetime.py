@@ -102,7 +102,7 @@ def _number(amount: float) -> str:
 
 
 def _unit(resource: str, request: float) -> tuple[str, int]:
-    """Return the name of the unit in which to show a request, and its size. For example, ("MiB", 2**20)."""
+    """Choose the unit in which to show a request. Return the unit's name and size, such as ("MiB", 2**20)."""
     if resource in (MEMORY, EPHEMERAL_STORAGE) or resource.startswith("hugepages-"):
         units = [("bytes", 1), ("KiB", 2**10), ("MiB", 2**20), ("GiB", 2**30)]
         return [unit for unit in units if unit[1] <= max(request, 1)][-1]
@@ -110,7 +110,7 @@ def _unit(resource: str, request: float) -> tuple[str, int]:
 
 
 def read_lifetime(pod: Pod, resource: str = CPU) -> Lifetime:
-    """Split a pod's request into phases. Raises ValueError if the pod requests other resources but not this one."""
+    """Split a pod's request into phases. Raises ValueError if `resource` isn't CPU and the pod doesn't request it."""
     arithmetic = pod_arithmetic(default_pod(pod))
     if resource != CPU and resource not in arithmetic.total:
         known = ", ".join(arithmetic.total) or "nothing"
@@ -185,7 +185,7 @@ def draw_pod_lifetime(
     min_axis_top: float = 0,
     min_rows: int = 0,
 ) -> Diagram:
-    """Draw when each container runs, and stack up their requests below.
+    """Draw a timeline of when each container runs, with the containers' requests stacked below it.
 
     To give several diagrams the same layout, pass `min_axis_top` and `min_rows`. The vertical axis goes up to at least
     `min_axis_top`, and there is room for at least `min_rows` containers.
