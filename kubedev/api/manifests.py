@@ -112,8 +112,8 @@ def load(
 ) -> Manifests:
     """Parse a manifest, fill in the API server's defaults, and validate its objects.
 
-    A workload such as a Deployment or Job is followed by the pods that it would create. This function doesn't
-    change any cluster, and it skips admission, which needs one. Use `Cluster.apply` for that.
+    In the result, a workload such as a Deployment or Job is followed by the pods that it would create. This function
+    doesn't use a cluster, so it skips admission. To admit the objects and add them to a cluster, use `Cluster.apply`.
 
     Args:
         text: The contents of a YAML or JSON file, which may have several documents.

@@ -197,7 +197,7 @@ def visible_files(folder: Path) -> list[Path]:
 
 
 def copy_missing(source: Path, target: Path) -> int:
-    """Copy the files that `target` lacks from `source`, and return how many. Existing files aren't changed.
+    """Copy files from `source` to `target`, skipping any that are already there. Return how many were copied.
 
     Each file is written atomically, so the next call can finish an interrupted copy.
     """

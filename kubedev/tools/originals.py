@@ -16,7 +16,7 @@ _UNPACKING_SECONDS = 30
 
 
 def keep_originals(root: Path) -> Path:
-    """Save a copy of each unedited lab in a source tree without git, and return the folder with the copies.
+    """If the source tree isn't a git checkout, save a copy of each unedited lab. Return the folder for the copies.
 
     A copy is never replaced. Unpacking an archive gives all files about the same modification time, so a lab counts
     as unedited if it isn't much newer than `pyproject.toml`.

@@ -58,7 +58,7 @@ class Part:
         raise NotImplementedError
 
     def min_width(self) -> float:
-        """Return the minimum width. A `Row` that can't give each part this much stacks its parts instead."""
+        """Return the minimum width. If a `Row` can't give every part its minimum, it stacks the parts instead."""
         return 0.0
 
     def preferred_width(self) -> float:

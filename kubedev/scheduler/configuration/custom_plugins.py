@@ -79,7 +79,7 @@ def name_of(cls: type) -> str:
 
 
 def plugin_factory(name: str, cls: type) -> Callable[[Any], Plugin]:
-    """Return a factory for the plugin. It raises ValueError on failure, which becomes a configuration error."""
+    """Return a factory for the plugin. If the factory fails, its ValueError becomes a configuration error."""
 
     def make(args: Any) -> Plugin:
         if args is not None and not isinstance(args, Mapping):

@@ -1,8 +1,8 @@
 """A helper process that runs the plugin and cleans up after it, even if `kubedev check-plugin` is killed.
 
-The supervisor starts a program, forwards signals to it, and reports how it exited. When the supervisor's standard
-input closes, it kills the program and all its descendants, and removes the run's temporary folder. This file runs as
-a script, so it imports only the standard library.
+The supervisor starts a program, forwards signals to it, and reports how it exited. When its own standard input
+closes, the supervisor kills the program and everything that the program started. It then removes the run's temporary
+folder. This file runs as a script, so it imports only the standard library.
 """
 
 import json
@@ -53,7 +53,7 @@ class Supervisor:
             thread.start()
 
     def start(self) -> None:
-        """Start the program. It must not be running."""
+        """Start the program. It must not already be running."""
         self._send("start")
 
     def signal(self, number: int) -> None:

@@ -22,7 +22,7 @@ def admit_pods(pods: Iterable[Pod], policies: Sequence[AdmissionPolicy], remarks
     """Return the pods as the API server would store them. Raises DumpError if it would reject one.
 
     A missing RuntimeClass or a problem with the priority isn't an error, because the dump may just be incomplete.
-    It adds a warning to `remarks` instead.
+    In those cases, a warning is added to `remarks` instead.
     """
     admitted = []
     priority_problems: dict[str, Pod] = {}

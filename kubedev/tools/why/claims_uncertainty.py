@@ -92,7 +92,7 @@ class _FeatureFinder:
                 yield from self._features_of_devices(self._matching_devices(claim, request, device_class))
 
     def has_stored_invalid_selector(self, pod: Pod) -> bool:
-        """Return whether one of the pod's selectors was accepted by a real API server, but kubedev can't compile it."""
+        """Return whether the pod has a selector that a real API server accepted but that kubedev can't compile."""
         for claim in self._claims_of(pod):
             for request, device_class in self._requests_of(claim):
                 for owner, selectors in ((claim, request.selectors), (device_class, device_class.selectors)):

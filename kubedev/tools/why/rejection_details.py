@@ -83,7 +83,7 @@ def describe_rejection(view: SchedulerView, pod: Pod, info: NodeInfo, status: St
 
 
 def describe_emptiest_domain(view: SchedulerView, pod: Pod, skew: Skew) -> Iterator[str]:
-    """Name the nodes in the domain with the fewest matching pods, and any taints that keep the pod off those nodes.
+    """Find the domain with the fewest matching pods. Name its nodes and any taints that keep the pod off them.
 
     Yield nothing if the skew wasn't measured against that domain. This happens when there are fewer domains than the
     constraint's `minDomains`, because the scheduler then uses 0 as the minimum.
@@ -142,7 +142,7 @@ def format_selector(selector: Selector) -> str:
 
 
 def pods_in_domain(view: SchedulerView, key: str, value: str) -> Iterable[Pod]:
-    """Return the pods on all nodes that have the label `key=value`."""
+    """Return the pods whose node has the label `key=value`."""
     return (one.pod for info in view.nodes if info.node.labels.get(key) == value for one in info.pods)
 
 
