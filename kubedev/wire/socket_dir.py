@@ -69,7 +69,7 @@ def check_socket_path(path: str) -> None:
     if length > MAX_SOCKET_PATH:
         raise SocketDirectoryError(
             f"{path}: a socket's path can have at most {MAX_SOCKET_PATH} bytes, but this one has {length}."
-            " Choose a shorter directory, for example one in /tmp."
+            " Choose a directory with a shorter path, for example under /tmp."
         )
 
 

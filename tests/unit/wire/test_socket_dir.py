@@ -43,7 +43,7 @@ def test_private_directory_has_a_short_path_and_owner_only_access(
 def test_socket_path_of_107_bytes_is_accepted_and_108_is_rejected(directory: Path) -> None:
     room = socket_dir.MAX_SOCKET_PATH - len(f"{directory}//kubelet.sock")
     prepare_directory(str(directory / ("x" * room)))
-    with pytest.raises(SocketDirectoryError, match=r"107 bytes, but this one has 108.*shorter directory"):
+    with pytest.raises(SocketDirectoryError, match=r"107 bytes, but this one has 108.*shorter path"):
         prepare_directory(str(directory / ("x" * (room + 1))))
     assert [path.name for path in directory.iterdir()] == ["x" * room]
 
