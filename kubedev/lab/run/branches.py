@@ -165,14 +165,14 @@ class Branches:
                 self.simulation.post(event)
 
     def wait(self, until: Callable[[ClusterState], bool] | None = None, timeout: float = 30.0) -> None:
-        """Wait until the cluster has settled, or until a condition is true. It is safe to interrupt.
+        """Wait until the cluster has settled, or until a condition is true. You can safely interrupt the wait.
 
         Without a condition, this also advances the simulated clock if a pod is in backoff or a volume is being
         provisioned.
 
         Args:
             until: A function that takes the cluster's state and returns True when the wait is over.
-            timeout: The number of real seconds without progress after which to give up.
+            timeout: Give up after this many real seconds without progress.
 
         Raises:
             ClusterError: If the wait times out.
@@ -377,7 +377,7 @@ class Branches:
         self._notify_listeners()
 
     def _subscribe_to(self, new_simulation: Simulation) -> Simulation:
-        """Make every change to a simulation notify this cluster's listeners, and return the simulation."""
+        """Notify this cluster's listeners whenever the simulation changes. Return the simulation."""
         new_simulation.listen(lambda _: self._notify_listeners())
         return new_simulation
 

@@ -7,6 +7,8 @@ binds the pod once all of its claims are bound.
 The scheduler *assumes* its own changes, which means that it records them in its cache before a watch event from the
 API server confirms them.
 
+The error messages are Kubernetes' own.
+
 Go source: `pkg/scheduler/framework/plugins/volumebinding/binder.go: AssumePodVolumes, BindPodVolumes,
 checkBindings`.
 """
@@ -100,7 +102,7 @@ def plan_volume_binding(framework: Framework, decision: Decision) -> PodBinding 
 def build_volume_binding(pod: Pod, node: Node, pod_volumes: PodVolumes, timeout: float) -> PodBinding:
     """Build the updates that bind a pod's claims on a node.
 
-    If an existing volume matches a claim, that volume is reserved for the claim. Every other claim is annotated
+    If an existing volume matches a claim, that volume is reserved for the claim. Each remaining claim is annotated
     with the node's name, so that a volume gets provisioned for it.
     """
     volumes = tuple(with_claim_ref(match.volume, match.claim) for match in pod_volumes.static)
@@ -119,7 +121,7 @@ def build_volume_binding(pod: Pod, node: Node, pod_volumes: PodVolumes, timeout:
 def with_claim_ref(volume: PersistentVolume, claim: PersistentVolumeClaim) -> PersistentVolume:
     """Return the volume with its `claimRef` set to the claim.
 
-    A volume that wasn't bound to the claim before also gets the bound-by-controller annotation.
+    If the volume wasn't already bound to the claim, the bound-by-controller annotation is added too.
 
     Go: `k8s.io/component-helpers/storage/volume/pv_helpers.go: GetBindVolumeToClaim`.
     """

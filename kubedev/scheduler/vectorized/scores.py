@@ -1,7 +1,7 @@
 """Vectorized versions of the default score plugins, which use NumPy to score many nodes at once.
 
 A `Table` holds the cluster's nodes as NumPy columns, with one row for each node. Each scorer takes `rows`, which has
-the row indexes of the nodes that passed the filters. It returns the raw and normalized scores of those nodes.
+the row indexes of the nodes that passed the filters. The scorer returns those nodes' raw and normalized scores.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -67,7 +67,7 @@ def score_balanced_allocation(
 
 
 def select_rows(table: Table, raw: Ints, rows: Ints) -> Scored:
-    """Return the (raw, normalized) scores of these rows for a plugin that doesn't normalize, so both are the same."""
+    """Return the (raw, normalized) scores of these rows. The two are equal, because the plugin doesn't normalize."""
     selected = raw if rows is table.rows else raw[rows]
     return selected, selected
 
@@ -88,8 +88,8 @@ def compute_balance(table: Table, plugin: NodeResourcesBalancedAllocation, state
 def deviations(fractions: Sequence[tuple[Floats, Bools]], size: int) -> Floats:
     """Return each row's standard deviation, or 0 if it has fewer than two values.
 
-    `fractions` has a pair for each resource: its utilization, and a mask of the nodes that have it. The operations are
-    in the same order as in Go, so that the floating-point rounding is the same.
+    `fractions` has a pair for each resource: its utilization, and a mask of the nodes that have the resource. The
+    operations are in the same order as in Go, so that the floating-point rounding is the same.
     """
     if len(fractions) < 2:
         return np.zeros(size)

@@ -134,7 +134,7 @@ def current_namespace(kubectl: Kubectl) -> str:
 
 
 def list_kind(kubectl: Kubectl, kind: Kind, namespace: str) -> KubectlResult:
-    """List one kind in the whole cluster or, if that is forbidden, in one namespace."""
+    """List the objects of one kind across the whole cluster. If that is forbidden, list them in one namespace."""
 
     def get(scope: str) -> bytes:
         if not (data := kubectl.run("get", kind.qualified, scope, "--output=json", timeout=LIST_TIMEOUT)):

@@ -15,7 +15,7 @@ from kubedev.views.style import FONT, MONO
 __all__ = ["card_html", "card_style", "details_html", "heading_html", "table_html"]
 
 # Jupyter strips styles and drawings from an untrusted notebook, such as one that was run on another machine.
-# Our style sheet hides this note, so it is visible only in that case.
+# Our style sheet hides this note, so the note only appears if the styles have been stripped.
 _UNTRUSTED = '<p class="kdl-untrusted"><i>Run the notebook again to see this output properly.</i></p>'
 
 # plotly doesn't know the notebook's theme. In a dark theme, invert the lightness of its charts and keep their hues.
