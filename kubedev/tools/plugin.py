@@ -32,7 +32,9 @@ if TYPE_CHECKING:
 __all__ = ["main"]
 
 KUBELET_SOCKET_PATH = "/var/lib/kubelet/device-plugins/kubelet.sock"
-COMMANDS_HELP = "It reads these commands from standard input: unhealthy ID, healthy ID, set COUNT, stop"
+COMMANDS_HELP = (
+    "The plugin reads these commands from standard input: unhealthy ID, healthy ID, set COUNT, stop"
+)
 MAX_QUEUED_COMMANDS = 100
 """How many commands can be queued before the plugin stops reading stdin."""
 

@@ -189,13 +189,14 @@ CHECKS = (
         "endpoint",
         "The endpoint is the file name of the plugin's socket in the socket directory.",
         f"{_SERVER}: Register; google.golang.org/grpc/clientconn.go: initParsedTargetAndResolverBuilder",
-        "Send only the file name. Avoid %, ?, # and control characters, because the kubelet reads it as part of a URL.",
+        "Send only the file name. Avoid %, ?, # and control characters, "
+        "because the kubelet reads the name as part of a URL.",
         "start",
         _check_endpoint,
     ),
     Check(
         "serves-first",
-        "The plugin is serving before it calls Register, because the kubelet connects back before it replies.",
+        "The plugin is serving before it calls Register, because the kubelet connects back before replying.",
         "pkg/kubelet/cm/devicemanager/plugin/v1beta1/client.go: Connect, dial",
         "Listen, start the gRPC server, and only then call Register.",
         "start",

@@ -117,7 +117,8 @@ def server_version(kubectl: Kubectl) -> str:
         if error.is_forbidden:
             return ""
         raise DumpError(
-            f"kubectl can't connect to the cluster. Check --context, --kubeconfig and your login. It says: {error}"
+            "kubectl can't connect to the cluster. Check --context, --kubeconfig and your login. "
+            f"kubectl says: {error}"
         ) from None
     except (json.JSONDecodeError, UnicodeDecodeError, KeyError, TypeError):
         return ""

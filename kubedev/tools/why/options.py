@@ -39,7 +39,7 @@ def add_shared_options(parser: argparse.ArgumentParser, manifest_help: str, mani
         default=[],
         required=manifest_required,
         metavar="FILE",
-        help=f"{manifest_help} (a file, a folder or -, and you can repeat the option)",
+        help=f"{manifest_help} (a file, a folder, or - for standard input; can be repeated)",
     )
     add("-R", "--recursive", action="store_true", help="also read the subfolders of each -f folder")
     add(
