@@ -78,7 +78,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _start_cell(notebook: Path, section: str) -> str:
-    """Return the ID of the cell to open at, or "" for the top.
+    """Return the ID of the cell at which to open the notebook, or "" for the top.
 
     An unknown section only prints a warning, because an old link may name a section that no longer exists.
     """

@@ -28,7 +28,7 @@ INITIAL_BACK_OFF, MAX_BACK_OFF = 1.0, 900.0
 
 @dataclass(frozen=True, slots=True)
 class BackOff:
-    """The backoff of one DaemonSet on one node, which delays replacing a pod that keeps failing.
+    """The backoff that delays replacing a pod that keeps failing. Each DaemonSet has its own on each node.
 
     Attributes:
         since: The time at which the last failed pod was deleted.
@@ -55,7 +55,7 @@ BackOffs: TypeAlias = Mapping[str, BackOff]
 
 
 def next_retry(back_offs: BackOffs) -> float | None:
-    """Return the earliest time at which a waiting failed pod can be deleted, or None if there is no such pod."""
+    """Return the earliest time at which a failed pod's backoff ends, or None if no failed pod is waiting."""
     return min((back_off.over for back_off in back_offs.values() if back_off.waits), default=None)
 
 

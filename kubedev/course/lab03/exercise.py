@@ -1,4 +1,4 @@
-"""The exercise of lab 03: update the kubelet's device lists from one ListAndWatch message."""
+"""Lab 03's exercise: update the kubelet's device lists from one ListAndWatch message."""
 
 from collections.abc import Mapping, Sequence
 from random import Random

@@ -182,7 +182,7 @@ def _no_such_kind(source: str, document: Json, hint: str) -> KubectlError:
 
 
 def _rejection(source: str, document: Json, problems: Sequence[Problem]) -> KubectlError:
-    """Return the API server's error for an invalid object. If it has unknown fields, only those are reported."""
+    """Return the API server's error for an invalid object. If there are unknown fields, only those are reported."""
     unknown = sorted(
         (problem for problem in problems if problem.message == "unknown field"),
         key=lambda problem: problem.field,

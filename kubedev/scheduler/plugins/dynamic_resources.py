@@ -1,10 +1,12 @@
 """The DynamicResources plugin, which allows a pod only on nodes where its ResourceClaims can be used or allocated.
 
-The plugin is part of dynamic resource allocation (DRA). It needs the DynamicResourceAllocation feature gate, which is
-on by default since v1.34.
+The plugin is part of dynamic resource allocation (DRA). It needs the DynamicResourceAllocation feature gate, which has
+been on by default since v1.34.
 
 The plugin's `claims` field holds the scheduler's cached ResourceClaims, DeviceClasses and ResourceSlices. The plugin is
 immutable, so whenever that cache changes, the scheduler makes a copy of the plugin with the new value.
+
+The messages in the statuses are Kubernetes' own, so don't reword them.
 
 Go: `pkg/scheduler/framework/plugins/dynamicresources/dynamicresources.go`.
 """
@@ -43,8 +45,8 @@ class PodClaims:
     """The plugin's state for one scheduling cycle.
 
     - `claims` has all of the pod's claims.
-    - `available` has a node selector for each claim, which matches the nodes that can reach the claim's allocated
-      devices. The selector is None if the claim doesn't restrict the nodes.
+    - `available` has a node selector for each claim. The selector matches the nodes that can reach the claim's
+      allocated devices. It is None if the claim doesn't restrict the nodes.
     - `allocator` handles the claims that aren't allocated yet. It is None if all claims are allocated.
     """
 
@@ -95,7 +97,7 @@ class DynamicResources:
     def pre_filter(
         self, pod: Pod, nodes: Sequence[NodeInfo], context: Context
     ) -> tuple[PodClaims, Status, None]:
-        """Look up the pod's claims, and prepare to allocate those without devices. Go: `PreFilter`."""
+        """Look up the pod's claims, and prepare to allocate those that have no devices yet. Go: `PreFilter`."""
         try:
             claims = tuple(pod_resource_claims(pod, self.claims))
         except ValueError as error:
@@ -114,7 +116,7 @@ class DynamicResources:
         unallocated = tuple(claim for claim in claims if claim.allocation is None)
         cache = self.claims
         # The API server drops `adminAccess` and `firstAvailable` while their gates are off. If a stored claim has
-        # one of these fields, its gate must be on, so the allocator can always accept them.
+        # one of these fields, that field's gate must be on. So the allocator can always accept both fields.
         gates = self.gates | {DRA_ADMIN_ACCESS, DRA_PRIORITIZED_LIST}
         allocator = (
             Allocator(unallocated, cache.in_use(), cache.classes, cache.offered(), gates)
@@ -163,8 +165,8 @@ class DynamicResources:
     def post_filter(self, cycle: FailedCycle) -> PostFilterResult:
         """Deallocate one of the pod's claims, so that the next attempt can get devices on another node.
 
-        A claim qualifies if a node was filtered out because the claim's devices aren't available there, and no other
-        pod uses the claim. If several qualify, Kubernetes picks any of them, and we pick the first. Go: `PostFilter`.
+        A claim qualifies if no other pod uses it and a node was filtered out for being unable to reach the claim's
+        devices. If several claims qualify, Kubernetes picks any of them, while we pick the first. Go: `PostFilter`.
         """
         needs_claims = (
             DRA_POST_FILTER_NEEDS_CLAIMS in self.gates and DRA_POST_FILTER_FOR_ALL_PODS not in self.gates
@@ -173,7 +175,7 @@ class DynamicResources:
             return PostFilterResult(Status(Code.UNSCHEDULABLE, (), NAME))
         state = cycle.state.states.get(NAME)
         if not isinstance(state, PodClaims):
-            # An earlier plugin rejected the pod in PreFilter, so Go fails to read this plugin's cycle state.
+            # An earlier plugin rejected the pod in PreFilter, so the Go code can't read this plugin's cycle state.
             return PostFilterResult(Status(Code.ERROR, ("not found",), NAME))
         if not state.claims:
             return unschedulable_result("no new claims to deallocate")

@@ -31,7 +31,7 @@ Values = dict[str, Any]
 PRECOMPUTED_DOMAIN = "anonymized.example"
 """The domain of the attributes that hold precomputed results."""
 MAX_ATTRIBUTES = 32
-"""The most attributes and capacities, combined, that Kubernetes allows on one device."""
+"""The maximum number of attributes and capacities, combined, that Kubernetes allows on one device."""
 WHOLE_MAP_OPERATIONS = frozenset({"all", "exists", "exists_one", "existsOne", "filter", "map", "size", "+"})
 """A selector that uses one of these operations can depend on attributes that it doesn't name."""
 UNCHECKED_WARNING = "A CEL selector couldn't be evaluated, so its renamed form may select different devices."
@@ -145,7 +145,7 @@ class Selectors:
         self.precomputed_count += 1
         name = f"selector{self.precomputed_count}"
         for (*_, new), result in zip(self._devices, results, strict=True):
-            # If the original selector raised an error, leave the attribute out so that the new one raises an error too.
+            # If the original selector raised an error, leave the attribute out so that the new selector fails too.
             if result is not None and isinstance(new.setdefault("attributes", {}), dict):
                 new["attributes"][f"{PRECOMPUTED_DOMAIN}/{name}"] = {"bool": result}
                 if len(new["attributes"]) + len(new.get("capacity") or ()) > MAX_ATTRIBUTES:
@@ -158,7 +158,7 @@ def _compile_evaluator(
 ) -> Callable[[str, Values], bool | None] | None:
     """Compile a selector into a function of a driver and a device, or return None if it doesn't compile.
 
-    The function returns whether the device matches. If evaluation raises an error, it returns None. If kubedev can't
+    That function returns whether the device matches, or None if evaluation raises an error. If kubedev can't
     work out what Kubernetes would answer, the function calls `on_unknown` and returns the result that `why` assumes.
     """
     try:

@@ -71,7 +71,7 @@ def terminal_listing(
 
 
 def manifest_listings(yaml: str, headline: str, nearby_text: str) -> list[Listing]:
-    """Return a listing for each of the first few documents in a YAML file. They are shown side by side."""
+    """Return a listing for each of the first few documents in a YAML file. The listings go side by side."""
     documents = [text for text in re.split(r"^---\s*$", yaml, flags=re.M) if text.strip()]
     key_terms = [*find_key_terms(headline), *find_key_terms(nearby_text)]
     listings = []
@@ -204,7 +204,7 @@ def _lines_to_highlight(texts: Sequence[str], candidates: set[int], key_terms: S
 
 
 def _lines_with_gaps(texts: Sequence[str], kept_indexes: set[int], marked: set[int]) -> list[Line]:
-    """Return the kept lines, with "…" in the place of omitted ones."""
+    """Return the kept lines, with "…" in place of the omitted ones."""
     lines: list[Line] = []
     previous = -1
     for index in sorted(kept_indexes):

@@ -142,8 +142,8 @@ class Rejection:
         usages: The node's numbers for each resource that the pod requests.
         holders: The pods on the node that compete with this pod. They request the same kind of device, or they request
             the resource that ran out.
-        current_rejection: Why the kubelet would reject the pod now, or "" if it would admit it. It is None if the
-            node isn't in the dump.
+        current_rejection: Why the kubelet would reject the pod now, or "" if the pod would be admitted. It is None
+            if the node isn't in the dump.
         replacement_node: The node that a new copy of the pod would get, or "" if the copy would stay Pending. It is
             None if the original node isn't in the dump.
         settings: The relevant kubelet settings, if the dump includes a KubeletConfiguration.
