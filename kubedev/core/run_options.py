@@ -4,7 +4,7 @@ The options are environment variables, mounts, device nodes, annotations and CDI
 names. If two responses set the same key to different values, the first one wins. Kubernetes only logs the
 conflict and starts the container anyway. We report it in `conflicts`.
 
-Go processes the resources in random order, whereas we sort them by name.
+The Go code visits the resources in random order, whereas we sort them by name.
 
 Go source: `pkg/kubelet/cm/devicemanager/pod_devices.go: deviceRunContainerOptions` and
 `pkg/kubelet/kubelet_pods.go: GenerateRunContainerOptions`.
@@ -90,7 +90,7 @@ def device_run_container_options(
 
 
 def _keep_first(kind: str, settings: Iterable[Setting[T]], conflicts: list[Conflict]) -> tuple[T, ...]:
-    """Keep the first setting for each key, and append later ones with a different value to `conflicts`."""
+    """Keep the first setting for each key. If a later setting has a different value, record that in `conflicts`."""
     first_by_key: dict[str, tuple[str, T]] = {}
     for resource, key, value, setting in settings:
         first = first_by_key.setdefault(key, (value, setting))[0]

@@ -18,10 +18,10 @@ class _TimeoutInterrupt(BaseException):
 
 
 def with_timeout(seconds: float) -> Callable[[Callable[[], Any]], Any]:
-    """Return a function that runs a callable with a time limit. It raises TimeoutError after `seconds`.
+    """Return a function that runs a callable with a time limit of `seconds`.
 
-    For example, `with_timeout(5)(lambda: solve(pods))` returns the result of `solve(pods)` or raises its exception,
-    unless it takes more than 5 seconds.
+    For example, `with_timeout(5)(lambda: solve(pods))` raises TimeoutError if `solve` takes more than 5 seconds.
+    Otherwise, it passes on the result or the exception from `solve`.
     """
 
     def run(call: Callable[[], Any]) -> Any:

@@ -78,7 +78,7 @@ def _answer(plugin: Plugin, call: Call) -> Answer:
 
 
 def allocate_pod(containers: Sequence[ContainerSpec], gpus: int) -> Allocation:
-    """Allocate GPUs to a pod's containers one at a time. `gpus` is the number of free GPUs on the node."""
+    """Allocate GPUs to each of a pod's containers in turn. `gpus` is the number of free GPUs on the node."""
     pod = default_pod(load(trainer_manifest(containers)).pods[0])
     plugin = Plugin(GPU, make_devices(gpus))
     states = [with_plugin(DeviceManagerState(), GPU, plugin.devices)]

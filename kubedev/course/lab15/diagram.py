@@ -21,7 +21,7 @@ _START_X, _LAST_RULE_X, _END_X = 322, 786, 884
 
 
 def draw_narrowing(narrowing: Narrowing) -> Diagram:
-    """Draw each device with a horizontal band (a ribbon) that runs to the right and ends at the first rule it fails."""
+    """Draw a horizontal band (a ribbon) from each device to the first rule that the device fails, if any."""
     canvas, rules = Canvas(), narrowing.rules
     step = min(190, (_LAST_RULE_X - _START_X - 40) / max(len(rules) - 1, 1))
     rule_x = {rule: _START_X + 40 + step * index for index, rule in enumerate(rules)}

@@ -1,4 +1,4 @@
-"""The output formats of `kubectl get`."""
+"""The output formats of `kubectl get`. The wording of the error messages is kubectl's own."""
 
 import json
 from collections.abc import Callable, Sequence

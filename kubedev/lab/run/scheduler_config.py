@@ -62,7 +62,7 @@ def configuration_event(configuration: Configuration) -> e.SchedulerConfigured:
 
 
 def unhandled_pod_notes(pods: Iterable[Pod], profiles: Sequence[str]) -> Iterator[str]:
-    """Yield a note for each unbound pod whose schedulerName matches no profile, since it will never be scheduled."""
+    """Yield a note for each unbound pod whose schedulerName matches no profile. Such a pod is never scheduled."""
     for pod in pods:
         if not pod.node_name and pod.scheduler_name not in profiles:
             known = ", ".join(profiles)

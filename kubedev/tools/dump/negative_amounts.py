@@ -1,4 +1,4 @@
-"""Reject pods and nodes that have a negative amount of a resource in a dump (a saved copy of a cluster's objects).
+"""Check a dump (a saved copy of a cluster's objects), and reject any pod or node with a negative resource amount.
 
 An API server never stores such an object, so the dump must have been edited or damaged. Any analysis based on it would
 be wrong.

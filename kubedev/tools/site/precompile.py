@@ -3,7 +3,7 @@
 The website runs its notebooks on Pyodide, a build of Python for the browser. Bytecode is specific to a Python version,
 so this module has to run inside Pyodide while the website is being built.
 
-The bytecode is added to the wheels and to the standard library's ZIP file. The source files aren't removed, so that
+The bytecode is added to the wheels and to the standard library's ZIP file. The source files are kept, so that
 tracebacks can show them and people can read them.
 """
 

@@ -36,7 +36,7 @@ _POINTS_PER_PIXEL = 0.75
 
 
 def write_pptx(slides: Sequence[Slide], file: Path, *, notes: bool = True) -> Path:
-    """Write the slides to a file, and return it. Raises RuntimeError if the browser can't draw the diagrams."""
+    """Write the slides to `file`, and return `file`. Raises RuntimeError if the browser can't draw the diagrams."""
     drawings = [visual for slide in slides for visual in slide.visuals if isinstance(visual, Figure | Chart)]
     images = iter(render([bare_svg(item) if isinstance(item, Figure) else item for item in drawings], "png"))
     deck: Any = Presentation()
@@ -57,8 +57,8 @@ def write_pptx(slides: Sequence[Slide], file: Path, *, notes: bool = True) -> Pa
 def _fill_slide(shapes: Any, slide: Slide, images: Iterator[bytes]) -> None:
     """Add a slide's content, from top to bottom.
 
-    That is the headline, the sentence below it (`lead`), the diagrams, code or text (`visuals`), and the possible
-    answers to a question (`choices`). `images` supplies the PNG for each diagram or chart, in order.
+    The headline and the sentence below it (`lead`) come first. Next are the diagrams, code or text (`visuals`), and
+    then the possible answers to a question (`choices`). `images` supplies the PNG for each diagram or chart, in order.
     """
     if slide.kind == "title":
         _move(shapes.title, (_LEFT, 150, _WIDTH, 170))
@@ -194,7 +194,8 @@ def _paragraphs(html: str) -> list[str]:
 def _add_prose(shapes: Any, html: str, box: Box) -> None:
     """Add HTML content to a slide.
 
-    If the HTML has an image, only that image is added. Otherwise, it is added as a table if it has one, or as text.
+    If the HTML has an image, only that image is added. Failing that, if the HTML has a table, only that table is
+    added. Any other HTML is added as text.
     """
     if image := re.search(r'src="data:image/(png|jpeg|svg\+xml);base64,([^"]+)"', html):
         content = base64.b64decode(image[2])

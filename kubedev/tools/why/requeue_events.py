@@ -52,7 +52,7 @@ def would_requeue(
 ) -> tuple[bool, str]:
     """Return whether any of these events would requeue the pod, and why.
 
-    The reason comes from the queueing hints, the plugin callbacks that decide whether an event is worth a retry.
+    The reason comes from the queueing hints, which are plugin callbacks that decide whether an event is worth a retry.
     """
     queued = QueuedPod(
         pod,

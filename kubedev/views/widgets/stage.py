@@ -38,8 +38,8 @@ SAVED_BYTES = 200_000
 Kind = Literal["message", "you", "health", "healthy"]
 """A frame's marker on the timeline.
 
-"message" is an ordinary step, and "you" is an action by the user. "health" is a device that failed, and "healthy"
-is a device that recovered.
+"message" is an ordinary step, and "you" is an action by the user. "health" means that a device failed, and "healthy"
+means that a device recovered.
 """
 
 Mode = Literal["live", "memory", "fork", "asleep", "paused", "closed", "plain", "turned"]
@@ -184,9 +184,9 @@ class Stage(SharedAssetsWidget):
             self.put(len(self._frames), (), at=at)
 
     def report(self, text: str, control: str = "", *, error: bool = True) -> None:
-        """Show an error or a note below the diagram. An empty text removes it.
+        """Show an error or a note below the diagram. If `text` is empty, remove the current one.
 
-        `control` is the key of the control that caused it. An error reopens that control's form, if it has one.
+        `control` is the key of the control that caused the message. An error reopens that control's form, if any.
         """
         report = {"text": text, "control": control, "error": error} if text else None
         with self._lock:
@@ -321,7 +321,7 @@ class Stage(SharedAssetsWidget):
         return {**formats, "text/html": formats["text/html"] + _static_note()}
 
     def without_kernel(self, start: int | None = None) -> dict[str, str]:
-        """Return a one-line text and self-contained HTML with all frames. `start` is the frame to show first."""
+        """Return self-contained HTML with all frames, plus one line of text. `start` is the frame to show first."""
         pictures = [frame.picture for frame in self._frames]
         text = f"{self.picture.title}. {self.picture.sentence}"
         at = self._at if start is None else start

@@ -66,7 +66,7 @@ class PluginServer:
     def stop(self) -> None:
         """End the streams, stop serving and remove the socket."""
         self.end_streams()
-        # Wait until the streams have sent their final status, or the kubelet would see an error instead of EOF.
+        # Wait until the streams have sent their final status. Otherwise, the kubelet sees an error instead of EOF.
         with self._lock:
             self._lock.wait_for(lambda: not self._streams, timeout=1)
         self._server.stop(grace=1)

@@ -63,8 +63,8 @@ def draw_merge(
     """Draw the admission of a pod with one container, or of a whole pod with the `pod` scope.
 
     `before` and `after` are the machine before and after the admission. `hints` are passed separately because the
-    `none` policy never asks for them. In an interactive diagram, `control` names the control that a click on a
-    device sets.
+    `none` policy never asks for them. In an interactive diagram, clicking a device sets the control that is
+    named by `control`.
     """
     if len(admission.alignments) > 1 or not hints:
         raise ValueError(
@@ -122,7 +122,7 @@ def _draw_panel(
 def _draw_columns(canvas: Canvas, inner: Box, hints: Sequence[ResourceHints], merge: Merge) -> float | None:
     """Line up the preferred hints in columns to show the mask that they share, and return the bottom edge.
 
-    Draw nothing and return None unless every resource prefers the merged hint and the columns fit.
+    Draw nothing and return None if the columns don't fit, or if some resource doesn't prefer the merged hint.
     """
     rows = [[hint for hint in hints_as_tuple(provider.hints) if hint.preferred] for provider in hints]
     columns = sorted({hint for row in rows for hint in row}, key=lambda hint: hint.numa_node_affinity or 0)
