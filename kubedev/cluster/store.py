@@ -66,7 +66,7 @@ KINDS: Mapping[type, str] = {
 
 @dataclass(frozen=True, slots=True)
 class WatchEvent:
-    """A notification that an object was added, modified or deleted. `old` is its previous version."""
+    """A notification that an object was added, modified or deleted. `old` is the object's previous version."""
 
     type: Literal["ADDED", "MODIFIED", "DELETED"]
     object: Object

@@ -161,8 +161,8 @@ class KubeletIO:
     def resume(self, stream: Stream) -> None:
         """Recreate a stream that was open when the cluster's state was saved.
 
-        The plugin immediately sends its device list, which is ignored if the kubelet already has it. If the list is
-        different or the stream has ended, the kubelet isn't told until `post_deferred_events` is called.
+        The plugin immediately sends its device list, which is ignored if the kubelet already has the same list. If the
+        list is different or the stream has ended, the kubelet isn't told until `post_deferred_events` is called.
         """
         reopening = True
 
@@ -274,7 +274,7 @@ class KubeletIO:
     def _dial(self, socket: str) -> _Connection:
         """Open a new connection to a plugin's socket.
 
-        First, close any idle connections to that socket. If too many connections are idle, also close the oldest ones.
+        Any idle connections to that socket are closed first. If too many are idle overall, the oldest are closed too.
         """
         idle = [c for c in self._connections if c.client_id is None and c not in self._pending_calls.values()]
         for position, connection in enumerate(idle):
@@ -300,7 +300,7 @@ class KubeletIO:
             self._warn(message)
 
     def register(self, request: RegisterRequest, reply: Reply) -> None:
-        """Pass a registration to the kubelet, unless it already has too many plugins. Call it from any thread."""
+        """Pass a registration to the kubelet, unless the kubelet has too many plugins. Safe to call from any thread."""
         resources = [c.resource for c in self._connections.copy() if c.client_id is not None]
         established = 0 if request.resource_name in resources else len(resources)
         if self._transport.threaded and established + len(self._replies) >= MAX_STREAMS:

@@ -140,7 +140,7 @@ def pending_stops(state: ClusterState) -> Iterator[tuple[str, k.StopContainer]]:
 
 
 def _queued_effects(state: ClusterState, node: str) -> Iterator[Any]:
-    """Return the effects (outgoing requests) that a node's kubelet has queued but that haven't been sent yet."""
+    """Return the effects (outgoing requests) that a node's kubelet has queued but not yet sent."""
     return (
         event.effect for event in state.pending if isinstance(event, e.FromKubelet) and event.node == node
     )

@@ -97,7 +97,7 @@ def next_due(state: ClusterState) -> float | None:
 
 
 def tick(state: ClusterState, before: float) -> ClusterState:
-    """Run the controllers' timers that have expired. `before` is the time before the clock advanced."""
+    """Run the controllers' timers that have expired. `before` is the clock's previous time."""
     for name, since in sorted(state.silent.items()):
         node = state.store.nodes.get(name)
         request = nodelifecycle.mark_unknown_request(node, state.now) if node else None

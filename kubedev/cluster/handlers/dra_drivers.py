@@ -14,7 +14,7 @@ __all__ = ["handle_launched", "publish_slices"]
 
 
 def handle_launched(state: ClusterState, event: e.DriverLaunched) -> ClusterState:
-    """Start a driver for a device plugin's devices. The driver registers with the kubelet and publishes them."""
+    """Start a driver for a device plugin's devices. The driver registers with the kubelet and publishes the devices."""
     name = driver_name(event.resource)
     driver = DriverState(event.node, name, event.resource, event.devices)
     state = replace(state, drivers={**state.drivers, (event.node, name): driver})

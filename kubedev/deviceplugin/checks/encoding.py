@@ -1,6 +1,6 @@
-"""The check that every string from a plugin is valid UTF-8.
+"""Check that every string from a plugin is valid UTF-8.
 
-Protobuf requires valid UTF-8, but the Go library that most plugins and the v1.32 kubelet use doesn't enforce it.
+Protobuf requires valid UTF-8, but most plugins and the v1.32 kubelet use a Go library that doesn't enforce this rule.
 """
 
 from dataclasses import fields, is_dataclass

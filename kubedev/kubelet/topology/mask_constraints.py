@@ -41,7 +41,7 @@ class SearchTooLongError(ValueError):
 class Conditions(Protocol[S]):
     """The conditions on a mask. `S` is the type of the state that they keep during the search.
 
-    If a mask meets the conditions, any larger mask that contains it must meet them too. A condition that doesn't
+    If a mask meets the conditions, every superset of that mask must meet them too. A condition that doesn't
     have this property belongs in `accepts`.
     """
 
@@ -67,7 +67,7 @@ class Conditions(Protocol[S]):
     def accepts(self, mask: int) -> bool:
         """Run the final checks on a finished mask.
 
-        These are for conditions that a mask can meet while a larger mask doesn't, such as spanning exactly two sockets.
+        These checks are for conditions that adding a node can break, such as spanning exactly two sockets.
         """
         ...
 
@@ -138,8 +138,8 @@ class IsIntersection:
     """The condition that the mask is the intersection of one mask from each family (see `WideHints`).
 
     Each node outside the intersection must be dropped by at least one family. The search state assigns each dropped
-    node to a family. The next node goes to the family with the largest surplus. If no family can drop it, all dropped
-    nodes are reassigned by backtracking.
+    node to a family. The next node goes to the family with the largest surplus. If no family can drop that node, all
+    dropped nodes are reassigned by backtracking.
     """
 
     families: tuple[WideHints, ...]

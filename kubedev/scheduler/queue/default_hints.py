@@ -76,7 +76,7 @@ def after_toleration_change(pod: Pod, old: Pod, new: Pod) -> Hint:
 
 
 def after_node_label_change(pod: Pod, old: Node | None, new: Node) -> Hint:
-    """Requeue the pod if the node matches its node selector and affinity now but didn't before (NodeAffinity)."""
+    """Requeue the pod if the node now matches the pod's node selector and affinity but didn't before (NodeAffinity)."""
     required = required_node_affinity(pod)
     if not required.matches(new):
         return Hint(False, f"{new.name} doesn't match the pod's node affinity or selector")
@@ -205,7 +205,7 @@ def affects_spread(changed: Pod, waiting: Pod) -> bool:
 
 
 def after_spread_node_change(pod: Pod, old: Node | None, new: Node | None) -> Hint:
-    """Requeue the pod if a node joined or left a topology domain, or its taints changed (PodTopologySpread)."""
+    """Requeue the pod if a node joined or left a topology domain, or a node's taints changed (PodTopologySpread)."""
     constraints = hard_constraints(pod)
     had_keys = old is not None and has_all_keys(old.labels, constraints)
     has_keys = new is not None and has_all_keys(new.labels, constraints)

@@ -51,7 +51,7 @@ class HealthStage(PluginObserver):
             self._record(health_changes=HealthChange(True, waited.seconds, recovered_devices()))
 
     def _run_command(self, option: str, command: str, device: str) -> None:
-        """Run a shell command while handling events. Raises CannotRunError if it fails.
+        """Run a shell command, and keep handling events meanwhile. Raises CannotRunError if the command fails.
 
         `option` is the flag that the command came from, and `device` becomes the value of $DEVICE_ID.
         """

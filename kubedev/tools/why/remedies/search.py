@@ -44,7 +44,7 @@ MAX_CANDIDATES = 24
 class Attempt:
     """A sequence of changes, and the cluster and pod that result from them.
 
-    It also has the cluster events that the changes would cause, which decide when the scheduler retries the pod.
+    `events` holds the cluster events that the changes would cause. They determine when the scheduler retries the pod.
 
     `allow_preemption` says whether the scheduler may preempt other pods. `precomputed` holds the values of `decision`
     and `groups` if the caller already has them.
@@ -74,7 +74,7 @@ class Attempt:
 
     @property
     def preemption(self) -> Preemption | None:
-        """The preemption that would get the pod a node, unless its victims include a DaemonSet or static pod."""
+        """The preemption that would make room for the pod, unless a victim is a DaemonSet pod or a static pod."""
         found = None if self.scheduled else preemption_of(self.decision)
         return found if found and found.node_name and not any(map(is_tied_to_node, found.victims)) else None
 

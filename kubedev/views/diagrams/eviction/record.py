@@ -37,7 +37,7 @@ def duration_text(seconds: float) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Eviction:
-    """A pod that was evicted for lack of memory. `seconds` is the time that it was given to shut down."""
+    """A pod that was evicted for lack of memory. `seconds` is how long the pod was given to shut down."""
 
     pod: str
     threshold: Threshold

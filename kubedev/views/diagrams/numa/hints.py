@@ -67,7 +67,7 @@ def draw_hint_list(
 ) -> None:
     """Fill an area with rows of hints, and say how many didn't fit.
 
-    The hint `picked` is outlined and always shown. The hints in `dropped` are crossed out.
+    The hint given as `picked` is outlined and always shown. The hints in `dropped` are crossed out.
     """
     rows = int(area.height // _ROW_HEIGHT)
 
