@@ -33,8 +33,9 @@ def _replacer_of(cls: type) -> Callable[[type, Any, dict[str, Any]], Any]:
     The generated function takes the class, an instance, and a dict of changes. It pops each change that it applies,
     so any that remain are unknown fields.
 
-    It has a separate expression for each field, because that is faster than a loop. If the class has slots and its
-    constructor doesn't check or compute anything, it skips the constructor and sets the slots directly.
+    The function has a separate expression for each field, because that is faster than a loop. If the class has slots
+    and its constructor doesn't check or compute anything, the function skips the constructor and sets the slots
+    directly.
     """
     if any(field.kw_only for field in fields(cls)):
         raise TypeError(f"{cls.__name__} has keyword-only fields, so use dataclasses.replace for it")
@@ -89,8 +90,8 @@ class SharedMap(Mapping[K, V], Generic[K, V]):
 
     Each item gets a sequence number when it is added, and `_numbers` is a hash table from keys to those numbers.
     The items are stored in `_chunks`, where each chunk covers `_size` consecutive numbers. A change copies one
-    chunk and the table of chunks. Larger chunks make for a smaller table, so a change copies the least in total when
-    `_size` is about the square root of the number of items.
+    chunk and the table of chunks. Larger chunks cost more to copy, but they make the table smaller. The total cost is
+    lowest when `_size` is about the square root of the number of items.
     """
 
     __slots__ = ("_chunks", "_length", "_next", "_numbers", "_size")
@@ -107,7 +108,7 @@ class SharedMap(Mapping[K, V], Generic[K, V]):
         self._length = self._next = len(given)
 
     def with_item(self, key: K, value: V) -> "SharedMap[K, V]":
-        """Return a copy with a key set. An existing key keeps its position, and a new one goes at the end."""
+        """Return a copy in which `key` maps to `value`. An existing key keeps its position, and a new key goes last."""
         number = self._number(key)
         if number is not None:
             return self._copy_with(number, key, value, self._numbers, self._length, self._next)

@@ -1,11 +1,11 @@
 """Compute a pod's total request, which the scheduler and the kubelet use to decide whether the pod fits.
 
-Init containers run one at a time before the app containers, so their requests aren't added up. Only the most that is
-needed at any one time counts. Sidecars are init containers that keep running, so each one counts from the moment it
-starts.
+Init containers run one at a time before the app containers, so their requests aren't added up. What matters is the
+peak amount needed at any one time. Sidecars are init containers that keep running, so each one counts from the moment
+it starts.
 
 Newer Kubernetes versions add two rules. A pod-level request replaces the containers' total. While a container is being
-resized, the larger of its old and new requests counts. `pod.gates` says which of these features are enabled.
+resized, the total uses the larger of its old and new requests. `pod.gates` says which of these features are enabled.
 
 A "resource list" is Kubernetes' term for a mapping from resource names to quantities. "Scoring" is the step in which
 the scheduler ranks the nodes that a pod fits on.
@@ -161,8 +161,8 @@ def _gated_arithmetic(
 def _resized(container: Container, resize: Resize) -> Container:
     """Return a container with the requests that count during a resize. Go: `determineContainerReqs`.
 
-    For each resource, the larger of the current and the new request counts. If the kubelet will never grant the resize,
-    only the current requests count.
+    For each resource, use the current request or the new one, whichever is larger. If the kubelet will never grant the
+    resize, use only the current requests.
     """
     reported = resize.held.get(container.name)
     if reported is None:

@@ -1,8 +1,8 @@
 """Find the fields of a pod or node that could affect scheduling, but that kubedev's simulation ignores.
 
 A real cluster can be newer than the version that kubedev simulates, or have extra feature gates on. If an object
-uses such a field, kubedev can only guess what happens to it. The tools therefore name the field and mark their
-answer as uncertain.
+uses one of the ignored fields, kubedev can only guess what happens to that object. The tools therefore name the field
+and mark their answer as uncertain.
 """
 
 import re
@@ -26,7 +26,7 @@ __all__ = ["UnmodeledField", "unmodeled_fields"]
 UNKNOWN_REASON = f"is unknown to kubedev, which models Kubernetes only up to version {NEWEST_VERSION}"
 
 # Unknown fields that don't affect scheduling: everything outside spec and status, and a few newer fields. A node's
-# `declaredFeatures` only matter to pods that need such a feature, and `_needs_declared_features` reports those pods.
+# `declaredFeatures` only matter to pods that need one of those features. `_needs_declared_features` reports such pods.
 HARMLESS_FIELDS = re.compile(
     r"(?!spec\.|status\.).*|spec\.hostnameOverride|status\.declaredFeatures|spec\.\w+\[\d+\]\.restartPolicyRules"
 )

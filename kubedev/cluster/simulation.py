@@ -117,7 +117,7 @@ class Simulation:
         self._put(event)
 
     def listen(self, listener: Listener) -> Callable[[], None]:
-        """Call `listener(index)` after each step, on the loop's thread. Return a function that unsubscribes it."""
+        """Call `listener(index)` after each step, on the loop's thread. Return a function that removes the listener."""
         self._listeners.append(listener)
         return lambda: self._listeners.remove(listener) if listener in self._listeners else None
 

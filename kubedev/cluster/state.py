@@ -148,7 +148,7 @@ class Message:
     - `api`: a message to or from the API server.
     - `local`: something that a component does by itself, or that the user does to it.
 
-    A message doesn't store its final text, so that it can be translated. Instead, `key` names a text template, such as
+    To allow translation, a message doesn't store its final text. Instead, `key` names a text template, such as
     `pod-created`, and `values` fills in the template's placeholders.
     """
 
@@ -185,9 +185,9 @@ class ClusterState:
     machine_usage: Mapping[str, MachineUsage] = field(default_factory=dict)
     """The resource usage of each node, not counting its pods."""
     provisioning: Mapping[str, float] = field(default_factory=dict)
-    """When the volume for each waiting PersistentVolumeClaim will be ready."""
+    """The time at which the volume for each waiting PersistentVolumeClaim will be ready."""
     evictions: Mapping[str, float] = field(default_factory=dict)
-    """When each pod on a node with a NoExecute taint will be evicted."""
+    """The time at which each pod on a node with a NoExecute taint will be evicted."""
     missing: Mapping[str, float] = field(default_factory=dict)
     """The nodes that have pods bound to them but no Node object, each with the time when that was noticed."""
     daemon_back_offs: BackOffs = field(default_factory=dict)
@@ -198,7 +198,7 @@ class ClusterState:
     """The updates that each kubelet in `silent` will send when it reconnects. Only the latest of each kind is kept."""
     messages: Journal[Message] = field(default_factory=Journal)
     pending: tuple[Event, ...] = ()
-    """The events that earlier events caused and that haven't been applied yet, in order."""
+    """The events that are waiting to be applied, in order. Each was caused by an earlier event."""
     unwatched_workloads: Mapping[tuple[str, str, str], Workload] = field(default_factory=dict)
     """Deployments, Jobs and other workloads by kind, namespace and name. Only kubectl reads them."""
     version: str = DEFAULT_VERSION.name

@@ -8,7 +8,7 @@ external event arrives in between, the pending events continue from the new stat
 changes to see, its next cycle moves to the end of that queue, so that it decides with up-to-date information.
 
 Some events also need I/O, such as starting a plugin or a container, or calling a plugin. `wire.effect_runner`
-performs it after the step and reports the outcome as new events.
+performs that I/O after the step and reports the outcome as new events.
 """
 
 from collections.abc import Callable, Mapping

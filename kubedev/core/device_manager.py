@@ -8,7 +8,7 @@ The kubelet never tells a plugin that a device is free again. During the next al
 pods that are no longer active, meaning that they have terminated or were deleted.
 
 A function that calls a plugin is a `Conversation`, which is a generator that yields each call and receives the
-response (see the package's docstring).
+response (see the package's docstring). The error messages are Kubernetes' own, including their grammar.
 
 Go source: `pkg/kubelet/cm/devicemanager/manager.go`. Some methods of Go's Manager interface (`types.go`) have a
 different name or location here:

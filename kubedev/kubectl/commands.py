@@ -65,7 +65,7 @@ COMMANDS = {
 
 
 def run(cluster: Cluster, command: str | Sequence[str], stdin: str = "") -> Output:
-    """Run a kubectl command on a simulated cluster, and return what it prints without the final newline.
+    """Run a kubectl command on a simulated cluster, and return the output with its final newline removed.
 
     `command` is a command line such as `"get pods -o wide"`, or a list of its words. `stdin` is the manifest for
     `-f -`. Raises KubectlError with kubectl's message if the command fails.

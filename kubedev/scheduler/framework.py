@@ -14,7 +14,7 @@ base class. Here is a complete filter plugin:
 
     framework = default_framework().with_plugin(OnlyQuietNodes())
 
-`configuration.custom_plugins` builds a plugin from an even simpler class, and catches the exceptions it raises.
+`configuration.custom_plugins` builds a plugin from an even simpler class, and catches that plugin's exceptions.
 
 A plugin may also have these methods:
 
@@ -82,7 +82,7 @@ class CycleState:
 class PreFilterNotRun:
     """Stands in for the state of a filter that can't run, because the profile disables the plugin's PreFilter.
 
-    Its `filter` method replaces the plugin's, and returns the failure in `status`.
+    Its `filter` method replaces the plugin's, and returns the failure that is stored in `status`.
     """
 
     status: Status
@@ -156,7 +156,7 @@ class Framework:
     order: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
 
     def with_plugin(self, plugin: Plugin, weight: int = 1) -> "Framework":
-        """Return a copy with the plugin added at the end. If a plugin has the same name, replace it instead."""
+        """Return a copy in which `plugin` replaces the plugin with the same name, or else is added at the end."""
         methods = [point.method for point in EXTENSION_POINTS]
         if not any(hasattr(plugin, method) for method in methods):
             raise ValueError(
@@ -301,7 +301,8 @@ class Framework:
     def first_failure(self, method: str, pod: Pod, node_name: str) -> Status:
         """Run the Reserve, Permit, PreBind or Bind plugins, and stop at the first one that fails or returns Wait.
 
-        Return that plugin's status, or SUCCESS if there is none. Skip from a Bind plugin doesn't count as a failure.
+        Return that plugin's status, or SUCCESS if there is no such plugin. A Skip status from a Bind plugin doesn't
+        count as a failure.
 
         Go: `RunReservePluginsReserve` and the corresponding functions for the other extension points.
         """

@@ -18,10 +18,10 @@ PARTS = {
     "12": "Beyond devices",
     "14": "Build your own",
 }
-"""Maps the number of a lab to the title of the part of the course that starts with it."""
+"""The title of each part of the course, keyed by the number of the part's first lab."""
 FIRST_SECTION_TITLE = "Introduction"
 OPTIONAL_SECTION_TITLE = "Going deeper"
-"""The section whose title starts with this is optional, and so are all sections after it.
+"""If a section's title starts with this text, that section and all later ones are optional.
 
 Optional sections don't count toward the lab's stated time.
 """

@@ -66,7 +66,7 @@ def style_sheet(theme: Theme | None = None) -> str:
         value = f"var(--kd-{name})" if theme is None else theme_color(name, theme)
         rules = rules.replace(f"${name}", value)
     # A picture can embed SVG that a `Canvas` drew. That SVG sets its own text sizes and colors, so our text rule must
-    # skip any text that has a `fill` attribute. It also needs the color accent-soft, so we define that here.
+    # skip any text that has a `fill` attribute. That SVG also needs the color accent-soft, so we define it here.
     if theme is None:
         rules = rules.replace(".kd text{", ".kd text:where(:not([fill])){")
         rules += ".kd{--kd-accent-soft:color-mix(in srgb,var(--kd-accent) 11%,var(--kd-card))}"

@@ -63,8 +63,8 @@ def remove_folder(path: str) -> None:
 def remove_abandoned_folders(base: str, include_own: bool = False) -> None:
     """Remove this user's abandoned folders in `base`.
 
-    A folder is abandoned if no process has locked it and no server listens in it. If `include_own` is true, also
-    remove the folders of this process, which is about to exit.
+    A folder is abandoned if no process holds its lock and no server is listening on a socket inside it. Set
+    `include_own` when this process is about to exit, to remove its own folders as well.
     """
     for path, (pid, lock) in _own_folders.copy().items():
         exiting = include_own and pid == os.getpid() and os.path.dirname(path) == os.path.abspath(base)

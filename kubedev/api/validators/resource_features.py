@@ -44,7 +44,7 @@ class Feature:
 
 
 IMPLICIT_RESOURCE_PREFIX = "deviceclass.resource.kubernetes.io/"
-"""The prefix of the extended resource that each DeviceClass has while the DRAExtendedResource gate is on."""
+"""While the DRAExtendedResource gate is on, each DeviceClass has an extended resource with this prefix in its name."""
 EXTENDED_RESOURCES = Feature("extended resources backed by DRA", "extendedResourceName")
 
 

@@ -193,7 +193,7 @@ def _stop_deleted_pods(state: ClusterState, node: str) -> Iterator[k.KubeletEven
 
 
 def _canceled_by_restart(event: e.Event, node: str, reboot: bool) -> bool:
-    """Return whether a restart cancels a pending event. A reboot also cancels container starts and stops."""
+    """Return whether a restart cancels a pending event. A reboot also cancels requests to start or stop containers."""
     match event:
         case e.FromKubelet(event_node, k.StartContainer() | k.StopContainer()):
             return event_node == node and reboot

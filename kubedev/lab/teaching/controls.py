@@ -34,7 +34,7 @@ class Control(ABC):
 
     @abstractmethod
     def apply_input(self, current: Any, user_input: str) -> Any:
-        """Return the control's new value after the student has used it.
+        """Return the new value that results from the student's input.
 
         `user_input` is the string that the page sent, such as "up" for a stepper or the label of an option.
         """

@@ -112,7 +112,7 @@ def profile_with_defaults(profile: Values, gates: Collection[str] = ()) -> Value
 
 
 def default_multi_point(gates: Collection[str]) -> Iterator[tuple[str, int]]:
-    """Yield the default plugins and their weights, including plugins that feature gates enable.
+    """Yield the default plugins and their weights, including any plugin that is enabled by a feature gate.
 
     DynamicResources comes before DefaultPreemption, because deallocating an unused claim is better than preempting
     a pod.

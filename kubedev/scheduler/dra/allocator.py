@@ -5,10 +5,10 @@ A claim has one or more requests. A request asks either for a number of matching
 pools. A pool is a named set of devices that a driver publishes in one or more ResourceSlices.
 
 The allocator is a backtracking search. Each request takes matching devices one at a time, in the order in which the
-device pools list them. If a later request can't be satisfied, earlier requests release their devices and try the next
+pools list them. If a later request can't be satisfied, earlier requests release their devices and try the next
 ones. Solutions aren't ranked, so the first complete one wins. Either all claims are allocated or none is.
 
-Go source: `k8s.io/dynamic-resource-allocation/structured/allocator.go`.
+Go source: `k8s.io/dynamic-resource-allocation/structured/allocator.go`. The AllocationError messages keep its wording.
 """
 
 from collections.abc import Iterator, Mapping, Sequence, Set
@@ -316,7 +316,7 @@ class Search:
         """Return whether we already know that `self.devices[start:]` has fewer than `needed` suitable devices.
 
         The answer is False if the selectors haven't been evaluated yet for one of the free devices. A device that
-        violates a constraint now isn't suitable, because taking more devices can't fix the violation.
+        already violates a constraint isn't suitable, because taking more devices can't fix the violation.
         """
         outcomes: list[tuple[DeviceID, StepOutcome, ConstraintMismatch | None]] = []
         for _, candidate in self.devices[start:]:
@@ -391,7 +391,7 @@ class Search:
         outcome: StepOutcome,
         why: SelectorMismatch | ConstraintMismatch | None = None,
     ) -> None:
-        """Record a search step. After MAX_STEPS steps, only count it."""
+        """Record a search step, or just count it if MAX_STEPS steps have already been recorded."""
         if len(self.steps) < MAX_STEPS:
             self.steps.append(Step(request_data.claim.key, request_data.name, id, outcome, why))
         else:

@@ -1,5 +1,7 @@
 """Match devices against the CEL selectors of a ResourceClaim's request and of that request's DeviceClass.
 
+The AllocationError messages use Kubernetes' own wording.
+
 Go: `k8s.io/dynamic-resource-allocation/structured/allocator.go: Allocate, selectorsMatch`.
 """
 

@@ -46,7 +46,7 @@ TRUNCATED = "the JSON ends in the middle of an object. The command may have been
 
 
 class Entry(NamedTuple):
-    """One object in a dump, which may not have been fully decoded yet.
+    """One object in a dump. The object may not be fully decoded yet.
 
     Call `values()` to get the whole object as dicts and lists. On the fast path, `decoded` is a `fast_json.Item` with
     the fields that scheduling uses. On the general path, it is None.
@@ -149,7 +149,8 @@ def _list_entries(top_level: Any, source: str, remarks: Remarks) -> Iterator[Ent
 def _item_entries(raw: Any, default_type: tuple[str, str], source: str, remarks: Remarks) -> Iterator[Entry]:
     """Yield the entry for one object, or the entries of a nested list.
 
-    `default_type` is the (apiVersion, kind) to assume if the object has none, like the items of a PodList.
+    `default_type` is the (apiVersion, kind) to assume if the object has none. For example, the items of a PodList
+    have none.
     """
     decoded = fast_json.decode_item(raw)
     # Decode everything if the object isn't shaped like a pod or a node, or if its kind is unknown.

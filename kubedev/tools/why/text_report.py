@@ -150,7 +150,7 @@ class ReportFormatter:
         yield from self.format_section("Result for each node", map(format_node_result, pod.get("nodes", ())))
 
     def format_section(self, heading: str, lines: Iterable[str]) -> Iterator[str]:
-        """Format a section with its heading, unless it is empty."""
+        """Format a section with its heading. If `lines` is empty, yield nothing."""
         body = list(lines)
         if body:
             yield from ("", self.style(heading, "bold"), *body)

@@ -74,7 +74,7 @@ class DeviceFlow:
     """A layout of stacks and ribbons. Add the stacks column by column, and then draw the ribbons that connect them.
 
     `summarized` is true if there are too many devices to give each its own ribbon. `labels` maps each device's ID to
-    the text in its square, which is a number if the IDs are too long.
+    the text in its square. That text is the ID itself, or a number if the IDs are too long.
     """
 
     def __init__(self, devices: Iterable[str]) -> None:
