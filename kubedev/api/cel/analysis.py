@@ -45,7 +45,7 @@ _METHODS = """
 """
 UNMODELED_FUNCTIONS, UNMODELED_METHODS = frozenset(_FUNCTIONS.split()), frozenset(_METHODS.split())
 MAX_ENTRIES = 32
-"""The number of attributes or capacities that Kubernetes assumes a device has when it estimates the cost."""
+"""When Kubernetes estimates the cost, it assumes that a device has this many attributes or capacities."""
 
 
 def unmodeled_name(node: Expression) -> str:

@@ -1,9 +1,9 @@
-"""The ResourceClaim controller, which creates claims from templates and releases them when their pods are done.
+"""The ResourceClaim controller, which creates claims from templates and releases the claims when their pods are done.
 
 A claim is *allocated* once devices have been chosen for it. It is *reserved* for a pod if its `status.reservedFor`
-lists that pod, which allows the pod to use the devices.
+lists that pod. The reservation allows the pod to use the devices.
 
-The controller reacts instantly whenever a claim, a template or a pod that uses claims changes. This module also
+The controller reacts instantly to any change to a claim, a template, or a pod that uses claims. This module also
 applies the changes that the scheduler makes to claims.
 
 Go: `pkg/controller/resourceclaim/controller.go`.
@@ -40,7 +40,7 @@ FINISHED_PHASES = ("Succeeded", "Failed")
 
 
 def handle_watch_event(state: ClusterState, event: e.Watched) -> ClusterState:
-    """React to a change of a claim, a template or a pod with claims."""
+    """React to a change to a claim, a template, or a pod that uses claims."""
     obj = event.event.object
     if isinstance(obj, ResourceClaimTemplate):
         for pod in list(state.store.pods.values()):
@@ -87,10 +87,10 @@ def claims_in_spec(state: ClusterState, pod: Pod) -> tuple[tuple[str, ResourceCl
 
 
 def sync_pod(state: ClusterState, pod: Pod) -> ClusterState:
-    """Create the claims that a pod still needs from their templates. Go: `syncPod`.
+    """Use templates to create the claims that a pod still needs. Go: `syncPod`.
 
-    If the pod already has a node, also reserve each of its allocated claims for it. The scheduler normally does that,
-    but a pod that sets `nodeName` bypasses the scheduler.
+    If the pod already has a node, also reserve each of the pod's allocated claims for it. The scheduler normally does
+    that, but a pod that sets `nodeName` bypasses the scheduler.
     """
     if pod.deletion_timestamp is not None or pod.phase in FINISHED_PHASES:
         return state
@@ -117,7 +117,7 @@ def sync_pod(state: ClusterState, pod: Pod) -> ClusterState:
 
 
 def find_unrecorded_claim(state: ClusterState, pod: Pod, entry: PodResourceClaim) -> ResourceClaim | None:
-    """Find a claim that was created for a pod but isn't in its status yet. Go: `findPodResourceClaim`."""
+    """Find a claim that was created for a pod but isn't in the pod's status yet. Go: `findPodResourceClaim`."""
     owned = (claim for claim in state.store.resource_claims.values() if is_made_for(pod, claim))
     return next((claim for claim in owned if claim.annotations.get(POD_CLAIM_ANNOTATION) == entry.name), None)
 
@@ -155,7 +155,7 @@ def claim_from_template(
 
 
 def sync_claim(state: ClusterState, claim: ResourceClaim) -> ClusterState:
-    """Drop the reservations of finished pods, and deallocate the claim if none are left. Go: `syncClaim`.
+    """Drop the reservations of finished pods, and deallocate the claim if no reservations are left. Go: `syncClaim`.
 
     A claim that was created from a template is deleted with its pod. In Kubernetes, the garbage collector does that.
     """
@@ -198,7 +198,7 @@ def reserve_claims(
 ) -> tuple[ClusterState, tuple[ResourceClaim, ...], str]:
     """Write the allocations and reservations that the scheduler requested, stopping at the first error.
 
-    Return the new state, the claims that were written, and the error message or "".
+    Return the new state, the claims that were written, and the error message or "". The messages are Kubernetes' own.
 
     Go: `bindClaim`, `ValidateResourceClaimStatusUpdate`.
     """

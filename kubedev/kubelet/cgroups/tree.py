@@ -58,7 +58,8 @@ def cgroups_of_node(
 ) -> Cgroup:
     """Build the cgroup tree for the pods running on a node. Guaranteed pods are direct children of kubepods.
 
-    `unthrottled` has the pod UID and name of each container that gets no CPU quota, because it has exclusive CPUs.
+    `unthrottled` has a (pod UID, container name) pair for each container with exclusive CPUs. Those containers get no
+    CPU quota.
     """
     tree = tree or CgroupTree()
     memory = node.capacity[MEMORY].value() if MEMORY in node.capacity else 0

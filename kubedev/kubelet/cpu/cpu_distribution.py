@@ -1,8 +1,8 @@
 """The CPU Manager's distribute-cpus-across-numa option, which takes an equal number of CPUs from several NUMA nodes.
 
-In this module, "node" always means a NUMA node. The algorithm uses as few nodes as possible. Among the combinations of
-that size, it picks the one that leaves the machine most balanced, measured by the standard deviation of the number of
-free CPUs per node.
+In this module, "node" always means a NUMA node. The algorithm uses as few nodes as possible. Among the combinations
+with that many nodes, it picks the one that leaves the machine most balanced. Balance is measured by the standard
+deviation of the number of free CPUs per node.
 
 Source: `pkg/kubelet/cm/cpumanager/cpu_assignment.go: takeByTopologyNUMADistributed`.
 """
@@ -130,9 +130,10 @@ def _best_remainder(
 def _without_remainder(
     free_after: Mapping[int, int], subset: Sequence[int], remainder: int, group_size: int
 ) -> dict[int, int] | None:
-    """Return the free CPU counts after taking the remainder round-robin from `subset`, or None if it has too few.
+    """Return the free CPU counts after taking the remainder round-robin from `subset`.
 
-    The result is also None if the subset has enough CPUs but not enough whole groups. Go loops forever in that case.
+    Return None if the subset has too few CPUs, or if it has enough CPUs but too few whole groups. In the second case,
+    the Go code loops forever.
     """
     if sum(free_after[node] // group_size for node in subset) * group_size < remainder:
         return None
@@ -149,9 +150,9 @@ def _combinations(nodes: Sequence[int], size: int) -> Iterator[list[int]]:
     """Yield all combinations of `size` nodes, deliberately overwriting some of the lists that were yielded earlier.
 
     This reproduces a quirk of the Go code that affects which CPUs are chosen. Go saves the best combination as a slice
-    without copying it, and builds later combinations with `append`. `append` reuses the slice's array until it is full,
-    which happens at lengths 1, 2, 4, 8, and so on. So a later combination that starts with the same nodes can overwrite
-    the saved one. For example, with five nodes and a size of 4, a saved [0, 1, 2, 3] turns into [0, 1, 2, 4].
+    without copying it, and builds later combinations with `append`. `append` reuses the slice's array until the array
+    is full, which happens at lengths 1, 2, 4, 8, and so on. So a later combination that starts with the same nodes can
+    overwrite the saved one. For example, with five nodes and a size of 4, a saved [0, 1, 2, 3] turns into [0, 1, 2, 4].
     """
     shared_prefix = 1 + max((power for power in (1, 2, 4, 8, 16, 32) if power < size), default=0)
     current: list[int] = []
@@ -201,4 +202,5 @@ def _take_from(accumulator: Accumulator, node: int, count: int) -> None:
 
 
 def _accounting_error(problem: str, remaining: int) -> CPUAssignment:
+    """Return a failed assignment with the kubelet's own error message."""
     return CPUAssignment(error=f"accounting error, {problem} CPUs allocated, remaining: {remaining}")

@@ -34,7 +34,9 @@ Reusable = Mapping[int, Mapping[str, int]]
 
 
 def requested_resources(container: Container) -> Mapping[str, int]:
-    """Return the bytes requested of each memory type. Raises MemoryManagerError if a request isn't an int64.
+    """Return how many bytes of each memory type the container requests.
+
+    Raises MemoryManagerError if a request isn't an int64.
 
     Source: `policy_static.go: getRequestedResources`.
     """
@@ -176,7 +178,7 @@ def regenerate_hints(
 ) -> Mapping[str, tuple[TopologyHint, ...]] | None:
     """Return the hints for a container that already has memory, or None if that memory doesn't match the request.
 
-    Each of `blocks` is the memory of one type that the container was given, and the NUMA nodes that it came from.
+    Each block records how much memory of one type the container was given, and which NUMA nodes supplied that memory.
 
     Source: `policy_static.go: regenerateHints`.
     """

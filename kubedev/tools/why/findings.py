@@ -1,7 +1,7 @@
 """Recognize common situations that the scheduler's message doesn't reveal, such as a stuck rolling update.
 
 `kubedev why` works on a *dump*, which is a saved copy of a cluster's objects. In this module, `view` is the scheduler's
-view of that cluster, and `groups` has the nodes that can't run the pod, grouped by the reason.
+view of that cluster, and `groups` has the nodes that can't run the pod, grouped by why they were rejected.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -35,7 +35,7 @@ WAITING_HINTS: Mapping[str, str] = {
     "CreateContainerConfigError": "Check its securityContext, and that its ConfigMaps and Secrets exist.",
     "CrashLoopBackOff": "It keeps exiting, so check its logs.",
 }
-"""What to check for each reason that the kubelet gives for a waiting container."""
+"""Maps the kubelet's reason why a container is waiting to a hint about what to check."""
 NODE_DOWN_TAINTS = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
 
 

@@ -91,7 +91,7 @@ def _caption(state: PathState, message: MessageView | None) -> str:
 def _footer(state: PathState) -> Row:
     """Return a footer with the mode and the clock, for a diagram without controls.
 
-    The mode is highlighted if it is "fork", which means a copy of a cluster that continues from an earlier step.
+    The "fork" mode is highlighted. In that mode, a copy of the cluster continues from an earlier step.
     """
     text = ui_text(f"path.mode.{state.mode}")
     mode = InlineMessage(text, text, key="mode") if state.mode == "fork" else Label(text, "muted", key="mode")
@@ -130,7 +130,7 @@ def _component_card(
     party: str, text: str, controls: PathControls | None, highlighted: bool, decision: MessageView | None
 ) -> Card:
     line: Part = Label(text, "muted")
-    # The user's card shows its controls, if there are any, even when it has a message that it could show instead.
+    # If there are controls, the user's card shows them, even when there is a message that it could show instead.
     if party == "you" and controls is not None:
         line = _user_controls(controls)
     elif decision is not None:

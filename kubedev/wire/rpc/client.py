@@ -121,8 +121,8 @@ class PluginClient:
     def list_and_watch(self, on_list: OnList, on_end: OnEnd) -> None:
         """Read the ListAndWatch stream on a new thread, until the stream ends or the client is closed.
 
-        `on_list` is called with each device list. The next one isn't read until it returns, so a slow callback slows
-        the plugin down. `on_end` is called with the reason that the stream ended.
+        `on_list` is called with each device list. The next list isn't read until `on_list` returns, so a slow callback
+        slows the plugin down. `on_end` is called with the reason that the stream ended.
         """
         self._start_thread(lambda: on_end(self._read_stream(on_list)))
 
