@@ -3,7 +3,7 @@
 The kubelet first reuses devices from the pod's init containers. Next it takes aligned devices, which are the ones on
 the NUMA nodes that the topology manager picked. If it still needs more, it takes any other available devices.
 
-If the plugin supports GetPreferredAllocation, the kubelet may ask which devices it prefers. The response is
+If the plugin supports GetPreferredAllocation, the kubelet may ask the plugin which devices it prefers. The response is
 only a suggestion, and the kubelet ignores any ID that it didn't offer. The state can change during that call, so
 allocation continues with the latest state once the response arrives.
 
@@ -103,14 +103,14 @@ class DeviceRequest:
 # The rule behind each step of an allocation. The rules are listed in the order in which they apply.
 #
 # Most rules are checks that can end a request:
-# - "same request": If the container already holds devices, it still requests the same number.
-# - "running": A container that kept running while the kubelet restarted needs no new devices.
-# - "registered": The resource is registered.
-# - "healthy": The resource has at least one healthy device.
-# - "held healthy": The devices that the container already holds are still healthy.
-# - "needed": The container still needs at least one device.
-# - "available": Enough devices are free.
-# - "rest": No devices are still missing at the end.
+# - "same request": Fails if the container already holds devices and now requests a different number.
+# - "running": Finishes early if the container kept running while the kubelet restarted.
+# - "registered": Fails if the resource isn't registered.
+# - "healthy": Fails if the resource has no healthy devices.
+# - "held healthy": Fails if a device that the container already holds is no longer healthy.
+# - "needed": Finishes early if the container already has all the devices that it requests.
+# - "available": Fails if too few devices are free.
+# - "rest": Fails if the container still has too few devices after all the other steps.
 #
 # Each of the other rules names a set that devices are taken from.
 Rule = Literal[
@@ -182,7 +182,7 @@ Outcome = tuple[DeviceManagerState, DevicesToAllocate]
 
 @dataclass(frozen=True, slots=True)
 class _Allocation:
-    """An allocation in progress. `needed` is the number of devices that are still missing.
+    """An allocation in progress. `needed` is the number of devices that still have to be chosen.
 
     Each device is reserved in `state.allocated_devices` as soon as it is taken.
     """

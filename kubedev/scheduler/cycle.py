@@ -1,9 +1,10 @@
-"""One scheduling cycle, which either picks a node for a pending pod or explains why none fits.
+"""One scheduling cycle, which either picks a node for a pending pod or explains why no node fits.
 
 The cycle filters the nodes, and then scores the *feasible* ones, which are those that passed. If no node is feasible,
-preemption may make room on a node and *nominate* the pod to it, which holds that room for the pod's next attempt.
+preemption may make room on a node and *nominate* the pod to it. The nomination holds that room for the pod's next
+attempt.
 
-`schedule_one` only makes the decision. The `scheduler` module applies it to the queue and the cache.
+`schedule_one` only makes the decision. The `scheduler` module applies that decision to the queue and the cache.
 
 Go source: `pkg/scheduler/schedule_one.go: schedulingCycle, schedulePod, findNodesThatFitPod`.
 """

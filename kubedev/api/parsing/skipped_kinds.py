@@ -1,4 +1,4 @@
-"""kubedev skips objects whose kind it doesn't model. Decide whether that could change where a pod is scheduled."""
+"""kubedev skips kinds that it doesn't model. Decide whether skipping a kind could change where a pod is scheduled."""
 
 __all__ = ["ADMISSION_KINDS", "is_harmless"]
 
@@ -47,7 +47,7 @@ MONITORS = frozenset({"PodMonitor", "PrometheusRule", "ServiceMonitor"})
 
 
 def is_harmless(version: str, kind: str) -> bool:
-    """Return whether a kind is known not to create pods or affect where they run."""
+    """Return whether objects of this kind are known to neither create pods nor affect where pods run."""
     group = version.rpartition("/")[0]
     if group in ("", "apps"):
         return kind in HARMLESS_KINDS

@@ -109,7 +109,10 @@ def _with_limit_ranges(pod: Pod, ranges: Sequence[LimitRange]) -> Pod:
 
 
 def _with_runtime_class(pod: Pod, runtime: RuntimeClass) -> Pod:
-    """Add a RuntimeClass's overhead, node selector, and tolerations. Go: `setOverhead`, `setScheduling`."""
+    """Add a RuntimeClass's overhead, node selector, and tolerations. Go: `setOverhead`, `setScheduling`.
+
+    The error messages are Kubernetes' own.
+    """
     if pod.overhead and not runtime.overhead:
         raise AdmissionError(
             "pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead"

@@ -156,7 +156,7 @@ def _runs_with(cluster: Cluster, name: str, amounts: Mapping[str, int | str]) ->
 
 
 def _count_missing_pods(cluster: Cluster, env: Mapping[str, str]) -> int:
-    """Count the original pods with the labels `env` that are no longer running with their original requests."""
+    """Count how many of the original pods with the labels `env` are no longer running with their original requests."""
     return sum(
         not _runs_with(cluster, name, amounts) for name, _, amounts, labels in EXISTING_PODS if labels == env
     )

@@ -52,7 +52,7 @@ __all__ = [
 ]
 
 MAX_DEVICES = 10_000
-"""The maximum number of devices that kubedev starts a device plugin for, per node and resource.
+"""The maximum number of devices for which kubedev starts a device plugin, per node and resource.
 
 If a node's capacity lists more, kubedev starts no plugin for that resource. The scheduler still counts the devices.
 """
@@ -129,7 +129,7 @@ def _admit_pod(pod: Pod, policies: Iterable[AdmissionPolicy], source: str) -> Po
 
 
 def requested_node_resources(nodes: Iterable[Node], pods: Iterable[Pod]) -> Iterator[tuple[Node, str, int]]:
-    """Yield (node, resource, count) for each extended resource that is in a node's capacity and that a pod requests."""
+    """Yield (node, resource, count) for each extended resource in a node's capacity, if some pod requests it."""
     requested = sorted(requested_resources(pods))
     for node in nodes:
         yield from ((node, name, node.capacity[name].value()) for name in requested if name in node.capacity)
@@ -218,7 +218,7 @@ def _with_unused_names(objects: Iterable[Any], store: Store) -> list[Any]:
 def new_nodes(loaded: Manifests, store: Store) -> list[Node]:
     """Return the manifest's nodes, except those that already exist with the same manifest.
 
-    Those are skipped because, as with kubectl, applying the same node again changes nothing.
+    As with kubectl, applying the same node again changes nothing.
     """
     return [node for node in loaded.nodes if not _same_node(node, store)]
 

@@ -33,8 +33,8 @@ def build_allocation_result(
     The result also has the configuration for the devices. The entries from the DeviceClasses come first, and they
     appear only once even if several requests use the same class. The claim's own entries follow.
 
-    A request can list alternatives, which are called subrequests and have names like `gpu/large`. An entry that applies
-    only to alternatives that weren't chosen is left out.
+    A request can list alternatives, which are called subrequests and have names like `gpu/large`. If an entry applies
+    only to alternatives that weren't chosen, the entry is left out.
     """
     config: dict[str, tuple[DeviceConfiguration, ...]] = {}
     chosen: set[str] = set()
@@ -63,7 +63,7 @@ def build_allocation_result(
 def node_selector_of(
     claim: ResourceClaim, slices: Sequence[ResourceSlice]
 ) -> tuple[NodeSelectorTerm, ...] | None:
-    """Return a selector for the nodes that can use the devices in all these ResourceSlices, or None if every node can.
+    """Return a selector for the nodes that can use the devices of every slice in `slices`, or None if all nodes can.
 
     Go: `createNodeSelector`.
     """

@@ -135,8 +135,8 @@ def _label(verdict: Verdict) -> str:
 class ResultTable:
     """Prints each result as soon as it is known.
 
-    If `terminal` is true, it also uses colors and shows the current step. `stopping` returns True once the user has
-    asked the command to exit.
+    If `terminal` is true, the table also uses colors and shows the current step. `stopping` returns True once the user
+    has asked the command to exit.
     """
 
     def __init__(self, resource: str, terminal: bool, stopping: Callable[[], bool]) -> None:

@@ -97,7 +97,7 @@ def unpack_frames(html: str) -> str:
 
 
 def with_frames(html: str, first: object, steps: Sequence[object], start: int) -> str:
-    """Replace the frames in HTML from `frames_html`.
+    """Replace the frames in the HTML that `frames_html` returned.
 
     `first` is the first frame as a JSON document, and `steps` has a patch for each later frame (see `patches.py`).
     `start` is the index of the frame to show first.

@@ -67,7 +67,7 @@ def fenced(text: str, language: str = "text", css_class: str = "") -> str:
 
 
 def from_github_markdown(text: str) -> str:
-    """Convert Markdown as GitHub and Jupyter accept it to the stricter dialect that MkDocs uses."""
+    """Convert the Markdown that GitHub and Jupyter accept into the stricter dialect that MkDocs uses."""
     for pattern, replacement in (
         (r"<details>", '<details markdown="1">'),
         (rf"^(?!\s|{_LIST_ITEM}).+\n(?={_LIST_ITEM})", "\\g<0>\n"),  # a list needs a blank line before it
