@@ -182,7 +182,7 @@ def variable_set_twice() -> Question:
         explanation=(
             "**The manifest wins**, because the kubelet lists the plugin's variables first and the last value "
             "counts. Depending on how the node's NVIDIA software is configured, this container can then "
-            "reach every GPU on the node, while the kubelet's records say that it has one."
+            "reach every GPU on the node, even though the kubelet's records say that it has only one."
         ),
     )
 
