@@ -30,7 +30,7 @@ class Code(Enum):
     If a plugin's PreFilter returns this, its Filter isn't called. If its PreScore does, its Score isn't called.
     """
     PENDING = "Pending"
-    """The pod must wait for something outside the scheduler. When that happens, it is retried without a backoff."""
+    """The pod must wait for something outside the scheduler. After the wait, the pod is retried without a backoff."""
 
 
 @dataclass(frozen=True, slots=True)

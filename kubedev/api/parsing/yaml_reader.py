@@ -4,6 +4,8 @@ A file is split at lines that start with `---`. A file that starts with `{` is t
 flow-style YAML. Keys are always strings, and must be unique. Merge keys (`<<`) apply in the order in which they
 appear, and custom tags are ignored.
 
+Many of the error messages copy kubectl's wording, such as "key ... already set in map", so don't reword them.
+
 Go source: `sigs.k8s.io/yaml/goyaml.v2/decode.go`, `k8s.io/apimachinery/pkg/util/yaml/decoder.go`.
 """
 
@@ -60,7 +62,7 @@ class YAMLError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """A parsed document. `number` counts from 1, and `lines_before` is the number of lines before it in its file."""
+    """A parsed document. `number` counts from 1, and `lines_before` is how many lines precede the document."""
 
     number: int
     lines_before: int
@@ -87,7 +89,7 @@ def documents(text: str, offset: int = 0) -> Iterator[Document]:
 
 
 def split_at_separators(text: str, offset: int = 0) -> Iterator[tuple[int, str]]:
-    """Yield the text between the `---` lines, each part with the number of lines before it."""
+    """Split the text at the `---` lines. For each part, yield (number of lines before the part, part)."""
     start, lines = 0, offset
     for match in SEPARATOR.finditer(text):
         rest = match[1].strip()
@@ -174,8 +176,8 @@ class Frame:
 class Reader:
     """Builds a document's value from the YAML parser's events.
 
-    To catch documents that expand enormously, it counts all nodes and, separately, those that come from aliases.
-    `anchors` holds each anchor's value and its size in nodes.
+    To catch documents that expand enormously, the reader counts all nodes and, separately, those that come from
+    aliases. `anchors` holds each anchor's value and its size in nodes.
     """
 
     def __init__(self, lines_before: int, duplicate_keys: list[YAMLError] | None) -> None:

@@ -18,7 +18,7 @@ from kubedev.cluster.controllers.effects import EvictPod
 __all__ = ["PERIOD", "QUARANTINE", "MissingSince", "collect", "has_work", "next_run"]
 
 PERIOD = 20.0
-"""The seconds between two runs."""
+"""The time between runs, in seconds."""
 
 QUARANTINE = 40.0
 """How long a node has to be missing before its pods are deleted, in seconds."""

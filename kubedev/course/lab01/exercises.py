@@ -1,4 +1,4 @@
-"""The two exercises of lab 01.
+"""Lab 01's two exercises.
 
 In the first, the student computes a pod's effective request, which is the amount that the scheduler reserves for the
 whole pod. In the second, the student makes room on a node whose CPUs are reserved but mostly unused.

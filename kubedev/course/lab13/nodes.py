@@ -1,4 +1,4 @@
-"""The node of lab 13. It has two NUMA nodes with four cores each, and each core has two CPUs (hardware threads)."""
+"""Lab 13's node. It has two NUMA nodes with four cores each, and each core has two CPUs (hardware threads)."""
 
 import json
 from collections.abc import Mapping, Sequence

@@ -243,8 +243,8 @@ def by_eviction_priority(thresholds: Iterable[Threshold]) -> tuple[Threshold, ..
     """Sort thresholds so that memory comes first, and signals without a resource come last.
 
     Go's comparison says that a memory threshold is less than any threshold, even another memory one, so the result
-    depends on the sorting algorithm. Like Go for short lists, this function uses insertion sort. As a result, the
-    memory thresholds end up in reverse order.
+    depends on the sorting algorithm. This function uses insertion sort, as Go does for short lists. As a result,
+    the memory thresholds end up in reverse order.
     """
     ordered: list[Threshold] = []
     for threshold in thresholds:
@@ -280,6 +280,7 @@ def with_container_fs(
     result, error = list(thresholds), None
     for threshold in thresholds:
         if threshold.signal in ("containerfs.available", "containerfs.inodesFree"):
+            # This is the kubelet's own message.
             error = f"found {threshold.signal} for {'hard' if threshold.hard else 'soft'} eviction. ignoring"
     if split_fs and not image_fs:
         return tuple(result), error

@@ -1,7 +1,7 @@
 """Checks for pods that haven't been scheduled yet, especially those from a manifest that was passed with `-f`.
 
-`why` checks each pod on its own against the cluster in the dump. These functions find the cases in which that gives
-a misleading result.
+`why` checks each pod on its own against the cluster in the dump. These functions find the cases in which this
+approach gives a misleading result.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -93,8 +93,8 @@ def send_to_kubelets(view: SchedulerView, pods: Iterable[Pod]) -> tuple[Schedule
 def warn_about_pending_affinity(unschedulable: Iterable[Pod], fitting: Sequence[Pod]) -> Iterator[str]:
     """Yield a warning for each unschedulable pod whose pod affinity matches one of the `fitting` pods.
 
-    Those pods have no node yet either. `why` checks each pod on its own, so it can't see that scheduling one of them
-    first might help.
+    The `fitting` pods have no node yet either. `why` checks each pod on its own, so it can't see that scheduling a
+    fitting pod first might help.
     """
     for pod in unschedulable:
         terms = pod.affinity.pod_affinity.required if pod.affinity and pod.affinity.pod_affinity else ()

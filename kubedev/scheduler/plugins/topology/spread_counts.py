@@ -194,7 +194,7 @@ def _two_smallest(values: Mapping[str, int]) -> TwoSmallest:
 
 
 def _update_two_smallest(smallest: TwoSmallest, value: str, count: int) -> TwoSmallest:
-    """Update the two smallest domains after one domain's count changed. As in Go, no third domain is tracked."""
+    """Update the two smallest domains after one domain's count has changed. As in Go, no third domain is tracked."""
     others = [domain for domain in smallest if domain[0] != value]
     first, second, *_ = sorted([*others, (value, count), NO_DOMAIN[1]], key=lambda domain: domain[1])
     return first, second

@@ -73,7 +73,7 @@ class VolumeRestrictions:
         return UsedClaims(frozenset(exclusive_claims), conflicts), SUCCESS, None
 
     def add_pod(self, state: UsedClaims, pod: Pod, node_info: NodeInfo) -> UsedClaims:
-        """Return the state with the conflicts added that `pod` would cause if it were on the node."""
+        """Add the conflicts that `pod` would cause if it were on the node, and return the new state."""
         return replace(state, conflicts=state.conflicts + state.used_by(pod))
 
     def remove_pod(self, state: UsedClaims, pod: Pod, node_info: NodeInfo) -> UsedClaims:

@@ -73,7 +73,7 @@ def solutions_page(labs: Sequence[Outline]) -> Page:
 
 
 def search_page() -> Page:
-    """Return the search page. No other page loads the search index, because it would double a lab page's size."""
+    """Return the search page. No other page loads the search index, which would double a lab page's size."""
     meta = {"has_search": True, "search": {"exclude": True}}
     text = "Type in the search box at the top to search the labs and the manual."
     return Page("search.md", dict(meta), ["# Search", text])
