@@ -1,7 +1,7 @@
 """The scheduler's state, which consists of its queue, its cache and the other objects that it watches.
 
 An *assumed* pod is one that the scheduler treats as bound, although the API server hasn't confirmed that yet. A
-*profile* (`Framework`) is a set of plugins. Each pod selects one with its `schedulerName`.
+*profile* (`Framework`) is a set of plugins. Each pod selects a profile with its `schedulerName`.
 """
 
 from dataclasses import dataclass, field
@@ -26,7 +26,7 @@ __all__ = ["Listers", "SchedulerState", "snapshot_of"]
 
 @dataclass(frozen=True, slots=True)
 class Listers:
-    """The objects other than nodes and pods that plugins can look up. In Go, each kind has a *lister* for that.
+    """The objects that plugins can look up, other than nodes and pods. In Go, each kind has a *lister* for that.
 
     `budgets` has the PodDisruptionBudgets, and `claims` has the ResourceClaims, DeviceClasses and ResourceSlices.
     """

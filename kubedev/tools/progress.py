@@ -95,7 +95,7 @@ def _labs_table(progress: Mapping[str, bool]) -> Table:
 
 
 def _class_table(progress_by_folder: Mapping[str, Mapping[str, bool]]) -> Table:
-    """Return a table with the totals of each student in a class. Each student has one folder."""
+    """Return a table with the totals for each student in a class. Each student has one folder."""
     table = _new_table("progress.folder")
     for folder, progress in progress_by_folder.items():
         _add_row(table, folder, sum(count_results(progress).values(), Counter()))

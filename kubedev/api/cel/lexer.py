@@ -18,7 +18,7 @@ class UnmodeledError(Exception):
 
 
 class LimitError(Exception):
-    """An evaluation took more steps than kubedev allows. Kubernetes has a higher limit, so it might have succeeded."""
+    """An evaluation took more steps than kubedev allows. It might succeed in Kubernetes, which has a higher limit."""
 
 
 class CompileError(ValueError):
@@ -76,6 +76,7 @@ def tokens(text: str) -> Iterator[Token]:
     while at < len(text):
         match = TOKEN.match(text, at)
         if match is None:
+            # The wording of this message is cel-go's.
             raise CompileError(f"Syntax error: token recognition error at: '{text[at]}'", at)
         kind = match.lastgroup or ""
         if kind != "space":

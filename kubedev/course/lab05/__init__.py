@@ -44,7 +44,7 @@ def cover() -> Diagram:
     policy=Options("Topology Manager policy", ["none", "best-effort"]),
 )
 def replicas_explorer(pod: str, policy: str) -> Diagram:
-    """Admit the notebook's three trainer pods to the machine from the tour, and show where the selected one runs."""
+    """Admit the notebook's three trainer pods to the tour's machine, and show where the selected one runs."""
     machine = build_machine()
     for name in REPLICAS:
         machine, _ = machine.admit(pod_requesting(name, {"cpu": 2, "gpu": 1}), policy)

@@ -25,7 +25,7 @@ STRATEGIES = {
     "Default": ("LeastAllocated", ("cpu", "memory")),
     "MostAllocated by GPUs": ("MostAllocated", (GPU,)),
 }
-"""The scoring strategy's type and the resources that it scores, by the label that students see."""
+"""Maps the label that students see to a pair: the type of scoring strategy, and the resources to score."""
 
 
 def gpu_score(request: int, requested: int, allocatable: int) -> int:

@@ -1,7 +1,7 @@
 """The cpu_manager_state checkpoint file, which preserves CPU assignments across kubelet restarts.
 
 If the file is corrupt or was written under a different policy, the kubelet won't start until an operator deletes
-it. The device manager, by contrast, ignores a corrupt checkpoint.
+the file. The device manager, by contrast, ignores a corrupt checkpoint.
 
 Source: `pkg/kubelet/cm/cpumanager/state/{checkpoint,state_checkpoint}.go`.
 """
@@ -122,7 +122,7 @@ def _restore(
 def _migrate_entries(
     entries: Mapping[str, str], containers_by_id: Mapping[str, tuple[str, str]]
 ) -> dict[str, dict[str, str]]:
-    """Convert the entries' keys from container IDs to pod UIDs and names. Go: `migrateV1CheckpointToV2Checkpoint`."""
+    """Key the entries by pod UID and container name, not by container ID. Go: `migrateV1CheckpointToV2Checkpoint`."""
     pods: dict[str, dict[str, str]] = {}
     for container_id, cpus in sorted(entries.items()):
         if container_id not in containers_by_id:

@@ -1,8 +1,8 @@
 """The scheduler's cache of nodes and the pods on them.
 
 The scheduler starts on the next pod while the previous one is still being bound. To avoid giving out the same resources
-twice, it *assumes* that a pod is bound as soon as it has chosen a node (`assume`). The assumed pod is confirmed when a
-watch event shows it as bound (`add_pod`), or removed if binding fails (`forget`). If neither happens, the assumed pod
+twice, it *assumes* that a pod is bound as soon as a node has been chosen (`assume`). The assumed pod is confirmed when
+a watch event shows it as bound (`add_pod`), or removed if binding fails (`forget`). If neither happens, the assumed pod
 expires after `ttl` seconds. Kubernetes uses a `ttl` of 0, which means that assumed pods never expire.
 
 If a node is deleted while it still has pods, the cache keeps a *ghost* entry for it until those pods are deleted.

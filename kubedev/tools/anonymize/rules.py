@@ -262,7 +262,10 @@ class Rules:
         return self.names.placeholder("value", text)
 
     def mask_large_number(self, number: int) -> int:
-        """Return a small integer unchanged. Replace a large one, which might be a serial number, consistently."""
+        """Return a small integer unchanged. Replace a large one, because it might be a serial number.
+
+        The same number always gets the same replacement.
+        """
         return (
             number
             if abs(number) < LARGE_ATTRIBUTE

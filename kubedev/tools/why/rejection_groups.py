@@ -45,7 +45,7 @@ class Cause:
 
 
 PER_NODE_DETAIL_PLUGINS = ("InterPodAffinity", "NodePorts", "PodTopologySpread")
-"""The plugins whose details differ from node to node, so the report shows them for several nodes."""
+"""The plugins whose details differ from node to node. For these plugins, the report describes several nodes."""
 MAX_DETAILED_NODES = 4
 GroupKey = tuple[str, tuple[str, ...], tuple[Cause, ...], Taint | None]
 """What the nodes of a group have in common: the plugin, its reasons, the causes, and the untolerated taint."""
@@ -178,8 +178,8 @@ def shortages_in(status: Status) -> tuple[InsufficientResource, ...]:
 def distance_from_fitting(shortages: Iterable[InsufficientResource]) -> float:
     """Measure how far a node is from fitting the pod.
 
-    For each resource that is short, add the fraction of the request that the node can't provide. For example, a pod
-    that requests 4 CPUs on a node with 3 free CPUs gives 0.25.
+    For each resource that is short, add the fraction of the request that the node can't provide. For example, if the
+    pod requests 4 CPUs and the node has 3 free, the result is 0.25.
     """
     return sum(
         (shortage.requested - shortage.free) / shortage.requested
@@ -210,7 +210,7 @@ def count_unhealthy(name: str, node: Node) -> int:
 
 
 def find_holders(info: NodeInfo, resources: Iterable[str]) -> Iterator[Holder]:
-    """Yield the pods on a node that request each of these resources, largest request first."""
+    """For each resource, yield the node's pods that request it, largest request first."""
     for name in resources:
         candidates = [
             Holder(key_of(one.pod), name, 1 if name == PODS else one.resource.get(name)) for one in info.pods

@@ -14,7 +14,7 @@ from urllib.parse import quote, unquote
 __all__ = ["CODE_PATTERN", "Links", "browser_url", "page_name"]
 
 CODE_PATTERN = r"(?P<code>^[ \t]*(?P<fence>```+|~~~+)(?s:.*?)^[ \t]*(?P=fence)|`[^`\n]+`)"
-"""Matches fenced and inline code. Make it the first alternative in a pattern to skip matches inside code."""
+"""Matches fenced and inline code. To skip matches inside code, make this the first alternative in a pattern."""
 
 _ROOT = Path(__file__).parents[4]
 _LINK = re.compile(
