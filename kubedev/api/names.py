@@ -1,8 +1,8 @@
 """Classify resource names, and validate names and labels with Kubernetes' own error messages.
 
 A native resource, such as `cpu`, belongs to Kubernetes. An extended resource, such as `example.com/gpu`, is one
-that a device plugin can register. A scalar resource is one that the scheduler counts by name, which includes
-extended resources and huge pages.
+that a device plugin can register. A scalar resource is one that the scheduler counts by name. Scalar resources
+include extended resources and huge pages.
 
 Go source: `pkg/apis/core/v1/helper/helpers.go`, `k8s.io/apimachinery/pkg/util/validation`.
 """
@@ -62,9 +62,10 @@ SUBDOMAIN_ERROR = (
 
 
 def is_native_resource(name: str) -> bool:
-    """Return whether a name is reserved for Kubernetes, because it has no slash or contains `kubernetes.io/`.
+    """Return whether a name is reserved for Kubernetes.
 
-    This is a substring test, so `akubernetes.io/foo` is native but `foo/kubernetes.io` isn't.
+    A name is reserved if it contains `kubernetes.io/` or has no slash. This is a substring test, so
+    `akubernetes.io/foo` is native but `foo/kubernetes.io` isn't.
     """
     return "/" not in name or is_prefixed_native_resource(name)
 

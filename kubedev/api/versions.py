@@ -44,7 +44,7 @@ OMIT_NULL_CREATION_TIME = "OmitNullCreationTimestamp"
 OVERSIZED_IS_UNRESOLVABLE = "OversizedRequestIsUnresolvable"  # 131345
 SIDECAR_HOST_PORTS = "SidecarHostPorts"  # 132040
 
-# Fields that the API server accepts from some version on. Their feature gates are still off, so it then drops them.
+# Fields that only newer API servers accept. Those servers still drop the fields, because the feature gates are off.
 CONTAINER_RESTART_FIELDS = "AcceptsContainerRestartRules"
 CSI_UPDATE_PERIOD_FIELD = "AcceptsNodeAllocatableUpdatePeriod"
 HOSTNAME_OVERRIDE_FIELD = "AcceptsHostnameOverride"
@@ -137,7 +137,7 @@ MESSAGES: Mapping[str, tuple[str, str]] = {
 class Version:
     """A Kubernetes version that kubedev models, such as `name="1.34"` with `release="v1.34.3"`.
 
-    `gates` has the names of all features and changes that were added after 1.32.
+    `gates` has the names of all the features and changes that this version has gained since 1.32.
     """
 
     name: str
@@ -203,12 +203,12 @@ def is_modeled(text: str) -> bool:
 
 
 def first_version_with(gate: str) -> Version | None:
-    """Return the oldest version that has a feature on by default, or None if no modeled version does."""
+    """Return the oldest version in which a feature is on by default, or None if no modeled version has it."""
     return next((version for version in VERSIONS.values() if gate in version.gates), None)
 
 
 def message(name: str, gates: Collection[str] = (), **values: str) -> str:
-    """Return the wording of a message in the Kubernetes version with these gates. `name` is a key of `MESSAGES`."""
+    """Return a message as worded by the Kubernetes version that has these gates. `name` is a key of `MESSAGES`."""
     return MESSAGES[name][name in gates].format(**values)
 
 

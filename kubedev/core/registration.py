@@ -19,6 +19,8 @@ Turn on `FIX_SUPERSEDED_CONNECTION` to fix both (https://github.com/kubernetes/k
 `register` is a `Conversation`, which is a generator that yields each call to the plugin and receives the response
 (see the package's docstring).
 
+The error messages are copied from the kubelet, so keep their wording even where it is awkward.
+
 Go source: `pkg/kubelet/cm/devicemanager/plugin/v1beta1/server.go, handler.go, client.go` and `manager.go:
 PluginConnected, PluginDisconnected`.
 """
@@ -72,7 +74,7 @@ DisconnectResult = tuple[DeviceManagerState, tuple[int, ...]]
 
 
 def validate(version: str, resource_name: str) -> str | None:
-    """Check a Register request before dialing the plugin. Return an error message, or None if it is valid.
+    """Check a Register request before dialing the plugin. Return an error message, or None if the request is valid.
 
     Go: the start of `server.go: Register`.
     """
@@ -101,7 +103,7 @@ def validate_plugin(name: str, versions: Sequence[str]) -> str | None:
 
 
 def server_socket_error(path: str) -> str | None:
-    """Check the path of the registration socket. Return an error message, or None if it is valid.
+    """Check the path of the registration socket. Return an error message, or None if the path is valid.
 
     Go: `server.go: NewServer`.
     """
@@ -271,7 +273,7 @@ def open_connections(state: DeviceManagerState) -> tuple[int, ...]:
 
 
 def resource_of(state: DeviceManagerState, client: int) -> str | None:
-    """Return the resource that this connection's device lists update, or None if its lists are ignored."""
+    """Return the resource that is updated by device lists from this connection, or None if those lists are ignored."""
     endpoint = state.connections.get(client)
     if endpoint is None or (endpoint.phase, "list comes") not in PLUGIN_PHASES:
         return None

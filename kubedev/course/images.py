@@ -1,7 +1,7 @@
 """Draw the repository's images from the labs: `python -m kubedev.course.images [IMAGES_DIR [COVERS_DIR]]`.
 
 `images/` gets each lab's cover image and an animation of lab 00's tour (its step-by-step series of diagrams), in both
-the light and the dark theme. The page that lists the labs needs its own copy of the light covers in `labs/img/`,
+the light and the dark theme. The light-theme covers are also written to `labs/img/` for the page that lists the labs,
 because `images/` isn't installed with the package.
 """
 

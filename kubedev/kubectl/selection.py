@@ -1,4 +1,7 @@
-"""Work out which objects a command line refers to: by name, by label, by field or from a file."""
+"""Work out which objects a command line refers to: by name, by label, by field or from a file.
+
+Many of the error messages are copied from kubectl, so keep their wording even where it is awkward.
+"""
 
 import re
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,7 @@
 """Pod status updates, and the termination of evicted pods.
 
-The kubelet reports an evicted pod as Failed only after its containers have exited. A function that returns
-`StepResult` returns the new state and the requests for its caller to carry out (see `events.py`).
+The kubelet reports an evicted pod as Failed only after its containers have exited. A `StepResult` holds the new state
+and the requests that the caller must carry out (see `events.py`).
 
 Source: `pkg/kubelet/status/status_manager.go: mergePodStatus`, `pkg/kubelet/pod_workers.go: killPodNow`.
 """
@@ -50,7 +50,7 @@ def back_off_message(pod: Pod, container: str, seconds: float) -> str:
 
 
 def report_status(state: KubeletState, uid: str) -> StepResult:
-    """Report the pod's status to the API server if it has changed. Nothing is reported during an eviction."""
+    """If the pod's status has changed, report it to the API server. Nothing is reported during an eviction."""
     record = state.pods[uid]
     summary = (api_phase(record), record.reason, record.message)
     conditions = pod_conditions(record)

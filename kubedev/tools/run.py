@@ -89,8 +89,8 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _run_all(notebooks: Sequence[Path], jobs: int, progress: Progress) -> Iterator[Outcome]:
     """Run up to `jobs` labs at a time, and yield their outcomes in the order of `notebooks`.
 
-    A lab is submitted to the thread pool only when a thread is free. If labs waited in the pool's own queue, one could
-    start after Ctrl-C, while the signal handler is cleaning up.
+    A lab is submitted to the thread pool only when a thread is free. Otherwise, a lab waiting in the pool's own queue
+    could start after Ctrl-C, while the signal handler is cleaning up.
     """
     futures: list[Future[Outcome]] = []
     with private_folder(), ThreadPoolExecutor(jobs) as pool:
@@ -146,7 +146,7 @@ def new_kernel(
 
 
 def _first_failure(notebook: Path, on_cell: Callable[[int, int], None], timeout: float) -> tuple[str, str]:
-    """Run a notebook, and return the ID of the cell that failed and the error. Both are "" on success."""
+    """Run a notebook, and return the failing cell's ID and the error message. Both are "" on success."""
     cell_id = ""
     try:
         document = read_notebook(notebook)

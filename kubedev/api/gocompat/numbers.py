@@ -149,7 +149,7 @@ def _fraction_to_nanoseconds(fraction: str, unit: int) -> int:
 
 
 def _quote(text: str) -> str:
-    """Quote a string as Go's time package does, which escapes each non-ASCII byte separately."""
+    """Quote a string as Go's time package does, escaping each non-ASCII byte separately."""
     escaped = "".join(
         f"\\{chr(byte)}" if byte in b'"\\' else chr(byte) if 0x20 <= byte < 0x80 else f"\\x{byte:02x}"
         for byte in text.encode(errors="surrogateescape")

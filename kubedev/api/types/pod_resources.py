@@ -1,7 +1,7 @@
 """Two newer parts of a pod: its pod-level resources, and the state of an in-place resize.
 
-Both are always parsed. They affect the pod's request only if their feature is on, which `defaults.apply_gates` records
-in `Pod.gates`.
+Both are always parsed. They affect the pod's request only if their feature is on. `defaults.apply_gates` sets
+`Pod.gates` to the enabled features that the pod uses.
 """
 
 from collections.abc import Mapping
@@ -38,8 +38,8 @@ class PodLevelResources:
 class Resize:
     """An in-place change to a pod's requests that hasn't finished yet.
 
-    `held` maps the name of each container that is being resized to the requests that it has now, according to the
-    kubelet. `infeasible` means that the kubelet will never grant the new requests in the pod's spec.
+    `held` has an entry for each container that is being resized. It maps the container's name to its current requests,
+    as reported by the kubelet. `infeasible` means that the kubelet will never grant the new requests in the pod's spec.
     """
 
     held: Mapping[str, Quantities]

@@ -130,7 +130,7 @@ def _with_name_rule(is_valid: Callable[[str], bool]) -> Callable[..., str]:
 
 
 def check_register_exercise() -> Exercise:
-    """Return the exercise, in which the student writes the kubelet's four checks in the order that it makes them."""
+    """Return the exercise, in which the student writes the four checks in the order that the kubelet makes them."""
     return Exercise(
         solution=check_register,
         reference=_kubelet_register,

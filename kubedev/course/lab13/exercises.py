@@ -1,7 +1,7 @@
 """The exercises of lab 13: count each container's exclusive CPUs, and fix a pod that gets none.
 
-An *exclusive CPU* is one that no other container may use. The kubelet assigns them only if its CPU Manager uses the
-`static` policy.
+An *exclusive CPU* is one that no other container may use. The kubelet assigns such CPUs only if its CPU Manager uses
+the `static` policy.
 """
 
 from collections.abc import Callable, Mapping
@@ -89,7 +89,8 @@ def exclusive_cpus_exercise() -> Exercise:
     ) -> Callable[[Containers], object]:
         """Return a solution that uses `passes` to decide whether a container meets the conditions for Guaranteed.
 
-        If `require_whole_cpus` is false, it rounds a fractional request down instead of giving it no CPUs.
+        If `require_whole_cpus` is false, the solution rounds a fractional request down instead of giving the container
+        no exclusive CPUs.
         """
 
         def count(containers: Containers) -> dict[str, int]:

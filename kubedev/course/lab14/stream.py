@@ -34,7 +34,7 @@ def device_updates(plugin: Any, wait: Callable[[], bool]) -> Iterator[Any]:
 
 
 class _NeverStopsError(BaseException):
-    """Raised by `wait` to stop a generator that keeps calling it after it has returned False."""
+    """Raised by `wait` to stop a generator that keeps looping after `wait` has returned False."""
 
 
 @dataclass

@@ -85,7 +85,7 @@ class Reservation:
 
     @property
     def total(self) -> Quantity:
-        """The sum of the three amounts. The first nonzero one decides whether it prints with a suffix like Mi or M."""
+        """The sum of the three amounts. It uses the suffix style (such as Mi or M) of the first nonzero amount."""
         return ZERO + self.system + self.kube + self.eviction
 
 
@@ -104,7 +104,7 @@ def machine_capacity(machine: Machine, local_storage_isolation: bool = True) -> 
 
 
 def internal_capacity(machine: Machine) -> dict[str, Quantity]:
-    """Return the capacity used for the kubepods cgroup, which includes process IDs but not local storage."""
+    """Return the capacity used for the kubepods cgroup. This capacity includes process IDs but not local storage."""
     capacity = machine_capacity(machine, local_storage_isolation=False)
     if machine.max_pid is not None:
         capacity[PID] = Quantity.of(machine.max_pid)

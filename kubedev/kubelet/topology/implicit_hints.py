@@ -25,7 +25,7 @@ __all__ = ["MAX_EXPLICIT_HINTS", "Cover", "WideHints", "masks_of_size", "satisfi
 # The number of hints per resource to list explicitly. The rest are only counted.
 MAX_EXPLICIT_HINTS = 64
 
-# `_count` gives up after caching this many partial results, which happens when the nodes all have different amounts.
+# `_count` gives up after caching this many partial results. That can happen if the nodes all have different amounts.
 MAX_STATES = 50_000
 
 _SLOT = 72  # the bits reserved for counting the masks of one size (each count is below 2^64)
@@ -61,7 +61,7 @@ class WideHints:
     subsets of `within` that satisfy all `covers` are called the *family*. The hints are the masks in the family,
     plus the individual masks that are listed in `also`.
 
-    A hint is preferred if its number of nodes equals `min_affinity_size`. With the CPU manager's align-by-socket
+    A hint is preferred if it has exactly `min_affinity_size` nodes. With the CPU manager's align-by-socket
     option, `sockets` holds a mask of the NUMA nodes in each CPU socket. A hint is then also preferred if the number of
     sockets that it spans equals `wanted_sockets`.
     """
@@ -147,7 +147,7 @@ def _first_masks(hints: WideHints) -> tuple[int, ...]:
 
 
 def smallest_size(nodes: Sequence[int], covers: Sequence[Cover]) -> int:
-    """Return the smallest number of nodes that satisfies all covers, or the total number if no mask does."""
+    """Return the smallest number of nodes that satisfies all covers, or `len(nodes)` if no mask satisfies them."""
     if not satisfies_all(covers, mask_of(nodes)):
         return len(nodes)
     return next(size for size in range(1, len(nodes) + 1) if any(masks_of_size(nodes, covers, size)))

@@ -155,7 +155,7 @@ _STATIC_OPTION_STAGES: Mapping[str, Stage] = {
 }
 
 # Later Kubernetes versions promoted these options to a new stage. Each entry is (gate, option, new stage). The gate is
-# kubedev's own name for the promotion, and it is on in the versions that include it (see `api.versions`).
+# kubedev's own name for the promotion, and is on in every version that has the promotion (see `api.versions`).
 _PROMOTIONS: tuple[tuple[str, str, Stage], ...] = (
     (FULL_CORES_OPTION_STABLE, "full-pcpus-only", "stable"),
     (NUMA_SPREAD_OPTION_BETA, "distribute-cpus-across-numa", "Beta"),

@@ -90,7 +90,7 @@ class DRAActions(Branches):
         return [allocator.allocate(node) for node in self.state.store.nodes.values()]
 
     def _claim_allocator(self, pod: str) -> Allocator | str:
-        """Return the scheduler's allocator for a pod's claims, or the reason why it has none."""
+        """Return the scheduler's allocator for a pod's claims, or the reason why there is no allocator."""
         found = find_pod(self.state, pod)
         profile = self.state.scheduler.profile_of(found)
         plugin = next(

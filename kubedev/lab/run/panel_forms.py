@@ -17,7 +17,7 @@ __all__ = ["build_forms", "note_on_manifest", "note_on_plugin"]
 def build_forms(samples: Mapping[str, str] | None = None) -> dict[str, Any]:
     """Return the forms, keyed by the name of the action that opens each one.
 
-    `samples` has the text of each sample manifest that the user can start from, by name.
+    `samples` maps the name of each sample manifest to its text. The user can choose a sample as a starting point.
     """
 
     def field(name: str, kind: str, value: Any, options: tuple[str, ...] = ()) -> dict[str, Any]:

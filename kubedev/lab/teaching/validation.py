@@ -39,8 +39,9 @@ def find_problems(lesson: Lesson, part: str | None = None) -> list[str]:
 def explorer_settings(lesson: Lesson, name: str) -> list[dict[str, Any]]:
     """Return the combinations of control values with which to test an explorer.
 
-    The first combination uses the defaults. The next ones each set a single control to one of its extreme values. The
-    last two set all controls to their lowest and to their highest values.
+    The first combination uses the defaults. The next ones each set a single control to one of its extreme values. If
+    there are several controls, the last two combinations set them all to their lowest values, and then all to their
+    highest.
     """
     controls = lesson.explorers[name].controls
     settings: list[dict[str, Any]] = [{}]
@@ -52,7 +53,7 @@ def explorer_settings(lesson: Lesson, name: str) -> list[dict[str, Any]]:
 
 
 def _checks_by_part(lesson: Lesson) -> dict[str, Callable[[], Iterator[str]]]:
-    """Return the function that finds the problems of each part, by the part's name."""
+    """Map each part's name to a function that finds the problems in that part."""
     kinds = (
         ("tour", lesson.tours, _tour_problems),
         ("question", lesson.questions, _question_problems),

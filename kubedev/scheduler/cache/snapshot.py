@@ -45,7 +45,7 @@ class Snapshot:
         nominated: Iterable[Pod] = (),
         budgets: Iterable[PodDisruptionBudget] = (),
     ) -> "Snapshot":
-        """Build a snapshot. `nominated` has the pending pods whose status names a nominated node."""
+        """Build a snapshot. `nominated` has the pending pods whose `status.nominatedNodeName` is set."""
         nominator = Nominator()
         for pod in nominated:
             nominator = nominator.add(pod)

@@ -63,7 +63,7 @@ CRITERIA = (
 
 @dataclass(frozen=True, slots=True)
 class Round:
-    """The result of applying one criterion. `values` is by node name, and `left` names the nodes that remain."""
+    """The result of applying one criterion. `values` is keyed by node name, and `left` lists the remaining nodes."""
 
     criterion: str
     values: Mapping[str, float]
@@ -74,7 +74,7 @@ class Round:
 class Preemption:
     """A record of one preemption attempt.
 
-    - `not_eligible` explains why the pod isn't allowed to preempt, if it isn't.
+    - `not_eligible` is empty if the pod is allowed to preempt. Otherwise, it gives the reason.
     - `trials` holds the nodes that were tried, in order. Nodes where removing pods can't help are skipped.
     - `rounds` holds the comparisons between candidates.
     - `tied` holds the candidates left after the last round. Kubernetes picks any of them, and we pick the first
@@ -131,9 +131,9 @@ class DefaultPreemption:
     def dry_run(self, cycle: FailedCycle) -> tuple[NodeTrial, ...]:
         """Simulate preemption on the nodes where it might help, until there are enough candidates.
 
-        The search also continues until at least one candidate violates no disruption budget.
+        If every candidate so far violates a disruption budget, the search continues until it finds one that doesn't.
 
-        Go: `Evaluator.DryRunPreemption`. Go lists the candidates that violate no budget first, whereas this method
+        Go: `Evaluator.DryRunPreemption`. Go puts the candidates without violations first, whereas this method
         returns the trials in the order in which they ran.
         """
         potential_nodes = cycle.statuses.nodes_for_status_code(cycle.snapshot.node_infos, Code.UNSCHEDULABLE)
@@ -178,8 +178,8 @@ class DefaultPreemption:
 def why_not_eligible(cycle: FailedCycle) -> str:
     """Return the reason why the pod can't preempt others right now, or "" if it can.
 
-    If a victim of an earlier preemption is still terminating on the pod's nominated node, the pod has to wait for it.
-    The pod doesn't wait if removing pods can no longer make it fit on that node.
+    If a victim of an earlier preemption is still terminating on the pod's nominated node, the pod has to wait for
+    that victim to exit. The pod doesn't wait if removing pods can no longer make it fit on that node.
 
     Go: `PodEligibleToPreemptOthers`.
     """

@@ -3,8 +3,8 @@
 A dump is a saved copy of a cluster's objects. Only the kinds and fields on the allow-list (`allow_list.py`) are kept.
 
 The goal is that `kubedev why` reaches the same verdict (whether and where a pod fits) on the anonymized dump. If
-something is lost that could change the verdict, the output includes a sentence that says so. Such a sentence is
-called a doubt, and `kubedev why` shows it as a warning.
+anonymizing removes something that could affect the verdict, the output includes a sentence that says so. Such a
+sentence is called a doubt, and `kubedev why` shows it as a warning.
 """
 
 import json
@@ -29,11 +29,11 @@ SCHEDULING_GROUPS = ("resource.k8s.io", "scheduling.", "kueue.", "volcano.sh", "
 """If an object's API group contains one of these strings, leaving the object out might change a verdict."""
 CONFIGURATIONS = words("KubeSchedulerConfiguration KubeletConfiguration")
 MAX_STATEFUL_SET_REPLICAS = 1000
-"""The maximum number of replicas per StatefulSet whose volume claim names `_derive_claim_names` registers."""
+"""`_derive_claim_names` registers volume claim names for at most this many replicas of each StatefulSet."""
 
 
 def _json_encoder() -> Callable[[Any], str]:
-    """Return a function that encodes compact JSON. It uses msgspec if that is installed, because it is faster."""
+    """Return a function that encodes compact JSON. For speed, it uses msgspec if that is installed."""
     try:
         import msgspec
     except ImportError:

@@ -46,7 +46,7 @@ KEY_NAMES = words(
     type index model uuid numa productName brand architecture profile parentUUID pcieRoot driverVersion
     cudaDriverVersion cudaComputeCapability multiprocessors"""
 )
-"""The names of keys, resources, and attributes. They are kept both on their own and after a domain and a slash."""
+"""The names of keys, resources, and attributes. Each is kept whether it appears alone or as part of `domain/name`."""
 
 OBJECT_NAMES = DOMAINS | words(
     """default kube-system kube-public kube-node-lease default-scheduler system-node-critical

@@ -31,7 +31,8 @@ UNSIMULATED_LABELS = {
 }
 """The labels or label prefixes that kubedev doesn't fully simulate, by workload kind.
 
-A real controller can add these labels to its pods, so kubedev warns if a required rule uses one that no pod has.
+A real controller can add these labels to its pods. So kubedev warns if a required rule uses such a label and no pod
+has it.
 """
 
 
@@ -78,7 +79,7 @@ def _labels_for(pod: Pod, selected_keys: set[str]) -> dict[str, str]:
 
 
 def _selected_keys(pod: Pod) -> Iterator[str]:
-    """Yield the keys of the pod labels that a pod's required affinity and spread rules read."""
+    """Yield the pod label keys that appear in a pod's required affinity and spread rules."""
     for constraint in pod.topology_spread_constraints:
         if constraint.when_unsatisfiable == "DoNotSchedule":
             yield from (*_keys_of(constraint.label_selector), *constraint.match_label_keys)

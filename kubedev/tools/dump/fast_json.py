@@ -228,7 +228,7 @@ class ObjectBuilder:
         )
 
     def _resize(self, template: Pod, status: Status) -> Resize | None:
-        """Return the pod's in-place resize that is still in progress, or None if there is none.
+        """Return the pod's unfinished in-place resize, or None if there is none.
 
         Pods with the same template and container statuses share the parsed result.
         """
@@ -263,7 +263,7 @@ class ObjectBuilder:
         return replace(resize, infeasible=is_resize_infeasible(conditions))
 
     def build_node(self, decoded: Item) -> Node:
-        """Build a node that matches `Node.parse` in every field that filters use. Raises FieldError."""
+        """Build a node that matches `Node.parse` in every field that the filter plugins use. Raises FieldError."""
         meta, spec, status = decoded.metadata, decoded.spec, decoded.status
         parts = tuple(map(bytes, (spec.taints, status.capacity, status.allocatable)))
         if parts not in self._nodes:

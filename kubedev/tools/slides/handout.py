@@ -25,7 +25,7 @@ _TIMEOUT_SECONDS = 180
 def find_browser() -> str | None:
     """Return the path of Chrome, Chromium or Edge, or None.
 
-    On macOS and Windows, they are usually not on the PATH, so the standard install folders are searched too.
+    On macOS and Windows, these browsers usually aren't on the PATH, so the standard install folders are searched too.
     """
     mac_apps = [
         os.path.join(os.path.expanduser(folder), f"{app}.app", "Contents", "MacOS", app)
@@ -42,7 +42,7 @@ def find_browser() -> str | None:
 
 
 def print_pdf(deck: Path) -> Path:
-    """Print a deck to a PDF next to it, and return that file. Raises RuntimeError if the browser fails."""
+    """Print a deck to a PDF in the same folder, and return the PDF's path. Raises RuntimeError if the browser fails."""
     file = deck.with_suffix(".pdf")
     with atomic_write(file) as temp_file:
         url = f"{deck.resolve().as_uri()}?print-pdf"

@@ -1,6 +1,6 @@
 """Draw the control plane in the diagram that `Cluster.show` displays.
 
-The API server's box shows the Node object and the pods that it stores. The scheduler's box is below it.
+The API server's box shows the stored Node object and pods. The scheduler's box is drawn underneath.
 """
 
 from kubedev.api.objects import Pod
@@ -17,7 +17,7 @@ RIGHT = 330
 
 _CARD_X, _CARD_WIDTH, _TOP = 14, RIGHT - 28, 48
 _ROW_X, _ROW_WIDTH = _CARD_X + 10, _CARD_WIDTH - 20
-_BELOW_SERVER = 96  # The room for two arrows, the scheduler and the panel's margin.
+_BELOW_SERVER = 96  # Room for two arrows, the scheduler's box and the panel's margin.
 # The API server's box stretches to match the node drawn next to it, but only until the control plane is this tall.
 # That keeps the scheduler's box in view.
 _MAX_STRETCH = 420

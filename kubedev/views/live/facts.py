@@ -18,8 +18,8 @@ __all__ = ["DeviceFacts", "devices_on", "node_names", "status_of", "tables_of", 
 class DeviceFacts:
     """A device as its kubelet knows it.
 
-    `holders` names the pods or containers that it is allocated to. There are several if a container reuses an init
-    container's device.
+    `holders` names the pods or containers that the device is allocated to. There are several if a container reuses an
+    init container's device.
     """
 
     id: str

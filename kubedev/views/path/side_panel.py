@@ -66,7 +66,7 @@ def _split_pods(pods: tuple[PodView, ...], focus: PodView) -> tuple[list[PodView
 
 
 def _pod(pod: PodView, show_node: bool, controls: PathControls | None) -> Part:
-    """Return a pod's entry, with its name, phase and devices, and its node if the cluster has several."""
+    """Return a pod's entry, with its name, phase and devices. If the cluster has several nodes, add the pod's node."""
     node_name = pod.node if show_node else ""
     devices_text = ui_text("path.pod.holds", devices=pod.devices) if pod.devices else ""
     key = f"pod/{pod.name}"
@@ -152,7 +152,7 @@ def log_card(state: PathState) -> Card:
 class _Log(Part):
     """The latest messages. The last one is highlighted and shown in full.
 
-    `shown_node` is the node that the diagram shows in detail. Messages from other nodes start with the node's name.
+    `shown_node` is the node that the diagram shows in detail. A message from another node starts with that node's name.
     """
 
     messages: tuple[MessageView, ...]

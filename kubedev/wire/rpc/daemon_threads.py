@@ -1,7 +1,7 @@
 """An executor for gRPC servers whose calls can stay open for as long as the process runs.
 
-A ThreadPoolExecutor won't do, because Python waits for its threads before running the atexit handlers. A single open
-call would then keep the process from exiting.
+A ThreadPoolExecutor won't do, because Python waits for the pool's threads before running the atexit handlers. A single
+open call would then keep the process from exiting.
 """
 
 import threading
@@ -51,7 +51,7 @@ class DaemonThreads(Executor):
         return future
 
     def seconds_queued(self) -> float:
-        """Return how long the call that is running on this thread waited in the queue."""
+        """Return how long this thread's current call waited in the queue."""
         seconds: float = self._thread_local.seconds_queued
         return seconds
 

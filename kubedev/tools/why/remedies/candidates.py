@@ -173,8 +173,8 @@ def propose_smaller_requests(
 ) -> Iterator[ProposedChange]:
     """Propose lowering the pod's requests to what is free on each group's closest node.
 
-    If none of a resource is free, and the pod requests more than the node's entire allocatable amount, propose lowering
-    the request to that amount instead.
+    If that node has run out of a resource, and the pod requests more than the node's entire allocatable amount, propose
+    lowering the request to the allocatable amount instead.
     """
     seen = set()
     for group in groups:
@@ -328,7 +328,10 @@ def propose_removing_host_ports(
 
 
 def without_host_ports(pod: Pod) -> Pod:
-    """Return a copy of the pod without host ports. That includes sidecars, whose ports count since Kubernetes 1.34."""
+    """Return a copy of the pod without host ports.
+
+    This also removes the host ports of sidecars, because the scheduler checks those ports in Kubernetes 1.34 and later.
+    """
 
     def without_ports(containers: tuple[Container, ...]) -> tuple[Container, ...]:
         return tuple(
