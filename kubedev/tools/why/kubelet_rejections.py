@@ -36,7 +36,7 @@ SHUTDOWN = Reason(
 REASONS: Mapping[str, Reason] = {
     "UnexpectedAdmissionError": Reason(
         "The scheduler counted the pod's resources as free, but the kubelet couldn't allocate them.",
-        "Check that the node's device plugin is registered, and which devices it reports as healthy.",
+        "Check that the node's device plugin is registered, and see which devices it reports as healthy.",
         ALLOCATE_LAB,
     ),
     "TopologyAffinityError": Reason(

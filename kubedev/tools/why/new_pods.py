@@ -38,7 +38,7 @@ def warn_about_double_counting(dump: Dump, unschedulable: Iterable[Pod]) -> Iter
         if (namespace, kind, name) in running_workloads:
             yield (
                 f"{kind} {namespace}/{name} is already running. kubedev counted the manifest's pods in addition to "
-                "the existing ones, but an update would keep or replace them, so it may need less room."
+                "the existing ones. A real update would keep or replace the existing pods, so it may need less room."
             )
 
 
