@@ -56,7 +56,7 @@ def apply_manifests(dump: Dump, paths: Sequence[str], recursive: bool, namespace
         reasons = dump.uncertain[earlier_doubt_count:] or [
             n for n in dump.notes if n.endswith("creates no pods.")
         ]
-        raise DumpError(" ".join((f"{label} has no pods or workloads that create pods.", *reasons[:3])))
+        raise DumpError(" ".join((f"{label} has no pods, and no workloads that create pods.", *reasons[:3])))
     _report_admission(dump, {pod.namespace for pod in pods}, dump_has_namespaces)
     pods = admit_pods(with_controller_labels(pods, dump.remarks), dump.admission_policies, dump.remarks)
     if any(pod.resource_claims or pod.volumes for pod in pods):
