@@ -99,7 +99,7 @@ class WorkloadRecorded:
 
 @dataclass(frozen=True, slots=True)
 class VersionSelected:
-    """Sets the Kubernetes version and the enabled feature gates. If a history has this event, it is the first one."""
+    """The user selects the Kubernetes version and feature gates. This can only be the first event in a history."""
 
     version: str
     gates: frozenset[str]
@@ -107,7 +107,7 @@ class VersionSelected:
 
 @dataclass(frozen=True, slots=True)
 class SchedulerConfigured:
-    """The user restarts the scheduler with these profiles. It drops its state and lists all objects again.
+    """The user restarts the scheduler with these profiles. The scheduler drops its state and lists all objects again.
 
     `durations` controls how long pods wait in the scheduling queue.
     """
@@ -205,7 +205,7 @@ class DriverLaunched:
 class PluginServing:
     """A plugin's gRPC server starts listening on its socket. `pid` is None if the plugin has no process of its own.
 
-    `launch` counts how many times the plugin was started before, so that late events from an earlier run are ignored.
+    `launch` counts the plugin's previous starts. It lets the cluster ignore late events from an earlier run.
     """
 
     node: str
@@ -217,7 +217,7 @@ class PluginServing:
 
 @dataclass(frozen=True, slots=True)
 class PluginKilled:
-    """The user kills a plugin with SIGKILL. It can't clean up, so its socket file stays behind."""
+    """The user kills a plugin with SIGKILL. The plugin can't clean up, so its socket file stays behind."""
 
     node: str
     resource: str
@@ -328,7 +328,7 @@ class UsageSet:
 
 @dataclass(frozen=True, slots=True)
 class MachineUsageSet:
-    """A node's own resource usage changes. This doesn't include its pods."""
+    """A node's own resource usage changes. This doesn't include what its pods use."""
 
     node: str
     usage: MachineUsage
@@ -353,7 +353,7 @@ class ClockAdvanced:
 class WentLive:
     """The cluster continues from a saved state, and restarts its plugins and containers as real processes.
 
-    For example, a cluster that was rewound runs in memory until this event.
+    After a rewind, for example, plugins and containers are only simulated in memory until this event occurs.
     """
 
 

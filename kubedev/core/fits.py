@@ -39,7 +39,7 @@ class InsufficientResource:
 
     @property
     def exceeds_node(self) -> bool:
-        """Whether the request is too large even for the node with no pods on it. Go: `Unresolvable`."""
+        """Whether the request would be too large even if the node had no pods on it. Go: `Unresolvable`."""
         return self.resource_name != PODS and self.requested > self.capacity
 
     @property

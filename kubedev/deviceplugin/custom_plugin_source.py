@@ -35,7 +35,7 @@ def program_source(main: Callable[..., object], replacements: Mapping[ModuleType
     """Return the source of a program that calls `main`. It includes everything that `main` uses from the notebook.
 
     The program must run without kubedev, so it can't import kubedev's modules. `replacements` maps such a module to
-    the code to write instead of its import statement. In that code, `{name}` stands for the name that the notebook
+    the code that replaces its import statement. In that code, `{name}` stands for the name that the notebook
     uses for the module.
 
     Raises ValueError if `main` uses something that can't be written to a file.

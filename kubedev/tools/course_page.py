@@ -158,7 +158,7 @@ def _sections_table(lab: Outline) -> Table:
 def write_pages(folder: Path, labs: Sequence[Outline], address: str) -> None:
     """Update the generated parts of README.md and teaching.md in the labs' folder.
 
-    Each part lies between the `BEGIN` and `END` markers. If either file lacks its markers, neither is changed.
+    Each part lies between the `BEGIN` and `END` markers. If either file lacks its markers, neither file is changed.
     """
     readme, guide = folder / "README.md", folder / "teaching.md"
     pages = {
@@ -170,7 +170,7 @@ def write_pages(folder: Path, labs: Sequence[Outline], address: str) -> None:
 
 
 def with_lab_tables(page: str, labs: Sequence[Outline], address: str) -> str:
-    """Return labs/README.md with new text between its markers: a table and an image for each part of the course."""
+    """Return labs/README.md with new text between its markers. Each part of the course gets a table and an image."""
     blocks = [_star_legend(labs)]
     for part, members in _group_by_part(labs):
         first = members[0]

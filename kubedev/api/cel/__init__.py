@@ -1,4 +1,4 @@
-"""The part of the Common Expression Language (CEL) that device selectors use in Dynamic Resource Allocation (DRA).
+"""The subset of the Common Expression Language (CEL) used by device selectors in Dynamic Resource Allocation (DRA).
 
 `compile_selector` parses and type-checks an expression. `view_of` converts a device to a CEL value, and
 `Selector.matches` evaluates the expression for that value.

@@ -1,6 +1,7 @@
 """The complete tables of the CEL (Common Expression Language) functions and methods that kubedev supports.
 
-They combine the core functions in `functions.py` with the libraries for strings, lists, sets and optional values.
+The tables combine the core functions in `functions.py` with the libraries for strings, lists, sets and optional values.
+The error messages follow the Go code's wording.
 
 Each name maps to a list of *overloads*, one for each combination of argument types that the function accepts. In an
 overload, `A` and `B` are type parameters. In an operator's name, each `_` marks an operand, so `_[_]` is indexing.
@@ -65,7 +66,7 @@ BOOLEANS = {
 def _overloads(
     result: Type, call: Callable[..., Any], *params: Type, optional_param: Type | None = None
 ) -> list[Overload]:
-    """Return the overloads of a function. `optional_param` is the type of an optional last parameter, if it has one."""
+    """Return the overloads of a function. If its last parameter is optional, pass that type as `optional_param`."""
     return [
         Overload(params, result, call),
         *([Overload((*params, optional_param), result, call)] if optional_param else []),

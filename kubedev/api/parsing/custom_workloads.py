@@ -36,7 +36,7 @@ class PodGroup:
     The pods are numbered by one or more indexes, such as a replica index and a worker index. `indexes` maps the name of
     each index to its range, and there is one pod for each combination of numbers. For example, a group `train` with two
     ranges of length 2 has the pods `train-0-0`, `train-0-1`, `train-1-0` and `train-1-1`. If an index's name contains a
-    slash, each pod also gets a label with that name, and with its number as the value.
+    slash, each pod also gets a label with that name. The label's value is the pod's number in that index.
     """
 
     name: str
@@ -167,7 +167,7 @@ def is_custom_workload(version: str, kind: str) -> bool:
 
 
 def pod_groups(values: Mapping[str, Any]) -> list[PodGroup]:
-    """Return the groups of pods of a custom workload. Raises FieldError."""
+    """Return a custom workload's pod groups. Raises FieldError."""
     fields = Fields.of(values)
     expand = EXPANDERS[fields.text("apiVersion").partition("/")[0], fields.text("kind")]
     groups = list(expand(fields.child("metadata").text("name"), fields.child("spec")))
@@ -184,7 +184,7 @@ def is_suspended(values: Mapping[str, Any]) -> bool:
 
 
 def unmodeled_placement(values: Mapping[str, Any]) -> Iterator[str]:
-    """Describe each setting that kubedev ignores, but that may change how many pods a workload runs, or where."""
+    """Describe each setting that kubedev ignores but that may affect the number or placement of a workload's pods."""
     fields = Fields.of(values)
     metadata, spec = fields.child("metadata"), fields.child("spec")
     jobs = (job.child("template").child("metadata") for job in spec.children("replicatedJobs"))

@@ -40,8 +40,8 @@ DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
 class PersistentVolumeClaim:
     """A request for a volume of at least `storage` bytes.
 
-    `volume_name` is the volume that the claim is bound to. It can also be set in advance, to ask for a specific volume.
-    `phase` is Pending, Bound, or Lost.
+    `volume_name` is the volume that the claim is bound to. A user can also set this field in advance, to ask for a
+    specific volume. `phase` is Pending, Bound, or Lost.
     """
 
     name: str
@@ -111,8 +111,8 @@ class ClaimReference:
 class PersistentVolume:
     """A volume that a claim can be bound to.
 
-    A node can use the volume if it matches one of the terms in `node_affinity`. If `node_affinity` is None, every node
-    can use it. `phase` is Pending, Available, Bound, Released, or Failed.
+    Only a node that matches one of the terms in `node_affinity` can use the volume. If `node_affinity` is None, every
+    node can use the volume. `phase` is Pending, Available, Bound, Released, or Failed.
     """
 
     name: str
@@ -251,7 +251,7 @@ class CSINode:
 
 @dataclass(frozen=True, slots=True)
 class CSIDriver:
-    """A CSI driver. If `storage_capacity` is true, the scheduler checks its CSIStorageCapacity objects."""
+    """A CSI driver. If `storage_capacity` is true, the scheduler checks the driver's CSIStorageCapacity objects."""
 
     name: str
     storage_capacity: bool = False
@@ -270,7 +270,7 @@ class CSIDriver:
 
 @dataclass(frozen=True, slots=True)
 class CSIStorageCapacity:
-    """The storage of one class that a driver can still provision for the nodes that match `node_topology`.
+    """How much storage of one class a driver can still provision for the nodes that match `node_topology`.
 
     Without `node_topology`, the object applies to no node. If neither `capacity` nor `maximum_volume_size` is set,
     no storage is available.

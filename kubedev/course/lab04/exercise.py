@@ -44,7 +44,7 @@ def ask_kubelet(
 
 
 def judge_choice(case: Mapping[str, Any], actual: Collection[str] | None) -> str | None:
-    """Explain why a real kubelet would never make the student's choice, or return None if it could.
+    """Explain why a real kubelet would never make the student's choice, or return None if the choice is valid.
 
     The real kubelet picks among equally good devices in random order, because it iterates over a Go map. So a choice
     is valid if it has as many aligned devices and as many preferred devices as the simulator's choice.

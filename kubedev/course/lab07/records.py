@@ -1,8 +1,8 @@
 """Two diagrams of the kubelet's allocation records, which say which container has which device.
 
 One compares the records with what the kubelet reports to monitoring agents. The other shows when the kubelet clears
-`devicesToReuse`. That is where the kubelet keeps track of the devices of a pod's init containers, so that it can give
-them to later containers in the same pod.
+`devicesToReuse`. The kubelet uses that map to track the devices of a pod's init containers, so that later containers in
+the same pod can reuse those devices.
 """
 
 from collections.abc import Collection, Sequence

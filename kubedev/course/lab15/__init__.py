@@ -53,7 +53,7 @@ def selectors_explorer(memory: int, model: str) -> Diagram:
     "claim", count=Stepper("GPUs", 1, 4, value=2), memory=_MEMORY, same_switch=Toggle("Same switch", True)
 )
 def claim_explorer(count: int, memory: int, same_switch: bool) -> Diagram:
-    """Draw which devices match a claim for several GPUs, while `trainer` holds one."""
+    """Draw which devices match a claim for several GPUs, while `trainer` is already using one GPU."""
     return draw_narrowing(trace_allocation(count, memory, same_switch=same_switch, with_trainer=True))
 
 

@@ -1,8 +1,8 @@
 """The exercise of lab 15: match a ResourceClaim's requests to the GPUs of one node.
 
-Each request asks for one GPU, and is given as the minimum memory in GiB. For example, `[40, 80]` asks for one GPU with
-at least 40 GiB and another with at least 80 GiB. A GPU's "switch" is the number of the PCIe switch that it plugs into,
-and a claim can require all of its GPUs to be on the same one.
+Each request asks for one GPU, and is written as that GPU's minimum memory in GiB. For example, `[40, 80]` asks for one
+GPU with at least 40 GiB and another with at least 80 GiB. A GPU's "switch" is the number of the PCIe switch that it
+plugs into. A claim can require all of its GPUs to be on the same switch.
 """
 
 import json

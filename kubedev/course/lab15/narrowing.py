@@ -52,7 +52,7 @@ class Route:
 
 @dataclass(frozen=True)
 class Narrowing:
-    """How a claim for `count` GPUs narrowed down the devices. `routes` says how far each got through the `rules`."""
+    """How a claim for `count` GPUs narrowed down the devices. `routes` has each device's path through the `rules`."""
 
     count: int
     rules: tuple[Rule, ...]
@@ -113,7 +113,7 @@ def trace_allocation(
 def _route(
     search: Search, fits: bool, device: PoolDevice, selectors: dict[Rule, str], taken: list[tuple[str, str]]
 ) -> Route:
-    """Find the first rule that a device fails, after the allocator has searched its node.
+    """Find the first rule that a device fails. The allocator must already have searched the device's node.
 
     `fits` is whether that node can satisfy the claim, and `taken` lists the devices that the claim finally got.
     """

@@ -35,9 +35,9 @@ def advance_clock(cluster: _Cluster, seconds: float) -> None:
 def seconds_until_retry(state: ClusterState) -> float:
     """Return the seconds until a pod's backoff expires or a volume is provisioned, or 0 if neither is pending.
 
-    A backoff is the delay before the scheduler tries a pod again. This function considers only the pods that a plugin
-    rejected and that an event has since requeued. It ignores pods that failed with a scheduler error, because they are
-    retried forever, so the caller would never stop waiting.
+    A backoff is the delay before the scheduler tries a pod again. This function considers only pods that were rejected
+    by a plugin and then requeued by an event. It ignores pods that failed with a scheduler error. Those are retried
+    forever, so a caller that waited for them would never finish.
     """
     queue = state.scheduler.queue
     due = [queue.backoff_until(queued) for queued in queue.backoff.values() if queued.unschedulable_plugins]

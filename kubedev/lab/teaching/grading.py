@@ -1,4 +1,4 @@
-"""Test the student's function on an exercise's cases, and explain the smallest one that fails.
+"""Test the student's function on an exercise's cases, and explain the smallest failing case.
 
 A case is a dict with the arguments for one call to the function.
 """
@@ -131,7 +131,7 @@ def _find_problem(exercise: Exercise, case: Case, expected: Any, actual: Any) ->
 
 
 def _is_unfinished(function: Callable[..., Any], trials: list[_Trial]) -> bool:
-    """Return whether the function is still a stub, which is the case if any of these is true:
+    """Return whether the function is still a stub. It counts as a stub if any of these is true:
 
     - It raises NotImplementedError for every case.
     - It returns None, or the same empty value, for every case.

@@ -16,8 +16,8 @@ Status = Literal["passed", "failed", "unfinished", "error", "refused"]
 """The status of a check.
 
 "unfinished" means that the student hasn't attempted the exercise yet. "error" means that their function raised an
-exception, looped forever or has the wrong parameters. "refused" means that `lab.check` got something that it can't
-check.
+exception, looped forever or had the wrong parameters. "refused" means that `lab.check` was given something that it
+can't check.
 """
 
 _MAX_CODE_LENGTH = 3000

@@ -1,4 +1,4 @@
-"""The NodeName plugin, which restricts a pod to the node that it names."""
+"""The NodeName plugin, which restricts a pod to the node named in the pod's spec."""
 
 from dataclasses import dataclass
 

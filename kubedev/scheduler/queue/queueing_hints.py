@@ -96,7 +96,7 @@ def hint_map(registered: Iterable[tuple[str, Iterable[RegisteredEvent]]]) -> Hin
     """Combine the events that all plugins registered for.
 
     In v1.32, a plugin that registers for new nodes but not for taint changes gets all taint changes anyway. Otherwise,
-    it could miss a node that was still tainted when it was added (Kubernetes issue 109437).
+    the plugin could miss a node that joined with a taint and lost it later (Kubernetes issue 109437).
 
     Go: `pkg/scheduler/scheduler.go: buildQueueingHintMap`.
     """
@@ -152,8 +152,8 @@ class HintResult:
     """A record of how one event affected one waiting pod.
 
     `pod` is the pod's `namespace/name`, and `event` is a name such as `NodeAdd`. `plugin` names the plugin whose hint
-    decided. It is empty if no hint ran, for example because the event applies to all pods, or because none of the
-    plugins that rejected the pod registered for it.
+    made the decision, or is empty if no hint ran. For example, no hint runs if the event applies to all pods, or if
+    none of the plugins that rejected the pod registered for the event.
     """
 
     pod: str
@@ -173,7 +173,7 @@ class HintResult:
 def is_worth_requeuing(
     hints: HintMap, queued: QueuedPod, event: ClusterEvent, old: Pod | Node | None, new: Pod | Node | None
 ) -> RequeueDecision:
-    """Decide whether an event might make the pod schedulable, using the hints of the plugins that rejected it.
+    """Decide whether an event might make the pod schedulable, using the hints of the plugins that rejected the pod.
 
     Go: `pkg/scheduler/backend/queue/scheduling_queue.go: isPodWorthRequeuing`.
     """

@@ -1,7 +1,7 @@
 """The `kubedev anonymize` command, which makes a dump safe to share.
 
-A *dump* is a cluster's objects, as printed by `kubectl get`. The *verdict* is the answer of `kubedev why` about whether
-and where a pod fits. It should be the same for the anonymized dump as for the original.
+A *dump* is a cluster's objects, as printed by `kubectl get`. The *verdict* is what `kubedev why` concludes about
+whether and where a pod fits. The anonymized dump should get the same verdict as the original.
 """
 
 import gc

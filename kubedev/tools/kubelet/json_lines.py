@@ -122,8 +122,8 @@ def capacity_line(state: KubeletState) -> Line:
 def device_lines(state: KubeletState) -> list[Line]:
     """Return one line per resource, with its plugin's connection state and each device's health, NUMA nodes and pod.
 
-    If the plugin has stopped listing an allocated device, its health is `not listed`. A device that is marked as
-    allocated but belongs to no pod has a `note`.
+    If the plugin has stopped listing an allocated device, that device's health is `not listed`. A device that is marked
+    as allocated but belongs to no pod has a `note`.
     """
     manager = state.devices
     holdings = {(holding.resource, holding.device): holding for holding in who_holds(manager)}

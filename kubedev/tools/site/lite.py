@@ -53,8 +53,8 @@ EXTENSIONS = (
 class BrowserLab:
     """Builds the browser-only version, and keeps its intermediate files in the folder `scratch`.
 
-    The constructor only sets up Pyodide, and `build` does the slow work. So if the folder `pyodide` doesn't contain
-    Pyodide, the constructor raises NotPyodideError right away.
+    The constructor sets up Pyodide and leaves the slow work to `build`. This way, NotPyodideError is raised right away
+    if the `pyodide` folder doesn't contain Pyodide.
     """
 
     def __init__(self, scratch: Path, pyodide: Path | None) -> None:
@@ -101,7 +101,7 @@ def _explain_stale_widgets(page: Path) -> None:
 
 
 def _add_open_path_script(page: Path) -> None:
-    """Add open_path.js, which opens the notebook named in the URL after the window layout has been restored."""
+    """Add open_path.js. Once the window layout has been restored, that script opens the notebook named in the URL."""
     script = f"<script>{(_HERE / 'open_path.js').read_text('utf-8')}</script>"
     page.write_text(page.read_text("utf-8").replace("<head>", f"<head>{script}", 1), "utf-8")
 

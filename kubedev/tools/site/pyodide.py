@@ -1,6 +1,6 @@
-"""Set up Pyodide (Python for the browser) for the course's website, where it runs the labs' Jupyter kernel.
+"""Set up Pyodide (Python for the browser), which runs the labs' Jupyter kernel on the course's website.
 
-Pyodide needs its core files, and a lock file that lists the packages that it can load.
+Pyodide needs its core files and a lock file. The lock file lists the packages that Pyodide can load.
 """
 
 import json
@@ -79,7 +79,7 @@ def python_version(source: Path) -> str:
 
 
 def write_lock(target: Path, wheels: Sequence[Wheel]) -> None:
-    """Make the lock file list only these wheels, because Pyodide would try to download any other package in it."""
+    """Make the lock file list only these wheels, because Pyodide would try to download any other listed package."""
     lock = json.loads((target / LOCK_FILE).read_text("utf-8"))
     available = {wheel.name for wheel in wheels}
     lock["packages"] = {wheel.name: _lock_entry(wheel, available) for wheel in wheels}
@@ -89,7 +89,7 @@ def write_lock(target: Path, wheels: Sequence[Wheel]) -> None:
 def precompile(target: Path, wheels: Sequence[Wheel], node: str) -> None:
     """Compile the modules that are imported at startup, and add their bytecode so that the labs start faster.
 
-    `node` is the path of the Node.js executable. Raises NotPyodideError if it can't start Pyodide.
+    `node` is the path of the Node.js executable. Raises NotPyodideError if Node.js can't start Pyodide.
     """
     command = [node, str(Path(__file__).with_name("precompile.mjs")), str(target), *_startup_packages(wheels)]
     result = subprocess.run(command, capture_output=True, text=True)
@@ -134,7 +134,7 @@ def kernel_settings(
 ) -> dict[str, object]:
     """Return the kernel's settings.
 
-    If `own` is true, the kernel uses the site's copy of Pyodide. `variables` are added to its environment.
+    If `own` is true, the kernel uses the site's copy of Pyodide. `variables` are added to the kernel's environment.
     """
     return {
         **({"pyodideUrl": f"{PYODIDE_URL}/{ENTRY_FILE}"} if own else {}),

@@ -50,7 +50,7 @@ class Talk:
 
 
 def can_be_talk(notebook: NotebookNode) -> bool:
-    """Return whether a notebook can become a talk, which requires that it uses kubedev's lessons or diagrams."""
+    """Return whether a notebook can become a talk. To qualify, it must use kubedev's lessons or diagrams."""
     return any(
         re.search(r"kubedev\.course|%load_ext kubedev", cell.source)
         or any('class="kdl ' in d.get("text/html", "") for d in _display_data(cell))
@@ -318,7 +318,7 @@ class _Planner:
     def _headline(self, index: int, *, after: bool = True) -> str:
         """Return the headline for a cell's slide.
 
-        Use the sentence that the cell's `headline:` tag selects, if there is one. Otherwise, use the sentence right
+        If the cell has a `headline:` tag that matches a sentence, use that sentence. Otherwise, use the sentence right
         after the cell, or right before it if `after` is false. The last resort is the section's heading.
         """
         earlier, later = self._neighbors(index)
@@ -328,7 +328,7 @@ class _Planner:
         )
 
     def _tagged_headline(self, index: int) -> str:
-        """Return the closest sentence that contains the words in a cell's `headline:` tag, if there is one."""
+        """Return the closest sentence that contains the words in a cell's `headline:` tag, or "" if none does."""
         cells = self.section.cells
         words = _headline_words(cells[index])
         if not words:

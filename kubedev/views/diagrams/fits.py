@@ -43,8 +43,8 @@ def draw_fits(
 ) -> Diagram:
     """Draw a card for each of up to three nodes. A resource has the same scale on every card.
 
-    Each of `resources` gets a bar even if the pod doesn't request it. If `show_message` is true, the scheduler's event
-    message appears below the cards, with arrows to it from each node's reasons.
+    Every resource in `resources` gets a bar, even if the pod doesn't request it. If `show_message` is true, the
+    scheduler's event message appears below the cards, and arrows lead from each node's reasons to the message.
     """
     node_fits = read_node_fits(decision, nodes, resources)
     shown = _pick_nodes(node_fits, min(MAX_CARDS, max(int(width // 340), 1)))

@@ -1,4 +1,4 @@
-"""The widget that connects an interactive card, such as a question or a diagram with controls, to the kernel."""
+"""The widget that connects the Jupyter kernel to an interactive card, such as a question or a diagram with controls."""
 
 from collections.abc import Callable, Mapping
 from pathlib import Path

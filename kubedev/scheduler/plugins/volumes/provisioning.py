@@ -60,8 +60,8 @@ def has_enough_capacity(
 ) -> bool:
     """Return whether the CSI driver has enough storage for the claim on this node.
 
-    A driver reports its free storage in CSIStorageCapacity objects. If its CSIDriver doesn't set `storageCapacity`, it
-    is assumed to have enough.
+    A driver reports its free storage in CSIStorageCapacity objects. If its CSIDriver doesn't set `storageCapacity`, the
+    driver is assumed to have enough storage.
     """
     driver = storage.csi_drivers.get(storage_class.provisioner)
     if claim.storage is None or driver is None or not driver.storage_capacity:

@@ -31,7 +31,7 @@ MAX_NODE_TYPES = 12
 MIN_PREEMPTION_CANDIDATES = 100
 """Preemption stops searching once it has found this many nodes that would work."""
 HIGHEST_PRIORITY = 2_147_483_647
-"""The largest int32. A pod with this priority can preempt any pod with a lower one, and can't be preempted."""
+"""The largest int32. A pod with this priority can preempt any lower-priority pod, and can't be preempted itself."""
 NEW_NODE_NAME = "one-more-node"
 
 
@@ -112,7 +112,7 @@ def propose_adding_node(view: SchedulerView) -> Iterator[ProposedChange]:
 def add_node(
     view: SchedulerView, pod: Pod, new_node: Node, daemon_pods: Sequence[Pod], template_name: str
 ) -> ChangeResult:
-    """Simulate adding a node and its DaemonSet pods. Its volume attach limits are copied from `template_name`."""
+    """Simulate adding a node and its DaemonSet pods. Volume attach limits are copied from the node `template_name`."""
     cache, listers = view.state.cache.add_node(new_node), view.state.listers
     for daemon in daemon_pods:
         cache = cache.add_pod(daemon)
