@@ -239,7 +239,7 @@ spec:
         hints=[
             "Does any GPU pass the selector? The claim `big-gpu` shows how to select by memory instead.",
             "After you fix the selector, run `explain_claims` again. Has the reason changed?",
-            "A device that lacks a constraint's attribute can't satisfy it. What does the slice call that attribute?",
+            "A device can't satisfy a constraint on an attribute it lacks. What does the slice call that attribute?",
         ],
         solution=solution,
         mistakes=[
