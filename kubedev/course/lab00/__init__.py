@@ -304,7 +304,7 @@ def two_pods() -> Scenario:
                 "The hardware is the same: no extra GPUs, and the failed GPU is still unhealthy.",
                 _hardware_is_unchanged,
                 "Each node has only two GPUs, and d0 on gpu-node-1 can't be repaired. "
-                "To start over, run the cell that creates `broken` again.",
+                "To start over, rerun the cell that creates `broken`.",
             ),
         ],
         hints=[

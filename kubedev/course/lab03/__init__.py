@@ -261,7 +261,7 @@ def two_outages() -> Scenario:
                     _capacity_and_allocatable(cluster, FIRST_NODE)[1] == 0
                     and _capacity_and_allocatable(cluster, SECOND_NODE)[0] <= 2
                 ),
-                "A node now offers GPUs that can't work. To start over, run the cell that creates `broken` again.",
+                "A node now offers GPUs that can't work. To start over, rerun the cell that creates `broken`.",
             ),
             Goal(
                 "`inference` is running on two working GPUs.",

@@ -343,7 +343,7 @@ def rejected_pod() -> Scenario:
         broken.set_health("d3", healthy=True, node=NODE)
         recreate(broken)
 
-    start_over = "To start over, run the cell that creates `broken` again."
+    start_over = "To start over, rerun the cell that creates `broken`."
     return Scenario(
         start=_start_broken_cluster,
         goals=[

@@ -227,7 +227,7 @@ def still_slow() -> Scenario:
             Goal(
                 "`inference` is still running on d0 and d1.",
                 lambda cluster: cluster.devices_of("inference") == ("d0", "d1"),
-                "Leave `inference` alone. To start over, run the cell that creates `broken` again.",
+                "Leave `inference` alone. To start over, rerun the cell that creates `broken`.",
             ),
         ],
         hints=[

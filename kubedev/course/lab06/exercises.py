@@ -275,7 +275,7 @@ def idle_node() -> Scenario:
             Goal(
                 "The kubelet's policies and the GPUs' topology are unchanged.",
                 _node_is_unchanged,
-                "Change only the pod. To start over, run the cell that creates `broken` again.",
+                "Change only the pod. To start over, rerun the cell that creates `broken`.",
             ),
         ],
         hints=[

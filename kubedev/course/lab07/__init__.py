@@ -263,7 +263,7 @@ def does_not_fit() -> Scenario:
             Goal(
                 "The cluster still has one node with four GPUs.",
                 _has_four_gpus,
-                "You can't add GPUs. To start over, run the cell that creates `broken` again.",
+                "You can't add GPUs. To start over, rerun the cell that creates `broken`.",
             ),
         ],
         hints=[

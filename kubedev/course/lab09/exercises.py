@@ -185,7 +185,7 @@ def stuck_trainer() -> Scenario:
     def run(*commands: str) -> Callable[[Cluster], object]:
         return lambda broken: [broken.kubectl(command) for command in commands]
 
-    start_over = "To start over, run the cell that creates `broken` again."
+    start_over = "To start over, rerun the cell that creates `broken`."
     return Scenario(
         start=_start_broken_cluster,
         goals=[

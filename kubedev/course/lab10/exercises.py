@@ -178,7 +178,7 @@ def packing_the_wrong_thing() -> Scenario:
             Goal(
                 "`data-prep` and `inference` are still running.",
                 lambda cluster: all(is_running(cluster, pod) for pods in EXISTING_LAYOUT for pod in pods),
-                "To start over, run the cell that creates `broken` again.",
+                "To start over, rerun the cell that creates `broken`.",
             ),
             Goal(
                 "Next time, the scheduler would put `notebook` on the same node as `inference`.",

@@ -199,7 +199,7 @@ def priority_without_preemption() -> Scenario:
         """
         broken.kubectl("apply --force -f -", manifest)
 
-    start_over = "To start over, run the cell that creates `broken` again."
+    start_over = "To start over, rerun the cell that creates `broken`."
     return Scenario(
         start=_start_broken_cluster,
         goals=[

@@ -201,7 +201,7 @@ def next_night() -> Scenario:
             Goal(
                 "The other four pods are still running.",
                 lambda cluster: all(_get_running_pod(cluster, name) for name in NEIGHBORS),
-                "To start over, run the cell that creates `tonight` again.",
+                "To start over, rerun the cell that creates `tonight`.",
             ),
             Goal(
                 "`trainer` is running with a GPU.",
