@@ -4,7 +4,8 @@ Most of its methods come from mixins in `kubedev.lab.run`, one per topic. The mi
 
 An *action* is a method that changes the cluster, such as `apply`. A cluster records its history as numbered steps. You
 can rewind it to an earlier step and perform an action there, which forks the history. A cluster's *live diagram* is an
-interactive widget that updates whenever the cluster changes.
+interactive widget that updates whenever the cluster changes. A *message* is one event that the diagram shows, such as
+a call from the kubelet to a device plugin, or the plugin's reply.
 """
 
 from collections.abc import Sequence
@@ -390,6 +391,6 @@ for _method in (
     Cluster.seek,
     Cluster.back,
     Cluster.forward,
-    Cluster.kubectl,  # It records itself, but only if it changed something.
+    Cluster.kubectl,  # kubectl() records its own action, and only for commands that can change the cluster.
 ):
     register_unrecorded(_method)

@@ -195,7 +195,7 @@ def read_text(manifest: str | Path, source: str = "") -> tuple[str, str]:
         return decode_text(to_utf8(read_bytes(manifest), MAX_MANIFEST_BYTES)), source
     except OSError as error:
         known = ", ".join(manifests()) or "none"
-        problem = f"expected the path of a file, YAML text, or one of the labs' manifests ({known}); {error.strerror}"
+        problem = f"{error.strerror}. Pass a file path, YAML text, or the name of a sample manifest ({known})"
         raise ManifestError(source, 0, problem) from None
     except InputError as error:
         raise ManifestError(source, 0, str(error)) from None

@@ -127,7 +127,7 @@ class Branches:
         """The object that manages the live run's sockets and processes. Raises ClusterError in a replay or a fork."""
         if self.mode != "live":
             raise ClusterError(
-                "this doesn't work while the cluster is rewound or in a fork. Call back_to_live() first"
+                "this doesn't work while the cluster is rewound or on a branch. Call back_to_live() first"
             )
         self.resume()
         return self._world

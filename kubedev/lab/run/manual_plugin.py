@@ -67,7 +67,9 @@ class ManualPlugin:
         without: Collection[str],
     ) -> None:
         if isinstance(without, str) or not set(without) <= set(METHODS):
-            raise ValueError(f"without must be a list of methods from {', '.join(METHODS)}, got {without!r}")
+            raise ValueError(
+                f"`without` must be a list of method names (choose from {', '.join(METHODS)}), got {without!r}"
+            )
         self.resource, self.version = resource, version
         self._require_strings()
         self._cluster, self._node, self._socket = cluster, node, socket

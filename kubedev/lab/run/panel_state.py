@@ -19,7 +19,7 @@ __all__ = ["PanelState"]
 
 
 class AttachedDiagram(Protocol):
-    """The part of a diagram that its cluster needs. `sleep` stops the diagram's updates."""
+    """The interface that a cluster uses to control its diagram. `sleep` stops the diagram's updates."""
 
     def sleep(self) -> None: ...
 
@@ -67,7 +67,7 @@ class PanelState(Branches):
 
     @property
     def _messages_since_fork(self) -> int | None:
-        """The number of messages in the live run since the fork branched off, or None without a fork."""
+        """The number of messages between components in the live run since the fork began, or None without a fork."""
         history = self.live_history
         if self.forked_at is None or not history.first <= self.forked_at < len(history):
             return None

@@ -151,7 +151,9 @@ class ResourceUsageActions(Branches):
 
         rankings = [check.round.ranking for check in self._eviction_checks(node) if check.eviction]
         if not rankings or rankings[-1] is None:
-            raise ValueError("the kubelet hasn't evicted a pod for memory yet. memory_timeline() shows why")
+            raise ValueError(
+                "the kubelet hasn't evicted a pod for memory yet. Call memory_timeline() to see why"
+            )
         return draw_ranking(rankings[-1])
 
     def cpusets(self, pod: str = "", node: str = "") -> "Diagram":

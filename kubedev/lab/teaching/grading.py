@@ -51,7 +51,7 @@ def grade(name: str, exercise: Exercise, function: Callable[..., Any]) -> CheckR
             return CheckResult(
                 status="error",
                 title="Your function seems to loop forever",
-                message="We stopped it on this case. Check that each loop gets closer to its end on every pass.",
+                message="We stopped it on this case. Check that every loop eventually reaches its exit condition.",
                 case_title="The case that didn't finish",
                 details=[
                     _inputs_row(exercise, case),

@@ -268,8 +268,8 @@ def _draw_error(canvas: Canvas, left: float, top: float, error: str) -> None:
 def _heading(turns: Sequence[Turn], noun: str, *, failed: bool) -> tuple[str, str]:
     last = turns[-1]
     if failed:
-        remaining_text = f"it can reuse {len(last.reusable)}, and the node has {len(last.free)} free"
-        caption = f"`{last.name}` asks for {count_of(last.requested, noun)}, while {remaining_text}."
+        remaining_text = f"It can reuse {len(last.reusable)}, and the node has {len(last.free)} free"
+        caption = f"`{last.name}` asks for {count_of(last.requested, noun)}. {remaining_text}."
         return f"The kubelet can't allocate {noun}s to `{last.name}`", caption
     pod_devices = frozenset().union(*(turn.devices for turn in turns))
     if not pod_devices:

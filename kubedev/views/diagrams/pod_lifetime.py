@@ -168,7 +168,10 @@ def _title_and_caption(lifetime: Lifetime) -> tuple[str, str]:
     ]
     terms_text = " + ".join(terms)
     if lifetime.peak is running:
-        return f"The pod reserves {request}, its total while the app runs", f"That is {terms_text}."
+        return (
+            f"The pod reserves {request}, which is what it needs while the app runs",
+            f"That is {terms_text}.",
+        )
     return (
         f"The pod reserves {request}, although it needs only {_number(running.total)} while the app runs",
         f"The peak comes during startup: {terms_text}.",

@@ -90,7 +90,7 @@ def _explanations(handshake: Handshake) -> dict[str, str]:
         return steps | {"reply": "`Register` returns an error, and the kubelet opens no stream."}
     steps |= {"reply": "`Register` succeeds and returns.", "stream": "The kubelet opens the device stream."}
     if handshake.devices is None:
-        return steps | {"list": "No list arrives, so the kubelet learns of no devices from this plugin."}
+        return steps | {"list": "No list arrives, so the kubelet gets no devices from this plugin."}
     healthy = len({device.id for device in handshake.devices if device.health == HEALTHY})
     noun = "GPU" if handshake.request.resource_name.endswith("/gpu") else "device"
     count = f"{healthy} allocatable {noun}{'' if healthy == 1 else 's'}"
@@ -107,7 +107,8 @@ def _title_and_caption(handshake: Handshake) -> tuple[str, str]:
         case "check":
             return (
                 "Register fails because the resource name is invalid",
-                "A plugin needs a name like `nvidia.com/gpu`, in a lowercase domain that Kubernetes doesn't reserve.",
+                "A resource name must look like `nvidia.com/gpu`. The domain must be lowercase "
+                "and can't be one that Kubernetes reserves.",
             )
         case "dial":
             return (
@@ -122,7 +123,7 @@ def _title_and_caption(handshake: Handshake) -> tuple[str, str]:
         case "list":
             return (
                 "Register succeeds, but no device list arrives",
-                "The kubelet doesn't wait for `ListAndWatch` before it replies, so the plugin sees a success.",
+                "The kubelet doesn't wait for `ListAndWatch` before it replies, so the plugin sees no error.",
             )
     return (
         "The plugin calls the kubelet once, and then the kubelet calls the plugin",

@@ -48,7 +48,7 @@ _LABELS: dict[Transition, str] = {
     ("connected", "list comes"): "device list arrives",
     ("connected", "replaced"): "second plugin registers",
     ("connected", "stream ends"): "stream\nends",
-    ("connected", "stream ends unnoticed"): "exits after a second\nregistration fails",
+    ("connected", "stream ends unnoticed"): "exits after another\nregistration fails",
     ("superseded", "list comes"): "device list arrives",
     ("superseded", "stream ends"): "stream ends",
     ("dead unnoticed", "replaced"): "replaced",

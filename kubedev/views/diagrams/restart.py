@@ -146,7 +146,7 @@ def read_restart(history: History, node: str, resource: str = "") -> Restart:
         n: event for n, event in events.items() if isinstance(event, e.KubeletStopped) and event.node == node
     }
     if not restarts:
-        raise ValueError(f"the kubelet on {node} hasn't restarted yet; call restart_kubelet() first")
+        raise ValueError(f"the kubelet on {node} hasn't restarted yet. Call restart_kubelet() first")
     start = max(restarts)
     before, restored = history[start - 1].state, history[start].state
 

@@ -89,7 +89,9 @@ def _title_and_caption(restart: Restart) -> tuple[str, str]:
     holders = [pod for pod in restart.pods if pod.devices]
     if holders and not restart.restored.allocated:
         problem = (
-            "There is no checkpoint" if restart.checkpoint is None else "The checkpoint didn't restore them"
+            "There is no checkpoint"
+            if restart.checkpoint is None
+            else "The checkpoint didn't restore any allocations"
         )
         result = (
             "The kubelet doesn't recognize the resource, so it starts the containers without devices."

@@ -52,7 +52,7 @@ class Diagram:
     def as_graph(self) -> "Diagram":
         """Return a new diagram that draws `graph` as nodes and edges."""
         if self.graph is None:
-            raise ValueError("this diagram has no graph behind it")
+            raise ValueError("this diagram can't be shown as a graph, because its `graph` is None")
         alt = f"The same diagram as a graph. Nodes: {len(self.graph)}. Edges: {self.graph.number_of_edges()}."
         return Diagram(draw_graph(self.graph), self.title, self.caption, alt=alt, graph=self.graph)
 

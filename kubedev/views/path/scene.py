@@ -1,4 +1,7 @@
-"""Extract the data for the path diagram (see `path.py`) from a cluster's state."""
+"""Extract the data for the path diagram from a cluster's state.
+
+The path diagram follows a pod from the API server to its device. `path.py` draws it.
+"""
 
 from functools import lru_cache
 

@@ -126,10 +126,10 @@ def lab() -> Iterator[Lab]:
 def test_cluster_rejects_a_special_file_and_changes_nothing(lab: Lab, special_file: Path) -> None:
     before = lab.state
     for given in (special_file, str(special_file)):
-        with pytest.raises(ManifestError, match="path of a file"):
+        with pytest.raises(ManifestError, match="Pass a file path"):
             lab.apply(given)
         for name in ("config", "scheduler"):
-            with pytest.raises(ManifestError, match="expected the path of a file"):
+            with pytest.raises(ManifestError, match="Pass a file path"):
                 Lab("others", nodes=1, transport="memory", **{name: given})
         with pytest.raises(HistoryError, match=f"{special_file.name}: "):
             lab.load(given)
@@ -138,7 +138,7 @@ def test_cluster_rejects_a_special_file_and_changes_nothing(lab: Lab, special_fi
 
 @pytest.mark.parametrize("path", ["/dev/zero", "/proc/self/mem", "a\0b", "x" * 5000])
 def test_cluster_rejects_unreadable_and_invalid_paths(lab: Lab, path: str) -> None:
-    with pytest.raises(ManifestError, match="expected the path of a file"):
+    with pytest.raises(ManifestError, match="Pass a file path"):
         lab.apply(path)
     with pytest.raises(HistoryError, match="can't read"):
         lab.load(path)

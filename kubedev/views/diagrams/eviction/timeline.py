@@ -206,7 +206,7 @@ def _describe(checks: Sequence[EvictionCheck]) -> tuple[str, str]:
         if checks[-1].waiting:
             return "Memory is below the soft threshold, and the grace period is running", dots_note
         if checks[-1].crossed:
-            return "Memory is below a threshold, but the kubelet has no pod that it may evict", dots_note
+            return "Memory is below a threshold, but the kubelet isn't allowed to evict any pod", dots_note
         return "Memory recovers in time, so the kubelet evicts nothing", dots_note
     first = evictions[0]
     victims_text = f"`{first.pod}`" if len(evictions) == 1 else f"{len(evictions)} pods"

@@ -3,7 +3,8 @@
 The diagram has three sections: the device lists that the plugin sent on its ListAndWatch stream, each device's health,
 and the node's status. Each section is drawn by its own function, which returns any notes to print below the diagram.
 
-A `Moment` is one event on the timeline, such as a new device list or a kubelet restart.
+A `Moment` is one event on the timeline, such as a new device list or a kubelet restart. The *grace period* is the
+five minutes between the end of the stream and the kubelet's removal of the plugin's devices.
 """
 
 import math
@@ -210,7 +211,7 @@ def _detail(moment: Moment) -> str:
     return {
         "end": "The kubelet marks all devices unhealthy.",
         "removed": "The kubelet removes them.",
-        "restart": "It knows of no devices.",
+        "restart": "It has no devices yet.",
     }.get(moment.kind, "")
 
 

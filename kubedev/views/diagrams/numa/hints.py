@@ -147,9 +147,9 @@ def _explain(hardware: Hardware, hints: ResourceHints) -> tuple[str, str]:
     listed = hints_as_tuple(hints.hints)
     if not listed:
         free = hardware.free(hints.resource, hardware.nodes)
-        reason = f"All NUMA nodes together have {count_text(free, hints.resource)} free."
+        reason = f"The NUMA nodes have {count_text(free, hints.resource)} free in total."
         if any(component.resource == hints.resource for component in hardware.devices(None)):
-            reason += " Devices without topology don't count in any mask."
+            reason += " Devices with no NUMA node aren't counted."
         return f"No mask can provide {request}", reason
     preferred = [hint_label(hint, ", ") for hint in listed if hint.preferred]
     size = hints.min_affinity_size or 0
