@@ -49,7 +49,7 @@ COMMANDS = {
     "progress": ("kubedev.tools.progress", "show your results for the questions and exercises"),
     "course": (
         "kubedev.tools.course_page",
-        "list the labs with their time and prerequisites, and suggest teaching plans",
+        "list the labs with their durations and prerequisites, and suggest teaching plans",
     ),
     "slides": ("kubedev.tools.slides.command", "turn labs into slides"),
     "site": ("kubedev.tools.site.command", "build the course as a static website"),
@@ -87,7 +87,10 @@ def _missing_package_message(command: str, name: str | None) -> str:
             "You can't install gRPC in a browser, but you can still run the labs there, "
             "because their in-memory transport works without it."
         )
-    return f"kubedev {command} needs the package {name}. To install it, run `pip install .` in a copy of kubedev."
+    return (
+        f"kubedev {command} needs the package {name}. "
+        "To install it, run `pip install .` in a checkout of the kubedev repository."
+    )
 
 
 def _parser() -> Parser:

@@ -50,7 +50,9 @@ def main(argv: Sequence[str] | None = None) -> int:
             f"expected https://github.com/OWNER/NAME with your own owner and name, but got {address!r}"
         )
     if is_installed():
-        parser.error("this command edits the repository's files, so run it in a copy of the repository")
+        parser.error(
+            "this command edits the repository's files, so run it from a Git checkout, not from an installed package"
+        )
     try:
         for file, text in _updated_files(f"https://github.com/{match[1]}/{match[2]}").items():
             with atomic_write(file) as temp_file:

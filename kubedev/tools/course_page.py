@@ -1,4 +1,4 @@
-"""`kubedev course`: list the labs with their time and prerequisites, and suggest plans for teaching them.
+"""`kubedev course`: list the labs with their durations and prerequisites, and suggest plans for teaching them.
 
 A plan is a list of class sessions, and a session is a list of labs. `address` is the repository's GitHub URL.
 """
@@ -40,7 +40,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Show the course, or the sections of one lab. Exit with 2 if the lab is unknown."""
     parser = Parser(
         "kubedev course",
-        description="List the labs with their time and prerequisites, and suggest teaching plans.",
+        description="List the labs with their durations and prerequisites, and suggest teaching plans.",
     )
     parser.add_argument("lab", nargs="?", metavar="LAB", help="list the sections of this lab instead")
     parser.add_argument(

@@ -132,7 +132,7 @@ def section_cell(notebook: Path, where: str) -> str:
         if cell_id:
             return str(cell_id)
     raise UnknownLabError(
-        f"{notebook.stem} has no section {where!r} (its sections: {', '.join(headings) or 'none'})"
+        f"{notebook.stem} has no section {where!r} (available sections: {', '.join(headings) or 'none'})"
     )
 
 

@@ -29,7 +29,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         nargs="*",
         type=Path,
         metavar="DIR",
-        help=f"folders with a {FILE}, one per student (default: your labs)",
+        help=f"one folder per student, each containing {FILE} (default: the folder with your labs)",
     )
     options = parser.parse_args(argv)
     folders = options.folders or [work_folder()]

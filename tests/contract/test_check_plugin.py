@@ -253,8 +253,8 @@ def test_a_plugin_that_ignores_a_device_failure_fails_the_health_check() -> None
     [
         (["--", "no-such-plugin"], "no-such-plugin: No such file or directory"),
         (["--", "/"], "/: Permission denied"),
-        (["--running", "nowhere"], "nowhere: is not a directory"),
-        (["--running", "/dev/null"], "/dev/null: is not a directory"),
+        (["--running", "nowhere"], "nowhere is not a directory"),
+        (["--running", "/dev/null"], "/dev/null is not a directory"),
         (["--running", str(ROOT)], "files that are neither sockets nor"),
         (["--junit", "no/where.xml", "--", "true"], "no/where.xml: No such file or directory"),
         (["--allow", "health,helth", "--", "true"], "unknown check 'helth'"),

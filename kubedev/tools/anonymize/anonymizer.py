@@ -82,7 +82,7 @@ class Anonymizer:
                     "The input had already been anonymized, and that earlier run left something out."
                 )
             elif _can_affect_scheduling(version, kind, obj):
-                self._doubts.append("Objects of a kind that can affect scheduling were left out.")
+                self._doubts.append("Some objects that can affect scheduling were left out.")
             return False
         try:
             copy = {"apiVersion": version, "kind": kind, **self._copier.rule(kind)(dict(obj))}

@@ -71,13 +71,13 @@ def _run(dumps: Sequence[str]) -> int:
 
 def _notes(anonymizer: Anonymizer, left_out: Mapping[str, Counter[str]]) -> Iterator[str]:
     for source, kinds in left_out.items():
-        yield f"{source}: left out objects that aren't on the allow-list: {_format_counts(kinds)}"
+        yield f"{source}: left out objects that kubedev doesn't anonymize: {_format_counts(kinds)}"
     if anonymizer.unknown_fields:
         yield f"left out unknown fields: {_format_counts(anonymizer.unknown_fields)}"
     if count := anonymizer.precomputed_selectors:
         yield (
-            f"some CEL selectors ({count}) depend on private text, so each was replaced with its precomputed "
-            "result for every device"
+            "if renaming would change what a CEL selector matches, the copy records which devices it matched "
+            f"instead (selectors affected: {count})"
         )
     if doubts := anonymizer.doubts:
         yield (

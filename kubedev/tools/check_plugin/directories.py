@@ -80,7 +80,7 @@ def existing_directories(sockets: str, registry: str | None) -> Directories:
     for path, kind in ((sockets, "socket"), (registry, "plugins_registry")):
         if path is not None and not os.path.isdir(path):
             raise SocketDirectoryError(
-                f"{path}: is not a directory. Pass the {kind} directory that the plugin uses."
+                f"{path} is not a directory. Pass the {kind} directory that the plugin uses."
             )
     check_directory(os.path.abspath(sockets))
     return Directories(os.path.abspath(sockets), os.path.abspath(registry) if registry else "")

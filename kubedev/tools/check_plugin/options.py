@@ -152,12 +152,14 @@ def _parse_seconds(text: str) -> float:
         seconds = math.nan
     if not 0 < seconds <= MAX_TIMEOUT:
         raise argparse.ArgumentTypeError(
-            f"expected a number above 0 and up to {MAX_TIMEOUT}, but got {text!r}"
+            f"expected more than 0 and at most {MAX_TIMEOUT} seconds, but got {text!r}"
         )
     return seconds
 
 
 def _parse_allocations(text: str) -> int:
     if not (text.isascii() and text.isdecimal()) or 0 < int(text) < MIN_ALLOCATIONS:
-        raise argparse.ArgumentTypeError(f"expected 0 or at least {MIN_ALLOCATIONS}, but got {text!r}")
+        raise argparse.ArgumentTypeError(
+            f"expected at least {MIN_ALLOCATIONS} calls, or 0 to skip the check, but got {text!r}"
+        )
     return int(text)

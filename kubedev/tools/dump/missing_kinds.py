@@ -89,7 +89,7 @@ class Inventory:
         elif self._omits_system_pods:
             yield Gap(
                 "The nodes have the kube-proxy image, but the dump has no pods in kube-system, so it seems to "
-                "cover only part of the cluster. Create the dump again with `pods` and -A.",
+                "cover only part of the cluster. Create the dump again, and run `kubectl get` with `pods` and -A.",
                 fits,
             )
         elif self._dump.nodes and not self._dump.pod_documents:

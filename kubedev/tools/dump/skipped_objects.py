@@ -63,7 +63,7 @@ class SkippedObjects:
         elif intended_kind and (version or "v1", kind) not in TYPES:
             doubt(
                 f"kubedev skipped the {kind} objects with apiVersion {version or '(none)'} in {source}. "
-                f"It reads {intended_kind} in {VERSIONS[intended_kind]}."
+                f"It reads {intended_kind} objects with apiVersion {VERSIONS[intended_kind]}."
             )
         elif intended_kind and not entry.name:
             doubt(

@@ -93,7 +93,7 @@ def _check_admin_access(dump: Dump, loaded: Manifests) -> None:
                 raise DumpError(f"{description} is invalid: {problem}. Hint: {problem.advice}")
             dump.uncertain.append(
                 f"{description} asks for adminAccess, so its namespace needs the label {ADMIN_ACCESS_LABEL}=true. "
-                "Add namespaces to the dump to check that."
+                "To check that, add `namespaces` to the kubectl command that creates the dump."
             )
 
 
@@ -146,7 +146,7 @@ def _report_skipped(dump: Dump, loaded: Manifests) -> None:
         description = f"{kind} {_abbreviate(object_names)}".rstrip()
         if kind == "Kustomization" and version.startswith("kustomize.config"):
             dump.remarks.doubt(
-                "kubedev doesn't apply a Kustomization. Pass the output of `kubectl kustomize`."
+                "kubedev can't build a Kustomization. Pass the output of `kubectl kustomize` instead."
             )
         elif kind == "DeviceTaintRule":
             dump.remarks.doubt(f"kubedev doesn't model device taints, so it ignored {description}.")

@@ -44,7 +44,7 @@ def add_flags(parser: argparse.ArgumentParser) -> None:
         type=int,
         default=0,
         metavar="N",
-        help="give the node N NUMA nodes and align devices on them. The Topology Manager policy then defaults to "
+        help="simulate N NUMA nodes and align devices on them. The Topology Manager policy then defaults to "
         "best-effort, and max-allowable-numa-nodes is raised if N is more than 8",
     )
     parser.add_argument(

@@ -2,7 +2,7 @@
 
 __all__ = ["INSTALL_HINT", "SiteError"]
 
-INSTALL_HINT = "In a copy of the repository, run: pip install '.[site]'"
+INSTALL_HINT = "In a checkout of the kubedev repository, run: pip install '.[site]'"
 
 
 class SiteError(Exception):

@@ -80,7 +80,7 @@ class Options:
 
 
 def _parser() -> Parser:
-    parser = Parser("kubedev slides", description="Run labs and turn each one into a talk.")
+    parser = Parser("kubedev slides", description="Run labs and turn each one into slides for a talk.")
     add = parser.add_argument
     add("labs", nargs="*", metavar="LAB", help="a lab's number, name or path (default: all labs)")
     add(

@@ -48,7 +48,7 @@ def print_pdf(deck: Path) -> Path:
         url = f"{deck.resolve().as_uri()}?print-pdf"
         run_browser("--no-pdf-header-footer", f"--print-to-pdf={temp_file.resolve()}", url)
         if not temp_file.exists():
-            raise RuntimeError(ui_text("slides.browser_failed", why="it wrote no PDF"))
+            raise RuntimeError(ui_text("slides.browser_failed", why="it didn't write a PDF"))
     return file
 
 

@@ -1,7 +1,7 @@
 """Plan a talk from an executed notebook: which cells get a slide, under which headline, and with which notes.
 
-A talk is a slide deck for one lab, which is a notebook of the course. It shows the lab's diagrams, questions and
-commands, and turns the text around them into speaker notes. Three cell tags adjust the plan:
+Each lab in the course is a notebook, and a talk is the slide deck for one lab. A talk shows the lab's diagrams,
+questions and commands, and turns the text around them into speaker notes. Three cell tags adjust the plan:
 
 - `talk:skip` leaves a cell out.
 - `talk:show` forces a cell onto a slide.
@@ -50,7 +50,10 @@ class Talk:
 
 
 def can_be_talk(notebook: NotebookNode) -> bool:
-    """Return whether a notebook can become a talk. To qualify, it must use kubedev's lessons or diagrams."""
+    """Return whether a notebook can become a talk.
+
+    To qualify, it must use `kubedev.course`, load the kubedev extension, or show a kubedev diagram.
+    """
     return any(
         re.search(r"kubedev\.course|%load_ext kubedev", cell.source)
         or any('class="kdl ' in d.get("text/html", "") for d in _display_data(cell))
@@ -348,5 +351,6 @@ class _Planner:
         if (words := _headline_words(cell)) and not self._tagged_headline(index):
             self.warnings.append(
                 f"cell {cell.get('id', index)}: no sentence in its section contains {words!r}, "
-                "so its headline tag was ignored. Change the tag to words from the sentence that you want"
+                "so its headline tag was ignored. "
+                "Edit the tag to quote a few words from the sentence that you want as the headline"
             )

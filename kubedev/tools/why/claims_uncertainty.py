@@ -97,7 +97,8 @@ class _FeatureFinder:
             for request, device_class in self._requests_of(claim):
                 for owner, selectors in ((claim, request.selectors), (device_class, device_class.selectors)):
                     # An object with a UID came from a real API server. A claim without a manifest was generated from a
-                    # template. That template came from an API server too, because kubedev validates new templates.
+                    # template. If that template's selector doesn't compile, the template must have come from an API
+                    # server too, because kubedev would have rejected it in a new manifest.
                     is_stored = not owner.manifest or "uid" in (owner.manifest.get("metadata") or {})
                     if is_stored and not all(map(_compiles, selectors)):
                         return True

@@ -159,7 +159,9 @@ def _select_pods(cluster: LoadedCluster, name: str, options: argparse.Namespace)
     if slash and prefix in POD_PREFIXES and name not in dump.pods:
         name = rest
     elif slash and options.namespace not in ("", prefix):
-        raise DumpError(f"{name} names a different namespace than --namespace={options.namespace}")
+        raise DumpError(
+            f"{name} is in a different namespace than --namespace={options.namespace}. Leave out one of the two."
+        )
     key = f"{namespace}/{name}" if namespace and "/" not in name else name
     if options.live and "/" in key and key not in dump.pods:
         keys = {pod.name: other for other, pod in dump.pods.items()}

@@ -63,7 +63,9 @@ REASONS: Mapping[str, Reason] = {
         "Check the node's labels.",
         FITS_LAB,
     ),
-    "NodeName": Reason("The pod names a different node.", "Check the pod's spec.nodeName.", FITS_LAB),
+    "NodeName": Reason(
+        "The pod is assigned to a different node.", "Check the pod's spec.nodeName.", FITS_LAB
+    ),
     "NodePorts": Reason(
         "Another pod on the node was using one of this pod's host ports.",
         "Check the hostPort and hostNetwork settings of the pods on the node.",

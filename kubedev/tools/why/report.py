@@ -93,7 +93,9 @@ def build_report(
         blocked_by_affinity, [one.pod for one in verdicts if one.node]
     )
     if brief and dump.nodes and not dump.pods and not view.kubectl_results:
-        caveats["missing"].append("The dump has no pods at all. Create it again with `pods` and -A.")
+        caveats["missing"].append(
+            "The dump has no pods at all. Create it again, and run `kubectl get` with `pods` and -A."
+        )
     caveats["certain"] = not caveats["uncertain"]
     nodes = filter(None, map(view.node, dict.fromkeys(pod["node"] for pod in pods)))
     caveats["notes"] += [
@@ -163,7 +165,7 @@ def warn_about_combined_fit(pods: Iterable[Values], brief: bool) -> Iterable[str
     """
     if sum(1 + len(pod["same"]) for pod in pods if pod["scheduled"] and pod["state"] == "pending") > 1:
         question = "whether they all fit together" if brief else "where they would run together"
-        yield f"Each pod's result is for that pod on its own. To see {question}, use `kubedev place`."
+        yield f"kubedev checked each pod on its own. To see {question}, use `kubedev place`."
 
 
 def explain_pod(

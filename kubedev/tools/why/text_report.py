@@ -185,7 +185,7 @@ class ReportFormatter:
     def format_remedies(self, pod: Values) -> Iterator[str]:
         """List the changes that would make the pod fit."""
         if not pod["remedies"]:
-            yield "  kubedev didn't find a safe change, or a combination of up to three, that makes the pod fit."
+            yield "  kubedev found no safe way to make the pod fit, even by combining up to three changes."
             return
         yield "  kubedev tested each option with its scheduler. The arrow shows the node that the pod would get."
         if pod["controller"]:
@@ -211,7 +211,10 @@ class ReportFormatter:
         if preemption["not_eligible"] and any(
             one["kind"] == "preemption in progress" for one in pod["findings"]
         ):
-            yield f"  It has already started, so the scheduler won't preempt again yet: {preemption['not_eligible']}"
+            yield (
+                "  Preemption has already started, so the scheduler won't evict more pods for now. "
+                f"The scheduler says: {preemption['not_eligible']}"
+            )
         elif preemption["not_eligible"]:
             yield f"  The pod isn't allowed to preempt other pods. The scheduler says: {preemption['not_eligible']}"
             for one in pod["remedies"]:

@@ -64,7 +64,10 @@ class Article:
             self.page.add_html(f'<div class="site-chart" data-figure="{figure}"></div>')
         elif replay := data.get(VISUAL_MIME, {}).get("replay"):
             self.page.add_html(
-                replay + self._needs_python_note("This is a recording. Changing the cluster needs Python.")
+                replay
+                + self._needs_python_note(
+                    "This is a recording. To change the cluster, you need to run the lab."
+                )
             )
         elif "text/html" in data:
             self.page.add_html(self._static_html(data["text/html"], source))
@@ -73,7 +76,7 @@ class Article:
         elif "image/png" in data:
             self.page.add_html(f'<img alt="" src="data:image/png;base64,{data["image/png"].strip()}">')
         elif _WIDGET_MIME in data:
-            self.page.add_html(self._needs_python_note("This widget needs Python."))
+            self.page.add_html(self._needs_python_note("This widget only works while the lab is running."))
         elif text := _ANSI.sub("", data.get("text/plain", "")).rstrip():
             self.page.blocks.append(fenced(text, css_class="site-printed"))
 
@@ -83,7 +86,7 @@ class Article:
         For an explorer (a diagram with controls), also precompute its diagrams and add them to `files`.
         """
         if 'data-kubedev="check"' in html:
-            return html + self._needs_python_note("Checking your own answer needs Python.")
+            return html + self._needs_python_note("To check your own answer, you need to run the lab.")
         if 'data-kubedev="explorer"' not in html or self._lab.number not in lab_numbers():
             return html
         if not (explorer := find_explorer(source, load_lesson(self._lab.number))):
