@@ -286,7 +286,7 @@ class Loader:
             if (version, kind) in CONFIGURATIONS:
                 reader = CONFIGURATIONS[version, kind]
                 self._remarks.note(
-                    f"{where}: {kind} was skipped, because it is a file for {reader}, not an API object"
+                    f"{where}: {kind} was skipped, because it is a configuration file for {reader}, not an API object"
                 )
             elif gate_is_off:
                 self._remarks.note(f"{where}: {subject} was skipped, because {DRA_IS_OFF}")

@@ -162,7 +162,7 @@ class History:
                 file = upgrade(file, version)
             first, events = file.get("first", 0), file["events"]
             if type(first) is not int or first < 0 or not isinstance(events, list):
-                raise ValueError("'first' must be a step number, and 'events' a list")
+                raise ValueError("'first' must be a step number, and 'events' must be a list")
             start = decode(file["start"]) if first else ClusterState()
             if not isinstance(start, ClusterState):
                 raise ValueError("'start' is not the state of a cluster")

@@ -157,7 +157,7 @@ class Simulation:
         stuck = ", ".join(sorted(self._timed_out))
         prefix = f"timed out after {timeout:g} s" if self._loop.threaded else "gave up"
         if stuck and until is None:
-            return f"{prefix} waiting for: {stuck}. From now on, the cluster won't wait for those."
+            return f"{prefix} waiting for: {stuck}. From now on, the cluster won't wait for these operations."
         if stuck:
             return f"{prefix} waiting for your condition. These operations haven't finished: {stuck}."
         if self._unfinished_events or until is None:

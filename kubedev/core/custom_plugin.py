@@ -283,7 +283,7 @@ def _numa_nodes(value: Any) -> tuple[int, ...] | None:
     if value is None:
         return None
     if not all(isinstance(node, int) and not isinstance(node, bool) for node in _list(nodes, "numbers")):
-        raise _InvalidResultError(f"the numbers of NUMA nodes, got {value!r}")
+        raise _InvalidResultError(f"NUMA node numbers, got {value!r}")
     return tuple(nodes)
 
 
@@ -303,7 +303,7 @@ def _path_list_converter(
             return kind(container_path=value, host_path=value, **defaults)
         return _message(value, kind, convert, "host_path")
 
-    return lambda value: tuple(map(convert_path, _list(value, f"paths, or of {kind.__name__}")))
+    return lambda value: tuple(map(convert_path, _list(value, f"paths or {kind.__name__} objects")))
 
 
 _PATH_CONVERTERS = {"container_path": _text, "host_path": _text}

@@ -100,7 +100,7 @@ def make_devices(count: int, numa: int = 0) -> tuple[Device, ...]:
     NUMA node 0, and d2 and d3 are on NUMA node 1. If `numa` is 0, the devices have no topology information.
     """
     if count < 0 or numa < 0:
-        raise PluginError(f"the numbers of devices and NUMA nodes must be 0 or more, not {count} and {numa}")
+        raise PluginError(f"the device count and NUMA node count must be 0 or more, got {count} and {numa}")
     if count > MAX_DEVICES:
         raise PluginError(f"a plugin can have at most {MAX_DEVICES} devices, got {count}")
     return tuple(Device(f"d{i}", HEALTHY, (i * numa // count,) if numa else None) for i in range(count))

@@ -151,7 +151,7 @@ def test_kubelet_socket_path_over_107_bytes_is_an_error(directory: Path) -> None
 def test_negative_device_count_is_a_usage_error(directory: Path) -> None:
     done = subprocess.run([*COMMAND, "--devices", "-1"], capture_output=True, text=True)
     assert done.returncode == 2
-    assert "0 or more, not -1 and 0" in done.stderr
+    assert "0 or more, got -1 and 0" in done.stderr
 
 
 def test_plugin_exits_when_its_parent_is_killed(directory: Path) -> None:

@@ -157,7 +157,7 @@ def object_notes(values: Values, dra_enabled: bool, gates: Collection[str] = ())
     status, spec = fields.child("status"), fields.child("spec")
     if values["kind"] == "Node" and not status.has("allocatable"):
         if status.has("capacity"):
-            yield f"{subject} has no status.allocatable, so all of its capacity is allocatable"
+            yield f"{subject} has no status.allocatable, so kubedev treats its whole capacity as allocatable"
         else:
             yield f"{subject} has neither capacity nor allocatable, so no pod fits until its kubelet reports them"
     if values["kind"] == "Pod" and spec.has("resourceClaims") and not dra_enabled:
@@ -165,9 +165,9 @@ def object_notes(values: Values, dra_enabled: bool, gates: Collection[str] = ())
     yield from dra_object_notes(values, gates)
     account = spec.text("serviceAccountName") or spec.text("serviceAccount")
     if values["kind"] == "Pod" and account not in ("", "default"):
-        yield f"{subject} names the service account {account}, which kubedev doesn't check"
+        yield f"{subject} uses the service account {account}, but kubedev doesn't check that it exists"
     if values["kind"] == "Pod" and spec.has("resources") and POD_LEVEL_RESOURCES not in gates:
-        yield f"{subject} has pod-level resources, which don't count before Kubernetes 1.34"
+        yield f"{subject} has pod-level resources, which are ignored before Kubernetes 1.34"
     if values["kind"] == "Pod" and spec.has("hostnameOverride"):
         yield f"{subject} has a hostnameOverride, which kubedev ignores"
     if values["kind"] == "Pod" and _has_restart_rules(spec):

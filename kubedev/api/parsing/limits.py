@@ -74,6 +74,6 @@ def check_pod_count(count: int, what: str = "pods") -> None:
     """Raise InputError if the manifests would create too many pods, or too many claims for them."""
     if count > MAX_PODS:
         raise InputError(
-            f"this would create {count} {what} or more, but kubedev creates at most {MAX_PODS} {what} at once. "
+            f"this would create at least {count} {what}, but kubedev creates at most {MAX_PODS} {what} at once. "
             "Use fewer replicas, or split the input"
         )

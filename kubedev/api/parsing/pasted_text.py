@@ -107,7 +107,7 @@ def split_segments(text: str, source: str, remarks: Remarks) -> list[Segment]:
     if not any(is_object):
         if failures:
             raise InputError(
-                f"this is an error from kubectl. Fix it and run the command again: {failures[0]}"
+                f"this is an error message from kubectl. Fix the problem and run kubectl again: {failures[0]}"
             )
         if name := next(filter(None, (_identify_kubectl_output(part.text) for part in parts)), ""):
             raise InputError(f"this is {name}, which kubedev can't read. {HOW_TO_DUMP}")

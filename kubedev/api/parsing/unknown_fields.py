@@ -145,8 +145,8 @@ TYPO_SIMILARITY = 0.8
 """How similar a name must be to a valid one to count as a typo, even if the cluster is newer than kubedev."""
 
 MOVED_FIELD_ADVICE = {
-    "DeviceRequest": "after v1beta1, this field goes under `exactly`",
-    "Device": "after v1beta1, attributes and capacity go directly under the device",
+    "DeviceRequest": "in API versions after v1beta1, this field goes under `exactly`",
+    "Device": "in API versions after v1beta1, attributes and capacity go directly under the device",
 }
 
 FIELDS = {name: dict(field.partition(":")[::2] for field in fields.split()) for name, fields in TYPES.items()}

@@ -183,7 +183,8 @@ def _check_no_duplicates(observed: Observations) -> Finding:
             text = f"{_describe_call(result)}: {kind} {target!r} appears {len(sources)} times"
             if len(set(sources)) > 1:
                 return failed(
-                    f"{text}, for {' and '.join(map(repr, dict.fromkeys(sources)))}, so one of them is lost"
+                    f"{text}, with the host paths {' and '.join(map(repr, dict.fromkeys(sources)))}, "
+                    "so only one of them is used"
                 )
             finding = finding or warning(f"{text}, and the kubelet ignores the duplicates")
     return finding or (
@@ -218,20 +219,23 @@ def _check_cdi_names(observed: Observations) -> Finding:
             else not_tested(NOT_ALLOCATED)
         )
     if invalid := [name for name in names if not _CDI_NAME.fullmatch(name)]:
-        return failed(f"{invalid[0]!r} is not VENDOR/CLASS=NAME, so the runtime won't start the container")
+        return failed(
+            f"{invalid[0]!r} doesn't have the form VENDOR/CLASS=NAME, so the runtime won't start the container"
+        )
     return passed(", ".join(list(names)[:3]))
 
 
 _MANAGER = "pkg/kubelet/cm/devicemanager/manager.go"
 _RUN_OPTIONS = "pkg/kubelet/cm/devicemanager/pod_devices.go: deviceRunContainerOptions"
 _ALLOCATE_ADVICE = (
-    "Return a response for every healthy device. An error rejects the pod with UnexpectedAdmissionError."
+    "Return a response for every healthy device. "
+    "If Allocate returns an error, the kubelet rejects the pod with UnexpectedAdmissionError."
 )
 
 CHECKS = (
     Check(
         "allocate-one",
-        "Allocate succeeds for each healthy device by itself.",
+        "Allocate succeeds for each healthy device, requested one at a time.",
         f"{_MANAGER}: allocateContainerResources",
         _ALLOCATE_ADVICE,
         "calls",

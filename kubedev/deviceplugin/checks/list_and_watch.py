@@ -21,7 +21,7 @@ from kubedev.deviceplugin.checks.registration import NOT_REGISTERED
 __all__ = ["CHECKS", "NO_CHANGE", "NO_LIST", "TOO_LARGE", "format_ids"]
 
 NO_LIST = "no device list arrived"
-NO_CHANGE = "no device changed its health. Use --health-command to make one fail"
+NO_CHANGE = "no device's health changed. Use --health-command to make a device fail"
 TOO_LARGE = "received message larger than max"
 """Part of gRPC's error for a message that exceeds its size limit."""
 MAX_ID_LENGTH = 63
@@ -102,7 +102,9 @@ def _check_device_ids(observed: Observations) -> Finding:
     if "" in ids:
         return warning("a device has an empty ID")
     if too_long := [id_ for id_ in ids if len(id_) > MAX_ID_LENGTH]:
-        return warning(f"{format_ids(too_long)} has more than {MAX_ID_LENGTH} characters")
+        return warning(
+            f"the plugin listed IDs longer than {MAX_ID_LENGTH} characters: {format_ids(too_long)}"
+        )
     return passed(format_ids(ids))
 
 

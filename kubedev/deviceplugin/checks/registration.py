@@ -179,7 +179,7 @@ CHECKS = (
     ),
     Check(
         "resource-name",
-        "The resource name is DOMAIN/NAME, outside kubernetes.io, and NAME has at most 63 characters.",
+        "The resource name is DOMAIN/NAME, where DOMAIN isn't under kubernetes.io and NAME has at most 63 characters.",
         "pkg/apis/core/v1/helper/helpers.go: IsExtendedResourceName",
         "Choose a name such as example.com/gpu.",
         "start",

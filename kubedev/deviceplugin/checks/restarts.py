@@ -108,9 +108,9 @@ def _preference_problem(result: CallResult) -> str | None:
     ids = answer.container_responses[0]
     offered, required = container.available_device_ids, container.must_include_device_ids
     if unknown := [id_ for id_ in ids if id_ not in offered]:
-        return f"{format_ids(unknown)} was not offered"
+        return f"the response includes {format_ids(unknown)}, which the kubelet didn't offer"
     if missing := [id_ for id_ in required if id_ not in ids]:
-        return f"{format_ids(missing)} must be included, but is missing"
+        return f"the response leaves out {format_ids(missing)}, which must be included"
     if len(set(ids)) != container.allocation_size:
         return f"the response has {len(set(ids))} devices instead of {container.allocation_size}"
     return None
@@ -138,7 +138,7 @@ def _check_memory(observed: Observations) -> Finding:
     text = f"{last.resident / 2**20:.0f} MiB after {last.allocations} calls"
     if second_half_growth < MIN_GROWTH_BYTES or second_half_growth < 0.6 * (middle.resident - first.resident):
         return passed(f"{text}, with no steady growth")
-    text += f", {total_growth / 2**20:.0f} MiB more than after {first.allocations}, and growing steadily"
+    text += f" (up {total_growth / 2**20:.0f} MiB since call {first.allocations}), and growing steadily"
     return failed(text) if total_growth >= LEAK_BYTES else warning(text)
 
 
@@ -233,7 +233,7 @@ def _check_same_ids(observed: Observations) -> Finding:
             )
         if new_ids and original_ids - new_ids:
             return warning(
-                f"{format_ids(sorted(original_ids - new_ids))} is no longer listed after a restart"
+                f"after a restart, the plugin no longer lists {format_ids(sorted(original_ids - new_ids))}"
             )
     return passed("the IDs stayed the same after each restart")
 
@@ -315,7 +315,7 @@ CHECKS = (
     ),
     Check(
         "own-socket",
-        "The plugin notices that its socket was deleted, and then serves and registers again.",
+        "The plugin notices that its socket was deleted, creates a new one, and registers again.",
         _RESTARTS,
         "Watch the socket directory for the removal of the plugin's own socket.",
         "restart",

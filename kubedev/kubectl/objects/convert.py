@@ -72,8 +72,8 @@ def to_json(obj: Object, state: ClusterState, recording: Recording) -> Json:
 def _metadata(obj: Object, manifest: Json, state: ClusterState, recording: Recording) -> Json:
     """Return an object's `metadata`, which is the manifest's metadata updated from the object's current state.
 
-    A ResourceClaimTemplate keeps the labels and annotations from its manifest. Its Python attributes with those names
-    hold the values to put on the claims that are created from it, so they don't describe the template itself.
+    A ResourceClaimTemplate keeps the labels and annotations from its manifest. The template's `labels` and
+    `annotations` attributes aren't used here, because they are meant for the claims that it generates.
     """
     reference = reference_to(obj)
     created = recording.created.get(reference, getattr(obj, "creation_timestamp", None) or 0.0)

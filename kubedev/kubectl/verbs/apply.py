@@ -333,7 +333,7 @@ def _report(items: Sequence[ManifestEntry], notes: Sequence[str]) -> Iterator[st
         yield from (f"Warning: {text}" for text in warnings)
         if item.is_configuration:
             component = "every kubelet" if kind == "KubeletConfiguration" else "the scheduler"
-            yield f"Warning: A real cluster reads a {kind} from a file, and kubectl can't apply it."
+            yield f"Warning: A real cluster reads a {kind} from a file, so real kubectl can't apply it."
             yield f"kubedev restarted {component} with this configuration."
         elif item.obj is None:
             yield f'Warning: The {kind} "{name}" was skipped, because kubedev doesn\'t simulate this kind.'

@@ -140,7 +140,7 @@ class SocketServer:
         """
         if os.path.lexists(self.path) and not is_socket(self.path):
             raise SocketDirectoryError(
-                f"{self.path}: a file that isn't a socket is in the way. Move or delete it."
+                f"{self.path}: this file already exists and isn't a socket. Move or delete it."
             )
         directory = os.path.dirname(self.path)
         hidden = os.path.join(directory, f".{os.getpid():x}{id(self) >> 4 & 0xFFFF:x}")
