@@ -281,9 +281,8 @@ class Quantity:
     def _plus(self, other: "Quantity", narrow: int, mantissa: int) -> "Quantity":
         """Return the sum of this quantity and `mantissa * 10**other.exponent`.
 
-        `narrow` is `mantissa` wrapped to an int64, as Go would compute it. It is used if the sum fits in an int64. The
-        two arguments differ only in a subtraction, and only if negating the other quantity's mantissa causes an
-        overflow.
+        `narrow` is `mantissa` wrapped to an int64, as Go would compute it. It is used if the sum fits in an int64.
+        `narrow` and `mantissa` are equal, except when a subtraction negates -2**63, which overflows.
         """
         format = self.format if self.mantissa else other.format
         exponent = min(self.exponent, other.exponent)

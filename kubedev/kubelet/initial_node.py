@@ -19,7 +19,7 @@ DEPRECATED_LABELS = {
 }
 """Maps a label to its deprecated name.
 
-The last three labels have no default. A node only gets both names of such a label if it already has one of them.
+The last three labels have no default. If a node has such a label under either name, the other name is added.
 """
 DEFAULT_LABELS = {"kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64"}
 HEALTHY_CONDITIONS = (

@@ -22,7 +22,7 @@ either 1080 or 700, and `node` is the name of the selected node.
 """
 
 SHOW_CONTROLS = True
-"""Whether to draw buttons. Slides turn this off, because they have no kernel."""
+"""Whether to draw buttons. They are turned off on slides, because no Jupyter kernel is there to handle clicks."""
 
 WIDE, NARROW = WIDTH, 700
 """The widths of the two layouts, in pixels."""
@@ -37,7 +37,7 @@ def draw_cluster(cluster: PanelState, step: int, node: str = "", status: bool = 
 
 
 def draw_path(lab: PanelState, step: int, width: int = WIDE, node: str = "", status: bool = True) -> Picture:
-    """Draw one step like `draw_cluster`, but in the layout of `Lab`, the cluster class of earlier releases."""
+    """Draw one step like `draw_cluster`, but with the layout that earlier releases used for their `Lab` class."""
     from kubedev.views.path.path import path_picture
     from kubedev.views.path.scene import path_state
     from kubedev.views.path.state import PathControls

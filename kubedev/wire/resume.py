@@ -1,9 +1,9 @@
 """Find everything that was still running or unfinished in a saved cluster state, so that the simulation can resume.
 
 A user can rewind a cluster to any step, change something, and continue from there. Plugins, streams and containers
-that were running at that step are recreated as they were. Operations that were in progress complete after the user's
-change has been applied. Examples are an unanswered call, an undelivered device list, and a container's next line of
-output.
+that were running at that step are recreated as they were. The user's change is applied first, and then any unfinished
+work continues. For example, a plugin may still have to answer a call or deliver a device list, and a container may
+still have to print a line.
 """
 
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""The guided tour of lab 00, which goes from an undiscovered GPU to a running container in six steps.
+"""The guided tour for lab 00, which goes from an undiscovered GPU to a running container in six steps.
 
 The values in the diagrams come from one simulated run.
 """

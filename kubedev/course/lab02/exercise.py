@@ -1,4 +1,4 @@
-"""The exercise of lab 02: write the checks that the kubelet makes when a plugin calls `Register`."""
+"""The exercise for lab 02: write the checks that the kubelet makes when a plugin calls `Register`."""
 
 from collections.abc import Callable, Mapping, Sequence
 from random import Random

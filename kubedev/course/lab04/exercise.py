@@ -1,4 +1,4 @@
-"""The exercise of lab 04: pick a container's GPUs. Any choice that a real kubelet could make is accepted.
+"""The exercise for lab 04: pick a container's GPUs. Any choice that a real kubelet could make is accepted.
 
 A GPU is "aligned" if it's on one of the NUMA nodes that the Topology Manager chose for the container. Those nodes are
 the container's NUMA affinity. A GPU is "preferred" if the device plugin recommends it.

@@ -1,4 +1,4 @@
-"""The exercises of lab 05: compute topology hints, and fix a pod whose CPUs and GPU aren't on the same NUMA node.
+"""The exercises for lab 05: compute topology hints, and fix a pod whose CPUs and GPU aren't on the same NUMA node.
 
 A mask is a set of NUMA nodes. A hint is a (mask, preferred) pair, which says that those nodes have enough free devices
 for a request. The *minimum* is the number of NUMA nodes that the request would need if every device were free. A hint

@@ -1,4 +1,4 @@
-"""The questions of lab 05, which ask for the topology hints of a request.
+"""The questions for lab 05, which ask for the topology hints of a request.
 
 A *mask* is a set of NUMA nodes, and a *hint* is a mask that has enough free devices for the request. The *minimum* is
 the number of NUMA nodes that the request would need if every device were free and healthy. A hint is *preferred* if it

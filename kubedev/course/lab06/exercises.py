@@ -1,4 +1,4 @@
-"""The exercises of lab 06: merge topology hints, apply the policies, and fix a pod that an idle node rejects.
+"""The exercises for lab 06: merge topology hints, apply the policies, and fix a pod that an idle node rejects.
 
 A mask is a set of NUMA nodes. A hint is a (mask, preferred) pair, which says that a request fits on those nodes. One
 resource's hint is preferred if its mask has no more nodes than the request would need on an idle machine. The

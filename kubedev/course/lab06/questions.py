@@ -1,4 +1,4 @@
-"""The questions of lab 06, which ask what the Topology Manager's policies do.
+"""The questions for lab 06, which ask what the Topology Manager's policies do.
 
 A *mask* is a set of NUMA nodes, such as {0, 1}. A *hint* is a mask that has enough of a resource for a request. A hint
 is *preferred* if it has as few NUMA nodes as the request would need on an idle machine.

@@ -1,4 +1,4 @@
-"""The exercise of lab 07: compute the devices that a pod's next container may reuse.
+"""The exercise for lab 07: compute the devices that a pod's next container may reuse.
 
 An init container exits before the next container starts, so the kubelet can give its devices to a later container in
 the same pod. This is called *reuse*. A container's *kind* is "init", "sidecar" or "app".

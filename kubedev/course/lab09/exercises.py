@@ -1,4 +1,4 @@
-"""The exercises of lab 09: write the scheduler's resource check, and get a Pending pod scheduled."""
+"""The exercises for lab 09: write the scheduler's resource check, and get a Pending pod scheduled."""
 
 from collections.abc import Callable, Mapping, Sequence
 from random import Random

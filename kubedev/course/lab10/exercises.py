@@ -1,4 +1,4 @@
-"""The exercises of lab 10: write a score function, and fix a scheduler configuration that packs the wrong resource.
+"""The exercises for lab 10: write a score function, and fix a scheduler configuration that packs the wrong resource.
 
 To "pack" a resource is to prefer the nodes on which it is already most heavily requested, leaving other nodes free.
 """

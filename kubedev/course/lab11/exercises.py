@@ -1,4 +1,4 @@
-"""The exercises of lab 11: choose preemption victims, and fix a high-priority pod that preempts nothing.
+"""The exercises for lab 11: choose preemption victims, and fix a high-priority pod that preempts nothing.
 
 The victims are the pods that the scheduler evicts to make room for a new pod. To choose them, the scheduler pretends to
 remove all lower-priority pods from a node. Then it adds back each pod that still fits, highest priority first.

@@ -1,4 +1,4 @@
-"""The exercises of lab 12: rank pods for eviction, and protect a pod from being evicted."""
+"""The exercises for lab 12: rank pods for eviction, and protect a pod from being evicted."""
 
 import json
 from collections.abc import Callable, Mapping

@@ -1,4 +1,4 @@
-"""The exercises of lab 13: count each container's exclusive CPUs, and fix a pod that gets none.
+"""The exercises for lab 13: count each container's exclusive CPUs, and fix a pod that gets none.
 
 An *exclusive CPU* is one that no other container may use. The kubelet assigns such CPUs only if its CPU Manager uses
 the `static` policy.

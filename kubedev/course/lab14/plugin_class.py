@@ -1,4 +1,4 @@
-"""The exercise of lab 14 in which the student writes a device plugin for a made-up accelerator card.
+"""The exercise for lab 14 in which the student writes a device plugin for a made-up accelerator card.
 
 Each check takes the student's class. It returns None if the class passes, and otherwise a sentence that says what
 is wrong.

@@ -1,4 +1,4 @@
-"""The exercise of lab 15: match a ResourceClaim's requests to the GPUs of one node.
+"""The exercise for lab 15: match a ResourceClaim's requests to the GPUs of one node.
 
 Each request asks for one GPU, and is written as that GPU's minimum memory in GiB. For example, `[40, 80]` asks for one
 GPU with at least 40 GiB and another with at least 80 GiB. A GPU's "switch" is the number of the PCIe switch that it

@@ -19,7 +19,7 @@ such method.
 
 The `args` in the profile's `pluginConfig` are passed to the class as keyword arguments. The class shouldn't keep
 any state between calls. If you copy the simulated cluster or rewind it to an earlier point, the scheduler keeps using
-the same instance, so that state would be wrong.
+the same instance, so anything stored on it would be out of date.
 
 If a method raises an exception or returns the wrong type, the scheduler treats that as a plugin error and retries
 the pod later.

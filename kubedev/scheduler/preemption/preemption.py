@@ -58,7 +58,11 @@ CRITERIA = (
     Criterion("fewest victims", lambda trial: len(trial.victims)),
     Criterion("latest start of the most important victims", latest_start),
 )
-"""The criteria in order. Each one breaks the ties left by the previous one. Go: `pickOneNodeForPreemption`."""
+"""The criteria in order. Each one breaks the ties left by the previous one. Go: `pickOneNodeForPreemption`.
+
+The second criterion prefers the node whose most important victim has the lowest priority. The last one prefers the
+node whose most important victims started most recently. The names appear in `kubedev why --json`, so keep them.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -179,7 +183,8 @@ def why_not_eligible(cycle: FailedCycle) -> str:
     """Return the reason why the pod can't preempt others right now, or "" if it can.
 
     If a victim of an earlier preemption is still terminating on the pod's nominated node, the pod has to wait for
-    that victim to exit. The pod doesn't wait if removing pods can no longer make it fit on that node.
+    that victim to exit. The exception is when preemption can no longer help on that node. The pod may then preempt
+    elsewhere right away.
 
     Go: `PodEligibleToPreemptOthers`.
     """

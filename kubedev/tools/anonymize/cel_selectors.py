@@ -159,7 +159,8 @@ def _compile_evaluator(
     """Compile a selector into a function of a driver and a device, or return None if it doesn't compile.
 
     That function returns whether the device matches, or None if evaluation raises an error. If kubedev can't
-    work out what Kubernetes would answer, the function calls `on_unknown` and returns the result that `why` assumes.
+    work out what Kubernetes would answer, the function calls `on_unknown` and returns the same
+    fallback result as `kubedev why`.
     """
     try:
         selector = compile_selector(text)
@@ -193,7 +194,10 @@ def _mentioned_names(all_tokens: Sequence[Token]) -> frozenset[Any] | None:
 
 
 def _relevant_parts(device: Values, mentioned: frozenset[Any] | None) -> list[Any]:
-    """Return the parts of a device that a selector can depend on. Devices with equal parts are evaluated only once."""
+    """Return the parts of a device that a selector can depend on.
+
+    If these parts are the same for several devices, the selector is evaluated for only one of them.
+    """
     parts: list[Any] = [device.get("allowMultipleAllocations")]
     for field in ("attributes", "capacity"):
         for name, value in (device.get(field) or {}).items():

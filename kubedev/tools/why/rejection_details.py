@@ -1,6 +1,7 @@
 """Explain why a node was filtered out, by naming the labels, pods, topology domains, volumes, or ports involved.
 
-A topology domain is a set of nodes that have the same value for a label, such as all the nodes in one zone.
+A topology domain is a set of nodes that have the same value for a label, such as all the nodes in one zone. A dump
+is a saved copy of a real cluster's objects.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

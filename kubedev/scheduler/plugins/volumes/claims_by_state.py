@@ -74,9 +74,10 @@ def why_claims_are_unusable(storage: Storage, pod: Pod) -> str:
 
 
 def pod_volume_claims(storage: Storage, pod: Pod) -> PodVolumeClaims:
-    """Group a pod's claims by binding state. Raises ValueError with Kubernetes' message.
+    """Group a pod's claims by binding state.
 
-    A claim that names a volume but isn't fully bound yet goes in `unbound_immediate`.
+    A claim that names a volume but isn't fully bound yet goes in `unbound_immediate`. If an unbound claim's
+    StorageClass has no binding mode, this raises ValueError with Kubernetes' message.
     """
     bound, delayed, immediate = [], [], []
     for pod_claim in pod_claims(pod):
