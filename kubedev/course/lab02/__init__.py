@@ -213,7 +213,7 @@ def same_name() -> Question:
             Choice(
                 6,
                 "6 GPUs",
-                "The kubelet keeps one device list for each resource name, so it never adds two lists.",
+                "The kubelet keeps one device list for each resource name, so it never merges two plugins' lists.",
             ),
         ],
         answer=allocatable,
@@ -243,7 +243,7 @@ def kubelet_restart() -> Question:
         ),
         choices=[
             Choice(
-                (4, 4), "It stays at 4", "The connection to the plugin ended with the old kubelet process."
+                (4, 4), "It stays at 4", "The connection to the plugin closed when the old kubelet exited."
             ),
             Choice(
                 (0, 4),

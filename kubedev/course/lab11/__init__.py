@@ -147,7 +147,7 @@ def one_victim_or_three() -> Question:
             Choice(
                 ("gpu-node-1",),
                 "gpu-node-1",
-                "It has fewer victims and a smaller sum of priorities, but those rules only break ties.",
+                "It has fewer victims and a smaller sum of priorities, but the scheduler only uses those to break ties.",
             ),
             Choice(("gpu-node-2",), "gpu-node-2"),
             Choice(
@@ -251,9 +251,10 @@ def quiet_cluster() -> Question:
             Choice(240, "About 240", "The scheduler doesn't try waiting pods every second."),
         ],
         answer=sum(0 < attempt.time <= 240 for attempt in history.attempts),
-        explanation="**Backoff is a minimum wait, not a retry interval.** Without an event, the pod stays in "
-        "Unschedulable. As a safety net, the scheduler does retry pods that have been there for more than five "
-        "minutes, and it looks for them every 30 seconds. The diagram shows that retry at 330 seconds.",
+        explanation="**Backoff is a minimum wait, not a retry interval.** Unless the cluster changes, the pod "
+        "stays in the Unschedulable queue. As a safety net, the scheduler does retry pods that have been there for "
+        "more than five minutes, and it looks for them every 30 seconds. "
+        "The diagram shows that retry at 330 seconds.",
         after=draw_retries(
             history, "Without an event, the second attempt comes after more than five minutes"
         ),

@@ -164,8 +164,9 @@ CHECKS = (
         "registers",
         "Soon after it starts, the plugin calls Register on kubelet.sock or creates a socket in plugins_registry.",
         "kubernetes.io, Device Plugins: Device plugin registration",
-        "Call v1beta1.Registration/Register on kubelet.sock in the socket directory. Use {dir} or {socket} in the "
-        "command to pass the path. If the plugin uses a fixed path, add --isolate.",
+        "Call v1beta1.Registration/Register on kubelet.sock in the socket directory. In the command that starts "
+        "your plugin, write {dir} or {socket}, and kubedev fills in the path. If the plugin has a hard-coded path, "
+        "pass --isolate to kubedev check-plugin instead.",
         "start",
         _check_registers,
     ),
