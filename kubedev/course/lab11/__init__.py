@@ -147,7 +147,7 @@ def one_victim_or_three() -> Question:
             Choice(
                 ("gpu-node-1",),
                 "gpu-node-1",
-                "It has fewer victims and a smaller sum of priorities, but the scheduler only uses those to break ties.",
+                "It has fewer victims and a smaller sum of priorities, but those numbers are only used to break ties.",
             ),
             Choice(("gpu-node-2",), "gpu-node-2"),
             Choice(
