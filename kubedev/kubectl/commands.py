@@ -34,11 +34,12 @@ class Command:
     execute: Callable[[Client, Arguments, str], str]
     usage: str
     flags: str = ""
+    changes_cluster: bool = False
 
 
 SELECTOR_FLAGS = "selector field-selector all-namespaces"
 COMMANDS = {
-    "apply": Command(apply.apply, "-f FILE", "filename force"),
+    "apply": Command(apply.apply, "-f FILE", "filename force", changes_cluster=True),
     "get": Command(
         read.get,
         "TYPE [NAME...] [-o wide|yaml|json|name|jsonpath=...|custom-columns=...]",
@@ -50,15 +51,21 @@ COMMANDS = {
         delete.delete,
         "TYPE NAME... | TYPE --all | -f FILE",
         f"filename all {SELECTOR_FLAGS} force grace-period now wait ignore-not-found",
+        changes_cluster=True,
     ),
     "logs": Command(containers.logs, "POD [-c CONTAINER]", "container all-containers previous tail"),
     "exec": Command(containers.execute, "POD [-c CONTAINER] -- env", "container stdin tty"),
-    "label": Command(edit.label, "TYPE NAME... KEY=VALUE... KEY-...", "overwrite all selector"),
-    "taint": Command(
-        edit.taint, "node NAME... KEY[=VALUE]:EFFECT... KEY[:EFFECT]-...", "overwrite all selector"
+    "label": Command(
+        edit.label, "TYPE NAME... KEY=VALUE... KEY-...", "overwrite all selector", changes_cluster=True
     ),
-    "cordon": Command(edit.cordon, "NODE...", "selector"),
-    "uncordon": Command(edit.uncordon, "NODE...", "selector"),
+    "taint": Command(
+        edit.taint,
+        "node NAME... KEY[=VALUE]:EFFECT... KEY[:EFFECT]-...",
+        "overwrite all selector",
+        changes_cluster=True,
+    ),
+    "cordon": Command(edit.cordon, "NODE...", "selector", changes_cluster=True),
+    "uncordon": Command(edit.uncordon, "NODE...", "selector", changes_cluster=True),
     "api-resources": Command(read.api_resources, ""),
     "version": Command(read.version, "[--client] [-o json|yaml]", "client output"),
 }
@@ -106,7 +113,8 @@ def run(cluster: Cluster, command: str | Sequence[str], stdin: str = "") -> Outp
 
 def can_change_cluster(command: str) -> bool:
     """Return whether a command line has a verb that changes objects, such as `delete`."""
-    return _take_verb(split_words(command)) in ("apply", "delete", "label", "taint", "cordon", "uncordon")
+    verb = _take_verb(split_words(command))
+    return verb in COMMANDS and COMMANDS[verb].changes_cluster
 
 
 def _take_verb(words: list[str]) -> str:

@@ -170,7 +170,7 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         """
         from kubedev.kubectl.commands import can_change_cluster, run
 
-        if not isinstance(command, str) or not can_change_cluster(command):
+        if not can_change_cluster(command):
             return run(self, command, stdin)
         with self._as_one_action({"do": "kubectl", "command": command} | ({"stdin": stdin} if stdin else {})):
             return run(self, command, stdin)

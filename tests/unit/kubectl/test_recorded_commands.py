@@ -30,6 +30,7 @@ def test_start_over_repeats_kubectl_commands():
         change_with_kubectl(cluster)
         diagram = cluster.show()
         cluster.kubectl("uncordon gpu-node-1")
+        assert cluster.actions[-1].action["command"] == "uncordon gpu-node-1"
         diagram.start_over()
         assert_changed(cluster)
         assert len(cluster.actions) == 6
