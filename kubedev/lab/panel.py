@@ -206,9 +206,8 @@ class Panel(Stage):
                 return False
             if history.first == oldest_step:
                 raise
-            return (
-                True  # A new step made the history drop its oldest ones. That step triggers another update.
-            )
+            # The history dropped its oldest steps to make room for a new one, and the new step will trigger a redraw.
+            return True
         if lab.history is not history:
             return False
         changed = not self._states or states[-1] is not self._states[-1]
