@@ -96,11 +96,23 @@ def _run_all(notebooks: Sequence[Path], jobs: int, progress: Progress) -> Iterat
     with private_folder(), ThreadPoolExecutor(jobs) as pool:
         for notebook in notebooks:
             if len(running := [future for future in futures if not future.done()]) >= jobs:
-                wait(running, return_when=FIRST_COMPLETED)
+                _wait_for_any(running)
             while futures and futures[0].done():
                 yield futures.pop(0).result()
             futures.append(pool.submit(_run_one, notebook, progress))
-        yield from (future.result() for future in futures)
+        for future in futures:
+            _wait_for_any([future])
+            yield future.result()
+
+
+def _wait_for_any(futures: Sequence[Future[Outcome]]) -> None:
+    """Wait until one of the labs has finished.
+
+    Python runs signal handlers only in the main thread, but any thread may receive Ctrl-C. So the main thread has to
+    wake up regularly, or it wouldn't notice Ctrl-C until a lab finished.
+    """
+    while not wait(futures, timeout=0.1, return_when=FIRST_COMPLETED).done:
+        pass
 
 
 def _run_one(notebook: Path, progress: Progress) -> Outcome:

@@ -26,12 +26,14 @@ pytestmark = [pytest.mark.slow, pytest.mark.parametrize("what", ["kubelet", "clu
 
 NAMES = {"kubelet": "kubedev kubelet", "cluster": "a Cluster"}
 CLUSTER = """
-import sys
+import select, sys
 from kubedev import Cluster
 cluster = Cluster(nodes=1, transport="grpc", plugins="thread")
 try:
     print(*cluster.directories.values(), flush=True)
-    sys.stdin.readline()
+    # Wake up regularly, because a blocked main thread misses a signal that another thread receives.
+    while not select.select([sys.stdin], [], [], 0.1)[0]:
+        pass
 except KeyboardInterrupt:
     cluster.close()
 """

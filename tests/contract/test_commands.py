@@ -616,3 +616,23 @@ def test_flood_of_commands_blocks_the_sender_but_not_a_signal(sandbox: Sandbox) 
     assert sent < 1_000_000, "a sender that outpaces the kubelet must block"
     stop_with_signal(process, signal.SIGTERM, patience=PATIENCE)
     assert process.returncode == 0
+
+
+@pytest.mark.slow
+def test_run_stops_when_another_thread_receives_the_signal(sandbox):
+    """Linux may deliver a signal to any thread, but Python only runs the handler in the main one."""
+    started = sandbox.folder / "started"
+    lab = sandbox.notebook("long", f"import time; open({str(started)!r}, 'w').close(); time.sleep(100)")
+    process = sandbox.start("run", lab.name)
+    try:
+        deadline = time.monotonic() + 90
+        while not started.exists():
+            assert time.monotonic() < deadline, "the notebook never started"
+            time.sleep(0.05)
+        threads = sorted(int(task.name) for task in Path(f"/proc/{process.pid}/task").iterdir())
+        # Linux gives the signal to the thread whose ID is passed to kill().
+        os.kill(next(thread for thread in threads if thread != process.pid), signal.SIGINT)
+        assert process.wait(30) == 130
+    finally:
+        process.terminate()
+        process.communicate()
