@@ -17,6 +17,8 @@ from tests.support.measurements import (  # noqa: F401 (pytest finds fixtures an
     pytest_terminal_summary,
 )
 
+pytest_plugins = ["tests.support.quick_or_slow"]
+
 ROOT = Path(__file__).parents[1]
 
 # A shell starts background jobs with SIGINT ignored, and the tests' subprocesses would inherit that.

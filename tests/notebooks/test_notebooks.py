@@ -17,7 +17,7 @@ from tests.notebooks.labs import (
     wrong_outputs,
 )
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = pytest.mark.timeout(900)
 
 # The kernel already has threads of its own, so this runs as a cell and not at startup.
 NO_THREADS_OR_PROCESSES = """import os, subprocess, threading
@@ -46,6 +46,7 @@ def outputs(kernel):
     return {cell.id: cell.outputs for cell in code_cells(kernel.cells)}
 
 
+@pytest.mark.slow
 @for_each(LABS)
 def test_a_lab_runs_twice_and_next_to_a_solved_copy_and_leaves_nothing_behind(lab, notebook):
     files = set(notebook.parent.rglob("*"))

@@ -7,6 +7,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from tests.conftest import run_order, scope_of
 
 ROOT = Path(__file__).parents[2]
@@ -86,6 +88,40 @@ def test_workers_run_the_slowest_folders_first(tmp_path: Path) -> None:
     for worker in ("gw0", "gw1"):
         places = [run_order(path) for path in re.findall(rf"\[{worker}\].* PASSED (\S+)", ran.stdout)]
         assert places == sorted(places) != []
+
+
+@pytest.mark.parametrize(
+    ("arguments", "expected"),
+    [
+        ([], {"quick"}),
+        (["--slow"], {"marked", "in_a_slow_folder"}),
+        (["tests/unit"], {"quick", "marked"}),
+        (["tests"], {"quick", "marked", "in_a_slow_folder"}),
+    ],
+)
+def test_the_quick_and_the_slow_run_share_out_all_tests(tmp_path, arguments, expected) -> None:
+    files = {
+        "pytest.ini": "[pytest]\ntestpaths = tests\nmarkers = slow",
+        "tests/unit/test_a.py": (
+            "import pytest\ndef test_quick(): pass\n@pytest.mark.slow\ndef test_marked(): pass"
+        ),
+        "tests/browser/test_b.py": "def test_in_a_slow_folder(): pass",
+    }
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    ran = subprocess.run(
+        [*PYTEST, "-p", "quick_or_slow", "--collect-only", *arguments],
+        env={
+            **os.environ,
+            "PYTHONPATH": str(ROOT / "tests" / "support"),
+            "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
+        },
+        cwd=tmp_path,
+        capture_output=True,
+        text=True,
+    )
+    assert set(re.findall(r"::test_(\w+)", ran.stdout)) == expected, ran.stdout + ran.stderr
 
 
 def test_readme_contributing_and_ci_use_the_same_test_command() -> None:
