@@ -8,13 +8,13 @@ import nbformat
 
 from kubedev.tools import lab_copies
 from kubedev.tools.notebooks import is_note, read_notebook, visible_files
-from tests.compatibility.releases import COMMITS, RELEASED
+from tests.compatibility.releases import EARLY_COMMITS, RELEASED
 
 
 def released_fingerprints():
     found = {}
     with tempfile.TemporaryDirectory() as scratch:
-        for folder in (RELEASED / commit / "labs" for commit in COMMITS):
+        for folder in (RELEASED / commit / "labs" for commit in EARLY_COMMITS):
             for file in visible_files(folder):
                 hashes = found.setdefault(file.as_posix(), set())
                 hashes.add(lab_copies.fingerprint(folder / file))

@@ -4,6 +4,7 @@
 
 This script uses only what every release offers. Each release's `notebooks.json` holds its output with that release's
 own code on PYTHONPATH. Each check runs twice: as the notebook has it, and again after the released answer.
+The answers are in `labs/answers/`, or in `solved-cells.json` for a notebook that uses `kubedev.course`.
 """
 
 import html
@@ -45,7 +46,7 @@ class Reader:
     def run(self, cell, source):
         """Run one cell and render its value the way Jupyter does. Return the value."""
         self.cell, self.source = cell, source
-        with capture_output(), warnings.catch_warnings(record=True) as caught:
+        with capture_output() as self.printed, warnings.catch_warnings(record=True) as caught:
             warnings.simplefilter("always")
             value = self.shell.run_cell(source).result
         self.errors += [
@@ -105,9 +106,50 @@ def run(notebook):
     }
 
 
+def run_lesson(notebook, solved):
+    """Run a notebook that uses `kubedev.course`. `solved` has each check's cell with the released solution in it."""
+    from kubedev.course import load_lesson
+
+    os.environ["JPY_SESSION_NAME"] = notebook.name
+    reader, checks = Reader(), {}
+    for cell in json.loads(notebook.read_text("utf-8"))["cells"]:
+        if cell["cell_type"] != "code" or reader.errors:
+            continue
+        name = cell["id"]
+        value = reader.run(name, "".join(cell["source"]))
+        if reader.printed.stderr and "expect-error" not in cell["metadata"].get("tags", ()):
+            reader.errors.append(f"cell {name}: {reader.printed.stderr}")
+        if name in solved:
+            checks[name] = {"unsolved": value.passed, "solved": reader.run(name, solved[name]).passed}
+    lesson = load_lesson(notebook.name[:2])
+    return {
+        "errors": reader.errors,
+        "checks": checks,
+        "correct": {name: build().correct.label for name, build in lesson.questions.items()},
+        "offered": list(offered(lesson)),
+    }
+
+
+def offered(lesson):
+    """Yield every name and label that a notebook or a saved answer can refer to."""
+    for kind in ("tours", "explorers", "exercises", "scenarios"):
+        yield from (f"{kind} {name}" for name in getattr(lesson, kind))
+    for name, build in lesson.questions.items():
+        yield from (f"choice {name}: {choice.label}" for choice in build().choices)
+    for explorer, spec in lesson.explorers.items():
+        for name, control in spec.controls.items():
+            yield f"control {explorer}.{name}"
+            yield from (f"option {explorer}.{name}: {label}" for label in getattr(control, "options", ()))
+
+
 def verdict(value):
     return bool(value) if hasattr(value, "broken") else f"not a check's result: {value!r}"
 
 
 if __name__ == "__main__":
-    Path(sys.argv[2]).write_text(json.dumps(run(Path(sys.argv[1]))), "utf-8")
+    notebook = Path(sys.argv[1])
+    if (solved := notebook.parents[1] / "solved-cells.json").exists():
+        result = run_lesson(notebook, json.loads(solved.read_text("utf-8"))[notebook.name])
+    else:
+        result = run(notebook)
+    Path(sys.argv[2]).write_text(json.dumps(result), "utf-8")

@@ -1,12 +1,15 @@
 """A reader's `.kubedev-answers.json` from a release is still read, and is written in the same format."""
 
 import json
+import re
 import shutil
 
 import pytest
 
 from kubedev.__main__ import main
+from kubedev.course import load_lesson
 from kubedev.lab import predict, progress_file, tried
+from kubedev.lab.teaching.question import AskedQuestion
 from tests.compatibility.releases import RELEASED
 
 SAVED = RELEASED / "e818866" / "kubedev-answers.json"
@@ -38,3 +41,16 @@ def test_new_results_are_added_in_the_released_format(file, monkeypatch):
     expected["04-who"] = {"who": "the kubelet"}
     expected["progress"] |= {"04-who": False, "09-one-check": True}
     assert json.loads(file.read_text("utf-8")) == expected
+
+
+def test_a_file_with_lesson_keys_is_counted_and_extended(file, capsys):
+    shutil.copyfile(RELEASED / "4bed72e7" / "kubedev-answers.json", file)
+    saved = json.loads(file.read_text("utf-8"))
+    assert main(["progress", str(file.parent)]) == 0
+    assert re.findall(r"\d+ of \d+", capsys.readouterr().out) == ["1 of 2", "1 of 1"]
+    # The saved answer is the correct one, but the first attempt, which is the one that counts, was wrong.
+    key = "04:ask:too-few-aligned"
+    question = AskedQuestion(key, load_lesson("04").questions["too-few-aligned"]())
+    assert saved[key] == {"answer": question.question.correct.label}
+    question.answer(saved[key]["answer"])
+    assert json.loads(file.read_text("utf-8")) == saved

@@ -15,10 +15,11 @@ import pytest
 from kubedev.compat import exercises
 from kubedev.lab import manifests
 from kubedev.tools.lab_copies import prepare_student_copy
-from tests.compatibility.releases import RELEASED, each_release
+from tests.compatibility.releases import EARLY_COMMITS, RELEASED, each_early_release
 from tests.conftest import ROOT
 
-NOTEBOOKS = sorted(RELEASED.glob("*/labs/*.ipynb"))
+NOTEBOOKS = [path for commit in EARLY_COMMITS for path in sorted(RELEASED.glob(f"{commit}/labs/*.ipynb"))]
+LESSONS = sorted(set(RELEASED.glob("*/labs/*.ipynb")) - set(NOTEBOOKS))
 LATEST = RELEASED / "e818866" / "labs"
 
 
@@ -54,6 +55,18 @@ def test_a_released_notebook_works_alone_in_an_empty_folder(notebook, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("notebook", LESSONS, ids=name_of)
+def test_a_released_lesson_keeps_its_parts_answers_and_solutions(notebook, tmp_path):
+    shutil.copytree(notebook.parent / "manifests", tmp_path / "manifests")
+    result = run_in(tmp_path, notebook)
+    recorded = json.loads((notebook.parents[1] / "notebooks.json").read_text("utf-8"))[notebook.name]
+    assert not result["errors"], "\n".join(result["errors"])
+    assert result["checks"] == recorded["checks"]
+    assert {name: result["correct"].get(name) for name in recorded["correct"]} == recorded["correct"]
+    assert [part for part in recorded["offered"] if part not in result["offered"]] == []
+
+
+@pytest.mark.slow
 def test_a_released_notebook_works_inside_todays_labs(tmp_path):
     """A notebook reads only manifests and answers from its folder, and the next two tests cover those for all."""
     notebook = LATEST / "00-one-pod-one-gpu.ipynb"
@@ -61,7 +74,7 @@ def test_a_released_notebook_works_inside_todays_labs(tmp_path):
     assert_same_as_released(notebook, run_in(labs, notebook))
 
 
-@each_release
+@each_early_release
 def test_released_manifests_are_the_same_files_in_an_empty_folder_and_in_todays_labs(
     commit, tmp_path, monkeypatch
 ):

@@ -20,7 +20,7 @@ from kubedev.tools.lab_copies import (
 )
 from kubedev.tools.notebooks import all_labs, is_note, read_notebook
 from tests.compatibility.lab_fingerprints import released_fingerprints
-from tests.compatibility.releases import RELEASED, each_release
+from tests.compatibility.releases import RELEASED, each_early_release
 from tests.conftest import ROOT
 from tests.unit.test_pages import relative_links
 
@@ -111,7 +111,7 @@ def test_changing_a_slide_type_counts_as_editing(packaged):
     assert update_copy(packaged, folder).kept == [FIRST]
 
 
-@each_release
+@each_early_release
 def test_copies_made_by_a_release_are_recognized_without_a_record(packaged, tmp_path, commit):
     folder = shutil.copytree(RELEASED / commit / "labs", tmp_path / "kubedev-labs")
     run_and_save(folder / FIRST)
