@@ -8,11 +8,27 @@ import ast
 import inspect
 import textwrap
 from collections.abc import Callable, Mapping, Set
-from typing import Any
+from typing import Any, TypeVar
 
 __all__ = ["body_source", "format_value", "has_placeholder", "solution_source"]
 
 _MAX_DEPTH = 8
+Solution = TypeVar("Solution", bound=Callable[..., Any])
+
+
+def given(*functions: Callable[..., Any]) -> Callable[[Solution], Solution]:
+    """Mark the functions that a solution calls and that the notebook already has, so that its source omits them."""
+
+    def mark(solution: Solution) -> Solution:
+        vars(solution)["given"] = {function.__name__: function for function in functions}
+        return solution
+
+    return mark
+
+
+def given_to(solution: Callable[..., Any]) -> dict[str, Any]:
+    """Return the functions that `given` marked for a solution, by name."""
+    return dict(getattr(solution, "given", {}))
 
 
 def _source(function: Callable[..., Any]) -> str:
@@ -47,10 +63,11 @@ def solution_source(function: Callable[..., Any]) -> str:
     imports: set[str] = set()
     constants: list[str] = []
     functions: list[str] = []
-    seen = {function.__name__}
+    seen = {function.__name__, *given_to(function)}
 
     def add(current: Callable[..., Any]) -> None:
         source = _without_annotations(_source(current))
+        source = source.partition("\n")[2] if given_to(current) else source  # Drop the decorator's line.
         tree = ast.parse(source)
         nonlocals = inspect.getclosurevars(current).nonlocals
         scope = {**current.__globals__, **nonlocals}

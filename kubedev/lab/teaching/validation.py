@@ -13,7 +13,7 @@ from kubedev.lab.teaching.explorer import Explorer
 from kubedev.lab.teaching.grading import grade
 from kubedev.lab.teaching.lesson import Lesson
 from kubedev.lab.teaching.safe_call import call_safely
-from kubedev.lab.teaching.source import body_source, solution_source
+from kubedev.lab.teaching.source import body_source, given_to, solution_source
 from kubedev.views.drawing import Diagram
 
 __all__ = ["explorer_settings", "find_problems", "list_parts"]
@@ -117,7 +117,7 @@ def _exercise_problems(lesson: Lesson, name: str) -> Iterator[str]:
         yield "`reference` must get its result from the simulator, so it can't be the solution itself"
     if not exercise.hints or len(exercise.mistakes) < 2:
         yield "an exercise needs hints and at least two likely mistakes"
-    namespace: dict[str, Any] = {}
+    namespace = given_to(exercise.solution)
     # The student may paste exactly this text into a cell.
     exec(solution_source(exercise.solution), namespace)
     if not (result := grade(name, exercise, namespace[name])).passed:
