@@ -12,8 +12,10 @@ Go: `pkg/kubelet/events/event.go`, `client-go/tools/record/events_cache.go`.
 """
 
 from dataclasses import dataclass, field, replace
+from uuid import NAMESPACE_DNS, uuid5
 from weakref import WeakKeyDictionary
 
+from kubedev.api._images import pull_policy
 from kubedev.api.objects import Node, Pod
 from kubedev.api.types.cluster_objects import Workload
 from kubedev.cluster import events as e
@@ -60,7 +62,7 @@ class Reference:
 
 @dataclass(frozen=True, slots=True)
 class KubernetesEvent:
-    """One Event. When the same Event occurs again, its `count` and `last_time` are updated.
+    """One Event. When the same process reports it again, its `count` and `last_time` are updated.
 
     `involved_object` is the object that the Event is about, and `field_path` names a container in that object.
     `number` is unique and grows with each new Event.
@@ -115,7 +117,10 @@ class Recording:
     runs: dict[tuple[str, str], list[ContainerRun]] = field(default_factory=dict)
     grace_periods: dict[str, int] = field(default_factory=dict)
     last_connected_state: dict[str, ClusterState] = field(default_factory=dict)
-    _events: dict[KubernetesEvent, KubernetesEvent] = field(default_factory=dict)
+    _events: dict[int, KubernetesEvent] = field(default_factory=dict)
+    # The numbers of the Events that can still be counted as repeats, by the host or pod whose change ends that.
+    _repeatable: dict[str | Reference, dict[KubernetesEvent, int]] = field(default_factory=dict)
+    _lost_sandboxes: set[str] = field(default_factory=set)
     _last_number: int = 0
 
     @property
@@ -128,7 +133,9 @@ class Recording:
         self.step, self.now = self.step + 1, after.now
         match event:
             case e.SchedulerRequest(s.Message(kind, reason, text, Pod() as pod)):
-                self._emit(KubernetesEvent(reference_to(pod), kind, reason, text, pod.scheduler_name))
+                self._emit_for_scheduler(
+                    KubernetesEvent(reference_to(pod), kind, reason, text, pod.scheduler_name)
+                )
             case e.Watched(watcher, change) if watcher == SCHEDULER:  # the scheduler sees every change
                 self._record_object_change(change)
             case e.WorkloadRecorded(workload):
@@ -138,9 +145,11 @@ class Recording:
             case e.PodDeletionRequested(uid, int() as seconds):
                 self.grace_periods[uid] = min(seconds, self.grace_periods.get(uid, seconds))
             case e.NodeCreated(node):
-                self._emit_for_node(node.name, NORMAL, "Starting", "Starting kubelet.")
-            case e.KubeletStopped(node):
-                self._emit_for_node(node, NORMAL, "Starting", "Starting kubelet.")
+                self._record_kubelet_start(node.name)
+            case e.KubeletStopped(node, reboot):
+                self._record_kubelet_start(node)
+                if reboot:
+                    self._record_reboot(after, node)
                 for key in [key for key, container in after.containers.items() if container.node == node]:
                     self._record_container_change(after, key)
             case e.KubeletSilenced(node, True) if node not in before.silent:
@@ -154,15 +163,22 @@ class Recording:
             case e.ControllerRequest(controller, request):
                 self._record_controller_effect(before, after, controller, request)
 
-    def _emit(self, event: KubernetesEvent) -> None:
-        earlier = self._events.pop(event, None)
+    def _emit(self, event: KubernetesEvent, scope: Reference | None = None) -> None:
+        numbers = self._repeatable.setdefault(scope or event.host, {})
+        earlier = self._events.pop(numbers.get(event, 0), None)
         if earlier is None or self.now - earlier.last_time >= EVENT_TTL:
-            self._last_number += 1
-            self._events[event] = replace(
-                event, first_time=self.now, last_time=self.now, number=self._last_number
-            )
+            self._last_number = numbers[event] = self._last_number + 1
+            emitted = replace(event, first_time=self.now, last_time=self.now, number=self._last_number)
         else:
-            self._events[event] = replace(earlier, last_time=self.now, count=earlier.count + 1)
+            emitted = replace(earlier, last_time=self.now, count=earlier.count + 1)
+        self._events[emitted.number] = emitted
+
+    def _emit_for_scheduler(self, event: KubernetesEvent) -> None:
+        """Emit an Event of the scheduler, which only counts repeats until its message about the pod changes."""
+        pod = event.involved_object
+        if event not in self._repeatable.get(pod, ()):
+            self._repeatable.pop(pod, None)
+        self._emit(event, pod)
 
     def _emit_for_node(
         self, node: str, kind: str, reason: str, message: str, component: str = KUBELET
@@ -176,6 +192,32 @@ class Recording:
         )
         path = f"spec.{group}{{{container}}}" if container else ""
         self._emit(KubernetesEvent(reference_to(pod), kind, reason, message, KUBELET, pod.node_name, path))
+
+    def _record_kubelet_start(self, node: str) -> None:
+        self._repeatable.pop(node, None)  # a kubelet counts repeats in its memory
+        self._emit_for_node(node, NORMAL, "Starting", "Starting kubelet.")
+        for condition in ("MemoryPressure", "DiskPressure", "PIDPressure"):
+            reason = NODE_CONDITION_REASONS[condition, "False"]
+            self._emit_for_node(node, NORMAL, reason, f"Node {node} status is now: {reason}")
+
+    def _record_reboot(self, state: ClusterState, node: str) -> None:
+        boot_id = uuid5(NAMESPACE_DNS, f"{self._last_number}.{node}")
+        self._emit_for_node(node, WARNING, "Rebooted", f"Node {node} has been rebooted, boot id: {boot_id}")
+        self._lost_sandboxes |= {c.pod_uid for c in state.containers.values() if c.node == node}
+
+    def _record_container_preparation(self, pod: Pod, name: str) -> None:
+        """Emit the Events that come before a container is created. Every node already has every image."""
+        if pod.uid in self._lost_sandboxes:
+            self._lost_sandboxes.remove(pod.uid)
+            message = "Pod sandbox changed, it will be killed and re-created."
+            self._emit_for_pod(pod, NORMAL, "SandboxChanged", message)
+        for container in (each for each in (*pod.init_containers, *pod.containers) if each.name == name):
+            image = f'image "{container.image}"'
+            message = f"Container {image} already present on machine"
+            if pull_policy(pod, container) == "Always":
+                self._emit_for_pod(pod, NORMAL, "Pulling", f"Pulling {image}", name)
+                message = f"Successfully pulled {image} in 0s (0s including waiting). Image size: 0 bytes."
+            self._emit_for_pod(pod, NORMAL, "Pulled", message, name)
 
     def _record_object_change(self, change: WatchEvent) -> None:
         if change.type == "ADDED":
@@ -223,6 +265,7 @@ class Recording:
     def _record_kubelet_effect(self, before: ClusterState, node: str, effect: k.Effect) -> None:
         match effect:
             case k.StartContainer(uid, name) if pod := _find_pod(before, node, uid):
+                self._record_container_preparation(pod, name)
                 self._emit_for_pod(pod, NORMAL, "Created", f"Created container: {name}", name)
             case k.StopContainer(uid, name) if pod := _find_pod(before, node, uid):
                 self._emit_for_pod(pod, NORMAL, "Killing", f"Stopping container {name}", name)
@@ -274,12 +317,19 @@ class Recording:
                 self._emit_for_owner(pod, "SuccessfulCreate", f"Created pod: {pod.name}", controller)
             case c.DeletePod(uid):
                 pod = before.store.pods[uid]
+                if pod.phase == "Failed" and any(owner.kind == "DaemonSet" for owner in pod.owner_references):
+                    found = f"Found failed daemon pod {pod.namespace}/{pod.name} on node {pod.node_name}"
+                    self._emit_for_owner(
+                        pod, "FailedDaemonPod", f"{found}, will try to kill it", controller, WARNING
+                    )
                 self._emit_for_owner(pod, "SuccessfulDelete", f"Deleted pod: {pod.name}", controller)
 
-    def _emit_for_owner(self, pod: Pod, reason: str, message: str, controller: str) -> None:
+    def _emit_for_owner(
+        self, pod: Pod, reason: str, message: str, controller: str, kind: str = NORMAL
+    ) -> None:
         for owner in pod.owner_references:
             involved_object = Reference(owner.kind, pod.namespace, owner.name)
-            self._emit(KubernetesEvent(involved_object, NORMAL, reason, message, controller))
+            self._emit(KubernetesEvent(involved_object, kind, reason, message, controller))
 
 
 def _find_pod(state: ClusterState, node: str, uid: str) -> Pod | None:

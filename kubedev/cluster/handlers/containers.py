@@ -11,6 +11,7 @@ from kubedev.kubelet.events import ContainerExited
 __all__ = ["handle_ended", "handle_killed", "handle_printed", "handle_started", "handle_went_live"]
 
 _SIGKILL = 9  # The simulated node runs Linux, and Windows has no signal.SIGKILL.
+_SIGTERM_EXIT_CODE = 128 + 15
 
 
 def handle_started(state: ClusterState, event: e.ContainerStarted) -> ClusterState:
@@ -25,10 +26,17 @@ def handle_printed(state: ClusterState, event: e.ContainerPrinted) -> ClusterSta
 
 
 def handle_ended(state: ClusterState, event: e.ContainerEnded) -> ClusterState:
-    """Record that a container has exited, and notify its kubelet immediately."""
+    """Record that a container has exited, and notify its kubelet immediately.
+
+    The simulated program exits with 0 whenever it is asked to stop. If the reason is that its pod was evicted or
+    rejected, it gets the exit code of a workload that SIGTERM has interrupted instead.
+    """
     uid, name, code = event.pod_uid, event.container, event.exit_code
-    state = with_container(state, uid, name, phase="ended", exit_code=code)
     node = state.containers[uid, name].node
+    record = state.kubelets[node].pods.get(uid)
+    if code == 0 and record is not None and record.phase in ("Evicting", "Failed"):
+        code = _SIGTERM_EXIT_CODE
+    state = with_container(state, uid, name, phase="ended", exit_code=code)
     return deliver_to_kubelet(state, e.OnKubelet(node, ContainerExited(uid, name, code)))
 
 

@@ -6,6 +6,7 @@ Go: `pkg/apis/core/v1/defaults.go`.
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from kubedev.api._images import default_pull_policy
 from kubedev.api.defaults import round_up_list
 from kubedev.api.objects import Container, Pod
 from kubedev.api.requests import pod_level_resources
@@ -96,7 +97,7 @@ def _container(container: Container, manifest: Json) -> Json:
     for port, original in zip(ports, manifest.get("ports") or (), strict=False):
         port["name"] = original.get("name")
     result = {
-        "imagePullPolicy": _default_pull_policy(container.image),
+        "imagePullPolicy": default_pull_policy(container.image),
         "terminationMessagePath": "/dev/termination-log",
         "terminationMessagePolicy": "File",
         "env": [{"name": name, "value": value} for name, value in container.envs],
@@ -124,9 +125,3 @@ def _container(container: Container, manifest: Json) -> Json:
 def _add_defaults(target: Any, defaults: Mapping[str, Any]) -> None:
     if isinstance(target, dict):
         target.update({**defaults, **target})
-
-
-def _default_pull_policy(image: str) -> str:
-    name, _, digest = image.partition("@")
-    tag = name.rpartition("/")[2].partition(":")[2]
-    return "Always" if image and (tag == "latest" or not (tag or digest)) else "IfNotPresent"

@@ -11,9 +11,11 @@ from kubedev.cluster.recorder import ContainerRun, Recording
 from kubedev.cluster.state import ClusterState
 from kubedev.core.capacity import allocated_resources_status
 from kubedev.kubectl.objects.values import Json, timestamp, to_json_value, without_empty
-from kubedev.kubelet.pods import PodRecord, find_back_off
+from kubedev.kubelet.pods import REBOOT_EXIT_CODE, PodRecord, find_back_off
 
 __all__ = ["conditions_to_json", "pod_status"]
+
+_EXIT_REASONS = {0: "Completed", REBOOT_EXIT_CODE: "Unknown"}
 
 
 def conditions_to_json(source_conditions: Iterable[Condition]) -> list[Json]:
@@ -44,20 +46,47 @@ def pod_status(pod: Pod, state: ClusterState, recording: Recording) -> Json:
     }
     if pod.node_name in state.silent:  # the kubelet is unreachable, so show its last report
         state = recording.last_connected_state.get(pod.node_name, state)
-    if pod.start_time is not None and pod.node_name in state.kubelets and not (finished and pod.reason):
+    has_run = any((pod.uid, c.name) in state.containers for c in (*pod.init_containers, *pod.containers))
+    # A pod that was rejected or evicted before it ran has no container statuses, so STATUS shows the pod's reason.
+    never_ran = finished and pod.reason and not has_run
+    conditions = pod.conditions
+    if pod.start_time is not None and pod.node_name in state.kubelets and not never_ran:
         for key, containers in (
             ("initContainerStatuses", pod.init_containers),
             ("containerStatuses", pod.containers),
         ):
             status[key] = [_container_status(pod, container, state, recording) for container in containers]
+        if pod.phase == "Failed" and not any(condition.type == "Ready" for condition in conditions):
+            conditions += _conditions_after_rejection(pod, state, recording)
     status = dict(without_empty(status))
-    if pod.conditions:
+    if conditions:
         status["conditions"] = [
-            {"lastProbeTime": None, **condition} for condition in conditions_to_json(pod.conditions)
+            {"lastProbeTime": None, **condition} for condition in conditions_to_json(conditions)
         ]
     for container_status in (*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())):
         container_status["imageID"] = ""
     return status
+
+
+def _is_initialized(pod: Pod, state: ClusterState) -> bool:
+    return not pod.init_containers or any((pod.uid, c.name) in state.containers for c in pod.containers)
+
+
+def _conditions_after_rejection(pod: Pod, state: ClusterState, recording: Recording) -> tuple[Condition, ...]:
+    """Return the conditions of a pod that had been running when a restarted kubelet rejected it."""
+    runs = (
+        run
+        for c in (*pod.init_containers, *pod.containers)
+        for run in recording.runs.get((pod.uid, c.name), ())
+    )
+    stopped = max((run.finished for run in runs if run.finished is not None), default=pod.start_time)
+    return (
+        Condition("PodReadyToStartContainers", "False", last_transition_time=stopped),
+        Condition("Initialized", str(_is_initialized(pod, state)), last_transition_time=pod.start_time),
+        Condition("Ready", "False", "PodFailed", last_transition_time=stopped),
+        Condition("ContainersReady", "False", "PodFailed", last_transition_time=stopped),
+        Condition("PodScheduled", "True", last_transition_time=pod.start_time),
+    )
 
 
 def _container_status(pod: Pod, container: Container, state: ClusterState, recording: Recording) -> Json:
@@ -66,7 +95,9 @@ def _container_status(pod: Pod, container: Container, state: ClusterState, recor
     process = state.containers.get((pod.uid, container.name))
     attempt = process.attempt if process else 0
     runs = {run.attempt: run for run in recording.runs.get((pod.uid, container.name), ())}
-    run = runs.get(attempt, ContainerRun(attempt, state.now))
+    # The export of a long history doesn't go back to the start of every run.
+    code = (process.exit_code or 0) if process else 0
+    run = runs.get(attempt, ContainerRun(attempt, state.now, exit_code=128 - code if code < 0 else code))
     previous = _terminated(runs[attempt - 1]) if attempt - 1 in runs else {}
     backing_off = find_back_off(record, state.now) if record.reason == "CrashLoopBackOff" else None
 
@@ -112,7 +143,7 @@ def _terminated(run: ContainerRun) -> Json:
     return {
         "terminated": {
             "exitCode": run.exit_code,
-            "reason": "Error" if run.exit_code else "Completed",
+            "reason": _EXIT_REASONS.get(run.exit_code, "Error"),
             "startedAt": timestamp(run.started),
             "finishedAt": timestamp(run.finished),
         }

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+import yaml
 
 from kubedev import Cluster
 from kubedev.cluster.recorder import EVENT_TTL
@@ -51,6 +52,7 @@ def test_a_pod_goes_from_pending_to_running_to_deleted(cluster):
     assert reasons(cluster, "pod/trainer") == [
         "FailedScheduling",
         "Scheduled",
+        "Pulled",
         "Created",
         "Started",
         "Killing",
@@ -119,9 +121,73 @@ def test_eviction_under_memory_pressure_shows_in_kubectl(cluster):
     apply(cluster, pod("leaky"))
     cluster.set_usage("leaky", memory="64Gi")
     cluster.advance(10)
-    assert statuses(cluster) == {"leaky": "Evicted"}
+    apply(cluster, pod("late", nodeName="gpu-node-1"))
+    assert statuses(cluster) == {"leaky": "Error", "late": "Evicted"}
+    assert (
+        cluster.kubectl("get pod leaky -o jsonpath={.status.reason},{..terminated.exitCode}") == "Evicted,143"
+    )
     assert reasons(cluster, "pod/leaky")[-2:] == ["Evicted", "Killing"]
     assert {"EvictionThresholdMet", "NodeHasInsufficientMemory"} <= set(reasons(cluster, "node/gpu-node-1"))
+
+
+@pytest.mark.parametrize("transport", ["memory", "grpc"])
+@pytest.mark.parametrize(("reboot", "status", "code"), [(False, "Error", 143), (True, "Unknown", 255)])
+def test_a_running_pod_that_is_rejected_shows_how_its_container_exited(transport, reboot, status, code):
+    download = {"name": "download", "image": "example.com/download:1", "resources": {"limits": {GPU: 1}}}
+    sidecar = {"name": "proxy", "image": "example.com/proxy:1", "restartPolicy": "Always"}
+    with Cluster(transport=transport, plugins="thread") as cluster:
+        cluster.start_plugin(GPU)
+        apply(cluster, pod("inference", {GPU: 1}, initContainers=[download, sidecar]))
+        cluster.restart_kubelet(reboot=reboot)
+        for _ in range(2):  # the status outlasts the kubelet that rejected the pod
+            assert statuses(cluster) == {"inference": status}
+            description = " ".join(cluster.kubectl("describe pod inference").split())
+            assert "Status: Failed Reason: UnexpectedAdmissionError" in description
+            assert f"State: Terminated Reason: {status} Exit Code: {code}" in description
+            cluster.restart_kubelet()
+        assert cluster.kubectl("logs inference -c main")
+
+
+def test_a_reboot_shows_in_the_events_and_the_last_state(cluster):
+    cluster.start_plugin(GPU)
+    exporter = yaml.safe_load(pod("exporter", {GPU: 1}))["spec"]
+    template = {"metadata": {"labels": {"app": "exporter"}}, "spec": exporter}
+    spec = {"selector": {"matchLabels": {"app": "exporter"}}, "template": template}
+    apply(cluster, pod("web") + manifest("apps/v1", "DaemonSet", {"name": "exporter"}, spec=spec))
+    cluster.restart_kubelet(reboot=True)
+    assert cluster.kubectl("get pod web -o jsonpath={..lastState.terminated.reason}") == "Unknown"
+    start = ["Pulled", "Created", "Started"]
+    assert reasons(cluster, "pod/web") == ["Scheduled", *start, "SandboxChanged", *start]
+    assert [reasons(cluster, "node/gpu-node-1").count(reason) for reason in ("Starting", "Rebooted")] == [
+        2,
+        1,
+    ]
+    assert "FailedDaemonPod" in reasons(cluster, "daemonset/exporter")
+
+
+def test_a_scheduler_message_that_comes_back_gets_its_own_row(cluster):
+    apply(cluster, pod("trainer", {GPU: 1}))
+    for command in ("cordon", "uncordon"):
+        cluster.kubectl(f"{command} gpu-node-1")
+        cluster.advance(400)
+    first, *cordoned, last = (event["message"] for event in events(cluster, "trainer"))
+    assert first == last
+    assert cordoned
+    assert first not in cordoned
+
+
+@pytest.mark.parametrize(
+    ("container", "pulls"),
+    [
+        ({"image": "web"}, True),
+        ({"image": "web:1"}, False),
+        ({"image": "web:1", "imagePullPolicy": "Always"}, True),
+        ({"image": "web", "imagePullPolicy": "IfNotPresent"}, False),
+    ],
+)
+def test_the_pull_policy_decides_whether_the_kubelet_pulls(cluster, container, pulls):
+    apply(cluster, pod("web", container=container))
+    assert reasons(cluster, "pod/web") == ["Scheduled", *["Pulling"] * pulls, "Pulled", "Created", "Started"]
 
 
 def test_a_disconnected_node_keeps_its_last_report_and_loses_its_pods(cluster):
