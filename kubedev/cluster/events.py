@@ -318,6 +318,15 @@ class ContainerKilled:
 
 
 @dataclass(frozen=True, slots=True)
+class ContainerFinished:
+    """A container's simulated command ends, so the container exits immediately and its process is stopped."""
+
+    pod_uid: str
+    container: str
+    exit_code: int = 0
+
+
+@dataclass(frozen=True, slots=True)
 class UsageSet:
     """A container's resource usage changes."""
 
@@ -423,6 +432,7 @@ Event = (
     | ContainerPrinted
     | ContainerEnded
     | ContainerKilled
+    | ContainerFinished
     | UsageSet
     | MachineUsageSet
     | ClockAdvanced

@@ -156,6 +156,8 @@ class Recording:
                 self.last_connected_state[node] = before
             case e.ContainerStarted(uid, name) | e.ContainerEnded(uid, name) | e.ContainerKilled(uid, name):
                 self._record_container_change(after, (uid, name))
+            case e.ContainerFinished(uid, name):
+                self._record_container_change(after, (uid, name))
             case e.FromKubelet(node, effect) if node not in after.silent:
                 self._record_kubelet_effect(before, node, effect)
             case e.OnKubelet(node, k.StatsCollected()) if node not in after.silent:

@@ -116,6 +116,9 @@ class ContainerState:
     `output` holds the lines that the container has printed so far. A simulated container prints its name, then each
     environment variable, and finally a line that says whether it keeps running. `attempt` counts how many times the
     container was started before.
+
+    In a cluster with controllers, `run_seconds` is how long the container's command works before it exits, and
+    `work_started` is the time when that work began. See `kubedev.cluster._workload`.
     """
 
     pod_uid: str
@@ -129,6 +132,8 @@ class ContainerState:
     output: tuple[str, ...] = ()
     attempt: int = 0
     cdi_devices: tuple[str, ...] = ()
+    run_seconds: float | None = None
+    work_started: float | None = None
 
     @property
     def all_printed(self) -> bool:

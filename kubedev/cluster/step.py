@@ -76,6 +76,7 @@ EXTERNAL_HANDLERS: Mapping[type, Handler] = {
     e.ContainerPrinted: containers.handle_printed,
     e.ContainerEnded: containers.handle_ended,
     e.ContainerKilled: containers.handle_killed,
+    e.ContainerFinished: containers.handle_finished,
     e.UsageSet: stats.handle_usage_set,
     e.MachineUsageSet: stats.handle_machine_usage_set,
     e.ClockAdvanced: clock.advance,

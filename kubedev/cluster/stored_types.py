@@ -110,6 +110,7 @@ STORED_TYPES: dict[str, str] = {
     "SwapTaints": "cluster.controllers.effects:SwapTaints",
     "ClockAdvanced": "cluster.events:ClockAdvanced",
     "ContainerEnded": "cluster.events:ContainerEnded",
+    "ContainerFinished": "cluster.events:ContainerFinished",
     "ContainerKilled": "cluster.events:ContainerKilled",
     "ContainerPrinted": "cluster.events:ContainerPrinted",
     "ContainerStarted": "cluster.events:ContainerStarted",

@@ -186,7 +186,7 @@ class World:
                 if reboot:
                     for uid, name in [key for key, c in state.containers.items() if c.node == node]:
                         self._runtime.stop((uid, name))
-            case e.ContainerKilled(uid, name):
+            case e.ContainerKilled(uid, name) | e.ContainerFinished(uid, name):
                 self._runtime.kill((uid, name))
             case e.FromKubelet(_, k.StartContainer() as effect):
                 self._start_container(effect, state, self._post)

@@ -47,6 +47,11 @@ def handle_killed(state: ClusterState, event: e.ContainerKilled) -> ClusterState
     return handle_ended(state, e.ContainerEnded(uid, name, -_SIGKILL, attempt))
 
 
+def handle_finished(state: ClusterState, event: e.ContainerFinished) -> ClusterState:
+    """Record that a container's simulated command has ended."""
+    return handle_ended(state, e.ContainerEnded(event.pod_uid, event.container, event.exit_code))
+
+
 def handle_went_live(state: ClusterState, event: e.WentLive) -> ClusterState:
     """Handle a switch from in-memory containers to real processes.
 

@@ -95,7 +95,7 @@ def _describe_event(before: "ClusterState", event: e.Event, after: "ClusterState
         case e.ContainerStarted(uid, name, pid):
             key = "container-started" if pid else "container-runs"
             yield from _describe_container_event(uid, name, key, {"pid": pid} if pid else {})
-        case e.ContainerEnded(uid, name):
+        case e.ContainerEnded(uid, name) | e.ContainerFinished(uid, name):
             code = after.containers[uid, name].exit_code
             yield from _describe_container_event(uid, name, "container-ended", {"code": code})
         case e.ContainerKilled(uid, name):
