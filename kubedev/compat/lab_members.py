@@ -11,9 +11,9 @@ from kubedev.lab.cluster import Cluster
 from kubedev.lab.run.actions import ACTIONS, Action
 
 if TYPE_CHECKING:
+    from kubedev.compat.old_views.path.scene import Log
     from kubedev.lab.panel import Panel
     from kubedev.lab.panel_drawing import Draw
-    from kubedev.views.path.scene import Log
 
 __all__ = ["OldLabMembers"]
 
@@ -76,7 +76,7 @@ class OldLabMembers(Cluster):
 
     def log(self, last: int | None = None) -> "Log":
         """Return the messages in the short form that released notebooks describe."""
-        from kubedev.views.path.scene import Log
+        from kubedev.compat.old_views.path.scene import Log
 
         return Log(self.state, last)
 

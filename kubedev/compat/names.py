@@ -3,7 +3,7 @@
 __all__ = ["PATCHED", "RENAMED"]
 
 RENAMED: dict[str, dict[str, str]] = {
-    "kubedev.lab.session": {"MAX_OPEN": "MAX_OPEN_LABS"},
+    "kubedev.compat.old_lab.session": {"MAX_OPEN": "MAX_OPEN_LABS"},
     "kubedev.lab.slide_capture": {
         "begin": "start_capture",
         "hand_over": "emit_widget_html",
@@ -739,10 +739,10 @@ RENAMED: dict[str, dict[str, str]] = {
     },
     "kubedev.views.scheduling.bulk_placement": {"DRAWN": "MAX_NODE_CARDS", "BARS": "MAX_BARS"},
     "kubedev.views.widgets.throttle": {"UPDATES_A_SECOND": "MAX_UPDATES_PER_SECOND", "Pace": "Throttle"},
-    "kubedev.views.path.node": {"under_way": "with_message", "node_ways": "node_arrows"},
+    "kubedev.compat.old_views.path.node": {"under_way": "with_message", "node_ways": "node_arrows"},
     "kubedev.views.controls": {"What": "ControlSpec", "act": "make_action"},
     "kubedev.views.formatting": {"mask_words": "format_mask", "natural": "natural_sort_key"},
-    "kubedev.views.parts.arrows": {"Tag": "InlineMessage", "Wired": "WithArrows", "Way": "Arrow"},
+    "kubedev.compat.old_views.parts.arrows": {"Tag": "InlineMessage", "Wired": "WithArrows", "Way": "Arrow"},
     "kubedev.views.texts": {"say": "ui_text"},
     "kubedev.views.graphs": {"layered": "assign_layers"},
     "kubedev.views.layout": {
@@ -774,8 +774,8 @@ RENAMED: dict[str, dict[str, str]] = {
         "patch": "make_patch",
         "patches": "make_patches",
     },
-    "kubedev.views.path.device_labels": {"device_words": "device_tooltip"},
-    "kubedev.views.path.scene": {"tick": "timeline_label"},
+    "kubedev.compat.old_views.path.device_labels": {"device_words": "device_tooltip"},
+    "kubedev.compat.old_views.path.scene": {"tick": "timeline_label"},
     "kubedev.views.picture": {"table": "make_table", "legend": "legend_marks"},
     "kubedev.views.style": {
         "colour": "theme_color",

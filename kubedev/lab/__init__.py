@@ -13,10 +13,10 @@ from kubedev.compat.names import RENAMED
 
 if TYPE_CHECKING:
     from kubedev.api.messages import Device
+    from kubedev.compat.old_lab.session import Lab
     from kubedev.kubelet.config import KubeletConfig
     from kubedev.lab.cluster import Cluster
     from kubedev.lab.run.apply_manifest import manifests
-    from kubedev.lab.session import Lab
     from kubedev.lab.teaching.checklist import Checklist, Requirement
     from kubedev.lab.teaching.controls import Options, Selection, Slider, Stepper, Toggle
     from kubedev.lab.teaching.exercise import Exercise, Mistake
@@ -59,7 +59,7 @@ _EXPORTS = {
     "Exercise": "lab.teaching.exercise",
     "Goal": "lab.teaching.scenario",
     "KubeletConfig": "kubelet.config",
-    "Lab": "lab.session",
+    "Lab": "compat.old_lab.session",
     "Lesson": "lab.teaching.lesson",
     "Mistake": "lab.teaching.exercise",
     "Options": "lab.teaching.controls",

@@ -38,9 +38,9 @@ def draw_cluster(cluster: PanelState, step: int, node: str = "", status: bool = 
 
 def draw_path(lab: PanelState, step: int, width: int = WIDE, node: str = "", status: bool = True) -> Picture:
     """Draw one step like `draw_cluster`, but with the layout that earlier releases used for their `Lab` class."""
-    from kubedev.views.path.path import path_picture
-    from kubedev.views.path.scene import path_state
-    from kubedev.views.path.state import PathControls
+    from kubedev.compat.old_views.path.path import path_picture
+    from kubedev.compat.old_views.path.scene import path_state
+    from kubedev.compat.old_views.path.state import PathControls
 
     state = lab.history[step].state
     count = len(state.messages)

@@ -4,10 +4,9 @@ import json
 import subprocess
 import sys
 
-from kubedev.lab.numa_machine import Machine, on
-
 from kubedev.cluster.events import ClockAdvanced
 from kubedev.lab import KubeletConfig, Lab, allocation_scene, numa_scene, timeline_scene
+from kubedev.lab.numa_machine import Machine, on
 from kubedev.views.live import LivePicture
 
 

@@ -37,7 +37,9 @@ MAY_IMPORT = {
 COMPAT_HOOKS = {  # the only places outside kubedev/__init__.py that call into compat
     "kubedev.cluster.history": ("kubedev.compat.history", "kubedev.compat.replay"),
     "kubedev.lab": ("kubedev.compat.names",),
-    "kubedev.lab.session": ("kubedev.compat.lab_members",),
+    "kubedev.lab.panel_drawing": tuple(
+        f"kubedev.compat.old_views.path.{m}" for m in ("path", "scene", "state")
+    ),
 }
 JUPYTER = {
     "IPython",

@@ -7,9 +7,9 @@ from kubedev.api.messages import Device
 from kubedev.compat.old_lab.explore import Explorer
 from kubedev.compat.old_lab.node import machine as current
 from kubedev.compat.old_lab.node import numa
+from kubedev.compat.old_lab.session import Lab
 from kubedev.compat.old_views.node.machine_scene import machine_board, machine_part
 from kubedev.compat.old_views.node.numa import numa_picture
-from kubedev.lab.session import Lab
 from kubedev.views.layout import build_picture
 from kubedev.views.picture import Picture
 

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 from kubedev.api.messages import HEALTHY, UNHEALTHY, Device
 from kubedev.compat.old_lab.devices.streams import timeline_of
+from kubedev.compat.old_lab.session import Lab
 from kubedev.compat.old_views.devices.timeline import timeline_picture
-from kubedev.lab.session import Lab
 from kubedev.views.picture import Picture
 
 _RESOURCE = "example.com/gpu"

@@ -16,12 +16,12 @@ from kubedev.api.requests import pod_requests as pod_requests
 from kubedev.api.types.storage import PersistentVolume, PersistentVolumeClaim
 from kubedev.api.validators.pods_and_nodes import validate_pod
 from kubedev.compat.old_lab.node.admin import pod_yaml as pod_yaml
+from kubedev.compat.old_lab.session import Lab
 from kubedev.compat.old_views.node.limits import limits_picture
 from kubedev.compat.old_views.node.pod_requests import arithmetic_picture, lives_picture, refused_picture
 from kubedev.kubelet.cgroups.limit_enforcement import PERIOD_MS
 from kubedev.kubelet.cgroups.limit_enforcement import WorkloadNeeds as Wants
 from kubedev.kubelet.cgroups.limit_enforcement import simulate_limits as against_limits
-from kubedev.lab.session import Lab
 from kubedev.lab.tables import Rows
 from kubedev.views.picture import Picture
 from kubedev.views.texts import ui_text

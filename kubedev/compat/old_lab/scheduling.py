@@ -15,6 +15,7 @@ from kubedev.api.types.cluster_objects import PodDisruptionBudget
 from kubedev.api.types.storage import StorageObject
 from kubedev.cluster.events import SchedulerConfigured
 from kubedev.compat.old_lab.pods import Amounts, container, pod
+from kubedev.compat.old_lab.session import Lab
 from kubedev.compat.old_lab.stepper import Turns
 from kubedev.compat.old_views.scheduling.fits import NAMED, Asked, asked_picture, fits_picture, fits_pictures
 from kubedev.compat.old_views.scheduling.placement_cases import draw as placed_picture
@@ -22,7 +23,6 @@ from kubedev.core.node_info import NodeInfo
 from kubedev.kubelet.predicates import PredicateAdmission, admit_by_predicates
 from kubedev.lab.run.lookup import parse_taint
 from kubedev.lab.run.scheduler_config import SchedulerConfigLoader
-from kubedev.lab.session import Lab
 from kubedev.scheduler.cache.snapshot import Snapshot
 from kubedev.scheduler.cache.storage import Storage
 from kubedev.scheduler.context import Context

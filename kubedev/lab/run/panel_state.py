@@ -6,14 +6,11 @@ The live run is the cluster's main simulation, and a fork is a branch that start
 
 from collections.abc import Iterable
 from functools import cached_property
-from typing import TYPE_CHECKING, Protocol
+from typing import Literal, Protocol
 
 from kubedev.api.objects import Pod
 from kubedev.lab.run.apply_manifest import manifests, requested_resources
 from kubedev.lab.run.branches import Branches
-
-if TYPE_CHECKING:
-    from kubedev.views.path.state import PathMode
 
 __all__ = ["PanelState"]
 
@@ -53,7 +50,7 @@ class PanelState(Branches):
             self.resume()
 
     @property
-    def _shown_mode(self) -> "PathMode":
+    def _shown_mode(self) -> Literal["live", "memory", "replay", "fork", "asleep", "closed"]:
         """The mode that the diagram shows.
 
         This is the cluster's `mode`, with three exceptions. It is "closed" for a closed cluster, "asleep" for a live

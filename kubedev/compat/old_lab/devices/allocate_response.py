@@ -23,12 +23,12 @@ from kubedev.api.quantity import Quantity
 from kubedev.cluster.events import FromKubelet, PodCreated
 from kubedev.cluster.simulation import ClusterError
 from kubedev.compat.old_lab.devices.allocation_scene import RESOURCE, allocation_scene
+from kubedev.compat.old_lab.session import Lab
 from kubedev.core.device_manager import allocate
 from kubedev.core.device_state import container_devices
 from kubedev.core.plugin import Plugin, answer
 from kubedev.kubelet.events import Ask, StartContainer
 from kubedev.lab.run.lookup import find_plugin_key, resolve_kubelet_name
-from kubedev.lab.session import Lab
 from kubedev.lab.tables import Rows
 from kubedev.views.formatting import natural_list
 from kubedev.views.texts import ui_text

@@ -11,6 +11,7 @@ from textwrap import indent
 
 from kubedev.cluster.check_plugin import in_memory_checks
 from kubedev.cluster.check_plugin import run_in_memory_checks as judge_plugin
+from kubedev.compat.old_lab.session import Lab
 from kubedev.compat.old_lab.stepper import Turns
 from kubedev.compat.old_views.devices.plugin_checks import Owed, duties_picture, owed
 from kubedev.core.custom_plugin import METHODS, CustomPlugin
@@ -19,7 +20,6 @@ from kubedev.deviceplugin.checks import CHECKS, Verdict
 from kubedev.deviceplugin.custom_plugin_source import plugin_source as source
 from kubedev.lab.run.lookup import resolve_kubelet_name
 from kubedev.lab.run.served_plugin import ServedPlugin
-from kubedev.lab.session import Lab
 from kubedev.views.picture import Picture
 from kubedev.views.texts import ui_text
 from kubedev.wire.timeout import with_timeout

@@ -14,12 +14,12 @@ from kubedev.cluster.event_loop import run_in_background
 from kubedev.cluster.events import FromKubelet, OnKubelet
 from kubedev.cluster.state import ClusterState
 from kubedev.compat.old_lab.devices.registration_scene import registration_state, short
+from kubedev.compat.old_lab.session import Lab
 from kubedev.compat.old_views.devices.registration import Attempt
 from kubedev.core.plugin import Plugin, make_devices
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.events import Ask, ListReceived, OpenStream
 from kubedev.lab.needs_grpc import NeedsGrpcError
-from kubedev.lab.session import Lab
 from kubedev.views.texts import ui_text
 from kubedev.wire.rpc.codec import METHODS
 from kubedev.wire.transport import RegisterCall, Server

@@ -9,6 +9,7 @@ from kubedev.api.names import is_extended_resource_name
 from kubedev.cluster import events as e
 from kubedev.cluster.history import History
 from kubedev.cluster.state import ClusterState
+from kubedev.compat.old_lab.session import Lab
 from kubedev.compat.old_views.devices.registration import (
     RegistrationState,
     SequenceCall,
@@ -17,7 +18,6 @@ from kubedev.compat.old_views.devices.registration import (
 from kubedev.core.endpoint import PLUGIN_PHASES, Endpoint, Phase
 from kubedev.core.registration import open_connections
 from kubedev.kubelet import events as k
-from kubedev.lab.session import Lab
 from kubedev.views.picture import Picture
 from kubedev.views.style import WIDTH
 from kubedev.views.texts import ui_text

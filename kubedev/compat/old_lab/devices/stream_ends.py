@@ -12,12 +12,12 @@ from kubedev.cluster.state import ClusterState
 from kubedev.compat.old_lab.check import Checked
 from kubedev.compat.old_lab.devices.manual_plugin import HandMade, RegistrationLab
 from kubedev.compat.old_lab.devices.streams import sample_of
+from kubedev.compat.old_lab.session import Lab
 from kubedev.compat.old_views.devices.stream_ends import StreamEnd, stream_ends_picture
 from kubedev.compat.old_views.devices.timeline import Sample
 from kubedev.core.plugin import make_devices
 from kubedev.kubelet.events import StreamEnded
 from kubedev.lab.run.lookup import find_plugin_key
-from kubedev.lab.session import Lab
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture
 from kubedev.wire.rpc.codec import METHODS

@@ -9,13 +9,13 @@ from kubedev.api.messages import HEALTHY, UNHEALTHY, Device
 from kubedev.api.objects import Node
 from kubedev.cluster.state import ClusterState, Message
 from kubedev.compat.old_lab.check import Invariant, Row, invariant
+from kubedev.compat.old_lab.session import Lab
 from kubedev.compat.old_views.devices.timeline import Sample, Timeline, timeline_picture
+from kubedev.compat.old_views.path.scene import Log, path_state
+from kubedev.compat.old_views.path.state import DeviceView
 from kubedev.lab.panel_drawing import Draw
 from kubedev.lab.run.apply_manifest import requested_resources
 from kubedev.lab.run.branches import Branches
-from kubedev.lab.session import Lab
-from kubedev.views.path.scene import Log, path_state
-from kubedev.views.path.state import DeviceView
 from kubedev.views.picture import Picture
 from kubedev.views.style import WIDTH, Theme
 from kubedev.views.texts import ui_text

@@ -8,7 +8,7 @@ from typing import Any
 from kubedev.api.objects import ResourceList
 from kubedev.api.quantity import Quantity
 from kubedev.cluster.events import ObjectApplied
-from kubedev.lab.session import Lab
+from kubedev.compat.old_lab.session import Lab
 
 __all__ = ["bind", "patch_node", "pod_yaml"]
 

@@ -11,6 +11,8 @@ from kubedev.compat.old_lab.node.machine import POLICIES, Machine, full_name, po
 from kubedev.compat.old_views.charts import MergeTime, explosion_figure
 from kubedev.compat.old_views.node.machine_scene import device_views, machine_part
 from kubedev.compat.old_views.node.merge import hint_words, merge_picture, policy_card, preferred_words
+from kubedev.compat.old_views.path.device_labels import device_state, device_tooltip
+from kubedev.compat.old_views.path.state import DeviceView
 from kubedev.core.allocation import filter_by_affinity
 from kubedev.kubelet.cpu.cpuset import format_cpus
 from kubedev.kubelet.topology.bitmask import mask_of
@@ -21,8 +23,6 @@ from kubedev.views.formatting import format_mask
 from kubedev.views.layout import Card, Column, Grid, HiddenTable, Label, build_picture
 from kubedev.views.parts.cells import Device as Shown
 from kubedev.views.parts.cells import DeviceCells
-from kubedev.views.path.device_labels import device_state, device_tooltip
-from kubedev.views.path.state import DeviceView
 from kubedev.views.picture import Picture, Table
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import LivePicture

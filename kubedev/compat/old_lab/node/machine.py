@@ -12,7 +12,7 @@ from kubedev.views.texts import ui_text
 if TYPE_CHECKING:
     from networkx import DiGraph
 
-    from kubedev.lab.session import Lab
+    from kubedev.compat.old_lab.session import Lab
 
 __all__ = ["POLICIES", "Machine", "full_name", "on", "pod_asking"]
 

@@ -10,6 +10,7 @@ from kubedev.api.objects import Node, Pod
 from kubedev.api.quantity import Quantity
 from kubedev.cluster import events as e
 from kubedev.compat.old_lab.pods import Amounts, from_spec
+from kubedev.compat.old_lab.session import Lab
 from kubedev.compat.old_views.node.eviction_ranking import draw_order, order, side_by_side
 from kubedev.compat.old_views.node.pressure import (
     draw,
@@ -21,7 +22,6 @@ from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.initial_node import registered_node
 from kubedev.kubelet.pressure.eviction import admit_under_pressure
 from kubedev.kubelet.pressure.settings import DEFAULT_EVICTION_HARD, SettingsError
-from kubedev.lab.session import Lab
 
 __all__ = [
     "DEFAULT_EVICTION_HARD",

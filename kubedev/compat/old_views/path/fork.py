@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from difflib import SequenceMatcher
 from itertools import pairwise
 
+from kubedev.compat.old_views.parts.arrows import Arrow, WithArrows
 from kubedev.views.controls import Button
 from kubedev.views.layout import (
     Block,
@@ -19,7 +20,6 @@ from kubedev.views.layout import (
     Space,
     build_picture,
 )
-from kubedev.views.parts.arrows import Arrow, WithArrows
 from kubedev.views.parts.cells import Device, DeviceCells, Legend
 from kubedev.views.picture import Dot, Dots, Line, Look, Mark, Picture, Table, Text
 from kubedev.views.style import SIZE_HEADING, WIDTH, DeviceState, text_width

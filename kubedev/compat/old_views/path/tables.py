@@ -5,7 +5,7 @@ They list devices, pods, messages and unhealthy nodes.
 
 from functools import lru_cache
 
-from kubedev.views.path.state import DeviceView, MessageView, PathState
+from kubedev.compat.old_views.path.state import DeviceView, MessageView, PathState
 from kubedev.views.picture import Table, make_table
 from kubedev.views.texts import ui_text
 

@@ -5,16 +5,16 @@ This is part of the path diagram (see `path.py`), which follows a pod from the A
 
 from functools import lru_cache
 
-from kubedev.views.controls import make_action
-from kubedev.views.layout import Column, Grid, Label, Part, Row
-from kubedev.views.parts.cells import Device, DeviceCells, Legend
-from kubedev.views.path.device_labels import device_state, device_tooltip, numa_text, short_names
-from kubedev.views.path.state import (
+from kubedev.compat.old_views.path.device_labels import device_state, device_tooltip, numa_text, short_names
+from kubedev.compat.old_views.path.state import (
     DeviceView,
     NodeView,
     PathState,
     ResourceView,
 )
+from kubedev.views.controls import make_action
+from kubedev.views.layout import Column, Grid, Label, Part, Row
+from kubedev.views.parts.cells import Device, DeviceCells, Legend
 from kubedev.views.style import NODE_LEGEND_STATES
 from kubedev.views.texts import ui_text
 

@@ -9,12 +9,7 @@ from kubedev.api.messages import Device
 from kubedev.api.objects import ResourceList
 from kubedev.cluster.events import FromKubelet
 from kubedev.cluster.state import ClusterState, ContainerState, Message
-from kubedev.core.holdings import who_holds
-from kubedev.core.registration import open_connections
-from kubedev.kubelet.events import OpenStream, PodBound
-from kubedev.kubelet.kubelet import KubeletState
-from kubedev.views.live.captions import timeline_label
-from kubedev.views.path.state import (
+from kubedev.compat.old_views.path.state import (
     ContainerView,
     DeviceView,
     MessageView,
@@ -26,6 +21,11 @@ from kubedev.views.path.state import (
     PodView,
     ResourceView,
 )
+from kubedev.core.holdings import who_holds
+from kubedev.core.registration import open_connections
+from kubedev.kubelet.events import OpenStream, PodBound
+from kubedev.kubelet.kubelet import KubeletState
+from kubedev.views.live.captions import timeline_label
 from kubedev.views.texts import ui_text
 
 __all__ = ["Log", "path_state", "timeline_label"]

@@ -6,7 +6,7 @@ That diagram shows a pod's path from the API server to its device (see `path.py`
 from collections.abc import Sequence
 from functools import lru_cache
 
-from kubedev.views.path.state import DeviceView
+from kubedev.compat.old_views.path.state import DeviceView
 from kubedev.views.style import DeviceState
 from kubedev.views.texts import ui_text
 
