@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
+from uuid import uuid4
 
 from kubedev.console import read_file
 
@@ -19,10 +20,11 @@ FILE = Path(".kubedev-answers.json")
 """The file's path, relative to the notebook's folder.
 
 The file is a JSON object with one entry for each answered question. An extra entry, `progress`, records which questions
-were answered correctly and which exercises have passed.
+were answered correctly and which exercises have passed. `labs/docs/results.md` describes the other entries.
 """
 
 PROGRESS_KEY = "progress"
+STUDENT_KEY = "student"
 
 SHIPPED_LABS = Path(__file__).parents[1] / "labs"
 """The folder with the original lab notebooks. It only exists if kubedev was installed from a wheel."""
@@ -37,6 +39,27 @@ def load_answer(question: str) -> dict[str, Any]:
 def save_answer(question: str, chosen: Mapping[str, Any]) -> None:
     """Save the answer to a question."""
     _save({**_load(), question: dict(chosen)})
+
+
+def update_entry(key: str, **fields: object) -> None:
+    """Set some fields of an entry, and keep its other fields."""
+    entry = load_answer(key)
+    if entry != entry | fields:
+        save_answer(key, entry | fields)
+
+
+def load_result(key: str) -> bool | None:
+    """Return whether a first answer was correct or a check has passed, or None if there was no attempt."""
+    result: bool | None = _load().get(PROGRESS_KEY, {}).get(key)
+    return result
+
+
+def load_with_id() -> dict[str, Any]:
+    """Return the whole file to hand in. It gets a random ID, by which a report notices a file that was sent twice."""
+    saved = _load()
+    student = {"id": uuid4().hex, "name": ""} | load_answer(STUDENT_KEY)
+    update_entry(STUDENT_KEY, **student)
+    return {PROGRESS_KEY: {}, **saved, STUDENT_KEY: student}
 
 
 def save_prediction(question: str, correct: bool) -> None:
@@ -92,9 +115,21 @@ def _load() -> dict[str, Any]:
         saved = json.loads(read_file(FILE))
     except (OSError, ValueError):
         return {}
-    return saved if isinstance(saved, dict) else {}
+    if not isinstance(saved, dict):
+        return {}
+    return saved if isinstance(saved.get(PROGRESS_KEY, {}), dict) else {**saved, PROGRESS_KEY: {}}
 
 
 def _save(values: Mapping[str, Any]) -> None:
     with suppress(OSError):  # In a read-only folder, answers just aren't saved.
-        FILE.write_text(json.dumps(values, indent=1))
+        text = json.dumps(values, indent=1)
+        if sys.platform == "emscripten" or not FILE.is_file() or FILE.is_symlink():
+            FILE.write_text(text)
+            return
+        # Another notebook's kernel must never read half a file, because it would then save over all of the answers.
+        draft = FILE.with_name(f"{FILE.name}.{os.getpid()}")
+        try:
+            draft.write_text(text)
+            draft.replace(FILE)
+        finally:
+            draft.unlink(missing_ok=True)

@@ -78,11 +78,16 @@ def change_control(card):
 
 def use_one_of_each(page, lesson):
     """Check that every tour and question is on the page, and use the first tour, question and explorer."""
-    for kind, parts, use in (
-        ("tour", lesson.tours, step_tour),
-        ("question", lesson.questions, answer_question),
-        ("explorer", [spec for spec in lesson.explorers.values() if spec.controls], change_control),
+    for kind, verb, names, use in (
+        ("tour", "tour", lesson.tours, step_tour),
+        ("question", "ask", lesson.questions, answer_question),
+        (
+            "explorer",
+            "explore",
+            [name for name, spec in lesson.explorers.items() if spec.controls],
+            change_control,
+        ),
     ):
-        if parts:
+        if parts := [name for name in names if (verb, name) not in lesson.retired]:
             expect(cards(page, kind).nth(len(parts) - 1)).to_be_attached(timeout=PATIENCE)
             use(cards(page, kind).first)

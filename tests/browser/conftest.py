@@ -9,6 +9,7 @@ import nbformat
 import pytest
 from playwright.sync_api import Browser, expect, sync_playwright
 
+from kubedev.lab.progress_file import FILE
 from tests.browser.jupyterlab import CELL, LabPage, OpenLab, Theme
 from tests.conftest import ROOT
 from tests.lab_server import LabServer, leftover_processes
@@ -75,6 +76,7 @@ def open_lab(chromium: Browser, lab_server: LabServer) -> Iterator[OpenLab]:
             chromium.new_context(viewport={"width": width, "height": height}).new_page(), lab_server
         )
         opened.append(page)
+        (lab_server.folder / FILE).unlink(missing_ok=True)  # A question remembers an earlier test's answer.
         page.open(notebook, theme)
         return page
 

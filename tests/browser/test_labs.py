@@ -27,6 +27,7 @@ def window(chromium, lab_server):
 @pytest.fixture
 def opened(window, lab):
     shutil.copy(lab, window.server.folder)  # another test may have saved outputs into it
+    (window.server.folder / FILE).unlink(missing_ok=True)
     window.errors.clear()
     window.go_to(lab.name, "light")
     yield window

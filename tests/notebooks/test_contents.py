@@ -75,6 +75,10 @@ def test_a_notebook_uses_exactly_the_parts_of_its_lesson(lab):
         "explore": {*lesson.explorers, *lesson.scenarios},
         "check": {*lesson.exercises, *lesson.scenarios},
     }
+    for verb, name in lesson.retired:  # Released notebooks still use these, so they must stay registered.
+        registered[verb].remove(name)
+        if name in lesson.scenarios and verb == "check":
+            registered["explore"].discard(name)
     assert {verb: {call.name for call in calls if call.verb == verb} for verb in registered} == registered
 
 

@@ -29,10 +29,11 @@ from kubedev.lab import (
 from kubedev.views.diagrams.node_devices import DeviceUse, NodeDevices, draw_node_devices
 from kubedev.views.drawing import WIDTH, Diagram
 
-__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+__all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 
 lesson = Lesson("00")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+progress = lesson.progress
 lesson.add_tour()(overview_steps)
 
 FIRST_NODE, SECOND_NODE = "gpu-node-1", "gpu-node-2"

@@ -19,10 +19,11 @@ from kubedev.lab import Choice, Cluster, Lesson, Options, Question, Step, Steppe
 from kubedev.views.diagrams.pod_lifetime import draw_pod_lifetime
 from kubedev.views.drawing import Diagram
 
-__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+__all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 
 lesson = Lesson("01")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+progress = lesson.progress
 lesson.add_exercise("effective_request")(effective_request_exercise)
 lesson.add_scenario("full-node")(full_node)
 lesson.add_explorer(

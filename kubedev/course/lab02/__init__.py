@@ -18,10 +18,11 @@ from kubedev.lab.run.manual_plugin import ManualPlugin
 from kubedev.views.diagrams.registration_states import draw_registration_states, trace_registration
 from kubedev.views.drawing import Canvas, Diagram, spread
 
-__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+__all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 
 lesson = Lesson("02")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+progress = lesson.progress
 lesson.add_exercise("check_register")(check_register_exercise)
 
 NODE = "gpu-node-1"

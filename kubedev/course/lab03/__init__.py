@@ -10,10 +10,11 @@ from kubedev.lab import Choice, Cluster, Goal, Lesson, Options, Question, Scenar
 from kubedev.lab.run.manual_plugin import ManualPlugin
 from kubedev.views.drawing import Canvas, Diagram, spread
 
-__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+__all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 
 lesson = Lesson("03")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+progress = lesson.progress
 lesson.add_exercise("handle_update")(handle_update_exercise)
 
 FIRST_NODE, SECOND_NODE = "gpu-node-1", "gpu-node-2"

@@ -30,10 +30,11 @@ from kubedev.views.diagrams.allocation_story import AllocationStory
 from kubedev.views.diagrams.node_devices import NodeDevices
 from kubedev.views.drawing import Canvas, Diagram, spread
 
-__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+__all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 
 lesson = Lesson("04")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+progress = lesson.progress
 lesson.add_tour("allocate")(allocate_tour_steps)
 lesson.add_exercise("devices_to_allocate")(allocation_exercise)
 

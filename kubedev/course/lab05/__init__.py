@@ -17,10 +17,11 @@ from kubedev.views.diagrams.numa.hints import draw_hints
 from kubedev.views.diagrams.numa.machine import read_hardware
 from kubedev.views.drawing import Diagram
 
-__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+__all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 
 lesson = Lesson("05")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+progress = lesson.progress
 
 lesson.add_tour()(overview_steps)
 lesson.add_question("one-free-on-each")(questions.one_free_on_each)

@@ -15,10 +15,11 @@ from kubedev.views.diagrams.numa.machine import read_hardware
 from kubedev.views.diagrams.numa.merge import draw_merge
 from kubedev.views.drawing import Diagram
 
-__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+__all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 
 lesson = Lesson("06")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+progress = lesson.progress
 
 lesson.add_tour()(combination_steps)
 lesson.add_question("three-gpus")(questions.three_gpus)

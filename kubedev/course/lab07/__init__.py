@@ -15,10 +15,11 @@ from kubedev.lab import Choice, Cluster, Goal, Lesson, Options, Question, Scenar
 from kubedev.views.diagrams.node_devices import NodeDevices
 from kubedev.views.drawing import Diagram
 
-__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+__all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 
 lesson = Lesson("07")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+progress = lesson.progress
 lesson.add_tour("cleanup")(cleanup_steps)
 lesson.add_explorer("pod-resources")(draw_pod_resources)
 lesson.add_exercise("reusable_devices")(reuse_exercise)

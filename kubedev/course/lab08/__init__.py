@@ -9,10 +9,11 @@ from kubedev.views.diagrams.restart import read_restart
 from kubedev.views.diagrams.restart_timeline import draw_restart
 from kubedev.views.drawing import Diagram
 
-__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+__all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 
 lesson = Lesson("08")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+progress = lesson.progress
 lesson.add_exercise("restore_allocations")(restore_allocations_exercise)
 lesson.add_scenario("after-the-reboot")(after_the_reboot)
 

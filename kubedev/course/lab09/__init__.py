@@ -26,10 +26,11 @@ from kubedev.views.diagrams.node_devices import NodeDevices, draw_node_devices
 from kubedev.views.diagrams.node_fits import read_node_fits
 from kubedev.views.drawing import Canvas, Diagram
 
-__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+__all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 
 lesson = Lesson("09")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+progress = lesson.progress
 lesson.add_exercise("fits")(fits_exercise)
 lesson.add_scenario("stuck-trainer")(stuck_trainer)
 

@@ -13,10 +13,11 @@ from kubedev.views.diagrams.scheduling.cycle import CycleStage, draw_cycle, draw
 from kubedev.views.diagrams.scheduling.placement import draw_placement
 from kubedev.views.drawing import Diagram
 
-__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+__all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 
 lesson = Lesson("10")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+progress = lesson.progress
 lesson.add_exercise("gpu_score")(gpu_score_exercise)
 lesson.add_scenario("packing-the-wrong-thing")(packing_the_wrong_thing)
 

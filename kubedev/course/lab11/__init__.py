@@ -15,10 +15,11 @@ from kubedev.views.diagrams.scheduling.preemption import draw_node_choice, draw_
 from kubedev.views.diagrams.scheduling.retries import Retries, draw_retries, read_retries
 from kubedev.views.drawing import Diagram
 
-__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+__all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 
 lesson = Lesson("11")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+progress = lesson.progress
 lesson.add_exercise("choose_victims")(choose_victims_exercise)
 lesson.add_scenario("priority-without-preemption")(priority_without_preemption)
 

@@ -23,10 +23,11 @@ from kubedev.views.diagrams.eviction.ranking import draw_pod_memory, draw_rankin
 from kubedev.views.diagrams.eviction.timeline import draw_memory_timeline
 from kubedev.views.drawing import Diagram
 
-__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+__all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 
 lesson = Lesson("12")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+progress = lesson.progress
 lesson.add_exercise("eviction_order")(eviction_order_exercise)
 lesson.add_scenario("next-night")(next_night)
 

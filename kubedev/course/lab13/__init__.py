@@ -20,10 +20,11 @@ from kubedev.course.pod_manifest import pod_manifest
 from kubedev.lab import Choice, Cluster, Lesson, Options, Question, Slider, Toggle
 from kubedev.views.drawing import Diagram
 
-__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+__all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 
 lesson = Lesson("13")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+progress = lesson.progress
 lesson.add_exercise("exclusive_cpus")(exclusive_cpus_exercise)
 lesson.add_scenario("unpinned-server")(unpinned_server)
 

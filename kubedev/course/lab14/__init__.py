@@ -15,10 +15,22 @@ from kubedev.lab import Choice, Cluster, Lesson, Question
 from kubedev.views.drawing import Diagram
 from kubedev.wire.socket_dir import have_grpc
 
-__all__ = ["ask", "check", "cover", "explore", "lesson", "package", "ready", "tour", "wait_for_list"]
+__all__ = [
+    "ask",
+    "check",
+    "cover",
+    "explore",
+    "lesson",
+    "package",
+    "progress",
+    "ready",
+    "tour",
+    "wait_for_list",
+]
 
 lesson = Lesson("14")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+progress = lesson.progress
 lesson.add_tour()(overview_steps)
 lesson.add_exercise("AcmePlugin")(plugin_checklist)
 lesson.add_exercise("device_updates")(stream_checklist)

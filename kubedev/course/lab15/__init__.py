@@ -25,10 +25,11 @@ from kubedev.course.pod_manifest import pod_manifest
 from kubedev.lab import Choice, Cluster, Goal, Lesson, Options, Question, Scenario, Stepper, Toggle
 from kubedev.views.drawing import Diagram
 
-__all__ = ["ask", "check", "cover", "explore", "lesson", "tour"]
+__all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 
 lesson = Lesson("15")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
+progress = lesson.progress
 lesson.add_explorer("mixed-gpus")(partial(start_cluster, device_class=False))
 lesson.add_explorer("counts")(draw_counts)
 lesson.add_exercise("allocate")(matching_exercise)

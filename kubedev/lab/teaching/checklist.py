@@ -10,6 +10,7 @@ from typing import Any
 import kubedev
 from kubedev.lab.teaching.result import CheckResult, DetailRow
 from kubedev.lab.teaching.safe_call import EndlessLoopError, call_safely
+from kubedev.views.drawing import Diagram
 
 __all__ = ["Checklist", "Requirement"]
 
@@ -33,12 +34,14 @@ class Requirement:
 class Checklist:
     """A class or function for the student to write, and its requirements.
 
-    `mistakes` are wrong answers. The course's tests check that none of them passes.
+    `mistakes` are wrong answers. The course's tests check that none of them passes. `after_pass(answer)` returns a
+    diagram or text that shows a correct answer at work.
     """
 
     solution: Callable[..., Any]
     requirements: Sequence[Requirement]
     mistakes: Sequence[Callable[..., Any]] = ()
+    after_pass: Callable[[Any], Diagram | str] | None = None
 
     def grade(self, answer: Callable[..., Any]) -> CheckResult:
         """Test every requirement, and explain the first one that isn't met. The result doesn't include the solution."""

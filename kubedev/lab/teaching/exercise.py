@@ -50,6 +50,7 @@ class Exercise:
         diagram: `diagram(case, expected, actual)` draws a failing case.
         sort_key: Orders the cases so that simpler ones come first. The default is the length of a case's repr.
         may_mutate: Whether the student's function may change its arguments.
+        after_pass: `after_pass(function)` returns a diagram or text that shows the student's function at work.
     """
 
     solution: Callable[..., Any]
@@ -66,6 +67,7 @@ class Exercise:
     diagram: Callable[[Any, Any, Any], Diagram] | None = None
     sort_key: Callable[[Any], Any] | None = None
     may_mutate: bool = False
+    after_pass: Callable[[Any], Diagram | str] | None = None
 
     @cached_property
     def parameters(self) -> tuple[str, ...]:

@@ -186,7 +186,8 @@ def _failed_result(name: str, exercise: Exercise, trials: list[_Trial], failure:
         # The exercise's `describe` and `diagram` can't handle every value that a student might return.
         if failure.comparable and exercise.describe and not sentence:
             with suppress(Exception):
-                sentence = exercise.describe(failure.case, actual)
+                if meaning := exercise.describe(failure.case, actual):
+                    sentence = f"**What your result would mean:** {meaning}"
         if failure.comparable and exercise.diagram:
             with suppress(Exception):
                 diagram = exercise.diagram(failure.case, failure.expected, actual)

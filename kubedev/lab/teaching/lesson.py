@@ -9,16 +9,20 @@ There are five kinds of parts, and a notebook uses them through the methods `tou
 - A scenario is a cluster that starts with a problem for the student to fix.
 """
 
+import inspect
+import io
 import os
 import re
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import replace
-from functools import cache
+from contextlib import redirect_stdout
+from dataclasses import dataclass, replace
+from functools import cache, partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 from weakref import WeakKeyDictionary
 
 from kubedev.lab import progress_file
+from kubedev.lab.teaching._own_code import collect_source, relies_on
 from kubedev.lab.teaching.checklist import Checklist
 from kubedev.lab.teaching.controls import Control
 from kubedev.lab.teaching.exercise import Exercise
@@ -29,6 +33,9 @@ from kubedev.lab.teaching.result import CheckResult
 from kubedev.lab.teaching.scenario import Scenario
 from kubedev.lab.teaching.source import body_source, solution_source
 from kubedev.lab.teaching.tour import Step, Tour
+
+if TYPE_CHECKING:
+    from kubedev.lab.teaching._progress_card import ProgressCard
 
 __all__ = ["STUDENT_MARKER", "STUDENT_VARIABLE", "Lesson"]
 
@@ -42,6 +49,22 @@ Draw = TypeVar("Draw", bound=Callable[..., Any])
 _Decorator = Callable[[Callable[[], T]], Callable[[], T]]
 
 
+def hides_solutions() -> bool:
+    """Return whether the labs run as a student copy, which offers hints but no solutions."""
+    return STUDENT_MARKER.exists() or bool(os.environ.get(STUDENT_VARIABLE))
+
+
+@dataclass(frozen=True)
+class _Start:
+    """How a scenario's cluster started: the goals that it met, and the length of its history."""
+
+    name: str
+    scenario: Scenario
+    seed: int | None
+    goals_met: list[bool]
+    steps: int
+
+
 class Lesson:
     """The parts of one lab, by name. Each part is registered as a function that builds it when it is needed."""
 
@@ -53,9 +76,11 @@ class Lesson:
         self.questions: dict[str, Callable[[], Question]] = {}
         self.explorers: dict[str, ExplorerSpec] = {}
         self.exercises: dict[str, Callable[[], Exercise | Checklist]] = {}
-        self.scenarios: dict[str, Callable[[], Scenario]] = {}
+        self.scenarios: dict[str, Callable[..., Scenario]] = {}
+        self.replaced: dict[str, str] = {}
+        self.retired: set[tuple[str, str]] = set()
         self._asked_questions: dict[str, AskedQuestion] = {}
-        self._scenario_clusters: WeakKeyDictionary[Any, tuple[str, list[bool]]] = WeakKeyDictionary()
+        self._scenario_clusters: WeakKeyDictionary[Any, _Start] = WeakKeyDictionary()
 
     def add_tour(self, name: str = "main") -> _Decorator[Iterable[Step]]:
         """Register a function that returns the steps of a tour."""
@@ -67,19 +92,41 @@ class Lesson:
         self._require_unused(name, self.questions)
         return lambda build: self.questions.setdefault(name, cache(build))
 
-    def add_exercise(self, name: str) -> _Decorator[Exercise | Checklist]:
+    def add_exercise(self, name: str, *, replaces: str | None = None) -> _Decorator[Exercise | Checklist]:
         """Register a function that returns an `Exercise` or a `Checklist`.
 
         An `Exercise` is graded with test cases, and a `Checklist` is graded against a list of requirements. `name` is
-        the name of the function or class that the student must write.
+        the name of the function or class that the student must write. `replaces` names an older exercise or
+        scenario, which is retired and whose saved pass counts for this one.
         """
         self._require_unused(name, self.exercises, self.scenarios)
+        self._replace(replaces, name)
         return lambda build: self.exercises.setdefault(name, cache(build))
 
-    def add_scenario(self, name: str) -> _Decorator[Scenario]:
-        """Register a function that returns a `Scenario`, which is a cluster with a problem for the student to fix."""
+    def add_scenario(
+        self, name: str, *, replaces: str | None = None
+    ) -> Callable[[Callable[..., Scenario]], Callable[..., Scenario]]:
+        """Register a function that returns a `Scenario`, which is a cluster with a problem for the student to fix.
+
+        The function may have a `seed` parameter with a default, which `explore` passes on. `replaces` names an older
+        exercise or scenario, which is retired and whose saved pass counts for this one.
+        """
         self._require_unused(name, self.scenarios, self.explorers, self.exercises)
+        self._replace(replaces, name)
         return lambda build: self.scenarios.setdefault(name, cache(build))
+
+    def retire(self, verb: str, name: str) -> None:
+        """Mark a part as one that only older notebooks use. `verb` is "tour", "ask", "explore" or "check"."""
+        if verb not in ("tour", "ask", "explore", "check"):
+            raise ValueError(f"unknown verb {verb!r} (choose from tour, ask, explore, check)")
+        self.retired.add((verb, name))
+
+    def _replace(self, old: str | None, new: str) -> None:
+        if old == new:
+            raise ValueError(f"{new!r} can't replace itself, so give it a name of its own")
+        if old is not None:
+            self.replaced[old] = new
+            self.retire("check", old)
 
     def add_explorer(self, name: str, /, **controls: Control) -> Callable[[Draw], Draw]:
         """Register a function that takes the controls' values and returns a `Diagram`."""
@@ -105,19 +152,25 @@ class Lesson:
     def explore(self, name: str, /, **values: Any) -> Any:
         """Show an interactive diagram or a static chart, or start a new cluster that has a problem for you to fix.
 
-        Keyword arguments set the starting values of the diagram's controls.
+        Keyword arguments set the starting values of the diagram's controls. Some problems take a `seed`, which varies
+        their details.
         """
         self._find("explorer or scenario", name, {**self.explorers, **self.scenarios})
-        spec = self.explorers.get(name)
+        spec, seed = self.explorers.get(name), None
         if spec is not None and spec.controls:
             return Explorer(spec, values)
+        if spec is None and "seed" in values and "seed" in inspect.signature(self.scenarios[name]).parameters:
+            seed = values.pop("seed")
+            if type(seed) is not int:
+                raise ValueError(f"a seed must be a whole number, such as 7, got {seed!r}")
         if values:
             raise ValueError(f"{name!r} has no controls, so it doesn't take {', '.join(values)}")
         if spec is not None:
             return spec.draw()
-        scenario = self.scenarios[name]()
+        scenario = self.scenarios[name]() if seed is None else self.scenarios[name](seed=seed)
         cluster = scenario.start()
-        self._scenario_clusters[cluster] = name, scenario.progress(cluster)
+        goals_met = scenario.progress(cluster)
+        self._scenario_clusters[cluster] = _Start(name, scenario, seed, goals_met, _count_steps(cluster))
         return cluster
 
     def check(self, answer: Any, name: str | None = None) -> CheckResult:
@@ -125,15 +178,9 @@ class Lesson:
 
         A function is matched to its exercise by name. If you renamed yours, pass the exercise's name as `name`.
         """
-        scenario_start = next(
-            (found for cluster, found in self._scenario_clusters.items() if cluster is answer), None
-        )
-        if scenario_start is not None and name in (None, scenario_start[0]):
-            name, at_start = scenario_start
-            scenario = self.scenarios[name]()
-            return self._finish(
-                name, scenario.grade(answer, at_start), lambda: body_source(scenario.solution)
-            )
+        start = next((found for cluster, found in self._scenario_clusters.items() if cluster is answer), None)
+        if start is not None and name in (None, start.name):
+            return self._check_cluster(answer, start)
         if not callable(answer) or name in self.scenarios:
             return self._cannot_check("This can't be checked", self._usage_message(name))
         name = name or getattr(answer, "__name__", type(answer).__name__)
@@ -141,14 +188,68 @@ class Lesson:
             return self._cannot_check(f"This lab has no exercise called `{name}`", self._usage_message(None))
         exercise = self.exercises[name]()
         result = exercise.grade(answer) if isinstance(exercise, Checklist) else grade(name, exercise, answer)
+        if result.passed and relies_on(answer, exercise.solution, getattr(exercise, "reference", None)):
+            return replace(
+                result, message="This uses our solution, so it doesn't count as solved. Write your own."
+            )
+        if result.passed:
+            result = self._keep_source(name, answer, result)
+            result = _with_after_pass(result, exercise.after_pass, answer)
         return self._finish(name, result, lambda: solution_source(exercise.solution))
 
-    def _finish(self, name: str, result: CheckResult, solution: Callable[[], str]) -> CheckResult:
-        """Save a check's result, and add the solution to it unless solutions are turned off."""
-        if result.status != "unfinished":  # Running the unedited starter code doesn't count as an attempt.
-            progress_file.save_check(f"{self.number}:{name}-check", result.passed)
-        hide_solution = STUDENT_MARKER.exists() or os.environ.get(STUDENT_VARIABLE)
-        return result if hide_solution else replace(result, solution=solution())
+    def progress(self) -> "ProgressCard":
+        """Show how far you are in this lab and in the course, with a button that downloads your results."""
+        from kubedev.lab.teaching._progress_card import ProgressCard
+
+        return ProgressCard(self.number)
+
+    def saved_source(self, name: str) -> str | None:
+        """Return the student's latest code that passed an exercise, or None. It runs by itself and defines `name`."""
+        self._find("exercise", name, self.exercises)
+        source = progress_file.load_answer(self._check_key(name)).get("source")
+        return source if isinstance(source, str) else None
+
+    def _check_key(self, name: str) -> str:
+        return f"{self.number}:{name}-check"
+
+    def _check_cluster(self, cluster: Any, start: _Start) -> CheckResult:
+        scenario, changed = start.scenario, _count_steps(cluster) != start.steps
+        result = scenario.grade(cluster, start.goals_met)
+        # The check itself may advance the cluster, and that isn't an attempt.
+        if not changed:
+            self._scenario_clusters[cluster] = replace(start, steps=_count_steps(cluster))
+        if result.passed and start.seed is not None:
+            key = self._check_key(start.name)
+            seeds = progress_file.load_answer(key).get("seeds", [])
+            progress_file.update_entry(key, seeds=list(dict.fromkeys([*seeds, start.seed])))
+        if result.passed and scenario.after_pass:
+            result = replace(result, after_pass=scenario.after_pass(cluster))
+        return self._finish(start.name, result, lambda: body_source(scenario.solution), changed=changed)
+
+    def _keep_source(self, name: str, answer: Any, result: CheckResult) -> CheckResult:
+        try:
+            progress_file.update_entry(self._check_key(name), source=collect_source(answer, name))
+        except LookupError as error:
+            note = f"Your pass counts, but your code wasn't saved for later labs, because {error}."
+            return replace(result, message=f"{result.message} {note}".strip())
+        return result
+
+    def _finish(
+        self, name: str, result: CheckResult, solution: Callable[[], str], *, changed: bool = False
+    ) -> CheckResult:
+        """Save a check's result, and add the solution to it unless solutions are turned off.
+
+        `changed` says that the student has changed a scenario's cluster, even if that made no difference to its goals.
+        """
+        key = self._check_key(name)
+        is_attempt = result.status != "unfinished"  # Running the unedited starter code doesn't count.
+        if is_attempt:
+            progress_file.save_check(key, result.passed)
+        if hides_solutions():
+            return result
+        attempted = is_attempt or changed or progress_file.load_result(key) is not None
+        on_opened = partial(_record_opened, key) if attempted and not result.passed else None
+        return replace(result, solution=solution(), attempted=attempted, on_solution_opened=on_opened)
 
     def _cannot_check(self, title: str, message: str) -> CheckResult:
         return CheckResult(status="refused", title=title, message=message)
@@ -156,12 +257,14 @@ class Lesson:
     def _usage_message(self, name: str | None) -> str:
         """Explain what `check` accepts in this lab, or what it accepts for one exercise."""
         functions = [
-            f"`lab.check({part_name})`" for part_name in self.exercises if name not in self.scenarios
+            f"`lab.check({part_name})`"
+            for part_name in self.exercises
+            if name not in self.scenarios and ("check", part_name) not in self.retired
         ]
         clusters = [
             f'`lab.explore("{part_name}")`'
             for part_name in self.scenarios
-            if name not in self.scenarios or part_name == name
+            if part_name == name or (name not in self.scenarios and ("check", part_name) not in self.retired)
         ]
         paragraphs = []
         if functions:
@@ -192,3 +295,27 @@ class Lesson:
         parts = ("tours", "questions", "explorers", "exercises", "scenarios")
         lines = [f"  {part}: {', '.join(getattr(self, part))}" for part in parts if getattr(self, part)]
         return "\n".join([f"Lab {self.number}", *lines])
+
+
+def _count_steps(cluster: Any) -> int:
+    return len(getattr(cluster, "history", ()))
+
+
+def _record_opened(key: str) -> None:
+    """Record that the student opened the solution. Comparing with it after a pass doesn't count."""
+    if not progress_file.load_result(key):
+        progress_file.save_check(key, False)
+        progress_file.update_entry(key, solution_opened=True)
+
+
+def _with_after_pass(result: CheckResult, show: Callable[[Any], Any] | None, answer: Any) -> CheckResult:
+    """Add the demonstration of the student's code, which can still fail on an input that no case covered."""
+    if show is None:
+        return result
+    try:
+        with redirect_stdout(io.StringIO()):
+            return replace(result, after_pass=show(answer))
+    except Exception as error:
+        return replace(
+            result, after_pass=f"We also tried your code in this lab's example, and got `{error!r}`."
+        )

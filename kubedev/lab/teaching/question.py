@@ -79,14 +79,18 @@ class Question:
 class AskedQuestion:
     """A question that is displayed in a notebook. It saves the student's answers in the progress file under `key`.
 
-    If the question is displayed again, it still shows the student's answer. That matters because clicking a choice
-    selects the cell, so the student's next Shift+Enter runs the cell a second time.
+    If the question is displayed again, it still shows the student's answer, even in another kernel. That matters
+    because clicking a choice selects the cell, so the student's next Shift+Enter runs the cell a second time.
     """
 
     def __init__(self, key: str, question: Question) -> None:
         self.key = key
         self.question = question
-        self._chosen: int | None = None
+        saved, labels = (
+            progress_file.load_answer(key).get("answer"),
+            [each.label for each in question.choices],
+        )
+        self._chosen = labels.index(saved) if saved in labels else None
         self._widget: CardWidget | None = None
 
     def answer(self, label: str) -> str:
@@ -104,7 +108,9 @@ class AskedQuestion:
             labels = ", ".join(repr(strip_markup(candidate.label)) for candidate in question.choices)
             raise ValueError(f"unknown choice {label!r} (choose from {labels})")
         is_correct = choice is question.correct
-        progress_file.save_answer(self.key, {"answer": choice.label})
+        if progress_file.load_result(self.key) is None:
+            progress_file.update_entry(self.key, first=choice.label)
+        progress_file.update_entry(self.key, answer=choice.label)
         progress_file.save_prediction(self.key, is_correct)
         self._chosen = question.choices.index(choice)
         if self._widget is not None:

@@ -1,9 +1,9 @@
 """The result of `lab.check`, which a student calls to check their work. It is displayed as HTML or as plain text."""
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
 from html import escape
-from typing import Literal
+from typing import Any, Literal
 
 from kubedev.views.drawing import Diagram
 from kubedev.views.drawing.card import details_html, heading_html
@@ -47,7 +47,9 @@ class CheckResult:
 
     Work is checked against either test cases or goals. A test case is one call to the student's function, and `cases`
     says whether each one passed. A goal is a requirement in words, and `goals` holds (text, whether it is met) pairs.
-    `details` describes the one case that is shown in detail.
+    `details` describes the one case that is shown in detail. `after_pass` shows the student's work in action.
+
+    The card offers the `solution` only if `attempted` is true, and opening it calls `on_solution_opened`.
     """
 
     status: Status
@@ -60,6 +62,9 @@ class CheckResult:
     diagram: Diagram | None = None
     hints: Sequence[str] = ()
     solution: str = ""
+    after_pass: Diagram | str = ""
+    attempted: bool = True
+    on_solution_opened: Callable[[], None] | None = field(default=None, compare=False)
 
     @property
     def passed(self) -> bool:
@@ -85,9 +90,25 @@ class CheckResult:
         heading = (
             f'<div class="kdl-result kdl-{self.status}-result"><div>{heading_html(title, self.message)}</div>'
         )
-        return lesson_card(
-            "check", f"{heading}{progress}</div>{self._goals_html()}{self._case_html()}{self._help_html()}"
-        )
+        parts = (self._goals_html(), self._case_html(), self._after_pass_html(), self._help_html())
+        return lesson_card("check", f"{heading}{progress}</div>{''.join(parts)}")
+
+    def _repr_mimebundle_(self, **_options: Any) -> dict[str, Any]:
+        """Display the card as a widget if the kernel has to hear that the solution was opened."""
+        html, opened = self._repr_html_(), self.on_solution_opened
+        if opened is None:
+            return {"text/html": html, "text/plain": repr(self)}
+        from kubedev.views.lesson.widget import CardWidget
+
+        return CardWidget(html, lambda _message: opened()).bundle(html, repr(self))
+
+    def _after_pass_html(self) -> str:
+        shown = self.after_pass
+        if isinstance(shown, str):
+            body = block_html(shown)
+        else:
+            body = heading_html(shown.title, shown.caption) + shown.drawing_html() + shown.other_views_html()
+        return f'<div class="kdl-after-pass">{body}</div>' if body else ""
 
     def _goals_html(self) -> str:
         rows = "".join(
@@ -129,7 +150,11 @@ class CheckResult:
             if index or not self._shows_first_hint:
                 hints = details_html("Another hint" if index else "Show a hint", hints)
         summary = "Compare with our solution" if self.passed else "Show the solution"
-        solution = details_html(summary, f"<pre>{escape(self.solution)}</pre>") if self.solution else ""
+        solution = ""
+        if self.solution and self.attempted:
+            solution = details_html(summary, f"<pre data-solution>{escape(self.solution)}</pre>")
+        elif self.solution:
+            solution = '<div class="kdl-note">You can see our solution after your first attempt.</div>'
         return f'<div class="kdl-help">{hints}{solution}</div>' if hints or solution else ""
 
     def __repr__(self) -> str:
@@ -139,6 +164,9 @@ class CheckResult:
         for detail in self.details:
             text = "\n".join(filter(None, (detail.shown_code, strip_markup(detail.sentence))))
             lines.append(f"  {detail.label + ':':<10}" + text.replace("\n", "\n" + " " * 12))
+        lines.append(
+            strip_markup(self.after_pass) if isinstance(self.after_pass, str) else repr(self.after_pass)
+        )
         if self._shows_first_hint:
             lines.append(f"Hint: {strip_markup(self.hints[0])}")
         return "\n".join(filter(None, lines))

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from kubedev.lab.teaching.result import CheckResult
+from kubedev.views.drawing import Diagram
 
 __all__ = ["Goal", "Scenario"]
 
@@ -33,7 +34,7 @@ class Scenario:
     """A broken cluster and the goals for fixing it.
 
     `start` creates the cluster, and `solution` fixes it. `mistakes` are wrong fixes, and the course's tests check that
-    none of them meets every goal.
+    none of them meets every goal. `after_pass(cluster)` returns a diagram or text to show once the cluster is fixed.
     """
 
     start: Callable[[], Any]
@@ -41,6 +42,7 @@ class Scenario:
     hints: Sequence[str]
     solution: Callable[[Any], object]
     mistakes: Sequence[Callable[[Any], object]] = ()
+    after_pass: Callable[[Any], Diagram | str] | None = None
 
     def progress(self, cluster: Any) -> list[bool]:
         """Return whether each goal is met."""

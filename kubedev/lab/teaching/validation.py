@@ -13,6 +13,7 @@ from kubedev.lab.teaching.explorer import Explorer
 from kubedev.lab.teaching.grading import grade
 from kubedev.lab.teaching.lesson import Lesson
 from kubedev.lab.teaching.safe_call import call_safely
+from kubedev.lab.teaching.scenario import Scenario
 from kubedev.lab.teaching.source import body_source, given_to, solution_source
 from kubedev.views.drawing import Diagram
 
@@ -131,7 +132,13 @@ def _exercise_problems(lesson: Lesson, name: str) -> Iterator[str]:
     for constant in constants:
         if grade(name, exercise, partial(lambda value, *_: value, constant)).passed:
             yield f"a function that always returns {constant!r} passes"
+    yield from _after_pass_problems(exercise, exercise.solution)
     yield from _mistake_problems(name, exercise)
+
+
+def _after_pass_problems(part: Exercise | Checklist | Scenario, answer: object) -> Iterator[str]:
+    if part.after_pass and isinstance(shown := part.after_pass(answer), Diagram):
+        yield from _diagram_problems(shown, "after a pass, ")
 
 
 def _checklist_problems(name: str, checklist: Checklist) -> Iterator[str]:
@@ -141,6 +148,7 @@ def _checklist_problems(name: str, checklist: Checklist) -> Iterator[str]:
     exec(solution_source(checklist.solution), namespace)
     if not (result := checklist.grade(namespace[name])).passed:
         yield f"the solution fails its own check:\n{result!r}"
+    yield from _after_pass_problems(checklist, checklist.solution)
     if checklist.grade(lambda *_: None).status != "unfinished":
         yield "a function that does nothing already meets one of the requirements"
     for number, mistake in enumerate(checklist.mistakes, 1):
@@ -181,6 +189,7 @@ def _scenario_problems(lesson: Lesson, name: str) -> Iterator[str]:
         yield from (
             f"the solution misses {goal.sentence!r}" for goal in scenario.goals if not goal.test(cluster)
         )
+        yield from _after_pass_problems(scenario, cluster)
     for number, mistake in enumerate(scenario.mistakes, 1):
         with scenario.start() as cluster:
             mistake(cluster)

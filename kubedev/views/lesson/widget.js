@@ -52,6 +52,26 @@ function updatePart(part, updated, moreToCome) {
   animateFrom(before, part);
 }
 
+function download([name, text]) {
+  const href = URL.createObjectURL(new Blob([text], { type: "application/json" }));
+  Object.assign(document.createElement("a"), { href, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60_000);
+}
+
+/** Open a link to a file next to the notebook in JupyterLab, which only does that by itself outside widgets. */
+async function follow(event, manager) {
+  const link = event.target.closest("a[href]");
+  const { resolver, linkHandler } = manager?.rendermime ?? {};
+  if (!link || !resolver || !linkHandler) return;
+  event.preventDefault();
+  const [file, fragment] = link.getAttribute("href").split("#");
+  const path = file ? decodeURIComponent(await resolver.resolveUrl(file)) : manager.context.path;
+  const handled = document.body.appendChild(document.createElement("a"));
+  linkHandler.handleLink(handled, path, fragment ? `#${fragment}` : "");
+  handled.click();
+  handled.remove();
+}
+
 function render({ model, el }) {
   const queue = []; // the first message is the one that the kernel is working on
   let timer;
@@ -80,6 +100,15 @@ function render({ model, el }) {
 
   el.addEventListener("kubedev-answer", (event) => send({ choice: event.detail }));
   el.addEventListener("click", pick);
+  el.addEventListener("click", (event) => follow(event, model.widget_manager));
+  el.querySelector("[data-solution]")?.parentNode.addEventListener("toggle", () => send({}), { once: true });
+  const name = el.querySelector("[data-name]"); // only the progress card has a name field
+  const inView = new IntersectionObserver((entries) => entries.at(-1).isIntersecting && send({}));
+  if (name) {
+    inView.observe(el);
+    name.addEventListener("change", () => send({ name: name.value }));
+    el.querySelector("[data-download]").addEventListener("click", () => send({ download: true }));
+  }
   el.addEventListener("input", ({ target }) => {
     if (target.dataset.control) send({ control: target.dataset.control, input: target.value }, true);
   });
@@ -93,7 +122,8 @@ function render({ model, el }) {
       event.stopPropagation(); // JupyterLab would use the arrow keys to move between cells
     }
   });
-  model.on("msg:custom", () => {
+  model.on("msg:custom", (reply) => {
+    if (reply.download && queue[0]?.download) download(reply.download);
     queue.shift();
     sendNext();
   });
@@ -103,7 +133,7 @@ function render({ model, el }) {
     const parts = updated.content.querySelectorAll("[data-part]");
     el.querySelectorAll("[data-part]").forEach((part, index) => updatePart(part, parts[index], queue.length > 1));
   });
-  return () => clearTimeout(timer);
+  return () => (clearTimeout(timer), inView.disconnect());
 }
 
 export default {

@@ -15,12 +15,15 @@ _RESTORED = Path(__file__).parents[1] / "widgets" / "restored.js"
 
 
 class CardWidget(anywidget.AnyWidget):
-    """A widget that shows an HTML card and passes the user's input to `on_input`. Set `html` to update the card."""
+    """A widget that shows an HTML card and passes the user's input to `on_input`. Set `html` to update the card.
+
+    If `on_input` returns a file's name and text, the browser downloads that file.
+    """
 
     _esm = _RESTORED.read_text("utf-8") + read_asset("widget.js")
     html = traitlets.Unicode().tag(sync=True)
 
-    def __init__(self, html: str, on_input: Callable[[Mapping[str, Any]], None]) -> None:
+    def __init__(self, html: str, on_input: Callable[[Mapping[str, Any]], tuple[str, str] | None]) -> None:
         super().__init__(html=html)
         self._on_input = on_input
         self.on_msg(self._receive)
@@ -32,7 +35,8 @@ class CardWidget(anywidget.AnyWidget):
         return {**(data or {}), "text/html": html, "text/plain": text}
 
     def _receive(self, _widget: object, content: Mapping[str, Any], _buffers: object) -> None:
+        download = None
         try:
-            self._on_input(content)
+            download = self._on_input(content)
         finally:
-            self.send({"done": True})
+            self.send({"done": True, "download": download})

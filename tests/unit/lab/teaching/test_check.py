@@ -249,11 +249,11 @@ def test_anything_but_a_function_is_rejected_with_the_valid_names(answer):
 
 
 def test_student_copy_has_hints_but_no_solution():
-    assert "islice" in check(only_dots)._repr_html_()
+    assert "islice" in check(lambda numbers, count: numbers)._repr_html_()
     STUDENT_MARKER.touch()
     for function in (only_dots, evens):
         assert "islice" not in check(function)._repr_html_()
-    assert "general hint" in check(only_dots)._repr_html_()
+    assert "general hint" in check(lambda numbers, count: numbers)._repr_html_()
 
 
 def test_shown_solution_runs_by_itself_and_keeps_its_comments():
