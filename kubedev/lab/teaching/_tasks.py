@@ -14,7 +14,6 @@ from typing import Any, Literal
 
 from kubedev.console import read_file
 from kubedev.lab import progress_file
-from kubedev.lab.teaching.lesson import Lesson
 
 _CALL = re.compile(
     r"""^[^#\n]*?(?:(?P<variable>\w+)\s*=\s*)?\blab\.(?P<verb>ask|explore|check)\(\s*
@@ -55,11 +54,10 @@ class LabTasks:
         return [task for task in self.tasks if not task.optional and kind in (None, task.kind)]
 
     @cached_property
-    def lesson(self) -> Lesson | None:
-        """The lesson that the notebook imports, or None if it isn't available here."""
+    def lesson(self) -> Any:
+        """The `Lesson` that the notebook imports, or None if it isn't available here."""
         with suppress(Exception):  # An instructor's own module can fail in any way.
-            if isinstance(lesson := import_module(self.module).lesson, Lesson):
-                return lesson
+            return import_module(self.module).lesson
         return None
 
     def result_key(self, task: Task, progress: Mapping[str, bool]) -> str:
