@@ -15,6 +15,8 @@ from kubedev.api.objects import Node, Pod
 from kubedev.api.selectors import Taint
 from kubedev.api.types.cluster_objects import Workload
 from kubedev.api.types.resource_slices import Device as ClaimedDevice
+from kubedev.cluster._nvidia.config import PluginConfig
+from kubedev.cluster._nvidia.hardware import GPUNode
 from kubedev.cluster.controllers.effects import Effect as ControllerEffect
 from kubedev.cluster.store import Object, WatchEvent
 from kubedev.cluster.usage import MachineUsage, Usage
@@ -178,7 +180,7 @@ class PluginLaunched:
 
     In all plugin events, `resource` identifies the plugin. It is the resource name, plus a suffix such as `#2` if the
     node has several plugins for that resource. If `registers_again` is false, the plugin doesn't register again after
-    a kubelet restart.
+    a kubelet restart. A plugin that a pod starts has the `settings` that it read.
     """
 
     node: str
@@ -186,6 +188,24 @@ class PluginLaunched:
     devices: tuple[Device, ...]
     options: DevicePluginOptions = DevicePluginOptions(get_preferred_allocation_available=True)
     registers_again: bool = True
+    settings: PluginConfig | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class GPUsInstalled:
+    """A machine gets its GPUs and its container runtime, just before it joins the cluster as a node."""
+
+    node: str
+    hardware: GPUNode
+
+
+@dataclass(frozen=True, slots=True)
+class GPUHealthSet:
+    """A GPU fails or is repaired. `index` is its number on the node."""
+
+    node: str
+    index: int
+    healthy: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -421,6 +441,8 @@ Event = (
     | PodCreated
     | PodDeletionRequested
     | PluginLaunched
+    | GPUsInstalled
+    | GPUHealthSet
     | DriverLaunched
     | PluginServing
     | PluginKilled

@@ -262,7 +262,7 @@ class Recording:
         if container.phase == "ended" and runs[-1].finished is None:
             code = container.exit_code or 0
             code = 128 - code if code < 0 else code  # a runtime reports death by signal N as 128 + N
-            runs[-1] = replace(runs[-1], finished=self.now, exit_code=code, output=container.output)
+            runs[-1] = replace(runs[-1], finished=self.now, exit_code=code, output=container.log_lines)
 
     def _record_kubelet_effect(self, before: ClusterState, node: str, effect: k.Effect) -> None:
         match effect:
@@ -286,7 +286,7 @@ class Recording:
             )
         elif reason == "CreateContainerConfigError":
             self._emit_for_pod(pod, WARNING, "Failed", f"Error: {message}")
-        elif reason in (dra.PREPARE_FAILED, "Preempting"):
+        elif reason in (dra.PREPARE_FAILED, "Preempting", "FailedMount", "FailedCreatePodSandBox"):
             self._emit_for_pod(pod, WARNING, reason, message)
 
     def _record_eviction_check(self, before: ClusterState, after: ClusterState, node: str) -> None:

@@ -9,9 +9,13 @@ from typing import Any
 
 from kubedev.api.immutable import replace, with_item
 from kubedev.api.messages import Device, DevicePluginOptions
+from kubedev.api.types._config_map import CONFIG_MAPS
 from kubedev.api.types.cluster_objects import Workload
 from kubedev.api.types.resource_slices import Device as ClaimedDevice
 from kubedev.api.versions import DEFAULT_VERSION, find_version
+from kubedev.cluster._nvidia.config import PluginConfig
+from kubedev.cluster._nvidia.hardware import GPUNode
+from kubedev.cluster._nvidia.plugin import PluginRun
 from kubedev.cluster.controllers.daemon import BackOffs
 from kubedev.cluster.events import Event, SchedulerTurn
 from kubedev.cluster.journal import Journal
@@ -85,6 +89,8 @@ class PluginState:
     """The devices that the plugin has removed from its list."""
     register_id: int = 0
     """The ID of the plugin's most recent Register call."""
+    settings: PluginConfig | None = None
+    """The settings of a plugin that runs in a pod. Other plugins have none."""
 
     def __post_init__(self) -> None:
         if not self.name:
@@ -208,13 +214,17 @@ class ClusterState:
     """Deployments, Jobs and other workloads by kind, namespace and name. Only kubectl reads them."""
     version: str = DEFAULT_VERSION.name
     """The Kubernetes version, such as "1.34"."""
+    gpu_nodes: Mapping[str, GPUNode] = field(default_factory=dict)
+    """The GPUs and the runtime of each node. It is empty unless the cluster was created with `gpus`."""
+    gpu_plugins: Mapping[str, PluginRun] = field(default_factory=dict)
+    """The latest run of NVIDIA's plugin on each node."""
 
     @property
     def gates(self) -> frozenset[str]:
         """The enabled feature gates. The kubelets' `featureGates` apply to the control plane too."""
-        for kubelet in self.kubelets.values():
-            return kubelet.config.all_switches
-        return find_version(self.version).gates
+        kubelet = next(iter(self.kubelets.values()), None)
+        gates = kubelet.config.all_switches if kubelet else find_version(self.version).gates
+        return gates | {CONFIG_MAPS} if self.gpu_nodes else gates
 
     def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
         printer.text(f"<ClusterState at {self.now:g} s, with .store, .kubelets, .plugins and .messages>")
@@ -236,12 +246,12 @@ class ClusterState:
             f"plugin {p.name} on {p.node} ({p.phase})"
             for p in self.plugins.values()
             if p.phase in ("launched", "serving")
-            or (p.phase == "registered" and not p.heard and self._is_connected(p))
+            or (p.phase == "registered" and not p.heard and self.is_connected(p))
         ]
         operations += [
             f"ListAndWatch stream of {p.name} on {p.node} (closing)"
             for p in self.plugins.values()
-            if p.phase == "dead" and self._is_connected(p)
+            if p.phase == "dead" and self.is_connected(p)
         ]
         operations += [
             f"container {c.name} of pod {names.get(c.pod_uid, c.pod_uid)} ({c.phase})"
@@ -258,7 +268,7 @@ class ClusterState:
         inits = [c.name for c in record.pod.init_containers if not c.restartable]
         return container.name in (*inits, *containers_to_stop(record))
 
-    def _is_connected(self, plugin: PluginState) -> bool:
+    def is_connected(self, plugin: PluginState) -> bool:
         """Return whether the kubelet considers a plugin connected."""
         devices = self.kubelets[plugin.node].devices
         return any(

@@ -16,6 +16,7 @@ from typing import Any
 
 from kubedev.api.immutable import replace
 from kubedev.cluster import events as e
+from kubedev.cluster._nvidia import handlers as gpus
 from kubedev.cluster.controllers import manager, persistent_volumes, resource_claims
 from kubedev.cluster.handlers import (
     apiserver,
@@ -64,6 +65,8 @@ EXTERNAL_HANDLERS: Mapping[type, Handler] = {
     e.NodeDeleted: nodes.handle_deleted,
     e.KubeletSilenced: nodes.handle_silenced,
     e.PluginLaunched: plugins.handle_launched,
+    e.GPUsInstalled: gpus.handle_installed,
+    e.GPUHealthSet: gpus.handle_health_set,
     e.DriverLaunched: dra_drivers.handle_launched,
     e.PluginServing: plugins.handle_serving,
     e.PluginKilled: plugins.handle_killed,
@@ -116,6 +119,8 @@ def step(state: ClusterState, event: e.Event) -> ClusterState:
     if is_stale(state, event):
         return state
     after = HANDLERS[type(event)](state, event)
+    if after.gpu_nodes:
+        after = gpus.react(state, event, after)
     if type(event) in EXTERNAL_HANDLERS or any(
         map(_is_scheduler_watch_event, after.pending[len(state.pending) :])
     ):

@@ -12,6 +12,7 @@ from typing import Any, Literal
 from kubedev.api.immutable import replace, with_item, without_item
 from kubedev.api.objects import Node, Pod
 from kubedev.api.parsing.limits import MAX_CONTAINERS, MAX_OBJECTS
+from kubedev.api.types._config_map import ConfigMap
 from kubedev.api.types.admission_policies import AdmissionPolicy, LimitRange, RuntimeClass
 from kubedev.api.types.cluster_objects import Namespace, PodDisruptionBudget, PriorityClass, Service, Workload
 from kubedev.api.types.resource_claims import DeviceClass, DeviceObject, ResourceClaim, ResourceClaimTemplate
@@ -40,6 +41,7 @@ Object = (
     | RuntimeClass
     | LimitRange
     | Service
+    | ConfigMap
     | Namespace
     | StorageObject
     | Workload
@@ -55,6 +57,7 @@ KINDS: Mapping[type, str] = {
     RuntimeClass: "runtime_classes",
     LimitRange: "limit_ranges",
     Service: "services",
+    ConfigMap: "config_maps",
     Namespace: "namespaces",
     Workload: "workloads",
     DeviceClass: "device_classes",
@@ -98,6 +101,7 @@ class Store:
     resource_claims: Mapping[str, ResourceClaim] = field(default_factory=dict)
     runtime_classes: Mapping[str, RuntimeClass] = field(default_factory=dict)
     limit_ranges: Mapping[str, LimitRange] = field(default_factory=dict)
+    config_maps: Mapping[str, ConfigMap] = field(default_factory=dict)
 
     @property
     def admission_policies(self) -> tuple[AdmissionPolicy, ...]:

@@ -39,6 +39,7 @@ class Resource:
 
 
 RESOURCES = (
+    Resource("ConfigMap", "configmaps", "cm"),
     Resource("Event", "events", "ev"),
     Resource("LimitRange", "limitranges", "limits"),
     Resource("Namespace", "namespaces", "ns", namespaced=False),

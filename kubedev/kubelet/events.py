@@ -95,10 +95,22 @@ class StreamDiscarded:
 
 @dataclass(frozen=True, slots=True)
 class PodBound:
-    """A pod was bound to this node. `claims` holds (name in the pod spec, ResourceClaim) pairs."""
+    """A pod was bound to this node. `claims` holds (name in the pod spec, ResourceClaim) pairs.
+
+    `obstacle` is the reason and message if the pod's containers can't be created yet, as with a missing ConfigMap.
+    """
 
     pod: Pod
     claims: tuple[tuple[str, ResourceClaim], ...] = ()
+    obstacle: tuple[str, str] | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class ObstacleChanged:
+    """The `obstacle` of a `PodBound` event has changed or is gone."""
+
+    uid: str
+    obstacle: tuple[str, str] | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -201,6 +213,7 @@ KubeletEvent = (
     | StreamDiscarded
     | PodBound
     | ClaimsChanged
+    | ObstacleChanged
     | DriverRegistered
     | PodDeleted
     | PodRemoved

@@ -95,6 +95,10 @@ def step(state: KubeletState, event: events.KubeletEvent, now: float) -> StepRes
             if uid in state.pods:
                 state = with_pod(state, replace(state.pods[uid], claims=claims))
             return _retry_containers(state, now, PREPARE_FAILED)
+        case events.ObstacleChanged(uid, obstacle):
+            if uid in state.pods:
+                state = with_pod(state, replace(state.pods[uid], obstacle=obstacle))
+            return _retry_containers(state, now)
         case events.DriverRegistered(driver):
             drivers = tuple(dict.fromkeys((*state.drivers, driver)))
             return _retry_containers(replace(state, drivers=drivers), now, PREPARE_FAILED)
@@ -229,7 +233,9 @@ def _handle_bound_pod(state: KubeletState, event: events.PodBound, now: float) -
     A pod that has finished or is being deleted skips admission.
     """
     pod = event.pod
-    record = replace(state.found.get(pod.uid, PodRecord(pod)), pod=pod, claims=event.claims)
+    record = replace(
+        state.found.get(pod.uid, PodRecord(pod)), pod=pod, claims=event.claims, obstacle=event.obstacle
+    )
     if pod.deletion_timestamp is not None:
         return _delete(with_pod(state, record), pod.uid)
     if pod.phase in ("Succeeded", "Failed"):
@@ -305,7 +311,7 @@ def _finish_start(state: KubeletState, uid: str, container: str, result: Any, no
     if record is None or record.phase not in ("Starting", "Running"):
         return state, ()
     record = replace(record, starting=record.starting - {container})
-    reason = "CreateContainerConfigError"
+    reason, result = record.obstacle or ("CreateContainerConfigError", result)
     if not isinstance(result, str) and CLAIMS_GATE in state.config.all_switches:
         spec = _find_container(record.pod, container)
         try:

@@ -132,6 +132,7 @@ class PodRecord:
         disruption_target: The message of the DisruptionTarget condition.
         removed: Whether the pod is gone from the API server. Its containers may still be running.
         claims: The pod's ResourceClaims, as (name in the pod spec, ResourceClaim) pairs.
+        obstacle: The reason and message if the pod's containers can't be created yet.
     """
 
     pod: Pod
@@ -149,6 +150,7 @@ class PodRecord:
     disruption_target: str = ""
     removed: bool = False
     claims: tuple[tuple[str, ResourceClaim], ...] = ()
+    obstacle: tuple[str, str] | None = None
 
     @property
     def over(self) -> bool:

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Literal, Self
 
 from kubedev.api.manifests import Manifests
 from kubedev.api.objects import Node, Pod
+from kubedev.api.types._config_map import CONFIG_MAPS
 from kubedev.api.types.cluster_objects import Workload
 from kubedev.api.types.workloads import pod_from_template
 from kubedev.api.versions import DEFAULT_VERSION
@@ -26,6 +27,7 @@ from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.config_file import KubeletConfiguration
 from kubedev.kubelet.kubelet import new_kubelet
 from kubedev.lab.run import idle, running
+from kubedev.lab.run._gpus import GPUActions, NodeGPUs, gpu_node_events
 from kubedev.lab.run.actions import Action, action, perform_action, register_unrecorded
 from kubedev.lab.run.applied import Applied
 from kubedev.lab.run.apply_manifest import (
@@ -63,7 +65,9 @@ MAX_REAL_NODES, MAX_NODES = 4, 5000
 """The maximum number of nodes in a cluster with real sockets (gRPC), and in one that runs in memory."""
 
 
-class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAActions, Queries, PanelState):
+class Cluster(
+    PluginActions, PodActions, NodeActions, GPUActions, ResourceUsageActions, DRAActions, Queries, PanelState
+):
     """A simulated Kubernetes cluster with an API server, a scheduler, and a kubelet on each node.
 
         cluster = Cluster(nodes=1)
@@ -90,10 +94,13 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         scheduler_plugins: Your own scheduler plugin classes, which that configuration can refer to by name. See
             `kubedev.scheduler.configuration.custom_plugins`.
         version: The Kubernetes version to simulate: "1.32" (the default), "1.33" or "1.34".
+        gpus: The number of NVIDIA GPUs on each node, whose plugin you then install with kubectl. To choose more,
+            pass a dict such as `{"count": 2, "model": "T4", "runtime": "runc"}`, or a list with a number or a dict
+            for each node.
 
     Raises:
         TypeError: If `nodes` is a string, or `config` has the wrong type.
-        ValueError: If the number of nodes is out of range, `transport`, `plugins` or `version` has an unknown
+        ValueError: If the number of nodes is out of range, `transport`, `plugins`, `version` or `gpus` has an unknown
             value, or a configuration is invalid.
     """
 
@@ -108,6 +115,7 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         scheduler: str | Path | None = None,
         scheduler_plugins: Sequence[type] = (),
         version: str | None = None,
+        gpus: NodeGPUs | Sequence[NodeGPUs] | None = None,
     ) -> None:
         if isinstance(nodes, str):
             raise TypeError(
@@ -136,7 +144,10 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         initial_events = SchedulerConfigLoader(scheduler_plugins, gates).initial_events(scheduler)
         if self._config.version != DEFAULT_VERSION.name:
             initial_events.insert(0, e.VersionSelected(self._config.version, gates))
-        initial_events += [e.NodeCreated(node, self._config) for node in machines]
+        if gpus is None:
+            initial_events += [e.NodeCreated(node, self._config) for node in machines]
+        else:
+            initial_events += gpu_node_events(nodes, gpus, self._config)
 
         self.name, self._real = name, chosen_transport == "grpc" and have_grpc()
         self._make_room()
@@ -206,7 +217,8 @@ class Cluster(PluginActions, PodActions, NodeActions, ResourceUsageActions, DRAA
         self._config = replace(self._config, version=self.version)  # load() may have changed the version.
         scheduler = SchedulerConfigLoader(self._scheduler_plugins, self._config.all_switches)
         readers = {**scheduler.readers, **kubelet_readers(self._config)}
-        loaded = admit_manifest(manifest, source, self.state, rename, readers, self._config.all_switches)
+        gates = self._config.all_switches | (self.state.gates & {CONFIG_MAPS})
+        loaded = admit_manifest(manifest, source, self.state, rename, readers, gates)
         store = self.state.store
         kubelet_configs = [c for c in loaded.configurations if isinstance(c, KubeletConfiguration)]
         setup_events: list[e.Event] = [

@@ -122,7 +122,7 @@ class World:
                 if plugin.alive and plugin.phase != "forgotten":
                     registers_again = plugin.registers_again
                     fields = plugin.node, plugin.name, plugin.devices, plugin.options, registers_again
-                    self._post(e.PluginLaunched(*fields))
+                    self._post(e.PluginLaunched(*fields, plugin.settings))
             for container in state.containers.values():
                 if container.phase != "ended":
                     self._resume_container(container, state)
@@ -181,6 +181,10 @@ class World:
                 self._node(node).set_listed(resource, device_id, listed)
             case e.PluginKilled(node, resource):
                 self._node(node).kill(resource)
+            case e.PluginExited(node, resource):
+                plugin = state.plugins[node, resource]
+                if plugin.settings is not None and not plugin.alive:  # Its container has exited.
+                    self._node(node).stop(resource)
             case e.KubeletStopped(node, reboot):
                 self._node(node).restart(reboot)
                 if reboot:

@@ -11,6 +11,7 @@ from typing import Protocol
 
 from kubedev.api.messages import RegisterRequest
 from kubedev.cluster import events as e
+from kubedev.cluster._nvidia.plugin import Responder, socket_name
 from kubedev.cluster.handlers.kubelets import SOCKET_DIR
 from kubedev.cluster.state import PluginState
 from kubedev.console import escape_control_chars
@@ -83,6 +84,8 @@ def _endpoint_of(plugin: PluginState) -> str:
 
     An additional plugin for the same resource has a name like `example.com/gpu#spare`, so it gets its own socket.
     """
+    if plugin.settings is not None:
+        return socket_name(plugin.resource)
     return endpoint_name(plugin.name.replace("#", "-"))
 
 
@@ -105,8 +108,7 @@ class Node:
 
     def launch(self, plugin: PluginState) -> None:
         """Start a plugin, after stopping any older one with the same name."""
-        if plugin.name in self.plugins:
-            self.plugins.pop(plugin.name).stop()
+        self.stop(plugin.name)
         self.kubelet_io.post_deferred_events(posixpath.join(SOCKET_DIR, _endpoint_of(plugin)))
         self.start(plugin)
 
@@ -133,6 +135,7 @@ class Node:
             else:
                 self._post_plugin_event(plugin, handle, event)
 
+        responder = plugin.settings and Responder(plugin.resource, plugin.devices, plugin.settings)
         spec = Plugin(
             plugin.resource,
             plugin.devices,
@@ -140,11 +143,16 @@ class Node:
             endpoint=_endpoint_of(plugin),
             registers_again=plugin.registers_again,
             left_out=plugin.left_out,
-            custom=self.custom_plugins.get(plugin.name),
+            custom=responder or self.custom_plugins.get(plugin.name),
         )
         handle = self._backend.create_plugin(self.transport, spec, on_event)
         self.plugins[plugin.name] = handle
         return handle
+
+    def stop(self, name: str) -> None:
+        """Shut a plugin down cleanly, if it is running."""
+        if name in self.plugins:
+            self.plugins.pop(name).stop()
 
     def kill(self, name: str) -> None:
         """Kill a plugin, unless it was already killed."""

@@ -19,11 +19,12 @@ from kubedev.api.parsing.kinds import Object, Values, name_of
 from kubedev.api.parsing.limits import check_pod_count
 from kubedev.api.parsing.unknown_fields import FIELDS, unknown_fields
 from kubedev.api.switches import CLAIMS_GATE
+from kubedev.api.types._config_map import ConfigMap
 from kubedev.api.types.cluster_objects import Namespace, Workload
 from kubedev.api.types.resource_claims import DeviceObject
 from kubedev.api.types.storage import StorageObject
 from kubedev.api.types.workloads import pods_of, validate_workload, volume_claims_of
-from kubedev.api.validators.pods_and_nodes import validate_node, validate_pod
+from kubedev.api.validators.pods_and_nodes import metadata_problems, validate_node, validate_pod
 from kubedev.api.validators.resource_admission import dra_object_notes
 from kubedev.api.validators.resource_claims import default_device_object, validate_device_object
 from kubedev.api.validators.storage import default_storage, validate_storage
@@ -131,6 +132,9 @@ def _problems(obj: Object, values: Values, dra_enabled: bool, gates: Collection[
         yield from validate_storage(obj)
     elif isinstance(obj, DeviceObject):
         yield from validate_device_object(obj, gates)
+    elif isinstance(obj, ConfigMap):
+        yield from metadata_problems(obj.name, obj.namespace, obj.labels)
+        yield from obj.problems()
     elif not obj.name:
         yield NAME_REQUIRED
 

@@ -5,6 +5,7 @@ from typing import Any
 
 from kubedev.api.field_reader import Fields, expected
 from kubedev.api.objects import Node, Pod
+from kubedev.api.types._config_map import CONFIG_MAPS, ConfigMap
 from kubedev.api.types.admission_policies import LimitRange, RuntimeClass
 from kubedev.api.types.cluster_objects import Namespace, PodDisruptionBudget, PriorityClass, Service, Workload
 from kubedev.api.types.resource_claims import DeviceClass, DeviceObject, ResourceClaim, ResourceClaimTemplate
@@ -42,6 +43,7 @@ Object = (
     | Workload
     | Namespace
     | Service
+    | ConfigMap
     | PodDisruptionBudget
     | PriorityClass
     | RuntimeClass
@@ -149,6 +151,10 @@ def known_type(
     is_built_in_group = version.rpartition("/")[0] in BUILT_IN_GROUPS and (
         dra_enabled or not is_dra_api_version(version)
     )
+    if kind == "ConfigMap" and is_built_in_group and CONFIG_MAPS in (gates or ()):
+        if version != "v1":
+            raise ValueError(f'no matches for kind "{kind}" in version "{version}". Write apiVersion: v1')
+        return ConfigMap
     served = (version, kind) in TYPES
     if served and gates is not None and is_dra_api_version(version):
         served = version.partition("/")[2] in resource_api_versions(gates)

@@ -77,6 +77,7 @@ TYPES = {
     "LimitRangeItem": "type max min default defaultRequest maxLimitRequestRatio",
     "RuntimeClass": "apiVersion kind metadata handler overhead:Overhead scheduling:Scheduling",
     "Overhead": "podFixed",
+    "ConfigMap": "apiVersion kind metadata data binaryData immutable",
     "Scheduling": "nodeSelector tolerations:Toleration",
     "Taint": "key value effect timeAdded",
     "PersistentVolumeClaim": "apiVersion kind metadata spec:PersistentVolumeClaimSpec status",

@@ -11,6 +11,7 @@ from kubedev.api.immutable import replace, with_item
 from kubedev.api.objects import Condition, Node, Pod
 from kubedev.api.types.resource_claims import ResourceClaim
 from kubedev.cluster import events as e
+from kubedev.cluster._nvidia.queries import find_obstacle
 from kubedev.cluster.controllers.resource_claims import claims_in_spec
 from kubedev.cluster.handlers.apiserver import remove, write
 from kubedev.cluster.handlers.plugins import (
@@ -94,7 +95,7 @@ def handle_watch_event(state: ClusterState, event: e.Watched) -> ClusterState:
 
 def pod_bound_event(state: ClusterState, pod: Pod) -> k.PodBound:
     """Return the event that gives a kubelet a pod to run, together with the pod's ResourceClaims."""
-    return k.PodBound(pod, claims_in_spec(state, pod))
+    return k.PodBound(pod, claims_in_spec(state, pod), find_obstacle(state, pod))
 
 
 def claims_changed_event(state: ClusterState, pod: Pod) -> k.ClaimsChanged:

@@ -32,7 +32,9 @@ def handle_launched(state: ClusterState, event: e.PluginLaunched) -> ClusterStat
     plugin = PluginState(
         event.node, resource, event.devices, event.options, launch=launch, name=event.resource
     )
-    state = with_plugin(state, replace(plugin, registers_again=event.registers_again))
+    state = with_plugin(
+        state, replace(plugin, registers_again=event.registers_again, settings=event.settings)
+    )
     return publish_slices(state, event.node)
 
 

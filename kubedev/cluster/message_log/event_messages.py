@@ -72,6 +72,11 @@ def _describe_event(before: "ClusterState", event: e.Event, after: "ClusterState
             yield "local", YOU, f"kubelet/{node}", key, {"node": node}
         case e.ControllerRequest(_, effect):
             yield from _describe_controller_effect(before, effect)
+        case e.GPUHealthSet(node, index, healthy):
+            yield "local", YOU, YOU, "gpu-repaired" if healthy else "gpu-failed", {"gpu": index, "node": node}
+        case e.PluginLaunched(node, resource, devices, settings=settings) if settings is not None:
+            party = plugin_party(node, resource)
+            yield "local", party, party, "plugin-pod-started", {"resource": resource, "count": len(devices)}
         case e.PluginLaunched(node, resource, devices):
             values = {"resource": resource, "count": len(devices)}
             yield "local", YOU, plugin_party(node, resource), "plugin-launched", values

@@ -65,6 +65,17 @@ def describe_generic(obj: Json) -> Iterator[str]:
     yield from _fields({**obj, "metadata": metadata}, "")
 
 
+def describe_config_map(obj: Json) -> Iterator[str]:
+    """Describe a ConfigMap, with the text of each of its keys."""
+    yield f"Name:\t{obj['metadata']['name']}"
+    yield f"Namespace:\t{obj['metadata']['namespace']}"
+    yield from labels_and_annotations(obj)
+    yield from ("", "Data", "====")
+    for key, value in sorted(dig(obj, "data", {}).items()):
+        yield from (f"{key}:", "----", *(value or "").expandtabs().split("\n"), "")
+    yield from ("", "BinaryData", "====", *sorted(dig(obj, "binaryData", {})), "")
+
+
 def _fields(values: dict[str, Any], indent: str) -> Iterator[str]:
     for key, value in sorted(values.items()):
         if not isinstance(value, dict | list):

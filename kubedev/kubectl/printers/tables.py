@@ -286,6 +286,7 @@ PRINTERS: dict[str, Callable[[Json, float], Columns]] = {
     "Service": _service,
     "PodDisruptionBudget": _disruption_budget,
     "PriorityClass": _priority_class,
+    "ConfigMap": lambda obj, _: ({"DATA": len({**dig(obj, "data", {}), **dig(obj, "binaryData", {})})}, {}),
     "RuntimeClass": lambda obj, _: ({"HANDLER": dig(obj, "handler", "")}, {}),
     "LimitRange": lambda obj, _: ({"CREATED AT": obj["metadata"]["creationTimestamp"]}, {}),
     "ResourceClaim": _resource_claim,

@@ -7,7 +7,10 @@ import re
 
 from kubedev.api.objects import Pod
 from kubedev.api.types.cluster_objects import Workload
-from kubedev.cluster.state import process_env
+from kubedev.cluster._container_config import read_file
+from kubedev.cluster._nvidia import smi
+from kubedev.cluster._nvidia.queries import run_nvidia_smi
+from kubedev.cluster.state import ContainerState, process_env
 from kubedev.kubectl.client import Client, not_found_message
 from kubedev.kubectl.command_line import Arguments
 from kubedev.kubectl.errors import KubectlError
@@ -80,11 +83,11 @@ def _container_log(client: Client, pod: Pod, name: str, previous: bool) -> tuple
         raise KubectlError(f"{BAD_REQUEST} {subject} is waiting to start: {waiting}")
     if previous and "terminated" in container["state"]:
         return finished[0].output
-    return finished[-1].output if previous or waiting else client.state.containers[pod.uid, name].output
+    return finished[-1].output if previous or waiting else client.state.containers[pod.uid, name].log_lines
 
 
 def execute(client: Client, arguments: Arguments, _stdin: str) -> str:
-    """Run `kubectl exec`. It supports `env` and `printenv`, and `cat` for the cgroup files in `CGROUP_FILES`."""
+    """Run `kubectl exec`. It supports `env`, `printenv`, `nvidia-smi`, and `cat` for cgroup and ConfigMap files."""
     if not arguments.words:
         raise KubectlError("error: pod, type/name or --filename must be specified")
     if len(arguments.words) > 1:
@@ -94,17 +97,21 @@ def execute(client: Client, arguments: Arguments, _stdin: str) -> str:
     if not arguments.command:
         raise KubectlError("error: you must specify at least one command for the container")
     program, *names = arguments.command
+    has_gpus = bool(client.state.gpu_nodes)
     supported = {
         "env": not names,
         "printenv": not any(name.startswith("-") for name in names),
-        "cat": bool(names) and set(names) <= {CGROUP_ROOT + file for file in CGROUP_FILES},
+        "cat": bool(names) and (has_gpus or set(names) <= {CGROUP_ROOT + file for file in CGROUP_FILES}),
+        "nvidia-smi": has_gpus and tuple(names) in smi.SUPPORTED,
     }
+    unsupported = KubectlError(
+        f"error: kubedev's kubectl exec can't run {' '.join(arguments.command)}",
+        "The simulated containers have no image, so the only commands are env, printenv [NAME...] and "
+        f"cat {CGROUP_ROOT}FILE, where FILE is one of {', '.join(CGROUP_FILES)}. A cluster with GPUs, such as "
+        "Cluster(gpus=4), also has nvidia-smi, nvidia-smi -L, and cat for a file from a ConfigMap.",
+    )
     if not supported.get(program):
-        raise KubectlError(
-            f"error: kubedev's kubectl exec can't run {' '.join(arguments.command)}",
-            "The simulated containers have no image, so the only commands are env, printenv [NAME...] and "
-            f"cat {CGROUP_ROOT}FILE, where FILE is one of {', '.join(CGROUP_FILES)}.",
-        )
+        raise unsupported
     try:
         pod = _find_pod(client, arguments)
     except LookupError as error:
@@ -126,9 +133,14 @@ def execute(client: Client, arguments: Arguments, _stdin: str) -> str:
         problem = f'unable to upgrade connection: container not found ("{name}")'
         raise KubectlError(f"error: Internal error occurred: {problem}", output=notice)
     if program == "cat":
-        files = _cgroup_files(client, pod, name)
-        return notice + "".join(f"{files[path.removeprefix(CGROUP_ROOT)]}\n" for path in names)
-    variables, warnings = _environment(client, pod, name, dict(process.envs))
+        files = {CGROUP_ROOT + file: f"{text}\n" for file, text in _cgroup_files(client, pod, name).items()}
+        texts = [files.get(path) or read_file(client.state.store, pod, name, path) for path in names]
+        if None in texts:
+            raise unsupported
+        return notice + "".join(filter(None, texts))
+    if program == "nvidia-smi":
+        return notice + _nvidia_smi(client, process, names)
+    variables, warnings = _environment(client, pod, process)
     if not names:
         return notice + warnings + "".join(f"{key}={value}\n" for key, value in variables.items())
     output = notice + warnings + "".join(f"{variables[key]}\n" for key in names if key in variables)
@@ -139,6 +151,20 @@ def execute(client: Client, arguments: Arguments, _stdin: str) -> str:
             f"The container's environment doesn't have {unset}.",
             output=output,
         )
+    return output
+
+
+def _nvidia_smi(client: Client, process: ContainerState, arguments: list[str]) -> str:
+    result = run_nvidia_smi(client.state, process, arguments)
+    if result is None:
+        raise KubectlError(
+            "error: Internal error occurred: error executing command in container: failed to exec in container: "
+            f"OCI runtime exec failed: exec failed: unable to start container process: {smi.NOT_FOUND}"
+        )
+    lines, exit_code = result
+    output = "".join(f"{line}\n" for line in lines)
+    if exit_code:
+        raise KubectlError(f"command terminated with exit code {exit_code}", output=output)
     return output
 
 
@@ -160,33 +186,36 @@ def _cgroup_files(client: Client, pod: Pod, name: str) -> dict[str, str]:
     }
 
 
-def _environment(
-    client: Client, pod: Pod, name: str, process_variables: dict[str, str]
-) -> tuple[dict[str, str], str]:
+def _environment(client: Client, pod: Pod, process: ContainerState) -> tuple[dict[str, str], str]:
     """Return a container's environment variables, and a warning about any whose value kubedev can't work out."""
     obj = client.to_json(pod)
     container = next(
         candidate
         for candidate in (*obj["spec"].get("initContainers", ()), *obj["spec"]["containers"])
-        if candidate["name"] == name
+        if candidate["name"] == process.name
     )
+    from_runtime = process.gpu.envs if process.gpu else {}
     variables = {
         "PATH": DEFAULT_PATH,
         "HOSTNAME": obj["spec"].get("hostname", pod.name),
-        **process_env(process_variables),
+        **process_env(dict(process.envs)),
     }
-    unresolved = ["envFrom"] if "envFrom" in container else []
+    only_config_maps = process.gpu and all(
+        "configMapRef" in source for source in container.get("envFrom", ())
+    )
+    unresolved = ["envFrom"] if "envFrom" in container and not only_config_maps else []
     defined: dict[str, str] = {}
     for variable in container.get("env", ()):
         key = variable.get("name", "")
         value: str | None = _expand(variable.get("value", ""), defined)
         if "valueFrom" in variable:
-            value = _resolve_value_from(obj, container, variable["valueFrom"])
+            value = from_runtime.get(key, _resolve_value_from(obj, container, variable["valueFrom"]))
         if value is None:
             unresolved.append(key)
             variables.pop(key, None)
         elif key in variables:
             variables[key] = defined[key] = value
+    variables |= from_runtime
     variables.setdefault("HOME", "/root")
     warning = f"Warning: kubedev doesn't simulate the source of these variables: {', '.join(unresolved)}\n"
     return variables, warning if unresolved else ""

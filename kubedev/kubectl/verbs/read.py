@@ -12,7 +12,7 @@ from kubedev.kubectl.client import Client
 from kubedev.kubectl.command_line import Arguments
 from kubedev.kubectl.errors import KubectlError
 from kubedev.kubectl.objects.values import Json, dig, timestamp
-from kubedev.kubectl.printers.describe import describe_events, describe_generic
+from kubedev.kubectl.printers.describe import describe_config_map, describe_events, describe_generic
 from kubedev.kubectl.printers.describe_node import describe_node
 from kubedev.kubectl.printers.describe_pod import describe_pod
 from kubedev.kubectl.printers.formats import format_objects, sort_objects, to_yaml
@@ -82,6 +82,8 @@ def _describe(client: Client, obj: Json, all_events: list[Json] | None) -> str:
         active = (pod for pod in state.store.pods_on(name) if pod.phase not in ("Succeeded", "Failed"))
         pods = [client.to_json(pod) for pod in sorted(active, key=lambda pod: f"{pod.namespace}/{pod.name}")]
         lines = list(describe_node(obj, pods, timestamp(state.silent.get(name, state.now)), state.now))
+    elif obj["kind"] == "ConfigMap":
+        lines = list(describe_config_map(obj))
     else:
         lines = list(describe_generic(obj))
     if all_events is not None:
@@ -177,5 +179,6 @@ def api_resources(client: Client, arguments: Arguments, _stdin: str) -> str:
         )
         for resource in RESOURCES
         if client.dra_enabled or resource.group != "resource.k8s.io"
+        if client.state.gpu_nodes or resource.kind != "ConfigMap"
     ]
     return format_table([("NAME", "SHORTNAMES", "APIVERSION", "NAMESPACED", "KIND"), *rows])

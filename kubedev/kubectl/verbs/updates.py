@@ -90,6 +90,11 @@ def plan_update(client: Client, live: Object, new: Object) -> Update:
         for path, message in IMMUTABLE_FIELDS.get(kind, {}).items()
         if dig(before, path) != dig(after, path)
     ]
+    if kind == "ConfigMap" and before.get("immutable"):
+        changed = [
+            name for name in ("immutable", "data", "binaryData") if before.get(name) != after.get(name)
+        ]
+        problems += [f"{name}: Forbidden: field is immutable when `immutable` is set" for name in changed]
     if problems:
         raise invalid_object(kind, live.name, problems, RECREATE_HINT.format(kind.lower(), live.name))
     if isinstance(live, Workload) and isinstance(new, Workload):

@@ -102,7 +102,7 @@ class Queries(Branches):
         """
         uid = self.pod(pod).uid
         containers = [c for c in self.state.containers.values() if c.pod_uid == uid]
-        return _as_output("\n".join(line for container in containers for line in container.output))
+        return _as_output("\n".join(line for container in containers for line in container.log_lines))
 
     def pids(self) -> dict[str, int]:
         """Return the process ID of each plugin and container, by name.

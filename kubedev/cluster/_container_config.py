@@ -1,0 +1,121 @@
+"""What a container gets from its pod's volumes and from ConfigMaps. The messages are the kubelet's own.
+
+Go: `pkg/kubelet/kubelet_pods.go: makeEnvironmentVariables, makeMounts`, `pkg/volume/configmap/configmap.go`.
+"""
+
+import posixpath
+from collections.abc import Iterator
+from contextlib import suppress
+
+from kubedev.api.field_reader import FieldError, Fields
+from kubedev.api.objects import Pod
+from kubedev.cluster.store import Store
+
+
+def pod_spec(pod: Pod) -> Fields:
+    """Return a pod's spec, for reading the fields that `Pod` doesn't have."""
+    return Fields.of(pod.manifest).child("spec")
+
+
+def container_spec(pod: Pod, name: str) -> Fields:
+    """Return the part of a pod's manifest that describes one container."""
+    return next((spec for spec in _container_specs(pod) if spec.text("name") == name), Fields.of({}))
+
+
+def _container_specs(pod: Pod) -> tuple[Fields, ...]:
+    return *pod_spec(pod).children("initContainers"), *pod_spec(pod).children("containers")
+
+
+def _config_data(store: Store, pod: Pod, reference: Fields) -> dict[str, str]:
+    """Return the data of the ConfigMap that a pod refers to. Raises LookupError if a required one is missing."""
+    name = reference.text("name")
+    found = store.config_maps.get(f"{pod.namespace}/{name}")
+    if found is None and not reference.boolean("optional"):
+        raise LookupError(f'configmap "{name}" not found')
+    return dict(found.data) if found else {}
+
+
+def _variables(store: Store, pod: Pod, container: Fields) -> dict[str, str]:
+    variables = {}
+    for source in container.children("envFrom"):
+        if source.has("configMapRef"):
+            data = _config_data(store, pod, source.child("configMapRef"))
+            variables |= {source.text("prefix") + key: value for key, value in data.items()}
+    for entry in container.children("env"):
+        variables.pop(entry.text("name"), None)
+        if entry.child("valueFrom").has("configMapKeyRef"):
+            reference = entry.child("valueFrom").child("configMapKeyRef")
+            data, key = _config_data(store, pod, reference), reference.text("key")
+            if key in data:
+                variables[entry.text("name")] = data[key]
+            elif not reference.boolean("optional"):
+                raise LookupError(
+                    f"couldn't find key {key} in ConfigMap {pod.namespace}/{reference.text('name')}"
+                )
+    return variables
+
+
+def config_map_env(store: Store, pod: Pod, container: str) -> dict[str, str]:
+    """Return the environment variables that a container takes from ConfigMaps."""
+    with suppress(LookupError, FieldError):
+        return _variables(store, pod, container_spec(pod, container))
+    return {}
+
+
+def _files(store: Store, pod: Pod, source: Fields) -> dict[str, str]:
+    data, items = _config_data(store, pod, source), source.children("items")
+    for key in (item.text("key") for item in items):
+        if key not in data and not source.boolean("optional"):
+            raise LookupError(f"configmap references non-existent config key: {key}")
+    return {i.text("path"): data[i.text("key")] for i in items if i.text("key") in data} if items else data
+
+
+def missing_config(store: Store, pod: Pod) -> tuple[str, str] | None:
+    """Return the reason and message if a pod can't start, because a ConfigMap or one of its keys is missing."""
+    with suppress(FieldError):
+        for volume in pod_spec(pod).children("volumes"):
+            try:
+                if volume.has("configMap"):
+                    _files(store, pod, volume.child("configMap"))
+            except LookupError as error:
+                return "FailedMount", f'MountVolume.SetUp failed for volume "{volume.text("name")}" : {error}'
+        for container in _container_specs(pod):
+            try:
+                _variables(store, pod, container)
+            except LookupError as error:
+                return "CreateContainerConfigError", str(error)
+    return None
+
+
+def _volumes_at(pod: Pod, container: str, path: str) -> Iterator[tuple[Fields, str]]:
+    """Yield each mounted volume that contains a path, innermost first, with the path inside that volume."""
+    volumes = {volume.text("name"): volume for volume in pod_spec(pod).children("volumes")}
+    mounts = container_spec(pod, container).children("volumeMounts")
+    for mount in sorted(mounts, key=lambda mount: -len(mount.text("mountPath"))):
+        inside = posixpath.relpath(posixpath.join("/", path), posixpath.join("/", mount.text("mountPath")))
+        if inside.partition("/")[0] != ".." and mount.text("name") in volumes:
+            yield (
+                volumes[mount.text("name")],
+                posixpath.normpath(posixpath.join(mount.text("subPath"), inside)),
+            )
+
+
+def read_file(store: Store, pod: Pod, container: str, path: str) -> str | None:
+    """Return the text of a file that a container mounts from a ConfigMap, or None if there is no such file."""
+    with suppress(LookupError, FieldError):
+        for volume, inside in _volumes_at(pod, container, path):
+            return _files(store, pod, volume.child("configMap")).get(inside)
+    return None
+
+
+def host_path(pod: Pod, container: str, path: str) -> str | None:
+    """Return the node's directory that a container sees at `path`.
+
+    The result is empty if some other volume is mounted there, and None if nothing is.
+    """
+    with suppress(FieldError):
+        for volume, inside in _volumes_at(pod, container, path):
+            if root := volume.child("hostPath").text("path"):
+                return posixpath.normpath(posixpath.join(root, inside))
+            return "" if inside == "." else None
+    return None

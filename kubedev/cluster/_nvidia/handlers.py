@@ -1,0 +1,140 @@
+"""Connect the GPUs, the runtime, the plugin, GPU Feature Discovery and the MIG manager to the cluster's events."""
+
+from dataclasses import replace
+
+from kubedev.api.objects import Node
+from kubedev.api.types._config_map import ConfigMap
+from kubedev.api.types.admission_policies import RuntimeClass
+from kubedev.cluster import events as e
+from kubedev.cluster._nvidia import mig, plugin_pod, workload
+from kubedev.cluster._nvidia.config import PluginConfig
+from kubedev.cluster._nvidia.hardware import GPUNode
+from kubedev.cluster._nvidia.labels import gpu_labels
+from kubedev.cluster._nvidia.queries import decide_access, find_obstacle, gpu_node, started_containers
+from kubedev.cluster._nvidia.runtime import is_plugin_image
+from kubedev.cluster.handlers.apiserver import delete_pod, write
+from kubedev.cluster.state import ClusterState, ContainerState, enqueue, with_container
+from kubedev.cluster.store import WatchEvent
+from kubedev.kubelet import events as k
+
+MIG_CONFIG, MIG_STATE = "nvidia.com/mig.config", "nvidia.com/mig.config.state"
+
+
+def handle_installed(state: ClusterState, event: e.GPUsInstalled) -> ClusterState:
+    """Record a node's GPUs."""
+    return _with_node(state, event.node, event.hardware)
+
+
+def handle_health_set(state: ClusterState, event: e.GPUHealthSet) -> ClusterState:
+    """Break or repair a GPU."""
+    node = state.gpu_nodes[event.node]
+    gpus = tuple(
+        replace(gpu, failed=not event.healthy) if gpu.index == event.index else gpu for gpu in node.gpus
+    )
+    state = workload.crash_on_failed_gpus(_with_node(state, event.node, replace(node, gpus=gpus)), event.node)
+    return plugin_pod.sync(state, event.node)
+
+
+def _with_node(state: ClusterState, name: str, node: GPUNode) -> ClusterState:
+    return replace(state, gpu_nodes={**state.gpu_nodes, name: node})
+
+
+def react(before: ClusterState, event: e.Event, state: ClusterState) -> ClusterState:
+    """Let the software on the nodes react to an event. `state` is the state after the event's own handler."""
+    match event:
+        case e.ContainerStarted(uid, name) if state.containers[uid, name].gpu is None:
+            node = state.containers[uid, name].node
+            state = _start_container(state, state.containers[uid, name])
+            return plugin_pod.sync(_update_labels(before, state, node), node)
+        case e.ContainerEnded(uid, name) | e.ContainerKilled(uid, name) | e.ContainerFinished(uid, name):
+            node = before.containers[uid, name].node
+            return plugin_pod.sync(_apply_mig_layout(state, node), node)
+        case e.PluginKilled(node, resource) | e.PluginExited(node, resource):
+            return plugin_pod.sync(plugin_pod.exit_if_killed(state, node, resource), node)
+        case e.PluginLaunched(node) | e.HealthSet(node) | e.OnKubelet(node, k.StreamEnded()):
+            return plugin_pod.sync(state, node)
+        case e.FromKubelet(node, k.Reply(_, resource, None)):
+            return plugin_pod.log_registration(state, node, resource)
+        case e.KubeletStopped(node):
+            return plugin_pod.sync(_apply_mig_layout(plugin_pod.log_kubelet_restart(state, node), node), node)
+        case e.Watched(watcher, WatchEvent(_, Node() as changed)) if watcher == changed.name:
+            return _apply_mig_layout(state, watcher)
+        case e.ObjectApplied(ConfigMap() | RuntimeClass()) | e.ClockAdvanced():
+            return _recheck_obstacles(state)
+    return state
+
+
+def _start_container(state: ClusterState, container: ContainerState) -> ClusterState:
+    record = state.kubelets[container.node].pods.get(container.pod_uid)
+    if record is None:
+        return state
+    pod, key = record.pod, (container.pod_uid, container.name)
+    access = decide_access(state, pod, container.name)
+    state = with_container(state, *key, gpu=access)
+    node = gpu_node(state, container.node)
+    if unknown := [device for device in access.visibility.gpus if not node.find(device)]:
+        error = f"nvidia-container-cli: device error: {unknown[0]}: unknown device"
+        if access.visibility.source == "CDI":
+            error = f"unresolvable CDI devices {unknown[0]}"
+        return workload.write(state, container, error, exit_code=workload.START_ERROR_EXIT_CODE)
+    program = plugin_pod if _is_plugin(state, container) else workload
+    return program.start(state, pod, state.containers[key])  # type: ignore[no-any-return]
+
+
+def _is_plugin(state: ClusterState, container: ContainerState) -> bool:
+    record = state.kubelets[container.node].pods.get(container.pod_uid)
+    containers = record.pod.containers if record else ()
+    return any(spec.name == container.name and is_plugin_image(spec.image) for spec in containers)
+
+
+def _recheck_obstacles(state: ClusterState) -> ClusterState:
+    """Tell the kubelets about the pods that were waiting for a ConfigMap or a RuntimeClass."""
+    changes = [
+        e.OnKubelet(node, k.ObstacleChanged(uid, obstacle))
+        for node, kubelet in state.kubelets.items()
+        for uid, record in kubelet.pods.items()
+        if record.obstacle
+        and node not in state.silent
+        and (obstacle := find_obstacle(state, record.pod)) != record.obstacle
+    ]
+    return enqueue(state, changes) if changes else state
+
+
+def _discovered_labels(state: ClusterState, node: str) -> dict[str, str]:
+    run = state.gpu_plugins.get(node)
+    return gpu_labels(gpu_node(state, node), run.config if run else PluginConfig())
+
+
+def _update_labels(before: ClusterState, state: ClusterState, name: str, **extra: str) -> ClusterState:
+    """Update a node's GPU labels, if its GPUs or its plugin's settings have changed since `before`."""
+    node = state.store.nodes.get(name)
+    if node is None or (not extra and before.gpu_plugins is state.gpu_plugins):
+        return state
+    old, new = _discovered_labels(before, name), _discovered_labels(state, name)
+    labels = {key: value for key, value in node.labels.items() if key in new or key not in old}
+    labels |= {key: value for key, value in new.items() if old.get(key) != value} | extra
+    return state if labels == node.labels else write(state, replace(node, labels=labels))
+
+
+def _apply_mig_layout(state: ClusterState, name: str) -> ClusterState:
+    """Repartition a node's GPUs as its label says, if they are idle, and then restart the plugin's pod."""
+    node, hardware, before = state.store.nodes.get(name), gpu_node(state, name), state
+    if node is None or not hardware.gpus or not (layout := node.labels.get(MIG_CONFIG)):
+        return state
+    if layout != hardware.layout:
+        containers = started_containers(state, name)
+        plugins = [container for container in containers if _is_plugin(state, container)]
+        busy = any(_uses_gpus(container) for container in containers if container not in plugins)
+        if busy or layout not in mig.layouts_of(hardware.model):
+            return _update_labels(before, state, name, **{MIG_STATE: "failed"})
+        state = _with_node(state, name, mig.repartition(hardware, layout))
+        for pod in state.store.pods_on(name):
+            if any(is_plugin_image(container.image) for container in pod.containers):
+                state = delete_pod(state, pod.uid)
+    return _update_labels(before, state, name, **{MIG_STATE: "success"})
+
+
+def _uses_gpus(container: ContainerState) -> bool:
+    """Return whether a container runs a workload on a GPU, or was given one by the plugin."""
+    access = container.gpu
+    return access is not None and bool(access.memory or access.visibility.source in ("plugin", "CDI"))

@@ -1,0 +1,91 @@
+"""What the sample workload and nvidia-smi do as a container's command. The CUDA errors are CUDA's own."""
+
+from dataclasses import replace
+
+from kubedev.api.objects import Pod
+from kubedev.cluster import events as e
+from kubedev.cluster._container_config import container_spec
+from kubedev.cluster._nvidia import smi
+from kubedev.cluster._nvidia.queries import (
+    VisibleGPU,
+    gpu_node,
+    gpus_seen_by,
+    run_nvidia_smi,
+    started_containers,
+)
+from kubedev.cluster._workload import read_command
+from kubedev.cluster.state import ClusterState, ContainerState, enqueue, with_container
+
+DEFAULT_MEMORY = 1024
+"""The MiB that `gpu-workload` uses without `--memory`."""
+START_ERROR_EXIT_CODE = 128
+_MIB = 2**20
+_ECC_ERROR = "CUDA error: uncorrectable ECC error encountered"
+
+
+def write(
+    state: ClusterState, container: ContainerState, *lines: str, exit_code: int | None = None
+) -> ClusterState:
+    """Add lines to a container's log. With `exit_code`, the container then exits."""
+    key = container.pod_uid, container.name
+    state = with_container(state, *key, log=(*(state.containers[key].log or ()), *lines))
+    return state if exit_code is None else enqueue(state, [e.ContainerFinished(*key, exit_code)])
+
+
+def start(state: ClusterState, pod: Pod, container: ContainerState) -> ClusterState:
+    """Run a container's command, if it is one that uses GPUs."""
+    assert container.gpu is not None
+    spec, command = container_spec(pod, container.name), read_command(pod, container.name)
+    program, *arguments = (*spec.texts("command"), *spec.texts("args")) or ("",)
+    if program.rpartition("/")[2] == "nvidia-smi":
+        return _run_smi(state, container, arguments)
+    if not command.is_sample:
+        return state
+    if command.error:
+        return write(state, container, *command.error.splitlines(), exit_code=command.exit_code)
+    memory = DEFAULT_MEMORY if command.memory is None else max(-(-command.memory // _MIB), 1)
+    node = gpu_node(state, container.node)
+    partitioned = {gpu.id for gpu in node.gpus if gpu.instances}
+    gpus = [gpu for gpu in gpus_seen_by(state, container) if gpu.id not in partitioned]
+    lines = [f"Found GPU {number}: {gpu.name} (UUID: {gpu.id})" for number, gpu in enumerate(gpus)]
+    if error := _cuda_error(container.gpu.visibility.driver, gpus, memory):
+        return write(state, container, *lines, *error, exit_code=1)
+    lines += [f"Allocated {memory} MiB on GPU {number}" for number in range(len(gpus))]
+    lines.append("Waiting for the other pods of the Job" if command.wait_for_peers else "Working")
+    state = with_container(state, pod.uid, container.name, gpu=replace(container.gpu, memory=memory))
+    return write(state, container, *lines)
+
+
+def _run_smi(state: ClusterState, container: ContainerState, arguments: list[str]) -> ClusterState:
+    result = run_nvidia_smi(state, container, arguments)
+    if result is None:
+        return write(state, container, smi.NOT_FOUND, exit_code=START_ERROR_EXIT_CODE)
+    if tuple(arguments) not in smi.SUPPORTED:
+        return write(state, container, f"kubedev doesn't simulate nvidia-smi {' '.join(arguments)}")
+    return write(state, container, *result[0], exit_code=result[1])
+
+
+def _cuda_error(has_driver: bool, gpus: list[VisibleGPU], memory: int) -> list[str]:
+    if not has_driver:
+        return ["CUDA error: CUDA driver version is insufficient for CUDA runtime version"]
+    if not gpus:
+        return ["CUDA error: no CUDA-capable device is detected"]
+    if not all(gpu.works for gpu in gpus):
+        return [_ECC_ERROR]
+    for number, gpu in enumerate(gpus):
+        if memory > (free := gpu.memory - gpu.used):
+            capacity = f"GPU {number} has a total capacity of {gpu.memory} MiB, of which {free} MiB is free."
+            return [f"Tried to allocate {memory} MiB. {capacity}", "CUDA error: out of memory"]
+    return []
+
+
+def crash_on_failed_gpus(state: ClusterState, node: str) -> ClusterState:
+    """Make each workload exit that is using a failed GPU."""
+    hardware = gpu_node(state, node)
+    for container in started_containers(state, node):
+        found = map(
+            hardware.find, container.gpu.visibility.gpus if container.gpu and container.gpu.memory else ()
+        )
+        if any(gpu.failed for gpu, _ in filter(None, found)):
+            state = write(state, container, _ECC_ERROR, exit_code=1)
+    return state

@@ -1,0 +1,104 @@
+"""The `gpus` argument of `Cluster`, and the methods that act on those GPUs."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from itertools import count
+
+from kubedev.api.objects import Node
+from kubedev.api.types.admission_policies import RuntimeClass
+from kubedev.cluster import events as e
+from kubedev.cluster._nvidia.config import PluginConfig
+from kubedev.cluster._nvidia.hardware import NVIDIA, make_node
+from kubedev.cluster._nvidia.labels import gpu_labels
+from kubedev.cluster._nvidia.queries import VisibleGPU, gpu_node, gpus_seen_by
+from kubedev.kubelet.config import KubeletConfig
+from kubedev.lab.run.actions import action
+from kubedev.lab.run.apply_manifest import new_node
+from kubedev.lab.run.branches import Branches
+from kubedev.lab.run.lookup import find_pod, resolve_kubelet_name
+
+NodeGPUs = int | Mapping[str, int | str]
+"""A node's number of GPUs, or a dict with the keys `count`, `model` and `runtime`."""
+
+
+def gpu_node_events(
+    nodes: int | Sequence[Node], gpus: NodeGPUs | Sequence[NodeGPUs], config: KubeletConfig
+) -> list[e.Event]:
+    """Return the events that create nodes with GPUs. Raises ValueError if `gpus` is invalid."""
+    total = nodes if isinstance(nodes, int) else len(nodes)
+    entries = list(gpus) if isinstance(gpus, list | tuple) else [gpus] * total
+    if len(entries) != total:
+        raise ValueError(
+            f"gpus needs one entry for each node, but it has {len(entries)} and nodes has {total}"
+        )
+    runtime_class = {"apiVersion": "node.k8s.io/v1", "kind": "RuntimeClass", "metadata": {"name": NVIDIA}}
+    events: list[e.Event] = [e.ObjectApplied(RuntimeClass.parse({**runtime_class, "handler": NVIDIA}))]
+    numbers = {"gpu": count(1), "cpu": count(1)}
+    for index, entry in enumerate(entries):
+        choices = dict(entry) if isinstance(entry, Mapping) else {"count": entry}
+        if "count" not in choices or choices.keys() - {"count", "model", "runtime"}:
+            raise ValueError(f"expected the key count, and optionally model and runtime, got {entry!r}")
+        kind = "gpu" if choices["count"] else "cpu"
+        node = new_node(f"{kind}-node-{next(numbers[kind])}") if isinstance(nodes, int) else nodes[index]
+        hardware = make_node(node.name, config.numa.nodes, **choices)
+        node = replace(node, labels={**gpu_labels(hardware, PluginConfig()), **node.labels})
+        events += [e.GPUsInstalled(node.name, hardware), e.NodeCreated(node, config)]
+    return events
+
+
+class GPUActions(Branches):
+    """Break and repair the GPUs of a `Cluster(gpus=...)`, and see which of them a pod can use."""
+
+    @action
+    def set_gpu_health(self, gpu: int | str, healthy: bool, node: str = "") -> None:
+        """Make a GPU fail, or repair it. Restarting its plugin or its node doesn't repair it.
+
+        After a repair, the plugin goes on listing the GPU as unhealthy until the plugin's pod is restarted.
+
+        Args:
+            gpu: The GPU's number on its node, starting at 0, or a device ID such as one from `devices_of`.
+            healthy: False for a failure, or True for a repair.
+            node: The node's name. The default is the node that has this device ID, or else the first node.
+
+        Raises:
+            ValueError: If there is no such GPU or node.
+        """
+        state = self.state
+        owner = next((name for name, hardware in state.gpu_nodes.items() if hardware.find(str(gpu))), "")
+        node = resolve_kubelet_name(state, node or owner)
+        hardware = gpu_node(state, node)
+        if not hardware.gpus:
+            raise ValueError(
+                f"{node} has no GPUs. Use Cluster(gpus=4), or set_health() for a plugin's device"
+            )
+        found = hardware.find(str(gpu))
+        index = (
+            found[0].index
+            if found
+            else next((g.index for g in hardware.gpus if str(g.index) == str(gpu)), None)
+        )
+        if index is None:
+            raise ValueError(
+                f"{node} has no GPU {gpu!r} (choose from 0 to {len(hardware.gpus) - 1}, or use its UUID)"
+            )
+        self.do(e.GPUHealthSet(node, index, healthy))
+
+    def gpus_of(self, name: str) -> tuple[VisibleGPU, ...]:
+        """Return the GPUs and MIG instances that a pod's running containers can see.
+
+        Unlike `devices_of`, this includes GPUs that the pod never requested, and leaves out any that it can't reach.
+
+        Args:
+            name: The pod's name, or `namespace/name`.
+
+        Returns:
+            Each GPU's `id`, `index` on its node, `name`, `memory` and `used` memory in MiB, whether it `works`, and
+            whether it is `allocated` to the pod.
+
+        Raises:
+            KeyError: If the pod doesn't exist.
+        """
+        state = self.state
+        uid = find_pod(state, name).uid
+        containers = [container for container in state.containers.values() if container.pod_uid == uid]
+        return tuple(dict.fromkeys(gpu for container in containers for gpu in gpus_seen_by(state, container)))
