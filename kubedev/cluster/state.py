@@ -16,6 +16,7 @@ from kubedev.api.versions import DEFAULT_VERSION, find_version
 from kubedev.cluster._nvidia.config import PluginConfig
 from kubedev.cluster._nvidia.hardware import GPUNode
 from kubedev.cluster._nvidia.plugin import PluginRun
+from kubedev.cluster._nvidia.runtime import GPUAccess
 from kubedev.cluster.controllers.daemon import BackOffs
 from kubedev.cluster.events import Event, SchedulerTurn
 from kubedev.cluster.journal import Journal
@@ -140,6 +141,15 @@ class ContainerState:
     cdi_devices: tuple[str, ...] = ()
     run_seconds: float | None = None
     work_started: float | None = None
+    gpu: GPUAccess | None = None
+    """What the runtime gave the container when it started. Only a cluster with GPUs sets this."""
+    log: tuple[str, ...] | None = None
+    """The log of a program that kubedev models, such as NVIDIA's plugin."""
+
+    @property
+    def log_lines(self) -> tuple[str, ...]:
+        """The lines that `kubectl logs` shows."""
+        return self.output if self.log is None else self.log
 
     @property
     def all_printed(self) -> bool:

@@ -23,7 +23,15 @@ from kubedev.kubectl.selection import Selection, select
 
 __all__ = ["api_resources", "describe", "events", "get", "version"]
 
-DESCRIBABLE_KINDS = ("Pod", "Node", "ResourceClaim", "ResourceClaimTemplate", "ResourceSlice", "DeviceClass")
+DESCRIBABLE_KINDS = (
+    "Pod",
+    "Node",
+    "ConfigMap",
+    "ResourceClaim",
+    "ResourceClaimTemplate",
+    "ResourceSlice",
+    "DeviceClass",
+)
 
 
 def get(client: Client, arguments: Arguments, stdin: str) -> str:

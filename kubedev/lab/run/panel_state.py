@@ -36,6 +36,9 @@ class PanelState(Branches):
         This is cached, because reading files is slow when kubedev runs in a browser.
         """
         paths = sorted(manifests().items(), key=lambda item: (item[0] != "one-gpu", item[0]))
+        paths = [
+            item for item in paths if not item[0].startswith("nvidia-device-plugin")
+        ]  # Installed with kubectl.
         return {name: path.read_text("utf-8", errors="replace") for name, path in paths if path.is_file()}
 
     @property
