@@ -125,11 +125,6 @@ class Client:
 
     def check_served(self, resource: Resource) -> None:
         """Raise KubectlError if this type's feature gate is off, in which case the API server doesn't serve it."""
-        if resource.kind == "ConfigMap" and not self.state.gpu_nodes:
-            raise KubectlError(
-                f'error: the server doesn\'t have a resource type "{resource.plural}"',
-                "kubedev only stores ConfigMaps in a cluster with GPUs, such as Cluster(gpus=4).",
-            )
         if resource.group == "resource.k8s.io" and not self.dra_enabled:
             raise KubectlError(
                 f'error: the server doesn\'t have a resource type "{resource.plural}"',

@@ -187,6 +187,5 @@ def api_resources(client: Client, arguments: Arguments, _stdin: str) -> str:
         )
         for resource in RESOURCES
         if client.dra_enabled or resource.group != "resource.k8s.io"
-        if client.state.gpu_nodes or resource.kind != "ConfigMap"
     ]
     return format_table([("NAME", "SHORTNAMES", "APIVERSION", "NAMESPACED", "KIND"), *rows])
