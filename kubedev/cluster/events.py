@@ -108,6 +108,16 @@ class VersionSelected:
 
 
 @dataclass(frozen=True, slots=True)
+class ControllersStarted:
+    """The cluster is created with the controllers for Deployments, StatefulSets and Jobs."""
+
+
+@dataclass(frozen=True, slots=True)
+class ControllersTurn:
+    """The workload controllers look at the cluster. The simulation sends this event when all else has settled."""
+
+
+@dataclass(frozen=True, slots=True)
 class SchedulerConfigured:
     """The user restarts the scheduler with these profiles. The scheduler drops its state and lists all objects again.
 
@@ -433,6 +443,8 @@ Event = (
     | KubeletSilenced
     | PodUngated
     | ControllerRequest
+    | ControllersStarted
+    | ControllersTurn
     | ObjectApplied
     | ObjectDeleted
     | WorkloadRecorded

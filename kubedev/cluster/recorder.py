@@ -21,6 +21,8 @@ from kubedev.api.types.cluster_objects import Workload
 from kubedev.cluster import events as e
 from kubedev.cluster.controllers import effects as c
 from kubedev.cluster.controllers import tainteviction
+from kubedev.cluster.controllers._workloads.records import RecordEvent
+from kubedev.cluster.controllers._workloads.turn import GARBAGE_COLLECTOR
 from kubedev.cluster.handlers.apiserver import SCHEDULER, TAINT_EVICTION_CONTROLLER
 from kubedev.cluster.history import History
 from kubedev.cluster.state import ClusterState
@@ -162,7 +164,10 @@ class Recording:
                 self._record_kubelet_effect(before, node, effect)
             case e.OnKubelet(node, k.StatsCollected()) if node not in after.silent:
                 self._record_eviction_check(before, after, node)
-            case e.ControllerRequest(controller, request):
+            case e.ControllerRequest(controller, RecordEvent() as record):
+                subject = Reference(record.kind, record.namespace, record.name)
+                self._emit(KubernetesEvent(subject, record.type, record.reason, record.message, controller))
+            case e.ControllerRequest(controller, request) if controller != GARBAGE_COLLECTOR:
                 self._record_controller_effect(before, after, controller, request)
 
     def _emit(self, event: KubernetesEvent, scope: Reference | None = None) -> None:
@@ -330,6 +335,9 @@ class Recording:
         self, pod: Pod, reason: str, message: str, controller: str, kind: str = NORMAL
     ) -> None:
         for owner in pod.owner_references:
+            if owner.kind == "StatefulSet":
+                verb = reason.removeprefix("Successful").lower()
+                message = f"{verb} Pod {pod.name} in StatefulSet {owner.name} successful"
             involved_object = Reference(owner.kind, pod.namespace, owner.name)
             self._emit(KubernetesEvent(involved_object, kind, reason, message, controller))
 

@@ -15,7 +15,7 @@ from collections.abc import Callable, Sequence
 from typing import Protocol
 
 from kubedev.cluster.event_loop import Loop
-from kubedev.cluster.events import Event
+from kubedev.cluster.events import ControllersTurn, Event
 from kubedev.cluster.history import History
 from kubedev.cluster.state import ClusterState
 
@@ -112,9 +112,9 @@ class Simulation:
         """Whether there are no events to apply and no operations in progress."""
         return self._idle(self.state)
 
-    def post(self, event: Event) -> None:
-        """Queue an event. Thread-safe."""
-        self._put(event)
+    def post(self, event: Event, *more: Event) -> None:
+        """Queue events. The workload controllers see them all at once. Thread-safe."""
+        self._put(event, *more)
 
     def listen(self, listener: Listener) -> Callable[[], None]:
         """Call `listener(index)` after each step, on the loop's thread. Return a function that removes the listener."""
@@ -155,6 +155,8 @@ class Simulation:
         """Stop waiting for the operations in progress, and return the error message for the timeout."""
         self._timed_out = frozenset(self.state.under_way())
         stuck = ", ".join(sorted(self._timed_out))
+        if stuck and self.state.controllers_due:
+            self._put(None)  # The controllers were waiting for those operations too.
         prefix = f"timed out after {timeout:g} s" if self._loop.threaded else "gave up"
         if stuck and until is None:
             return f"{prefix} waiting for: {stuck}. From now on, the cluster won't wait for these operations."
@@ -176,6 +178,10 @@ class Simulation:
         self._world.close()
 
     def _idle(self, state: ClusterState) -> bool:
+        return not state.controllers_due and self._settled(state)
+
+    def _settled(self, state: ClusterState) -> bool:
+        """Return whether everything but the workload controllers has finished reacting."""
         if self._unfinished_events or state.pending:
             return False
         under_way = frozenset(state.under_way())
@@ -187,10 +193,11 @@ class Simulation:
         if self._custom_waits or not (self._unfinished_events or self.state.pending):
             self._changed.notify_all()
 
-    def _put(self, event: Event | None) -> None:
+    def _put(self, *events: Event | None) -> None:
         with self._changed:
-            self._unfinished_events += 1
-        self._loop.put(event)
+            self._unfinished_events += len(events)
+        for event in events:
+            self._loop.put(event)
 
     def _apply_with_follow_ups(self, event: Event | None) -> None:
         """Apply an event and all the events that it causes. After an exception, no further events are applied."""
@@ -198,8 +205,8 @@ class Simulation:
             return
         try:
             self._apply_first(event)
-            while self.state.pending:
-                self._apply(self.state.pending[0])
+            while self.state.pending or (self.state.controllers_due and self._settled(self.state)):
+                self._apply(self.state.pending[0] if self.state.pending else ControllersTurn())
         except BaseException as error:  # `wait` raises it.
             self._error = error
             with self._changed:

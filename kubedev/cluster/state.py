@@ -10,6 +10,7 @@ from typing import Any
 from kubedev.api.immutable import replace, with_item
 from kubedev.api.messages import Device, DevicePluginOptions
 from kubedev.api.types._config_map import CONFIG_MAPS
+from kubedev.api.types._workload_settings import CONTROLLERS
 from kubedev.api.types.cluster_objects import Workload
 from kubedev.api.types.resource_slices import Device as ClaimedDevice
 from kubedev.api.versions import DEFAULT_VERSION, find_version
@@ -17,6 +18,7 @@ from kubedev.cluster._nvidia.config import PluginConfig
 from kubedev.cluster._nvidia.hardware import GPUNode
 from kubedev.cluster._nvidia.plugin import PluginRun
 from kubedev.cluster._nvidia.runtime import GPUAccess
+from kubedev.cluster.controllers._workloads.records import ControllersState
 from kubedev.cluster.controllers.daemon import BackOffs
 from kubedev.cluster.events import Event, SchedulerTurn
 from kubedev.cluster.journal import Journal
@@ -228,13 +230,21 @@ class ClusterState:
     """The GPUs and the runtime of each node. It is empty unless the cluster was created with `gpus`."""
     gpu_plugins: Mapping[str, PluginRun] = field(default_factory=dict)
     """The latest run of NVIDIA's plugin on each node."""
+    controllers: ControllersState | None = None
+    """The state of the workload controllers, or None if the cluster has none."""
 
     @property
     def gates(self) -> frozenset[str]:
         """The enabled feature gates. The kubelets' `featureGates` apply to the control plane too."""
         kubelet = next(iter(self.kubelets.values()), None)
         gates = kubelet.config.all_switches if kubelet else find_version(self.version).gates
-        return gates | {CONFIG_MAPS} if self.gpu_nodes else gates
+        gates = gates | {CONFIG_MAPS} if self.gpu_nodes else gates
+        return gates | {CONTROLLERS} if self.controllers else gates
+
+    @property
+    def controllers_due(self) -> bool:
+        """Whether something has happened that the workload controllers haven't seen."""
+        return self.controllers is not None and self.controllers.due
 
     def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
         printer.text(f"<ClusterState at {self.now:g} s, with .store, .kubelets, .plugins and .messages>")
@@ -242,7 +252,7 @@ class ClusterState:
     @property
     def idle(self) -> bool:
         """Whether there are no pending events and no plugin or container to wait for."""
-        return not self.pending and not self.under_way()
+        return not (self.pending or self.controllers_due or self.under_way())
 
     def under_way(self) -> tuple[str, ...]:
         """Return a description of each call, plugin and container that the cluster is waiting for."""
@@ -275,7 +285,8 @@ class ClusterState:
         record = self.kubelets[container.node].pods.get(container.pod_uid)
         if record is None:
             return False
-        inits = [c.name for c in record.pod.init_containers if not c.restartable]
+        is_timed = container.run_seconds is not None  # then it exits on the simulated clock
+        inits = [c.name for c in record.pod.init_containers if not (c.restartable or is_timed)]
         return container.name in (*inits, *containers_to_stop(record))
 
     def is_connected(self, plugin: PluginState) -> bool:

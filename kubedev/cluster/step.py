@@ -18,6 +18,7 @@ from kubedev.api.immutable import replace
 from kubedev.cluster import events as e
 from kubedev.cluster._nvidia import handlers as gpus
 from kubedev.cluster.controllers import manager, persistent_volumes, resource_claims
+from kubedev.cluster.controllers._workloads import turn
 from kubedev.cluster.handlers import (
     apiserver,
     clock,
@@ -58,6 +59,8 @@ EXTERNAL_HANDLERS: Mapping[type, Handler] = {
     e.WorkloadRecorded: apiserver.handle_workload_recorded,
     e.VersionSelected: scheduler.handle_version_selected,
     e.SchedulerConfigured: scheduler.handle_configured,
+    e.ControllersStarted: turn.handle_started,
+    e.ControllersTurn: turn.handle_turn,
     e.PodCreated: apiserver.handle_pod_created,
     e.PodDeletionRequested: apiserver.handle_pod_deletion,
     e.PodUngated: apiserver.handle_pod_ungated,
@@ -121,6 +124,8 @@ def step(state: ClusterState, event: e.Event) -> ClusterState:
     after = HANDLERS[type(event)](state, event)
     if after.gpu_nodes:
         after = gpus.react(state, event, after)
+    if after.controllers and not after.controllers.due and type(event) is not e.ControllersTurn:
+        after = replace(after, controllers=replace(after.controllers, due=True))
     if type(event) in EXTERNAL_HANDLERS or any(
         map(_is_scheduler_watch_event, after.pending[len(state.pending) :])
     ):

@@ -13,6 +13,7 @@ from kubedev.api.immutable import replace, with_item, without_item
 from kubedev.api.objects import Node, Pod
 from kubedev.api.parsing.limits import MAX_CONTAINERS, MAX_OBJECTS
 from kubedev.api.types._config_map import ConfigMap
+from kubedev.api.types._resource_quota import ResourceQuota
 from kubedev.api.types.admission_policies import AdmissionPolicy, LimitRange, RuntimeClass
 from kubedev.api.types.cluster_objects import Namespace, PodDisruptionBudget, PriorityClass, Service, Workload
 from kubedev.api.types.resource_claims import DeviceClass, DeviceObject, ResourceClaim, ResourceClaimTemplate
@@ -40,6 +41,7 @@ Object = (
     | PriorityClass
     | RuntimeClass
     | LimitRange
+    | ResourceQuota
     | Service
     | ConfigMap
     | Namespace
@@ -56,6 +58,7 @@ KINDS: Mapping[type, str] = {
     PriorityClass: "priority_classes",
     RuntimeClass: "runtime_classes",
     LimitRange: "limit_ranges",
+    ResourceQuota: "resource_quotas",
     Service: "services",
     ConfigMap: "config_maps",
     Namespace: "namespaces",
@@ -102,6 +105,7 @@ class Store:
     runtime_classes: Mapping[str, RuntimeClass] = field(default_factory=dict)
     limit_ranges: Mapping[str, LimitRange] = field(default_factory=dict)
     config_maps: Mapping[str, ConfigMap] = field(default_factory=dict)
+    resource_quotas: Mapping[str, ResourceQuota] = field(default_factory=dict)
 
     @property
     def admission_policies(self) -> tuple[AdmissionPolicy, ...]:

@@ -48,6 +48,7 @@ RESOURCES = (
     Resource("PersistentVolume", "persistentvolumes", "pv", namespaced=False),
     Resource("Pod", "pods", "po"),
     Resource("ReplicationController", "replicationcontrollers", "rc"),
+    Resource("ResourceQuota", "resourcequotas", "quota"),
     Resource("Service", "services", "svc"),
     Resource("DaemonSet", "daemonsets", "ds"),
     Resource("Deployment", "deployments", "deploy"),

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Literal, Self
 from kubedev.api.manifests import Manifests
 from kubedev.api.objects import Node, Pod
 from kubedev.api.types._config_map import CONFIG_MAPS
+from kubedev.api.types._workload_settings import CONTROLLERS, is_controlled
 from kubedev.api.types.cluster_objects import Workload
 from kubedev.api.types.workloads import pod_from_template
 from kubedev.api.versions import DEFAULT_VERSION
@@ -97,6 +98,8 @@ class Cluster(
         gpus: The number of NVIDIA GPUs on each node, whose plugin you then install with kubectl. To choose more,
             pass a dict such as `{"count": 2, "model": "T4", "runtime": "runc"}`, or a list with a number or a dict
             for each node.
+        controllers: Whether Deployments, StatefulSets and Jobs replace and update their pods, ResourceQuotas apply,
+            and `sleep N` exits after N simulated seconds. Without controllers, a workload creates its pods once.
 
     Raises:
         TypeError: If `nodes` is a string, or `config` has the wrong type.
@@ -116,6 +119,7 @@ class Cluster(
         scheduler_plugins: Sequence[type] = (),
         version: str | None = None,
         gpus: NodeGPUs | Sequence[NodeGPUs] | None = None,
+        controllers: bool = False,
     ) -> None:
         if isinstance(nodes, str):
             raise TypeError(
@@ -144,6 +148,8 @@ class Cluster(
         initial_events = SchedulerConfigLoader(scheduler_plugins, gates).initial_events(scheduler)
         if self._config.version != DEFAULT_VERSION.name:
             initial_events.insert(0, e.VersionSelected(self._config.version, gates))
+        if controllers:
+            initial_events.append(e.ControllersStarted())
         if gpus is None:
             initial_events += [e.NodeCreated(node, self._config) for node in machines]
         else:
@@ -191,7 +197,7 @@ class Cluster(
         """Create the objects in a manifest.
 
         The whole manifest is validated before anything is created. Existing objects stay as they are, except that
-        a pod can gain tolerations and lose scheduling gates.
+        a pod can gain tolerations and lose scheduling gates. In a cluster with controllers, workloads are updated.
 
         A Node that lists devices gets a matching device plugin, because a kubelet can only allocate devices that
         a plugin reports. A resource with more than 10,000 devices gets no plugin, but the scheduler still counts
@@ -217,7 +223,7 @@ class Cluster(
         self._config = replace(self._config, version=self.version)  # load() may have changed the version.
         scheduler = SchedulerConfigLoader(self._scheduler_plugins, self._config.all_switches)
         readers = {**scheduler.readers, **kubelet_readers(self._config)}
-        gates = self._config.all_switches | (self.state.gates & {CONFIG_MAPS})
+        gates = self._config.all_switches | (self.state.gates & {CONFIG_MAPS, CONTROLLERS})
         loaded = admit_manifest(manifest, source, self.state, rename, readers, gates)
         store = self.state.store
         kubelet_configs = [c for c in loaded.configurations if isinstance(c, KubeletConfiguration)]
@@ -240,25 +246,21 @@ class Cluster(
             for obj in loaded.objects
             if not (isinstance(obj, Pod | Node | Workload) or is_already_applied(obj, store))
         ]
-        daemon_sets = [w for w in loaded.objects if isinstance(w, Workload) and w.kind == "DaemonSet"]
-        pods_and_templates = [*loaded.pods, *(pod_from_template(daemon_set, 0) for daemon_set in daemon_sets)]
+        watched = [
+            w for w in loaded.of_type(Workload) if w.kind == "DaemonSet" or is_controlled(w.kind, gates)
+        ]
+        pods_and_templates = [*loaded.pods, *(pod_from_template(workload, 0) for workload in watched)]
         for node, resource, count in requested_node_resources(nodes, pods_and_templates):
             if count <= MAX_DEVICES:
                 setup_events.append(e.PluginLaunched(node.name, resource, make_devices(max(count, 0), 2)))
-        setup_events += [
-            e.WorkloadRecorded(workload)
-            for workload in loaded.of_type(Workload)
-            if workload.kind != "DaemonSet"
-        ]
+        setup_events += [e.WorkloadRecorded(w) for w in loaded.of_type(Workload) if w not in watched]
         if setup_events:
             self.do(*setup_events)
         created = [replace(pod, creation_timestamp=self.state.now) for pod in new_pods(loaded, store)]
-        new_daemon_sets = [
-            daemon_set for daemon_set in daemon_sets if daemon_set not in store.workloads.values()
-        ]
+        updated = [w for w in watched if self.state.controllers or w not in store.workloads.values()]
         changed = changed_pods(loaded, store)
         self.do(
-            *map(e.ObjectApplied, new_daemon_sets),
+            *map(e.ObjectApplied, updated),
             *map(e.ObjectApplied, changed),
             *map(e.PodCreated, created),
         )

@@ -18,12 +18,20 @@ from kubedev.api.parsing.custom_workloads import pod_groups
 from kubedev.api.parsing.kinds import Object, Values, name_of
 from kubedev.api.parsing.limits import check_pod_count
 from kubedev.api.parsing.unknown_fields import FIELDS, unknown_fields
+from kubedev.api.parsing.workload_fields import unknown_workload_fields
 from kubedev.api.switches import CLAIMS_GATE
 from kubedev.api.types._config_map import ConfigMap
+from kubedev.api.types._resource_quota import ResourceQuota, quota_notes, quota_problems
+from kubedev.api.types._workload_settings import (
+    CONTROLLERS,
+    ignored_settings,
+    is_controlled,
+    settings_problems,
+)
 from kubedev.api.types.cluster_objects import Namespace, Workload
 from kubedev.api.types.resource_claims import DeviceObject
 from kubedev.api.types.storage import StorageObject
-from kubedev.api.types.workloads import pods_of, validate_workload, volume_claims_of
+from kubedev.api.types.workloads import pod_from_template, pods_of, validate_workload, volume_claims_of
 from kubedev.api.validators.pods_and_nodes import metadata_problems, validate_node, validate_pod
 from kubedev.api.validators.resource_admission import dra_object_notes
 from kubedev.api.validators.resource_claims import default_device_object, validate_device_object
@@ -66,7 +74,8 @@ def decode_object(
     """Parse an object, fill in its defaults, and validate it. Raises InvalidObjectError if it is invalid.
 
     The result is the object, followed by the PersistentVolumeClaims and pods that it creates. `dra_enabled` says
-    whether Dynamic Resource Allocation is on. If `resume` is true, even a suspended Job gets its pods.
+    whether Dynamic Resource Allocation is on. If `resume` is true, even a suspended Job gets its pods. In a cluster
+    with controllers, a workload comes without its pods, because its controller creates them.
     """
     with _rejecting_wrong_types(values):
         obj = object_type.parse(values)
@@ -75,6 +84,9 @@ def decode_object(
         obj = with_defaults(obj, gates)
         _reject_if_any(values, _problems(obj, values, dra_enabled, gates))
         if not isinstance(obj, Workload):
+            return [obj]
+        if is_controlled(obj.kind, gates):
+            list(volume_claims_of(obj, [pod_from_template(obj, 0)]))  # raises FieldError for a wrong type
             return [obj]
         pods = [
             default_pod(pod if dra_enabled else without_claims(pod), gates) for pod in pods_of(obj, resume)
@@ -128,6 +140,12 @@ def _problems(obj: Object, values: Values, dra_enabled: bool, gates: Collection[
         yield from validate_node(obj)
     elif isinstance(obj, Workload):
         yield from validate_workload(obj, dra_enabled, gates)
+        if is_controlled(obj.kind, gates):
+            unknown = unknown_workload_fields(obj.kind, Fields.of(values).child("spec"))
+            yield from (Problem(path, "unknown field") for path in unknown)
+            yield from settings_problems(obj)
+    elif isinstance(obj, ResourceQuota) and obj.name:
+        yield from quota_problems(obj)
     elif isinstance(obj, StorageObject):
         yield from validate_storage(obj)
     elif isinstance(obj, DeviceObject):
@@ -178,6 +196,14 @@ def object_notes(values: Values, dra_enabled: bool, gates: Collection[str] = ())
         yield f"{subject} has a container with its own restart policy or rules, which kubedev ignores"
     if values["kind"] == "PodDisruptionBudget" and not status.has("disruptionsAllowed"):
         yield f"{subject} has no status.disruptionsAllowed, so kubedev assumes that it allows no disruptions"
+    if values["kind"] == "ResourceQuota":
+        yield from quota_notes(ResourceQuota.parse(values))
+    if is_controlled(values["kind"], gates):
+        yield from (
+            f"{subject} sets {name}, which kubedev ignores" for name in ignored_settings(values["kind"], spec)
+        )
+    if values["kind"] == "CronJob" and CONTROLLERS in gates:
+        yield f"{subject} runs once, right away, because kubedev doesn't simulate its schedule"
     if values["kind"] == "DaemonSet":
         yield f"{subject} creates one pod on each node that it can run on"
 

@@ -6,6 +6,8 @@ from typing import Any
 from kubedev.api.field_reader import Fields, expected
 from kubedev.api.objects import Node, Pod
 from kubedev.api.types._config_map import CONFIG_MAPS, ConfigMap
+from kubedev.api.types._resource_quota import ResourceQuota
+from kubedev.api.types._workload_settings import CONTROLLERS
 from kubedev.api.types.admission_policies import LimitRange, RuntimeClass
 from kubedev.api.types.cluster_objects import Namespace, PodDisruptionBudget, PriorityClass, Service, Workload
 from kubedev.api.types.resource_claims import DeviceClass, DeviceObject, ResourceClaim, ResourceClaimTemplate
@@ -48,6 +50,7 @@ Object = (
     | PriorityClass
     | RuntimeClass
     | LimitRange
+    | ResourceQuota
     | StorageObject
     | DeviceObject
 )
@@ -148,6 +151,8 @@ def known_type(
     if unset:
         raise ValueError(f"error validating data: [{', '.join(unset)}]. {header_hint(values)}")
     version, kind = fields.text("apiVersion"), fields.text("kind")
+    if (version, kind) == ("v1", "ResourceQuota") and CONTROLLERS in (gates or ()):
+        return ResourceQuota
     is_built_in_group = version.rpartition("/")[0] in BUILT_IN_GROUPS and (
         dra_enabled or not is_dra_api_version(version)
     )

@@ -1,7 +1,7 @@
 """Create the pods of built-in workloads, such as Deployments, StatefulSets, DaemonSets, and Jobs.
 
-This module creates only the initial pods, and doesn't replace pods that terminate. Kubernetes gives most pod names
-a random suffix, but kubedev numbers them so that runs are repeatable.
+This module creates only the initial pods, and numbers them so that runs are repeatable. The controllers that replace
+pods and give them realistic names are in `cluster.controllers`.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -128,8 +128,11 @@ def pods_of(workload: Workload, resume: bool = False) -> tuple[Pod, ...]:
         workload_spec(workload).child("ordinals").integer("start") if workload.kind == "StatefulSet" else 0
     )
     pods = (pod_from_template(workload, i) for i in range(first, first + count))
-    names = [template.child("metadata").text("name") for template in _claim_templates(workload)]
-    return tuple(_with_claim_volumes(pod, names) for pod in pods) if names else tuple(pods)
+    return (
+        tuple(with_claim_volumes(pod, workload) for pod in pods)
+        if _claim_templates(workload)
+        else tuple(pods)
+    )
 
 
 def volume_claims_of(workload: Workload, pods: Sequence[Pod]) -> Iterator[PersistentVolumeClaim]:
@@ -151,8 +154,9 @@ def _claim_templates(workload: Workload) -> list[Fields]:
     return workload_spec(workload).children("volumeClaimTemplates") if workload.kind == "StatefulSet" else []
 
 
-def _with_claim_volumes(pod: Pod, names: Sequence[str]) -> Pod:
+def with_claim_volumes(pod: Pod, workload: Workload) -> Pod:
     """Add a volume for each claim template, replacing any volume with the same name. Go: `updateStorage`."""
+    names = [template.child("metadata").text("name") for template in _claim_templates(workload)]
     claimed = (Volume(name, f"{name}-{pod.name}") for name in names)
     return replace(pod, volumes=(*claimed, *(volume for volume in pod.volumes if volume.name not in names)))
 

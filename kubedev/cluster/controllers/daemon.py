@@ -1,7 +1,7 @@
 """The DaemonSet controller, which keeps one pod on each eligible node and removes pods from other nodes.
 
-A pod that has failed or succeeded is deleted and recreated, with exponential backoff if it keeps failing. DaemonSet
-updates aren't simulated. `daemon_placement` decides which nodes are eligible.
+A pod that has failed or succeeded is deleted and recreated, with exponential backoff if it keeps failing.
+`daemon_placement` decides which nodes are eligible. Only `_workloads.daemon_set` simulates updates.
 
 Go: `pkg/controller/daemon/daemon_controller.go: manage, podsShouldBeOnNode`.
 """
@@ -89,12 +89,13 @@ def manage(
                 elif existing.phase == "Failed" and key in updated and now < updated[key].over:
                     updated[key] = replace(updated[key], waits=True)
                 elif existing.phase == "Failed":
-                    updated[key] = _doubled(updated.get(key), now)
+                    updated[key] = doubled_back_off(updated.get(key), now)
                     effects.append(DeletePod(existing.uid))
     return updated, tuple(effects)
 
 
-def _doubled(previous: BackOff | None, now: float) -> BackOff:
+def doubled_back_off(previous: BackOff | None, now: float) -> BackOff:
+    """Return the backoff after another failed pod has been deleted."""
     return BackOff(now, min(2 * previous.wait, MAX_BACK_OFF)) if previous else BackOff(now)
 
 

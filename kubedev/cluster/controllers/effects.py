@@ -4,6 +4,7 @@ from dataclasses import dataclass
 
 from kubedev.api.objects import Condition, Pod
 from kubedev.api.selectors import Taint
+from kubedev.cluster.controllers._workloads.records import DeleteObject, PutObject, RecordEvent
 
 __all__ = ["CreatePod", "DeletePod", "Effect", "EvictPod", "MarkNode", "SwapTaints"]
 
@@ -53,4 +54,4 @@ class DeletePod:
     uid: str
 
 
-Effect = SwapTaints | MarkNode | EvictPod | CreatePod | DeletePod
+Effect = SwapTaints | MarkNode | EvictPod | CreatePod | DeletePod | PutObject | DeleteObject | RecordEvent

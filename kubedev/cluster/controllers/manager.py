@@ -12,12 +12,14 @@ from kubedev.api.objects import Condition, Node, Pod
 from kubedev.cluster import events as e
 from kubedev.cluster.controllers import daemon, nodelifecycle, podgc, tainteviction
 from kubedev.cluster.controllers import effects as c
+from kubedev.cluster.controllers._workloads.records import DeleteObject, PutObject, RecordEvent
 from kubedev.cluster.handlers.apiserver import (
     DAEMONSET_CONTROLLER,
     NODE_LIFECYCLE_CONTROLLER,
     TAINT_EVICTION_CONTROLLER,
     create_pod,
     delete_pod,
+    handle_object_deleted,
     write,
 )
 from kubedev.cluster.handlers.pod_conditions import with_condition
@@ -93,6 +95,8 @@ def next_due(state: ClusterState) -> float | None:
         times.append(podgc.next_run(state.now))
     if (retry := daemon.next_retry(state.daemon_back_offs)) is not None:
         times.append(retry)
+    if state.controllers and state.controllers.wake_at is not None:
+        times.append(state.controllers.wake_at)
     return min(times, default=None)
 
 
@@ -150,7 +154,8 @@ def _evict_pod(state: ClusterState, effect: c.EvictPod) -> ClusterState:
 
 def _create_pod(state: ClusterState, effect: c.CreatePod) -> ClusterState:
     name = effect.pod.namespace, effect.pod.name
-    if any((pod.namespace, pod.name) == name for pod in state.store.pods.values()):
+    could_exist = effect.pod.uid in state.store.uids
+    if could_exist and any((pod.namespace, pod.name) == name for pod in state.store.pods.values()):
         return state
     return create_pod(state, effect.pod)
 
@@ -165,5 +170,8 @@ EFFECTS: Mapping[type, Callable[[ClusterState, Any], ClusterState]] = {
     c.EvictPod: _evict_pod,
     c.CreatePod: _create_pod,
     c.DeletePod: _delete_pod,
+    PutObject: lambda state, effect: write(state, effect.object),
+    DeleteObject: lambda state, effect: handle_object_deleted(state, e.ObjectDeleted(effect.object)),
+    RecordEvent: lambda state, effect: state,  # `cluster.recorder` finds it in the history.
 }
 """The handler for each type of controller request."""

@@ -92,7 +92,7 @@ def watch_events(state: ClusterState, change: WatchEvent) -> Iterable[e.Event]:
         yield from _pod_watchers(state, obj, change)
     elif isinstance(obj, Node):
         yield from _node_watchers(obj, change)
-    if state.store.workloads and _concerns_daemons(obj, change):
+    if state.store.workloads and not state.controllers and _concerns_daemons(obj, change):
         yield e.Watched(DAEMONSET_CONTROLLER, change)
 
 

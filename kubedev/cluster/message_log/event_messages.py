@@ -16,8 +16,10 @@ from kubedev.api.objects import Pod
 from kubedev.api.quantity import Format, Quantity
 from kubedev.api.requests import pod_requests
 from kubedev.api.selectors import Taint
+from kubedev.api.types.cluster_objects import Workload
 from kubedev.cluster import events as e
 from kubedev.cluster.controllers import effects as c
+from kubedev.cluster.controllers._workloads.records import RecordEvent
 from kubedev.cluster.message_log.kubelet_messages import (
     API_SERVER_EFFECTS,
     describe_kubelet_effect,
@@ -52,7 +54,8 @@ def _describe_event(before: "ClusterState", event: e.Event, after: "ClusterState
         case e.NodeCreated(node):
             yield "api", YOU, API_SERVER, "node-created", {"node": node.name}
         case e.ObjectApplied(obj):
-            yield "api", YOU, API_SERVER, "object-applied", {"kind": type(obj).__name__, "name": obj.name}
+            kind = obj.kind if isinstance(obj, Workload) else type(obj).__name__
+            yield "api", YOU, API_SERVER, "object-applied", {"kind": kind, "name": obj.name}
         case e.SchedulerConfigured(profiles):
             names = ", ".join(profile.scheduler_name for profile in profiles)
             yield "local", YOU, SCHEDULER, "scheduler-configured", {"profiles": names}
@@ -206,6 +209,9 @@ def _describe_controller_effect(before: "ClusterState", effect: object) -> Itera
         pod = before.store.pods.get(uid)
         return pod.name if pod else uid
 
+    def owned(pod: Pod) -> dict[str, str]:
+        return {"pod": pod.name, "kind": pod.owner_references[0].kind}
+
     match effect:
         case c.SwapTaints(node, add, remove):
             for key, taints in (("controller-tainted", add), ("controller-untainted", remove)):
@@ -216,9 +222,21 @@ def _describe_controller_effect(before: "ClusterState", effect: object) -> Itera
         case c.EvictPod(uid, reason, message):
             values = {"pod": name(uid), "reason": reason, "message": message}
             yield "api", API_SERVER, API_SERVER, "pod-evicted", values
+        case RecordEvent(kind, _, workload, _, _, message):
+            yield (
+                "api",
+                API_SERVER,
+                API_SERVER,
+                "workload-event",
+                {"kind": kind, "name": workload, "message": message},
+            )
+        case c.CreatePod(pod) if before.controllers:
+            yield "api", API_SERVER, API_SERVER, "workload-pod-created", owned(pod)
+        case c.DeletePod(uid) if before.controllers and uid in before.store.pods:
+            yield "api", API_SERVER, API_SERVER, "workload-pod-deleted", owned(before.store.pods[uid])
         case c.CreatePod(pod):
             yield "api", API_SERVER, API_SERVER, "daemon-pod-created", {"pod": pod.name}
-        case c.DeletePod(uid):
+        case c.DeletePod(uid) if not before.controllers:
             yield "api", API_SERVER, API_SERVER, "daemon-pod-deleted", {"pod": name(uid)}
 
 

@@ -11,6 +11,8 @@ of the last heartbeat is read from `ClusterState.silent` instead.
 
 from kubedev.api.objects import Node, Pod
 from kubedev.api.parsing.kinds import served_version
+from kubedev.api.types._resource_quota import QuotaLedger, ResourceQuota
+from kubedev.api.types._workload_settings import is_controlled
 from kubedev.api.types.cluster_objects import Namespace, PodDisruptionBudget, PriorityClass, Service, Workload
 from kubedev.api.types.resource_claims import (
     DeviceClass,
@@ -24,6 +26,7 @@ from kubedev.cluster.handlers.apiserver import grace_period
 from kubedev.cluster.recorder import KubernetesEvent, Recording, reference_to
 from kubedev.cluster.state import ClusterState
 from kubedev.cluster.store import Object
+from kubedev.kubectl.objects._controller_status import controller_metadata
 from kubedev.kubectl.objects.dra import dra_object_body
 from kubedev.kubectl.objects.pod_spec import pod_spec
 from kubedev.kubectl.objects.pod_status import conditions_to_json, pod_status
@@ -95,6 +98,8 @@ def _metadata(obj: Object, manifest: Json, state: ClusterState, recording: Recor
         for owner in metadata["ownerReferences"]:
             if not owner["apiVersion"] and owner["kind"] in BY_KIND:
                 owner["apiVersion"] = BY_KIND[owner["kind"]].api_version
+    if isinstance(obj, Workload) and is_controlled(obj.kind, state.gates):
+        metadata |= controller_metadata(obj, state)
     if isinstance(obj, Pod) and obj.deletion_timestamp is not None:
         metadata["deletionGracePeriodSeconds"] = recording.grace_periods.get(obj.uid, grace_period(obj))
     result: Json = without_empty(metadata)
@@ -137,6 +142,10 @@ def _body(obj: Object, manifest: Json, state: ClusterState) -> Json:
         case PriorityClass():
             default = obj.global_default or None
             return {"value": obj.value, "globalDefault": default, "preemptionPolicy": obj.preemption_policy}
+        case ResourceQuota():
+            used = QuotaLedger([obj], state.store.pods.values(), state.now).used(obj)
+            hard = to_json_value(obj.hard)
+            return {"spec": {**spec, "hard": hard}, "status": {"hard": hard, "used": to_json_value(used)}}
         case Service():
             ports = [
                 {"protocol": "TCP", "targetPort": dig(port, "port"), **port}

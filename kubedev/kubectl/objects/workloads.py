@@ -1,13 +1,17 @@
 """Convert Deployments, Jobs, DaemonSets and other workloads to JSON. Their status is computed from their pods."""
 
 from kubedev.api.objects import Pod
+from kubedev.api.types._workload_settings import is_controlled
 from kubedev.api.types.cluster_objects import Workload
 from kubedev.api.types.workloads import pod_from_template, template_path
 from kubedev.api.versions import OMIT_NULL_CREATION_TIME
+from kubedev.cluster.controllers._workloads.queries import pods_of_workload
+from kubedev.cluster.controllers._workloads.templates import job_labels
 from kubedev.cluster.controllers.daemon_placement import should_run
 from kubedev.cluster.state import ClusterState
+from kubedev.kubectl.objects._controller_status import controller_status
 from kubedev.kubectl.objects.pod_spec import template_spec
-from kubedev.kubectl.objects.values import Json, dig, to_json_value
+from kubedev.kubectl.objects.values import Json, dig, to_json_value, without_empty
 
 __all__ = ["owned_pods", "workload_body"]
 
@@ -28,10 +32,13 @@ SPEC_DEFAULTS: dict[str, Json] = {
     "Job": {"parallelism": 1, "backoffLimit": 6, "completionMode": "NonIndexed", "suspend": False},
     "CronJob": {"concurrencyPolicy": "Allow", "suspend": False},
 }
+STATEFUL_SET_STRATEGY = {"rollingUpdate": {"partition": 0}}
 
 
 def owned_pods(workload: Workload, state: ClusterState) -> list[Pod]:
     """Return the pods that a workload created."""
+    if state.controllers:
+        return pods_of_workload(workload, state)
     return [
         pod
         for pod in state.store.pods.values()
@@ -53,7 +60,31 @@ def workload_body(workload: Workload, state: ClusterState) -> Json:
         template["spec"] = template_spec(pod_from_template(workload, 0))
         null_fields = {} if OMIT_NULL_CREATION_TIME in state.gates else {"creationTimestamp": None}
         template["metadata"] = {**null_fields, **(template.get("metadata") or {})}
-    return {"spec": spec, "status": _status(workload, state)}
+    if not is_controlled(workload.kind, state.gates):
+        return {"spec": spec, "status": _status(workload, state)}
+    return {"spec": _with_controller_defaults(workload, spec), "status": controller_status(workload, state)}
+
+
+def _with_controller_defaults(workload: Workload, spec: Json) -> Json:
+    """Fill in the parts of a strategy that the manifest leaves out, and a Job's selector and labels."""
+    if workload.kind == "Job":
+        labels, key = job_labels(workload), "batch.kubernetes.io/controller-uid"
+        metadata = spec["template"]["metadata"]
+        metadata["labels"] = {**labels, **(metadata.get("labels") or {})}
+        return {"selector": {"matchLabels": {key: labels[key]}}, **spec}
+    defaults = (
+        {"updateStrategy": STATEFUL_SET_STRATEGY}
+        if workload.kind == "StatefulSet"
+        else SPEC_DEFAULTS[workload.kind]
+    )
+    for name in defaults.keys() & {"strategy", "updateStrategy"}:
+        spec[name] = {"type": "RollingUpdate", **without_empty(spec.get(name, {}))}
+        if spec[name]["type"] == "RollingUpdate":
+            spec[name]["rollingUpdate"] = {
+                **defaults[name]["rollingUpdate"],
+                **spec[name].get("rollingUpdate", {}),
+            }
+    return spec
 
 
 def _status(workload: Workload, state: ClusterState) -> Json:

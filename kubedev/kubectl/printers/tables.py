@@ -5,7 +5,7 @@ Go: `pkg/printers/internalversion/printers.go`.
 
 from collections.abc import Callable
 
-from kubedev.kubectl.objects.values import Json, dig
+from kubedev.kubectl.objects.values import Json, dig, parse_timestamp
 from kubedev.kubectl.printers.pod_columns import pod_columns, pod_wide_columns
 from kubedev.kubectl.printers.text import NONE, format_age, format_labels, format_selector
 
@@ -149,12 +149,26 @@ def _workload(obj: Json, now: float) -> Columns:
 def _job(job: Json, succeeded: int, now: float) -> Json:
     spec = job["spec"]
     parallel = f"1 of {spec['parallelism']}" if spec["parallelism"] > 1 else "1"
-    complete = succeeded >= spec.get("completions", 1)
+    conditions = {c["type"] for c in dig(job, "status.conditions", []) if c["status"] == "True"}
+    complete = (
+        "Complete" in conditions if "startTime" in job["status"] else succeeded >= spec.get("completions", 1)
+    )
+    unfinished = "Failed" if "Failed" in conditions else "Suspended" if spec["suspend"] else "Running"
+    start = dig(job, "status.startTime", None if spec["suspend"] else job["metadata"]["creationTimestamp"])
+    end = dig(job, "status.completionTime")
     return {
-        "STATUS": "Complete" if complete else "Suspended" if spec["suspend"] else "Running",
+        "STATUS": "Complete" if complete else unfinished,
         "COMPLETIONS": f"{succeeded}/{spec.get('completions', parallel)}",
-        "DURATION": "" if spec["suspend"] else format_age(job["metadata"]["creationTimestamp"], now),
+        "DURATION": format_age(start, parse_timestamp(end) if end else now) if start else "",
     }
+
+
+def _resource_quota(quota: Json, _now: float) -> Columns:
+    cells: dict[str, list[str]] = {"REQUEST": [], "LIMIT": []}
+    for name, hard in sorted(dig(quota, "status.hard", {}).items()):
+        column = "LIMIT" if name.startswith("limits.") else "REQUEST"
+        cells[column].append(f"{name}: {quota['status']['used'][name]}/{hard}")
+    return {column: ", ".join(parts) for column, parts in cells.items()}, {}
 
 
 def _service(service: Json, _now: float) -> Columns:
@@ -289,6 +303,7 @@ PRINTERS: dict[str, Callable[[Json, float], Columns]] = {
     "ConfigMap": lambda obj, _: ({"DATA": len({**dig(obj, "data", {}), **dig(obj, "binaryData", {})})}, {}),
     "RuntimeClass": lambda obj, _: ({"HANDLER": dig(obj, "handler", "")}, {}),
     "LimitRange": lambda obj, _: ({"CREATED AT": obj["metadata"]["creationTimestamp"]}, {}),
+    "ResourceQuota": _resource_quota,
     "ResourceClaim": _resource_claim,
     "ResourceSlice": _resource_slice,
     "PersistentVolumeClaim": _volume_claim,

@@ -287,7 +287,8 @@ def _create(client: Client, items: Sequence[ManifestEntry], files: Sequence[Mani
     try:
         loaded = client.cluster.apply(text, items[0].source)
     except ManifestError as error:
-        raise KubectlError(f"error: {error.problem}") from None
+        prefix = "" if error.problem.startswith("Error from server") else "error: "
+        raise KubectlError(f"{prefix}{error.problem}") from None
     except (ValueError, ClusterError) as error:
         raise KubectlError(f"error: {error}") from None
     about_one_object = re.compile(

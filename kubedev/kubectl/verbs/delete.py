@@ -13,6 +13,7 @@ from kubedev.api.types.storage import PersistentVolume, PersistentVolumeClaim
 from kubedev.api.validators.admission import BUILT_IN_NAMESPACES
 from kubedev.api.versions import DELETE_NAMES_NAMESPACE
 from kubedev.cluster import events as e
+from kubedev.cluster.controllers._workloads.queries import replica_sets_of
 from kubedev.cluster.recorder import reference_to
 from kubedev.cluster.store import Object
 from kubedev.kubectl.client import Client
@@ -106,6 +107,7 @@ def _with_dependents(client: Client, obj: Object) -> Iterator[Object]:
     """Yield an object and everything that is deleted with it: a workload's pods, or a namespace's contents."""
     yield obj
     if isinstance(obj, Workload):
+        yield from replica_sets_of(obj, client.state)
         yield from owned_pods(obj, client.state)
     elif isinstance(obj, Namespace):
         yield from (
@@ -164,7 +166,7 @@ def _warnings(after: Client, deleted: Sequence[Pod]) -> Iterator[str]:
         for owner in pod.owner_references:
             resource = BY_KIND.get(owner.kind)
             workload = after.find(resource, pod.namespace, owner.name) if resource else None
-            if isinstance(workload, Workload) and owner.kind != "DaemonSet":
+            if isinstance(workload, Workload) and owner.kind != "DaemonSet" and not after.state.controllers:
                 yield (
                     f"On a real cluster, the {owner.kind} {owner.name} would replace its deleted pods. "
                     "In kubedev, apply its manifest again to get them back."

@@ -12,12 +12,14 @@ from typing import Any
 
 from kubedev.api.defaults import default_pod
 from kubedev.api.objects import Node, Pod
+from kubedev.api.types._workload_settings import is_controlled
 from kubedev.api.types.cluster_objects import Namespace, Workload
 from kubedev.api.types.resource_claims import ResourceClaim
 from kubedev.api.types.storage import PersistentVolume, PersistentVolumeClaim
 from kubedev.api.types.workloads import pods_of, template_path
 from kubedev.api.validators.admission import with_affinity_label_keys, with_default_tolerations
 from kubedev.cluster import events as e
+from kubedev.cluster.controllers._workloads.templates import update_problems
 from kubedev.cluster.recorder import reference_to
 from kubedev.cluster.store import Object
 from kubedev.kubectl.client import Client
@@ -84,6 +86,16 @@ def plan_update(client: Client, live: Object, new: Object) -> Update:
         return _update_pod(live, new)
     if isinstance(live, Node) and isinstance(new, Node):
         return _update_node(live, new)
+    if (
+        isinstance(live, Workload)
+        and isinstance(new, Workload)
+        and is_controlled(new.kind, client.state.gates)
+    ):
+        if problems := update_problems(live, new):
+            raise invalid_object(
+                new.kind, new.name, problems, RECREATE_HINT.format(new.kind.lower(), new.name)
+            )
+        return _update_to(live, new)
     kind, before, after = reference_to(live).kind, client.to_json(live), client.to_json(new)
     problems = [
         f"{path}: {message}"

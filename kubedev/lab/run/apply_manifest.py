@@ -17,8 +17,9 @@ from kubedev.api.objects import Node, Pod
 from kubedev.api.parsing.encodings import decode_text, to_utf8
 from kubedev.api.parsing.limits import MAX_MANIFEST_BYTES, InputError
 from kubedev.api.quantity import Quantity
+from kubedev.api.types._resource_quota import QuotaLedger, ResourceQuota
 from kubedev.api.types.admission_policies import AdmissionPolicy, merge_policies
-from kubedev.api.types.cluster_objects import Namespace
+from kubedev.api.types.cluster_objects import Namespace, Workload
 from kubedev.api.types.resource_claims import ResourceClaim, ResourceClaimTemplate
 from kubedev.api.types.storage import PersistentVolume, PersistentVolumeClaim
 from kubedev.api.validators.admission import (
@@ -29,6 +30,7 @@ from kubedev.api.validators.admission import (
     with_default_tolerations,
 )
 from kubedev.api.validators.resource_admission import admin_access_problems
+from kubedev.cluster.controllers._workloads.templates import update_problems
 from kubedev.cluster.handlers.apiserver import grace_period
 from kubedev.cluster.simulation import ClusterError
 from kubedev.cluster.state import ClusterState
@@ -116,6 +118,9 @@ def admit_manifest(
         objects = _with_unused_names(objects, store)
     loaded = replace(loaded, objects=tuple(objects))
     _check_names(loaded, store)
+    _check_quotas(loaded, state, source)
+    if state.controllers:
+        _check_workload_updates(loaded, store, source)
     return replace(loaded, notes=(*loaded.notes, *_simulator_notes(loaded, policies)))
 
 
@@ -123,9 +128,35 @@ def _admit_pod(pod: Pod, policies: Iterable[AdmissionPolicy], source: str) -> Po
     try:
         return admit_pod(pod, policies)
     except AdmissionError as error:
-        message = f'pods "{pod.name}" is forbidden: {error}'
-        problem = f'Error from server (Forbidden): error when creating "{source}": {message}'
-        raise ManifestError(source, 0, problem) from None
+        raise _forbidden(pod, error, source) from None
+
+
+def _forbidden(pod: Pod, error: AdmissionError, source: str) -> ManifestError:
+    message = f'pods "{pod.name}" is forbidden: {error}'
+    return ManifestError(
+        source, 0, f'Error from server (Forbidden): error when creating "{source}": {message}'
+    )
+
+
+def _check_quotas(loaded: Manifests, state: ClusterState, source: str) -> None:
+    quotas = {
+        **state.store.resource_quotas,
+        **{f"{q.namespace}/{q.name}": q for q in loaded.of_type(ResourceQuota)},
+    }
+    ledger = QuotaLedger(quotas.values(), state.store.pods.values(), state.now)
+    for pod in new_pods(loaded, state.store) if quotas else ():
+        try:
+            ledger.charge(pod)
+        except AdmissionError as error:
+            raise _forbidden(pod, error, source) from None
+
+
+def _check_workload_updates(loaded: Manifests, store: Store, source: str) -> None:
+    for workload in loaded.of_type(Workload):
+        if isinstance(live := find(store, workload), Workload) and (
+            problems := update_problems(live, workload)
+        ):
+            raise ManifestError(source, 0, f'The {workload.kind} "{workload.name}" is invalid: {problems[0]}')
 
 
 def requested_node_resources(nodes: Iterable[Node], pods: Iterable[Pod]) -> Iterator[tuple[Node, str, int]]:

@@ -161,8 +161,8 @@ class Branches:
         with self._suspend_lock:
             if self._fork is None:
                 self.resume()
-            for event in events:
-                self.simulation.post(event)
+            if events:
+                self.simulation.post(*events)
 
     def wait(self, until: Callable[[ClusterState], bool] | None = None, timeout: float = 30.0) -> None:
         """Wait until the cluster has settled, or until a condition is true. You can safely interrupt the wait.

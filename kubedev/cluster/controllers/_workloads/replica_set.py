@@ -1,0 +1,53 @@
+"""The ReplicaSet controller, which keeps a number of identical pods running. It also serves ReplicationControllers.
+
+Go: `pkg/controller/replicaset/replica_set.go: syncReplicaSet, manageReplicas`.
+"""
+
+from contextlib import suppress
+
+from kubedev.api.immutable import replace
+from kubedev.api.matching.label_selector import SelectorError, from_label_selector
+from kubedev.cluster.controllers._workloads import queries as q
+from kubedev.cluster.controllers._workloads.records import PutObject
+from kubedev.cluster.controllers._workloads.sync import Sync, in_deletion_order
+from kubedev.cluster.controllers._workloads.templates import new_pod, owner_reference
+
+BURST_REPLICAS = 500
+"""The most pods that one sync creates or deletes."""
+
+
+def sync_replica_set(sync: Sync) -> None:
+    """Create or delete pods until the right number are active. Failed pods don't count, and they aren't deleted."""
+    if _claim_pods(sync):
+        return
+    replica_set, active = sync.workload, q.active_pods(sync.pods)
+    failed = [pod for pod in sync.pods if pod.phase == "Failed"]
+    missing = replica_set.replicas - len(active)
+    if count := sync.limit_replacements(min(max(missing, 0), BURST_REPLICAS), failed, len(failed)):
+        sync.wanted += [(new_pod(replica_set), f"{replica_set.name}-")] * count
+    if missing < 0:
+        owner = sync.turn.state.store.workloads.get(q.owner_key(replica_set), replica_set)
+        related = q.active_pods(q.pods_of_workload(owner, sync.turn.state))
+        sync.delete(in_deletion_order(active, related)[: min(-missing, BURST_REPLICAS)])
+
+
+def _claim_pods(sync: Sync) -> bool:
+    """Adopt matching pods without an owner, and release pods whose labels changed. Return whether there were any."""
+    replica_set, orphans = sync.workload, sync.turn.pods[""]
+    with suppress(SelectorError):
+        selector = from_label_selector(replica_set.selector)
+        if not selector.requirements or not selector.matches(new_pod(replica_set).labels):
+            return False
+        released = [pod for pod in q.active_pods(sync.pods) if not selector.matches(pod.labels)]
+        adopted = [
+            pod
+            for pod in q.active_pods(orphans)
+            if pod.namespace == replica_set.namespace and selector.matches(pod.labels)
+        ]
+        for pod in released:
+            sync.request(PutObject(replace(pod, owner_references=())))
+        for pod in adopted:
+            orphans.remove(pod)
+            sync.request(PutObject(replace(pod, owner_references=(owner_reference(replica_set),))))
+        return bool(released or adopted)
+    return False
