@@ -9,10 +9,14 @@ import re
 from importlib import import_module
 from typing import TYPE_CHECKING
 
+from kubedev.lab._shell_guard import guard_notebook
+
 if TYPE_CHECKING:
     from kubedev.lab.teaching.lesson import Lesson
 
 __all__ = ["lab_numbers", "load_lesson"]
+
+guard_notebook()  # Every lab's notebook imports this package.
 
 
 def lab_numbers() -> list[str]:

@@ -4,6 +4,7 @@ import re
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
+from kubedev.kubectl._alternatives import INSTEAD_OF_FLAG
 from kubedev.kubectl.errors import KubectlError
 
 __all__ = ["Arguments", "describe_flags", "parse_flags", "split_words", "take_context"]
@@ -20,7 +21,10 @@ SHORT_FLAGS = {
     "o": "output",
     "p": "previous",
     "t": "tty",
+    "w": "watch",
 }
+OTHER_SHORT_FLAGS = {"f": "follow", "p": "patch"}
+"""What these letters mean in the commands that have these flags."""
 BOOLEAN_FLAGS = frozenset(
     {
         *(
@@ -34,6 +38,8 @@ BOOLEAN_FLAGS = frozenset(
             "no-headers",
         ),
         *("now", "overwrite", "previous", "show-events", "show-labels", "stdin", "tty", "wait"),
+        *("all-pods", "follow", "prefix", "watch", "save-config"),
+        *("delete-emptydir-data", "disable-eviction", "ignore-daemonsets"),
     }
 )
 """Flags that take no value, other than an optional `=true` or `=false`."""
@@ -49,7 +55,15 @@ def split_words(command: str) -> list[str]:
 
     Quotes, backslashes and comments work as in a shell. Other shell syntax, such as a pipe, raises KubectlError.
     """
-    words: list[str] = []
+    words, *pipes = split_pipeline(command)
+    if pipes:
+        raise _shell_syntax_error("|")
+    return words
+
+
+def split_pipeline(command: str) -> list[list[str]]:
+    """Split a command like `split_words`, but allow pipes. Return kubectl's words and then those of each program."""
+    stages: list[list[str]] = [words := []]
     word: str | None = None
     command = command.strip()
     for part in WORD_PART.finditer(command):
@@ -58,19 +72,23 @@ def split_words(command: str) -> list[str]:
             break
         if plain in ("'", '"', "\\"):
             raise KubectlError(f"error: the command has an unmatched {plain}")
-        if plain is not None and (plain in "|&;<>" or SHELL_EXPANSION.match(command, part.start())):
+        if plain is not None and (plain in "&;<>" or SHELL_EXPANSION.match(command, part.start())):
             raise _shell_syntax_error(plain)
         if part["escaped"] == "\n":
             continue
-        if plain is not None and plain.isspace():
+        if plain is not None and (plain.isspace() or plain == "|"):
             words += [] if word is None else [word]
             word = None
+            if plain == "|":
+                stages.append(words := [])
         elif part["double"] is not None:
             word = (word or "") + re.sub(r'\\(["\\$`])', r"\1", part["double"])
         else:
             word = (word or "") + part[part.lastgroup or 0]
     words += [] if word is None else [word]
-    return words[1:] if words[:1] == ["kubectl"] else words
+    if len(stages) > 1 and not all(stages):
+        raise KubectlError("error: a pipe needs a command on each side of the |")
+    return [stages[0][1:] if stages[0][:1] == ["kubectl"] else stages[0], *stages[1:]]
 
 
 def _shell_syntax_error(character: str) -> KubectlError:
@@ -82,7 +100,7 @@ def _shell_syntax_error(character: str) -> KubectlError:
         hint = "Put each command on its own line."
     else:
         hint = (
-            "To see part of the output, use -o jsonpath or -o custom-columns. "
+            "To see part of the output, use | grep, -o jsonpath or -o custom-columns. "
             'To process it in Python, use the string that cluster.kubectl("...") returns.'
         )
     return KubectlError(f"error: {character} is shell syntax, but this command doesn't run in a shell", hint)
@@ -155,7 +173,7 @@ def parse_flags(verb: str, words: Sequence[str], allowed: Collection[str]) -> Ar
             name, value = flag_text[2:], rest if equals else None
         else:
             flag_text, rest = word[:2], word[2:]
-            name, value = SHORT_FLAGS.get(word[1], ""), rest.removeprefix("=") if rest else None
+            name, value = _short_flags(allowed).get(word[1], ""), rest.removeprefix("=") if rest else None
             # several short flags in one word, as in -it
             if name in BOOLEAN_FLAGS and rest and not rest.startswith("="):
                 unread.insert(0, f"-{rest}")
@@ -163,6 +181,7 @@ def parse_flags(verb: str, words: Sequence[str], allowed: Collection[str]) -> Ar
         if name not in allowed:
             raise KubectlError(
                 f"error: the flag {flag_text} is not supported by kubedev's kubectl {verb}",
+                INSTEAD_OF_FLAG.get(flag_text, ""),
                 f"The supported flags are {describe_flags(allowed)}.",
             )
         if name in BOOLEAN_FLAGS and value not in (None, "true", "false"):
@@ -175,7 +194,11 @@ def parse_flags(verb: str, words: Sequence[str], allowed: Collection[str]) -> Ar
     return parsed
 
 
+def _short_flags(allowed: Collection[str]) -> dict[str, str]:
+    return SHORT_FLAGS | {letter: name for letter, name in OTHER_SHORT_FLAGS.items() if name in allowed}
+
+
 def describe_flags(names: Collection[str]) -> str:
     """Return a comma-separated list of flags with their short forms, such as `-o/--output, --all`."""
-    short_forms = {name: f"-{letter}/" for letter, name in SHORT_FLAGS.items()}
+    short_forms = {name: f"-{letter}/" for letter, name in _short_flags(names).items()}
     return ", ".join(f"{short_forms.get(name, '')}--{name}" for name in names)

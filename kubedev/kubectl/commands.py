@@ -6,10 +6,12 @@ from typing import Any
 
 from kubedev.cluster.simulation import ClusterError
 from kubedev.console import escape_control_chars
+from kubedev.kubectl._alternatives import INSTEAD_OF_COMMAND
+from kubedev.kubectl._pipes import build_pipe
 from kubedev.kubectl.client import Client, Cluster
-from kubedev.kubectl.command_line import Arguments, describe_flags, parse_flags, split_words, take_context
+from kubedev.kubectl.command_line import Arguments, describe_flags, parse_flags, split_pipeline, take_context
 from kubedev.kubectl.errors import KubectlError
-from kubedev.kubectl.verbs import apply, containers, delete, edit, read
+from kubedev.kubectl.verbs import _change, _logs, _wait, apply, containers, delete, edit, read
 
 __all__ = ["COMMANDS", "Output", "can_change_cluster", "run"]
 
@@ -40,6 +42,7 @@ class Command:
 SELECTOR_FLAGS = "selector field-selector all-namespaces"
 COMMANDS = {
     "apply": Command(apply.apply, "-f FILE", "filename force", changes_cluster=True),
+    "create": Command(apply.create, "-f FILE", "filename save-config", changes_cluster=True),
     "get": Command(
         read.get,
         "TYPE [NAME...] [-o wide|yaml|json|name|jsonpath=...|custom-columns=...]",
@@ -53,8 +56,34 @@ COMMANDS = {
         f"filename all {SELECTOR_FLAGS} force grace-period now wait ignore-not-found",
         changes_cluster=True,
     ),
-    "logs": Command(containers.logs, "POD [-c CONTAINER]", "container all-containers previous tail"),
-    "exec": Command(containers.execute, "POD [-c CONTAINER] -- env", "container stdin tty"),
+    "logs": Command(
+        _logs.logs,
+        "POD | TYPE/NAME | -l SELECTOR [-c CONTAINER]",
+        "container all-containers all-pods previous tail selector prefix follow",
+    ),
+    "exec": Command(containers.execute, "POD | TYPE/NAME [-c CONTAINER] -- COMMAND", "container stdin tty"),
+    "edit": Command(_change.edit, "TYPE NAME...", "filename"),
+    "patch": Command(
+        _change.patch,
+        "TYPE NAME... [--type strategic|merge|json] -p PATCH",
+        "patch patch-file type filename",
+        changes_cluster=True,
+    ),
+    "scale": Command(
+        _change.scale,
+        "TYPE NAME... --replicas=COUNT",
+        "replicas current-replicas all selector filename",
+        changes_cluster=True,
+    ),
+    "set image": Command(
+        _change.set_image, "TYPE NAME... CONTAINER=IMAGE...", "all selector filename", changes_cluster=True
+    ),
+    "wait": Command(
+        _wait.wait,
+        "TYPE NAME... --for=condition=NAME|jsonpath=PATH=VALUE|create|delete",
+        f"for timeout all filename {SELECTOR_FLAGS}",
+        changes_cluster=True,
+    ),
     "label": Command(
         edit.label, "TYPE NAME... KEY=VALUE... KEY-...", "overwrite all selector", changes_cluster=True
     ),
@@ -69,34 +98,50 @@ COMMANDS = {
     "api-resources": Command(read.api_resources, ""),
     "version": Command(read.version, "[--client] [-o json|yaml]", "client output"),
 }
+GROUPS = ("rollout", "set")
+"""The first words of the commands whose names have two."""
+CONFIG_USAGE = "use-context NAME | get-contexts | current-context  (only with %kubectl)"
 
 
 def run(cluster: Cluster, command: str | Sequence[str], stdin: str = "") -> Output:
     """Run a kubectl command on a simulated cluster, and return the output with its final newline removed.
 
-    `command` is a command line such as `"get pods -o wide"`, or a list of its words. `stdin` is the manifest for
+    `command` is a command line such as `"get pods | grep web"`, or a list of its words. `stdin` is the manifest for
     `-f -`. Raises KubectlError with kubectl's message if the command fails.
     """
     if not isinstance(stdin, str):
         raise TypeError(f"stdin must be the text of a manifest, not {type(stdin).__name__}")
-    context, words = take_context(split_words(command) if isinstance(command, str) else command)
+    words, *pipes = split_pipeline(command) if isinstance(command, str) else [list(command)]
+    pipe = build_pipe(pipes)
+    try:
+        output = _execute(cluster, words, stdin)
+    except KubectlError as error:
+        raise KubectlError(error.message, *error.hints, output=error.output and pipe(error.output)) from None
+    return Output(escape_control_chars(pipe(output)).removesuffix("\n"))
+
+
+def _execute(cluster: Cluster, words: list[str], stdin: str) -> str:
+    context, words = take_context(words)
     if context is not None:
         raise KubectlError(
             "error: --context only works with the %kubectl magic",
             "In Python, call the kubectl method of the cluster that you want.",
         )
-    verb = _take_verb(words)
-    if verb in ("", "help"):
-        return Output("\n".join(f"kubectl {name} {entry.usage}".rstrip() for name, entry in COMMANDS.items()))
+    verb = take_verb(words)
+    if verb in ("", "help", *GROUPS):
+        usages = {name: entry.usage for name, entry in COMMANDS.items()} | {"config": CONFIG_USAGE}
+        names = (name for name in usages if verb not in GROUPS or name.startswith(verb))
+        return "".join(f"kubectl {name} {usages[name]}".rstrip() + "\n" for name in names)
     if verb not in COMMANDS:
         raise KubectlError(
             f'error: the command "{verb}" is not supported by kubedev\'s kubectl',
+            INSTEAD_OF_COMMAND.get(verb, ""),
             f"The supported commands are {', '.join(COMMANDS)}.",
         )
     flags = [*COMMANDS[verb].flags.split(), "namespace", "help"]
     arguments = parse_flags(verb, words, flags)
     if arguments.is_on("help"):
-        return Output(f"Usage: kubectl {verb} {COMMANDS[verb].usage}\nFlags: {describe_flags(flags)}")
+        return f"Usage: kubectl {verb} {COMMANDS[verb].usage}\nFlags: {describe_flags(flags)}\n"
     if stdin.strip() and "-" not in arguments.flags.get("filename", ()):
         raise KubectlError(
             "error: this command doesn't read standard input, so the text that you passed would be ignored",
@@ -105,20 +150,27 @@ def run(cluster: Cluster, command: str | Sequence[str], stdin: str = "") -> Outp
     if arguments.command is not None and verb != "exec":
         arguments.words += arguments.command
     try:
-        output = COMMANDS[verb].execute(Client(cluster), arguments, stdin)
+        return COMMANDS[verb].execute(Client(cluster), arguments, stdin)
     except ClusterError as error:
         raise KubectlError(f"error: {error}") from None
-    return Output(escape_control_chars(output).removesuffix("\n"))
 
 
 def can_change_cluster(command: str) -> bool:
-    """Return whether a command line has a verb that changes objects, such as `delete`."""
-    verb = _take_verb(split_words(command))
+    """Return whether a command line has a verb that changes objects or advances the clock, such as `delete`."""
+    verb = take_verb(split_pipeline(command)[0])
     return verb in COMMANDS and COMMANDS[verb].changes_cluster
 
 
-def _take_verb(words: list[str]) -> str:
-    """Remove the command's name, such as `get`, from `words` and return it. It may come after `-n NAMESPACE`."""
+def take_verb(words: list[str]) -> str:
+    """Remove the command's name, such as `get` or `set image`, from `words` and return it."""
+    verb = _take_word(words)
+    if verb in GROUPS and (second := _take_word(words)) not in ("", "help"):
+        return f"{verb} {second}"
+    return verb
+
+
+def _take_word(words: list[str]) -> str:
+    """Remove the first word and return it. It may come after `-n NAMESPACE`."""
     position = 0
     while position < len(words) and words[position].startswith(("-n", "--namespace")):
         position += 2 if words[position] in ("-n", "--namespace") else 1

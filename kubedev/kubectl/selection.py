@@ -117,6 +117,28 @@ def select(client: Client, arguments: Arguments, words: Sequence[str], stdin: st
     return selection
 
 
+def select_targets(
+    client: Client,
+    arguments: Arguments,
+    words: Sequence[str],
+    stdin: str,
+    *,
+    all_by_default: bool = False,
+    ignore_missing: bool = False,
+) -> list[Json]:
+    """Find the objects that a command acts on, or raise KubectlError if one is missing.
+
+    A type alone is an error too, unless `all_by_default` makes it stand for all of its objects.
+    """
+    selection = select(client, arguments, words, stdin)
+    by_selector = arguments.is_on("all") or arguments.value("selector") or arguments.value("field-selector")
+    if not (selection.by_name or by_selector or all_by_default):
+        raise KubectlError("error: resource(s) were provided, but no name was specified")
+    if not ignore_missing:
+        selection.raise_if_missing("")
+    return selection.items
+
+
 def _parse_targets(words: Sequence[str]) -> tuple[list[Resource], list[tuple[Resource, str]]]:
     """Parse `TYPE[,TYPE] [NAME...]` or `TYPE/NAME...` into a list of types and a list of (type, name) pairs."""
     if not words:
@@ -176,12 +198,13 @@ def read_files(arguments: Arguments, stdin: str) -> list[ManifestFile]:
     """Read every file and directory given with `-f`. The name `-` stands for `stdin`."""
     files = []
     for name in arguments.flags["filename"]:
-        for source, text in [("STDIN", stdin)] if name == "-" else _read_path(name):
+        for source, text in [("STDIN", stdin)] if name == "-" else read_path(name):
             try:
                 objects = tuple(dict(obj) for doc in documents(text) for _, obj in flatten(doc.value))
             except YAMLError as error:
                 raise KubectlError(
                     f"error: error parsing {source}: error converting YAML to JSON: yaml: {error}",
+                    offending_lines(text, error),
                     "This looks like a Helm template. Render it first with helm template."
                     if "{{" in text
                     else "",
@@ -194,7 +217,20 @@ def read_files(arguments: Arguments, stdin: str) -> list[ManifestFile]:
     return files
 
 
-def _read_path(name: str) -> Iterator[tuple[str, str]]:
+def offending_lines(text: str, error: YAMLError) -> str:
+    """Return a hint that quotes the line of a YAML error and its neighbors, or "" if the line is unknown."""
+    lines, marked = text.removesuffix("\n").split("\n"), error.exact_line
+    if not marked:
+        return ""
+    marked = min(marked, len(lines))
+    quoted = (
+        f"{'>' if number == marked else ' '} {number:3} | {lines[number - 1][:120]}"
+        for number in range(max(marked - 2, 1), min(marked + 1, len(lines)) + 1)
+    )
+    return "\n".join(["The mistake is on the marked line of the manifest, or shortly before it:", *quoted])
+
+
+def read_path(name: str) -> Iterator[tuple[str, str]]:
     """Yield (path, text) for a file, or for each manifest in a directory."""
     if "://" in name:
         raise KubectlError(f"error: kubedev doesn't download manifests. Save {name} to a file first.")

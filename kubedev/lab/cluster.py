@@ -172,12 +172,13 @@ class Cluster(
         """The Kubernetes version that this cluster simulates, such as "1.34"."""
         return self.state.version
 
-    def kubectl(self, command: str, stdin: str = "") -> str:
+    def kubectl(self, command: str, stdin: str = "", check: bool = True) -> str:
         """Run a kubectl command against this cluster.
 
         Args:
             command: The command without the word `kubectl`, such as `get pods -o wide`.
             stdin: The manifest for `apply -f -`.
+            check: Whether a failed command raises an exception. If it is false, the error is part of the output.
 
         Returns:
             The command's output.
@@ -185,12 +186,24 @@ class Cluster(
         Raises:
             KubectlError: If the command fails. The error contains kubectl's message.
         """
+        from kubedev.kubectl import KubectlError, Output
         from kubedev.kubectl.commands import can_change_cluster, run
 
-        if not can_change_cluster(command):
-            return run(self, command, stdin)
-        with self._as_one_action({"do": "kubectl", "command": command} | ({"stdin": stdin} if stdin else {})):
-            return run(self, command, stdin)
+        recorded: dict[str, Any] = {"do": "kubectl", "command": command} | ({"stdin": stdin} if stdin else {})
+        try:
+            if not can_change_cluster(command):
+                return run(self, command, stdin)
+            with self._as_one_action(recorded):
+                try:
+                    return run(self, command, stdin)
+                except KubectlError as error:
+                    # A drain that times out has still changed the cluster, so record it in a form that can be repeated.
+                    recorded["check"], failure = False, error
+            raise failure
+        except KubectlError as error:
+            if check:
+                raise
+            return Output(f"{error.output}{error}")
 
     @action
     def apply(self, manifest: str | Path, source: str = "", rename: bool = False) -> Manifests:

@@ -1,21 +1,22 @@
 """The `%kubectl` and `%%kubectl` magics, which `%load_ext kubedev` adds to a notebook."""
 
+import re
 import shlex
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from typing import Any
 
 from IPython.core.magic import no_var_expand
 
 from kubedev.kubectl import KubectlError
-from kubedev.kubectl.command_line import split_words, take_context
+from kubedev.kubectl._pipes import build_pipe
+from kubedev.kubectl.command_line import split_pipeline, take_context
+from kubedev.kubectl.commands import take_verb
+from kubedev.lab._contexts import DEFAULT_CONTEXT, Contexts
 from kubedev.lab.cluster import Cluster
 from kubedev.views.texts import ui_text
 
 __all__ = ["load"]
-
-DEFAULT_CONTEXT = "cluster"
-"""The name of the notebook variable that holds the cluster, unless the command has `--context`."""
 
 listeners: list[Callable[[str, str], None]] = []
 """Functions that are called with each command's arguments and output.
@@ -23,24 +24,32 @@ listeners: list[Callable[[str, str], None]] = []
 `kubedev slides` uses this to show each command's output directly below the command.
 """
 
+CELL_MISTAKES = {
+    r"\S.*\n\s*%%kubectl\b": "%%kubectl only works on the first line of a cell. Delete everything above it, "
+    "including comments, or move it to a new cell.",
+    r"^\s*%?kubectl\b.*-f[ =]?-(\s.*)?\n\s*\S": "To pass the rest of the cell as a manifest, start the cell with "
+    "%%kubectl, with two percent signs.",
+    r"^\s*kubectl +[a-z-]": "Put a percent sign in front of each kubectl command, as in %kubectl get pods.",
+    r"\A(\s*(#.*|---)\n)*\s*apiVersion: ": "To apply this manifest, make %%kubectl apply -f - the cell's first line.",
+}
+"""Patterns for cells that fail because they were read as Python, with advice for each."""
+
 
 def load(ipython: Any) -> None:
     """Register the magics with an IPython shell."""
+    contexts = Contexts(ipython.user_ns)
 
     def kubectl(line: str, cell: str | None = None) -> None:
-        """Run kubectl against the simulated cluster in the variable `cluster`.
+        """Run kubectl against a simulated cluster, which at first is the one in the variable `cluster`.
 
-            %kubectl get pods -o wide
-            %kubectl --context other_cluster get nodes
+            %kubectl get pods -o wide | grep Pending
+            %kubectl config use-context other_cluster
 
         A cell that starts with `%%kubectl apply -f -` passes the rest of the cell as the manifest.
         `%kubectl help` lists the commands.
         """
         try:
-            context, words = take_context(split_words(line))
-            cluster = _find_cluster(ipython.user_ns, context)
-            _warn_if_rewound(cluster, context or DEFAULT_CONTEXT)
-            output = cluster.kubectl(shlex.join(words), cell or "")
+            output = _run(ipython, contexts, line, cell or "")
         except KubectlError as error:  # Don't raise, because labs run failing commands on purpose.
             if error.output:
                 print(error.output.removesuffix("\n"), flush=True)
@@ -52,7 +61,50 @@ def load(ipython: Any) -> None:
         for listener in listeners:
             listener(line, output)
 
+    def reset_context(info: Any) -> None:
+        """Go back to the default context in a lab's first cell. IPython doesn't call `load` a second time."""
+        if re.search(r"(?m)^\s*%load_ext +kubedev\b", info.raw_cell or ""):
+            contexts.current = DEFAULT_CONTEXT
+
     ipython.register_magic_function(no_var_expand(kubectl), "line_cell")
+    ipython.events.register("pre_run_cell", reset_context)
+    if _explain_mistake not in ipython.events.callbacks["post_run_cell"]:
+        ipython.events.register("post_run_cell", _explain_mistake)
+
+
+def _run(ipython: Any, contexts: Contexts, line: str, manifest: str) -> str:
+    """Run one command line, and return its output."""
+    words, *pipes = split_pipeline(line)
+    context, words = take_context(words)
+    verb = take_verb(arguments := list(words))
+    if verb == "config":
+        if manifest.strip():
+            raise KubectlError("error: kubectl config would ignore the rest of the cell", "Use one % sign.")
+        return build_pipe(pipes)(contexts.configure(arguments)).removesuffix("\n")
+    name = contexts.current if context is None else context
+    cluster = contexts.find(name)
+    if contexts.is_ambiguous:
+        print(f"[context: {name}]", flush=True)
+    _warn_if_rewound(cluster, name)
+    output = cluster.kubectl(" | ".join(map(shlex.join, [words, *pipes])), manifest)
+    if verb != "edit" or pipes or {"-h", "--help"} & set(arguments):
+        return output
+    # Name the cluster, so that the new cell still changes the same one after a switch of context.
+    flag = f" --context {name}" if contexts.is_ambiguous or name != DEFAULT_CONTEXT else ""
+    ipython.set_next_input(f"%%kubectl{flag} apply -f -\n{output}")
+    return "The manifest is in a new cell below. Change it, and then run that cell."
+
+
+def _explain_mistake(result: Any) -> None:
+    """Add advice below the error of a cell that was meant for kubectl."""
+    if result is None or result.success or result.info.raw_cell.lstrip().startswith("%%"):
+        return
+    error = result.error_before_exec or result.error_in_exec
+    if isinstance(error, SyntaxError | NameError) or "%%kubectl" in str(error):
+        for pattern, advice in CELL_MISTAKES.items():
+            if re.search(pattern, result.info.raw_cell, re.MULTILINE):
+                print(f"Hint: {advice}", file=sys.stderr, flush=True)
+                return
 
 
 def _warn_if_rewound(cluster: Cluster, name: str) -> None:
@@ -64,27 +116,3 @@ def _warn_if_rewound(cluster: Cluster, name: str) -> None:
     if cluster.mode != "live":
         note = ui_text(f"lab.kubectl.{cluster.mode}", step=cluster.position, name=name)
         print(note, file=sys.stderr, flush=True)
-
-
-def _find_cluster(variables: Mapping[str, Any], context: str | None) -> Cluster:
-    name = DEFAULT_CONTEXT if context is None else context
-    variable = variables.get(name)
-    if isinstance(variable, Cluster):
-        return variable
-    cluster_names = sorted(
-        key for key, value in variables.items() if isinstance(value, Cluster) and key[0] != "_"
-    )
-    hints = (
-        [f"Choose a cluster with --context. This notebook has: {', '.join(cluster_names)}."]
-        if cluster_names
-        else []
-    )
-    if name in variables:
-        raise KubectlError(
-            f"error: the variable {name} holds a {type(variable).__name__}, not a Cluster", *hints
-        )
-    if context is not None:
-        hint = "A context is the name of a notebook variable that holds a Cluster."
-        raise KubectlError(f'error: context "{context}" does not exist', hint, *hints)
-    hint = "Run the cell that creates the cluster first, such as cluster = Cluster(nodes=1)."
-    raise KubectlError("error: this notebook has no variable named cluster", hint, *hints)

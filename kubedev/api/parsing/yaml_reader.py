@@ -50,12 +50,13 @@ UNFINISHED = object()
 class YAMLError(ValueError):
     """Raised for invalid YAML, and for valid YAML that has no JSON equivalent.
 
-    `line` is 0 if the line is unknown.
+    `line` is the line that kubectl reports, or 0 if it is unknown. `exact_line` is where the reader got stuck.
     """
 
-    def __init__(self, line: int, problem: str, is_syntax_error: bool = False) -> None:
+    def __init__(self, line: int, problem: str, is_syntax_error: bool = False, exact_line: int = 0) -> None:
         super().__init__(f"line {line}: {problem}" if line else problem)
         self.line = line
+        self.exact_line = exact_line or line
         self.problem = problem
         self.is_syntax_error = is_syntax_error
 
@@ -319,7 +320,11 @@ def parse_document(chunk: str, lines_before: int = 0, duplicate_keys: list[YAMLE
         problem = error.problem or str(error).splitlines()[0]
         if problem == "exceeded maximum nesting depth":
             problem = too_deep_message()
-        raise YAMLError(lines_before + line_of_error(error), problem, is_syntax_error=True) from None
+        # A missing colon or quote is only noticed later, so point to where its key or string starts.
+        is_unclosed = error.context in ("while scanning a simple key", "while scanning a quoted scalar")
+        mark = error.context_mark if is_unclosed else error.problem_mark
+        exact_line = lines_before + mark.line + 1 if mark else 0
+        raise YAMLError(lines_before + line_of_error(error), problem, True, exact_line) from None
     except yaml.reader.ReaderError as error:
         line = chunk[: error.position].count("\n") + 1
         reason = str(error.reason).replace("special characters", "control characters")  # as libyaml says it

@@ -60,15 +60,44 @@ def describe_pod(pod: Json, now: float, gates: Collection[str] = ()) -> Iterator
     for volume in spec.get("volumes", ()):
         yield from _volume(volume)
     yield f"QoS Class:\t{status['qosClass']}"
-    yield from multiline_field(
-        "Node-Selectors", (f"{k}={v}" for k, v in sorted(spec.get("nodeSelector", {}).items()))
-    )
+    yield from _selectors_and_tolerations(spec, "")
+    yield from _spread_constraints(spec, "")
+
+
+def describe_template_spec(spec: Json, gates: Collection[str]) -> Iterator[str]:
+    """Yield the lines that describe the spec of a workload's pod template. Go: `DescribePodTemplate`."""
+    if "serviceAccountName" in spec:
+        yield f"  Service Account:\t{spec['serviceAccountName']}"
+    for title, key in (("Init Containers", "initContainers"), ("Containers", "containers")):
+        if key in spec:
+            yield f"  {title}:"
+            for container in spec[key]:
+                name, *details = _container({}, container, {}, gates)
+                yield from (f" {name}", *details)
+    yield "  Volumes:" if "volumes" in spec else f"  Volumes:\t{NONE}"
+    for volume in spec.get("volumes", ()):
+        name, *details = _volume(volume)
+        yield from (f" {name}", *details)
+    yield from _spread_constraints(spec, "  ")
+    if "priorityClassName" in spec:
+        yield f"  Priority Class Name:\t{spec['priorityClassName']}"
+    yield from _selectors_and_tolerations(spec, "  ")
+
+
+def _selectors_and_tolerations(spec: Json, indent: str) -> Iterator[str]:
+    selectors = (f"{key}={value}" for key, value in sorted(spec.get("nodeSelector", {}).items()))
+    yield from multiline_field(f"{indent}Node-Selectors", selectors)
     tolerations = sorted(spec.get("tolerations", ()), key=lambda toleration: toleration.get("key", ""))
-    yield from multiline_field("Tolerations", map(_toleration, tolerations))
+    yield from multiline_field(f"{indent}Tolerations", map(_toleration, tolerations))
+
+
+def _spread_constraints(spec: Json, indent: str) -> Iterator[str]:
     if constraints := sorted(
         spec.get("topologySpreadConstraints", ()), key=lambda constraint: constraint["topologyKey"]
     ):
-        yield from multiline_field("Topology Spread Constraints", map(_spread_constraint, constraints))
+        yield from multiline_field(
+            f"{indent}Topology Spread Constraints", map(_spread_constraint, constraints)
+        )
 
 
 def _resources(resources: Json, indent: str) -> Iterator[str]:

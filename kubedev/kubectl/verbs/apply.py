@@ -4,6 +4,7 @@ Real kubectl sends one object at a time and continues after an error. kubedev's 
 first, so that a mistake leaves the cluster unchanged.
 """
 
+import itertools
 import json
 import re
 from collections.abc import Iterator, Sequence
@@ -12,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from kubedev.api.defaults import AdmissionError
 from kubedev.api.field_errors import Problem
 from kubedev.api.field_reader import FieldError
+from kubedev.api.gocompat.text import fnv_32a
 from kubedev.api.manifests import CONFIGURATIONS, ManifestError
 from kubedev.api.objects import Pod
 from kubedev.api.parsing.custom_workloads import is_custom_workload
@@ -83,6 +85,20 @@ class ManifestEntry:
 
 def apply(client: Client, arguments: Arguments, stdin: str) -> str:
     """Create the objects in a manifest, or update those that exist."""
+    return _apply(client, arguments, stdin, "apply")
+
+
+def create(client: Client, arguments: Arguments, stdin: str) -> str:
+    """Create the objects in a manifest, none of which may exist yet."""
+    if arguments.words:
+        raise KubectlError(
+            f"error: kubedev's kubectl create only takes -f, not {arguments.words[0]}",
+            "Write the object's manifest in a cell that starts with %%kubectl create -f -",
+        )
+    return _apply(client, arguments, stdin, "create")
+
+
+def _apply(client: Client, arguments: Arguments, stdin: str, verb: str) -> str:
     if arguments.words:
         raise KubectlError(f"error: Unexpected args: [{' '.join(arguments.words)}]")
     if "filename" not in arguments.flags:
@@ -90,14 +106,18 @@ def apply(client: Client, arguments: Arguments, stdin: str) -> str:
     files = read_files(arguments, stdin)
     count = sum(len(file.objects) for file in files)
     if not count:
-        hint = "Put the manifest in a cell that starts with %%kubectl apply -f -"
+        hint = f"Put the manifest in a cell that starts with %%kubectl {verb} -f -"
         raise KubectlError(
-            "error: no objects passed to apply", hint if "-" in arguments.flags["filename"] else ""
+            f"error: no objects passed to {verb}", hint if "-" in arguments.flags["filename"] else ""
         )
+    if verb == "create":
+        files = list(_with_generated_names(files, client))
     try:
         items = [
             _decode(client, arguments, file.source, document) for file in files for document in file.objects
         ]
+        if verb == "create":
+            _check_new(client, items)
         _check_size(items)
         _admit(client, items)
         for item in items:
@@ -108,6 +128,57 @@ def apply(client: Client, arguments: Arguments, stdin: str) -> str:
         raise KubectlError(error.message, *error.hints, unapplied) from None
     notes += _update(client, items)
     return "".join(f"{line}\n" for line in _report(items, notes))
+
+
+def _with_generated_names(files: Sequence[ManifestFile], client: Client) -> Iterator[ManifestFile]:
+    """Name the objects that only have a `generateName`. Each gets the first free one of a fixed series of names."""
+    taken = {obj.name for resource in BY_KIND.values() for obj in client.objects(resource)}
+    for file in files:
+        objects = []
+        for document in file.objects:
+            prefix = dig(document, "metadata.generateName")
+            if isinstance(prefix, str) and not name_of(document):
+                names = (prefix[:58] + _suffix(f"{number}{prefix}") for number in itertools.count())
+                taken.add(name := next(name for name in names if name not in taken))
+                document = {**document, "metadata": {**document["metadata"], "name": name}}
+            objects.append(document)
+        is_same = tuple(objects) == file.objects
+        text = file.text if is_same else json.dumps({"apiVersion": "v1", "kind": "List", "items": objects})
+        yield ManifestFile(file.source, text, tuple(objects))
+
+
+def _suffix(seed: str) -> str:
+    letters = "bcdfghjklmnpqrstvwxz2456789"
+    return "".join(letters[fnv_32a(seed) // len(letters) ** place % len(letters)] for place in range(5))
+
+
+def _check_new(client: Client, items: Sequence[ManifestEntry]) -> None:
+    errors = []
+    for item in items:
+        reference = item.obj and reference_to(item.obj)
+        if reference and client.find(
+            resource := BY_KIND[reference.kind], reference.namespace, reference.name
+        ):
+            problem = f'{resource.plural_name} "{reference.name}" already exists'
+            errors.append(
+                f'Error from server (AlreadyExists): error when creating "{item.source}": {problem}'
+            )
+    if errors:
+        raise KubectlError("\n".join(errors), "To update an object, use kubectl apply.")
+
+
+def check_document(client: Client, document: Json, namespace: str) -> ManifestEntry:
+    """Validate the changed version of an existing object, for commands such as `patch`."""
+    item = _decode(client, Arguments(flags={"namespace": [namespace]}), "", document)
+    _check_size([item])
+    if isinstance(item.obj, Workload):
+        _admit(client, [item])
+    return item
+
+
+def carry_out_updates(client: Client, items: Sequence[ManifestEntry]) -> list[str]:
+    """Carry out the updates that were planned for objects from `check_document`, and return the warnings."""
+    return [text for item in items if item.update for text in item.update.warnings] + _update(client, items)
 
 
 def _decode(client: Client, arguments: Arguments, source: str, document: Json) -> ManifestEntry:

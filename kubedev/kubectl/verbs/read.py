@@ -7,12 +7,15 @@ Each function returns the text that its command prints. Messages that the real k
 import json
 
 from kubedev.api.parsing.kinds import served_version
+from kubedev.api.types.cluster_objects import Workload
 from kubedev.api.versions import find_version
 from kubedev.kubectl.client import Client
 from kubedev.kubectl.command_line import Arguments
 from kubedev.kubectl.errors import KubectlError
 from kubedev.kubectl.objects.values import Json, dig, timestamp
-from kubedev.kubectl.printers.describe import describe_config_map, describe_events, describe_generic
+from kubedev.kubectl.objects.workloads import owned_pods
+from kubedev.kubectl.printers._describe_workloads import OTHER_LAYOUTS, SUMMARIES, describe_workload
+from kubedev.kubectl.printers.describe import describe_events, describe_generic
 from kubedev.kubectl.printers.describe_node import describe_node
 from kubedev.kubectl.printers.describe_pod import describe_pod
 from kubedev.kubectl.printers.formats import format_objects, sort_objects, to_yaml
@@ -26,11 +29,13 @@ __all__ = ["api_resources", "describe", "events", "get", "version"]
 DESCRIBABLE_KINDS = (
     "Pod",
     "Node",
-    "ConfigMap",
     "ResourceClaim",
     "ResourceClaimTemplate",
     "ResourceSlice",
     "DeviceClass",
+    "RuntimeClass",
+    *SUMMARIES,
+    *OTHER_LAYOUTS,
 )
 
 
@@ -67,7 +72,7 @@ def describe(client: Client, arguments: Arguments, stdin: str) -> str:
         if resource.kind not in DESCRIBABLE_KINDS:
             raise KubectlError(
                 f"error: kubedev's kubectl can't describe {resource.plural}",
-                f"It can describe {', '.join(BY_KIND[kind].plural for kind in DESCRIBABLE_KINDS)}. "
+                f"It can describe {', '.join(BY_KIND[kind].plural for kind in DESCRIBABLE_KINDS if kind in BY_KIND)}. "
                 f"For other types, use kubectl get {resource.plural} -o yaml.",
             )
     items = selection.items
@@ -90,11 +95,18 @@ def _describe(client: Client, obj: Json, all_events: list[Json] | None) -> str:
         active = (pod for pod in state.store.pods_on(name) if pod.phase not in ("Succeeded", "Failed"))
         pods = [client.to_json(pod) for pod in sorted(active, key=lambda pod: f"{pod.namespace}/{pod.name}")]
         lines = list(describe_node(obj, pods, timestamp(state.silent.get(name, state.now)), state.now))
-    elif obj["kind"] == "ConfigMap":
-        lines = list(describe_config_map(obj))
+    elif isinstance(workload := client.from_json(obj), Workload):
+        pods = [client.to_json(pod) for pod in owned_pods(workload, state)]
+        replica_sets = [
+            item
+            for item in client.list_json(BY_KIND["ReplicaSet"], workload.namespace)
+            for owner in dig(item, "metadata.ownerReferences", ())
+            if (owner["kind"], owner["name"]) == (workload.kind, name)
+        ]
+        lines = list(describe_workload(obj, pods, replica_sets, state.gates))
     else:
-        lines = list(describe_generic(obj))
-    if all_events is not None:
+        lines = list(OTHER_LAYOUTS.get(obj["kind"], describe_generic)(obj))
+    if all_events is not None and obj["kind"] != "ResourceQuota":
         lines += describe_events([event for event in all_events if _is_about(event, obj)], state.now)
     return align(lines)
 

@@ -3,11 +3,8 @@
 import shlex
 
 import pytest
-from IPython.core.interactiveshell import InteractiveShell
 from IPython.lib.pretty import pretty
-from traitlets.config import Config
 
-from kubedev import Cluster, load_ipython_extension
 from kubedev.kubectl import KubectlError
 from kubedev.kubectl.command_line import split_words
 from kubedev.kubectl.commands import COMMANDS
@@ -32,7 +29,7 @@ def test_words_are_split_as_in_a_shell(command):
 @pytest.mark.parametrize(
     ("command", "named"),
     [
-        ("get pods | grep web", "|"),
+        ("get pods | less", "less"),
         ("get pods > pods.txt", ">"),
         ("get pods; get nodes", ";"),
         ("get pod $name", "$"),
@@ -49,7 +46,7 @@ def test_words_are_split_as_in_a_shell(command):
         ("delete pod trainer --dry-run=client", "--dry-run"),
         ("delete pod trainer --grace-period=soon", "soon"),
         ("apply -f https://example.com/pod.yaml", "download"),
-        ("describe deploy web", "deployments"),
+        ("describe storageclass local", "storageclasses"),
         ("label deploy web a=b", "deployments"),
         ("events trainer", "trainer"),
     ],
@@ -63,8 +60,8 @@ def test_unsupported_input_is_named_and_changes_nothing(busy, command, named):
 
 
 def test_an_unsupported_command_lists_the_supported_ones(cluster):
-    with pytest.raises(KubectlError, match="drain") as caught:
-        cluster.kubectl("drain gpu-node-1")
+    with pytest.raises(KubectlError, match="port-forward") as caught:
+        cluster.kubectl("port-forward web 80")
     assert all(verb in str(caught.value) and verb in cluster.kubectl("help") for verb in COMMANDS)
 
 
@@ -113,23 +110,6 @@ def test_output_is_displayed_without_quotes_and_with_control_characters_escaped(
     assert pretty(output) == output
     assert "\\x1b[2J" in output
     assert "\x1b" not in output
-
-
-@pytest.fixture
-def cell(cluster, capsys, tmp_path):
-    """Run a cell in an IPython shell whose `cluster` is set, and return its standard output and standard error."""
-    shell = InteractiveShell(ipython_dir=str(tmp_path), config=Config({"HistoryManager": {"enabled": False}}))
-    load_ipython_extension(shell)
-    shell.user_ns.update(cluster=cluster, Cluster=Cluster)
-
-    def run(source):
-        result = shell.run_cell(source)
-        assert result.success
-        assert result.result is None
-        return tuple(capsys.readouterr())
-
-    yield run
-    shell.restore_sys_module_state()
 
 
 def test_magics_print_the_output_and_expand_nothing(cell):

@@ -3,6 +3,7 @@
 import time
 
 import pytest
+from IPython.core.events import EventManager, available_events
 from IPython.lib.pretty import pretty
 
 from kubedev import Cluster
@@ -82,6 +83,7 @@ def test_kubectl_warns_unless_the_cluster_is_in_its_live_present(cluster, capsys
     class Shell:
         def __init__(self):
             self.user_ns = {"cluster": cluster}
+            self.events = EventManager(self, available_events)
 
         def register_magic_function(self, function, kind):
             self.kubectl = function

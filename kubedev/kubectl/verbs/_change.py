@@ -1,0 +1,223 @@
+"""The commands that change part of any object: `patch`, `scale`, `set image` and `edit`.
+
+Each one changes the object's JSON, and `save` then validates and stores the result as `apply` would.
+"""
+
+import json
+from collections.abc import Sequence
+from copy import deepcopy
+from dataclasses import replace
+from typing import Any
+
+from kubedev.api.objects import Pod
+from kubedev.api.parsing.yaml_reader import YAMLError, parse_document
+from kubedev.api.types.cluster_objects import Workload
+from kubedev.api.types.workloads import template_path
+from kubedev.cluster import events as e
+from kubedev.kubectl.client import Client
+from kubedev.kubectl.command_line import Arguments
+from kubedev.kubectl.errors import KubectlError, invalid_object
+from kubedev.kubectl.objects.values import Json, dig, to_json_value
+from kubedev.kubectl.printers.formats import object_name, to_yaml
+from kubedev.kubectl.selection import offending_lines, read_path, select_targets
+from kubedev.kubectl.verbs import _patch_formats as formats
+from kubedev.kubectl.verbs.apply import ManifestEntry, carry_out_updates, check_document
+from kubedev.kubectl.verbs.updates import plan_update
+
+SCALABLE_KINDS = ("Deployment", "ReplicaSet", "ReplicationController", "StatefulSet")
+SERVER_METADATA = (
+    "creationTimestamp",
+    "deletionTimestamp",
+    "deletionGracePeriodSeconds",
+    "generation",
+    "uid",
+)
+PATCH_EXAMPLE = """Put the patch in single quotes, as in -p '{"spec": {"replicas": 2}}'."""
+
+
+def save(client: Client, changes: Sequence[tuple[Json, Json]]) -> tuple[list[bool], str]:
+    """Store new versions of objects, given as pairs of the old and the new JSON. If one is invalid, store none.
+
+    Return whether each object changed, and the warnings to print.
+    """
+    entries = [_plan(client, _writable(before), _writable(after)) for before, after in changes]
+    warnings = carry_out_updates(client, [entry for entry in entries if entry])
+    return [entry is not None for entry in entries], "".join(f"Warning: {text}\n" for text in warnings)
+
+
+def _writable(obj: Json) -> Json:
+    """Return an object without the fields that only the cluster can set."""
+    metadata = {key: value for key, value in obj["metadata"].items() if key not in SERVER_METADATA}
+    return {key: value for key, value in {**obj, "metadata": metadata}.items() if key != "status"}
+
+
+def _plan(client: Client, before: Json, after: Json) -> ManifestEntry | None:
+    """Validate one change and plan it. Return None if it makes no difference."""
+    if json.dumps(before, sort_keys=True) == json.dumps(after, sort_keys=True):  # In Python, 1 == True.
+        return None
+    _check_editable(before)
+    _check_strategy(after)
+    live: Any = client.from_json(before)
+    # Store only what changed, so that the defaults don't look like part of the last applied manifest.
+    manifest = formats.merge_patch(to_json_value(live.manifest) or before, formats.difference(before, after))
+    try:
+        entry = check_document(
+            client, manifest if isinstance(live, Workload) else after, dig(before, "metadata.namespace", "")
+        )
+    except KubectlError as error:
+        message = error.message.replace('error when creating "": ', "")
+        raise KubectlError(message, *error.hints) from None
+    assert entry.obj is not None
+    if isinstance(live, Workload):
+        entry.update = plan_update(client, live, entry.obj)
+        return entry if client.to_json(entry.obj) != client.to_json(live) else None
+    entry.update = plan_update(client, replace(live, manifest=before), entry.obj)
+    entry.update.events = [
+        e.ObjectApplied(replace(event.object, manifest=manifest))
+        if isinstance(event, e.ObjectApplied)
+        else event
+        for event in entry.update.events
+    ]
+    return entry if entry.update.changed else None
+
+
+def _check_editable(obj: Json) -> None:
+    if obj["kind"] == "Event":
+        raise KubectlError("error: kubedev's kubectl can't change Events")
+
+
+def _check_strategy(obj: Json) -> None:
+    """Reject `Recreate` next to rolling update settings, which the API server has usually filled in as defaults."""
+    if dig(obj, "spec.strategy.type") == "Recreate" and dig(obj, "spec.strategy.rollingUpdate") is not None:
+        problem = (
+            "spec.strategy.rollingUpdate: Forbidden: may not be specified when strategy `type` is 'Recreate'"
+        )
+        hint = 'Add "rollingUpdate": null next to "type" to remove those settings.'
+        raise invalid_object(obj["kind"], obj["metadata"]["name"], [problem], hint)
+
+
+def patch(client: Client, arguments: Arguments, stdin: str) -> str:
+    """Change objects with a strategic merge patch, a merge patch or a JSON patch."""
+    patch_type = arguments.value("type", "strategic").lower()
+    if patch_type not in ("json", "merge", "strategic"):
+        raise KubectlError(f'error: --type must be one of [json merge strategic], not "{patch_type}"')
+    body = _read_patch(arguments, patch_type)
+    items = select_targets(client, arguments, arguments.words, stdin)
+    changes = [(item, _patched(item, body, patch_type)) for item in items]
+    changed, output = save(client, changes)
+    for (before, after), is_changed in zip(changes, changed, strict=True):
+        if before.get("status") != after.get("status"):
+            output += f"Warning: Only the cluster can change the status of {object_name(before)}.\n"
+        output += f"{object_name(before)} patched{'' if is_changed else ' (no change)'}\n"
+    return output
+
+
+def _read_patch(arguments: Arguments, patch_type: str) -> Any:
+    text, path = arguments.value("patch"), arguments.value("patch-file")
+    if text and path:
+        raise KubectlError("error: cannot specify --patch and --patch-file together")
+    if not text and not path:
+        raise KubectlError("error: must specify --patch or --patch-file containing the contents of the patch")
+    text = text or "".join(content for _, content in read_path(path))
+    try:  # Like kubectl, treat text that starts with a brace as JSON, although it might be valid YAML.
+        body = json.loads(text) if text.lstrip().startswith("{") else parse_document(text)
+    except (ValueError, RecursionError) as error:
+        hint = offending_lines(text, error) if isinstance(error, YAMLError) else PATCH_EXAMPLE
+        raise KubectlError(f"error: unable to parse the patch: {error}", hint) from None
+    if patch_type == "json" and not (isinstance(body, list) and all(isinstance(op, dict) for op in body)):
+        example = '[{"op": "replace", "path": "/spec/replicas", "value": 2}]'
+        raise KubectlError("error: a JSON patch must be a list of operations", f"For example: -p '{example}'")
+    if patch_type != "json" and not isinstance(body, dict):
+        hint = "For a list of operations, add --type=json." if isinstance(body, list) else PATCH_EXAMPLE
+        raise KubectlError(f"error: a {patch_type} patch must be an object", hint)
+    return body
+
+
+def _patched(item: Json, body: Any, patch_type: str) -> Json:
+    if patch_type == "strategic":
+        keys = {**formats.MERGE_KEYS, "ports": "port"} if item["kind"] == "Service" else formats.MERGE_KEYS
+        result: Json = formats.strategic_patch(item, body, keys)
+    else:
+        result = (formats.json_patch if patch_type == "json" else formats.merge_patch)(item, body)
+    for field in ("name", "namespace"):
+        old, new = (dig(obj, f"metadata.{field}", "") for obj in (item, result))
+        if old != new:
+            raise KubectlError(
+                f"Error from server (BadRequest): the {field} of the object ({new}) does not match "
+                f"the {field} on the URL ({old})"
+            )
+    if any(result.get(field) != item[field] for field in ("apiVersion", "kind")):
+        raise KubectlError("error: a patch can't change an object's apiVersion or kind")
+    return result
+
+
+def scale(client: Client, arguments: Arguments, stdin: str) -> str:
+    """Set the number of replicas."""
+    if "replicas" not in arguments.flags:
+        raise KubectlError('error: required flag(s) "replicas" not set')
+    replicas, expected = arguments.integer("replicas", 0), arguments.integer("current-replicas", -1)
+    if replicas < 0:
+        raise KubectlError(
+            "error: The --replicas=COUNT flag is required, and COUNT must be greater than or equal to 0"
+        )
+    items = select_targets(client, arguments, arguments.words, stdin)
+    if not items:
+        raise KubectlError("error: no objects passed to scale")
+    for item in items:
+        if item["kind"] not in SCALABLE_KINDS:
+            raise KubectlError(
+                "Error from server (NotFound): the server could not find the requested resource",
+                f"A {item['kind']} has no replicas.",
+                "Patch its spec.parallelism or spec.suspend instead." if item["kind"] == "Job" else "",
+            )
+        if expected not in (-1, item["spec"]["replicas"]):
+            raise KubectlError(f"error: Expected replicas to be {expected}, was {item['spec']['replicas']}")
+    change = {"spec": {"replicas": replicas}}
+    _, warnings = save(client, [(item, formats.merge_patch(item, change)) for item in items])
+    return warnings + "".join(f"{object_name(item)} scaled\n" for item in items)
+
+
+def set_image(client: Client, arguments: Arguments, stdin: str) -> str:
+    """Change the images of containers. The name `*` stands for all of them."""
+    images = dict(word.split("=", 1) for word in arguments.words if "=" in word)
+    if not images:
+        raise KubectlError("error: at least one image update is required", "Write CONTAINER=IMAGE.")
+    items = select_targets(client, arguments, [word for word in arguments.words if "=" not in word], stdin)
+    changes = [(item, deepcopy(item)) for item in items]
+    for _, item in changes:
+        live = client.from_json(item) if item["kind"] != "Event" else None
+        if not isinstance(live, Pod | Workload):
+            raise KubectlError(f"error: {object_name(item)} is not a pod or does not have a pod template")
+        spec = dig(item, f"{template_path(live)}.spec" if isinstance(live, Workload) else "spec")
+        containers = {
+            entry["name"]: entry for entry in (*spec.get("initContainers", ()), *spec["containers"])
+        }
+        for name, image in images.items():
+            if name != "*" and name not in containers:
+                raise KubectlError(
+                    f'error: unable to find container named "{name}"',
+                    f"The containers of {object_name(item)} are: {', '.join(containers)}.",
+                )
+            for container in containers.values() if name == "*" else [containers[name]]:
+                container["image"] = image
+    changed, warnings = save(client, changes)
+    updated = (item for item, is_changed in zip(items, changed, strict=True) if is_changed)
+    return warnings + "".join(f"{object_name(item)} image updated\n" for item in updated)
+
+
+def edit(client: Client, arguments: Arguments, stdin: str) -> str:
+    """Return the manifests of objects, ready to be changed and applied. The magic puts them in a new cell."""
+    manifests = []
+    for item in select_targets(client, arguments, arguments.words, stdin):
+        _check_editable(item)
+        manifest, comment = _writable(item), ""
+        if item["kind"] in ("Pod", "Node", "Namespace"):
+            commands = "kubectl label, taint or uncordon" if item["kind"] == "Node" else "kubectl label"
+            comment = f"# To remove something that a command added, use {commands} instead of this cell.\n"
+        elif applied := client.from_json(item).manifest:  # It is shorter, because it has no defaults.
+            namespace = {"metadata": {"namespace": dig(item, "metadata.namespace")}}
+            manifest = formats.merge_patch(_writable(to_json_value(applied)), namespace)
+        manifests.append(comment + to_yaml(manifest))
+    if not manifests:
+        raise KubectlError("error: edit cancelled, no objects found")
+    return "---\n".join(manifests)
