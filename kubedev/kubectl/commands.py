@@ -11,7 +11,18 @@ from kubedev.kubectl._pipes import build_pipe
 from kubedev.kubectl.client import Client, Cluster
 from kubedev.kubectl.command_line import Arguments, describe_flags, parse_flags, split_pipeline, take_context
 from kubedev.kubectl.errors import KubectlError
-from kubedev.kubectl.verbs import _change, _logs, _wait, apply, containers, delete, edit, read
+from kubedev.kubectl.verbs import (
+    _change,
+    _drain,
+    _logs,
+    _rollout,
+    _wait,
+    apply,
+    containers,
+    delete,
+    edit,
+    read,
+)
 
 __all__ = ["COMMANDS", "Output", "can_change_cluster", "run"]
 
@@ -78,6 +89,14 @@ COMMANDS = {
     "set image": Command(
         _change.set_image, "TYPE NAME... CONTAINER=IMAGE...", "all selector filename", changes_cluster=True
     ),
+    "rollout status": Command(
+        _rollout.status, "TYPE NAME", "timeout watch selector filename", changes_cluster=True
+    ),
+    "rollout restart": Command(_rollout.restart, "TYPE NAME", "selector filename", changes_cluster=True),
+    "rollout undo": Command(
+        _rollout.undo, "TYPE NAME", "to-revision selector filename", changes_cluster=True
+    ),
+    "rollout history": Command(_rollout.history, "TYPE NAME", "revision selector filename"),
     "wait": Command(
         _wait.wait,
         "TYPE NAME... --for=condition=NAME|jsonpath=PATH=VALUE|create|delete",
@@ -95,6 +114,12 @@ COMMANDS = {
     ),
     "cordon": Command(edit.cordon, "NODE...", "selector", changes_cluster=True),
     "uncordon": Command(edit.uncordon, "NODE...", "selector", changes_cluster=True),
+    "drain": Command(
+        _drain.drain,
+        "NODE... [--ignore-daemonsets] [--delete-emptydir-data] [--force]",
+        "ignore-daemonsets delete-emptydir-data force disable-eviction grace-period timeout selector pod-selector",
+        changes_cluster=True,
+    ),
     "api-resources": Command(read.api_resources, ""),
     "version": Command(read.version, "[--client] [-o json|yaml]", "client output"),
 }

@@ -195,7 +195,8 @@ def object_notes(values: Values, dra_enabled: bool, gates: Collection[str] = ())
     if values["kind"] == "Pod" and _has_restart_rules(spec):
         yield f"{subject} has a container with its own restart policy or rules, which kubedev ignores"
     if values["kind"] == "PodDisruptionBudget" and not status.has("disruptionsAllowed"):
-        yield f"{subject} has no status.disruptionsAllowed, so kubedev assumes that it allows no disruptions"
+        reader = "kubedev's preemption" if CONTROLLERS in gates else "kubedev"  # kubectl computes the status.
+        yield f"{subject} has no status.disruptionsAllowed, so {reader} assumes that it allows no disruptions"
     if values["kind"] == "ResourceQuota":
         yield from quota_notes(ResourceQuota.parse(values))
     if is_controlled(values["kind"], gates):

@@ -6,9 +6,9 @@ from typing import Any
 from kubedev.api.matching.label_selector import from_label_selector
 from kubedev.api.objects import Pod
 from kubedev.api.types.cluster_objects import PodDisruptionBudget
+from kubedev.cluster.controllers._workloads.queries import owner_key, ready_since
 from kubedev.cluster.state import ClusterState
 from kubedev.kubectl.objects.values import Json, dig
-from kubedev.kubectl.objects.workloads import owned_pods
 
 
 def covers(budget: PodDisruptionBudget, pod: Pod) -> bool:
@@ -18,8 +18,7 @@ def covers(budget: PodDisruptionBudget, pod: Pod) -> bool:
 
 def is_healthy(pod: Pod) -> bool:
     """Return whether a pod is ready and isn't being deleted."""
-    is_ready = any((condition.type, condition.status) == ("Ready", "True") for condition in pod.conditions)
-    return is_ready and pod.deletion_timestamp is None
+    return ready_since(pod) is not None and pod.deletion_timestamp is None
 
 
 def budget_status(budget: PodDisruptionBudget, state: ClusterState) -> Json:
@@ -41,13 +40,12 @@ def budget_status(budget: PodDisruptionBudget, state: ClusterState) -> Json:
 
 def _replicas_of_owners(pods: list[Pod], state: ClusterState) -> int:
     """Add up the replicas of the workloads that own these pods. A Deployment counts instead of its ReplicaSets."""
-    remaining, total = {pod.uid for pod in pods}, 0
-    for kind in ("Deployment", "StatefulSet", "ReplicaSet", "ReplicationController"):
-        for workload in state.store.workloads.values():
-            owned = {pod.uid for pod in owned_pods(workload, state)} if workload.kind == kind else set()
-            total += workload.replicas if owned & remaining else 0
-            remaining -= owned
-    return total
+    workloads = state.store.workloads
+    owners = {key for pod in pods if (key := owner_key(pod)) in workloads}
+    scaled = (workloads.get(key) for key in {owner_key(workloads[key]) or key for key in owners})
+    return sum(
+        workload.replicas for workload in scaled if workload and workload.kind not in ("Job", "DaemonSet")
+    )
 
 
 def _count(value: Any, total: int) -> int:

@@ -26,6 +26,7 @@ from kubedev.cluster.handlers.apiserver import grace_period
 from kubedev.cluster.recorder import KubernetesEvent, Recording, reference_to
 from kubedev.cluster.state import ClusterState
 from kubedev.cluster.store import Object
+from kubedev.kubectl.objects._budgets import budget_status
 from kubedev.kubectl.objects._controller_status import controller_metadata
 from kubedev.kubectl.objects.dra import dra_object_body
 from kubedev.kubectl.objects.pod_spec import pod_spec
@@ -155,7 +156,7 @@ def _body(obj: Object, manifest: Json, state: ClusterState) -> Json:
                 "spec": {"type": "ClusterIP", **spec, "ports": ports, "selector": to_json_value(obj.selector)}
             }
         case PodDisruptionBudget():
-            status = {**dig(manifest, "status", {}), "disruptionsAllowed": obj.disruptions_allowed}
+            status = budget_status(obj, state)
             return {"spec": {**spec, "selector": to_json_value(obj.selector)}, "status": status}
         case DeviceClass() | ResourceClaimTemplate() | ResourceClaim() | ResourceSlice():
             return dra_object_body(obj, state.gates)

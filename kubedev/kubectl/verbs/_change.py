@@ -53,7 +53,7 @@ def _writable(obj: Json) -> Json:
 
 def _plan(client: Client, before: Json, after: Json) -> ManifestEntry | None:
     """Validate one change and plan it. Return None if it makes no difference."""
-    if json.dumps(before, sort_keys=True) == json.dumps(after, sort_keys=True):  # In Python, 1 == True.
+    if formats.is_same(before, after):
         return None
     _check_editable(before)
     _check_strategy(after)

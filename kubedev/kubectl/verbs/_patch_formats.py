@@ -3,6 +3,7 @@
 Go: `k8s.io/apimachinery/pkg/util/strategicpatch/patch.go`.
 """
 
+import json
 import re
 from copy import deepcopy
 from typing import Any
@@ -38,11 +39,16 @@ def merge_patch(original: Any, patch: Any) -> Any:
     return result
 
 
+def is_same(first: Any, second: Any) -> bool:
+    """Compare two values as JSON, where 1 isn't equal to true."""
+    return json.dumps(first, sort_keys=True) == json.dumps(second, sort_keys=True)
+
+
 def difference(before: Any, after: Any) -> Any:
     """Return the merge patch that turns `before` into `after`."""
     if not (isinstance(before, dict) and isinstance(after, dict)):
         return after
-    changed = (key for key in {**before, **after} if before.get(key) != after.get(key))
+    changed = (key for key in {**before, **after} if not is_same(before.get(key), after.get(key)))
     return {key: difference(before.get(key), after.get(key)) for key in changed}
 
 
@@ -126,7 +132,7 @@ def _apply_operation(root: Json, operation: Json) -> None:
     if name == "remove":
         del parent[key]
     elif name == "test":
-        if parent[key] != value:
+        if not is_same(parent[key], value):
             raise ValueError(f"{operation['path']} is {go_format(parent[key])}")
     elif is_insertion and isinstance(parent, list):
         parent.insert(key, value)

@@ -9,6 +9,7 @@ import json
 from kubedev.api.parsing.kinds import served_version
 from kubedev.api.types.cluster_objects import Workload
 from kubedev.api.versions import find_version
+from kubedev.cluster.controllers._workloads.queries import replica_sets_of
 from kubedev.kubectl.client import Client
 from kubedev.kubectl.command_line import Arguments
 from kubedev.kubectl.errors import KubectlError
@@ -72,7 +73,7 @@ def describe(client: Client, arguments: Arguments, stdin: str) -> str:
         if resource.kind not in DESCRIBABLE_KINDS:
             raise KubectlError(
                 f"error: kubedev's kubectl can't describe {resource.plural}",
-                f"It can describe {', '.join(BY_KIND[kind].plural for kind in DESCRIBABLE_KINDS if kind in BY_KIND)}. "
+                f"It can describe {', '.join(BY_KIND[kind].plural for kind in DESCRIBABLE_KINDS)}. "
                 f"For other types, use kubectl get {resource.plural} -o yaml.",
             )
     items = selection.items
@@ -97,12 +98,7 @@ def _describe(client: Client, obj: Json, all_events: list[Json] | None) -> str:
         lines = list(describe_node(obj, pods, timestamp(state.silent.get(name, state.now)), state.now))
     elif isinstance(workload := client.from_json(obj), Workload):
         pods = [client.to_json(pod) for pod in owned_pods(workload, state)]
-        replica_sets = [
-            item
-            for item in client.list_json(BY_KIND["ReplicaSet"], workload.namespace)
-            for owner in dig(item, "metadata.ownerReferences", ())
-            if (owner["kind"], owner["name"]) == (workload.kind, name)
-        ]
+        replica_sets = [client.to_json(owned) for owned in replica_sets_of(workload, state)]
         lines = list(describe_workload(obj, pods, replica_sets, state.gates))
     else:
         lines = list(OTHER_LAYOUTS.get(obj["kind"], describe_generic)(obj))
