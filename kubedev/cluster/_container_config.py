@@ -22,6 +22,13 @@ def container_spec(pod: Pod, name: str) -> Fields:
     return next((spec for spec in _container_specs(pod) if spec.text("name") == name), Fields.of({}))
 
 
+def command_of(pod: Pod, name: str) -> tuple[str, ...]:
+    """Return a container's `command`, followed by its `args`."""
+    with suppress(FieldError):
+        return *container_spec(pod, name).texts("command"), *container_spec(pod, name).texts("args")
+    return ()
+
+
 def _container_specs(pod: Pod) -> tuple[Fields, ...]:
     return *pod_spec(pod).children("initContainers"), *pod_spec(pod).children("containers")
 

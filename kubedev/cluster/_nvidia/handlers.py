@@ -10,11 +10,12 @@ from kubedev.cluster._nvidia import mig, plugin_pod, workload
 from kubedev.cluster._nvidia.config import PluginConfig
 from kubedev.cluster._nvidia.hardware import GPUNode
 from kubedev.cluster._nvidia.labels import gpu_labels
-from kubedev.cluster._nvidia.queries import decide_access, find_obstacle, gpu_node, started_containers
+from kubedev.cluster._nvidia.queries import decide_access, find_obstacle, gpu_node, memory_in_use
 from kubedev.cluster._nvidia.runtime import is_plugin_image
 from kubedev.cluster.handlers.apiserver import delete_pod, write
 from kubedev.cluster.state import ClusterState, ContainerState, enqueue, with_container
 from kubedev.cluster.store import WatchEvent
+from kubedev.core.holdings import who_holds
 from kubedev.kubelet import events as k
 
 MIG_CONFIG, MIG_STATE = "nvidia.com/mig.config", "nvidia.com/mig.config.state"
@@ -47,7 +48,10 @@ def react(before: ClusterState, event: e.Event, state: ClusterState) -> ClusterS
             state = _start_container(state, state.containers[uid, name])
             return plugin_pod.sync(_update_labels(before, state, node), node)
         case e.ContainerEnded(uid, name) | e.ContainerKilled(uid, name) | e.ContainerFinished(uid, name):
-            node = before.containers[uid, name].node
+            container = before.containers[uid, name]
+            if event == e.ContainerFinished(uid, name, 0) and container.gpu and container.gpu.memory:
+                state = workload.write(state, container, "Done")
+            node = container.node
             return plugin_pod.sync(_apply_mig_layout(state, node), node)
         case e.PluginKilled(node, resource) | e.PluginExited(node, resource):
             return plugin_pod.sync(plugin_pod.exit_if_killed(state, node, resource), node)
@@ -55,13 +59,17 @@ def react(before: ClusterState, event: e.Event, state: ClusterState) -> ClusterS
             return plugin_pod.sync(state, node)
         case e.FromKubelet(node, k.Reply(_, resource, None)):
             return plugin_pod.log_registration(state, node, resource)
+        case e.FromKubelet(node, k.PodTerminated() | k.PodStatus()):
+            return _apply_mig_layout(state, node)
         case e.KubeletStopped(node):
             return plugin_pod.sync(_apply_mig_layout(plugin_pod.log_kubelet_restart(state, node), node), node)
         case e.Watched(watcher, WatchEvent(_, Node() as changed)) if watcher == changed.name:
             return _apply_mig_layout(state, watcher)
         case e.ObjectApplied(ConfigMap() | RuntimeClass()) | e.ClockAdvanced():
-            return _recheck_obstacles(state)
-    return state
+            state = _recheck_obstacles(state)
+        case e.ContainerPrinted():
+            return state
+    return workload.log_progress(before, state)
 
 
 def _start_container(state: ClusterState, container: ContainerState) -> ClusterState:
@@ -77,14 +85,9 @@ def _start_container(state: ClusterState, container: ContainerState) -> ClusterS
         if access.visibility.source == "CDI":
             error = f"unresolvable CDI devices {unknown[0]}"
         return workload.write(state, container, error, exit_code=workload.START_ERROR_EXIT_CODE)
-    program = plugin_pod if _is_plugin(state, container) else workload
-    return program.start(state, pod, state.containers[key])  # type: ignore[no-any-return]
-
-
-def _is_plugin(state: ClusterState, container: ContainerState) -> bool:
-    record = state.kubelets[container.node].pods.get(container.pod_uid)
-    containers = record.pod.containers if record else ()
-    return any(spec.name == container.name and is_plugin_image(spec.image) for spec in containers)
+    if any(spec.name == container.name and is_plugin_image(spec.image) for spec in pod.containers):
+        return plugin_pod.start(state, pod, state.containers[key])
+    return workload.start(state, pod, state.containers[key])
 
 
 def _recheck_obstacles(state: ClusterState) -> ClusterState:
@@ -122,10 +125,7 @@ def _apply_mig_layout(state: ClusterState, name: str) -> ClusterState:
     if node is None or not hardware.gpus or not (layout := node.labels.get(MIG_CONFIG)):
         return state
     if layout != hardware.layout:
-        containers = started_containers(state, name)
-        plugins = [container for container in containers if _is_plugin(state, container)]
-        busy = any(_uses_gpus(container) for container in containers if container not in plugins)
-        if busy or layout not in mig.layouts_of(hardware.model):
+        if _is_busy(state, name) or layout not in mig.layouts_of(hardware.model):
             return _update_labels(before, state, name, **{MIG_STATE: "failed"})
         state = _with_node(state, name, mig.repartition(hardware, layout))
         for pod in state.store.pods_on(name):
@@ -134,7 +134,10 @@ def _apply_mig_layout(state: ClusterState, name: str) -> ClusterState:
     return _update_labels(before, state, name, **{MIG_STATE: "success"})
 
 
-def _uses_gpus(container: ContainerState) -> bool:
-    """Return whether a container runs a workload on a GPU, or was given one by the plugin."""
-    access = container.gpu
-    return access is not None and bool(access.memory or access.visibility.source in ("plugin", "CDI"))
+def _is_busy(state: ClusterState, node: str) -> bool:
+    """Return whether a workload is using one of a node's GPUs, or a pod that hasn't finished holds one."""
+    kubelet, hardware = state.kubelets[node], gpu_node(state, node)
+    holders = {holding.pod_uid for holding in who_holds(kubelet.devices) if hardware.find(holding.device)}
+    return any(memory_in_use(state, node).values()) or any(
+        pod.uid in holders for pod in kubelet.active_pods()
+    )

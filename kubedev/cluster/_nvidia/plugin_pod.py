@@ -12,7 +12,7 @@ from dataclasses import replace
 from kubedev.api.messages import HEALTHY, UNHEALTHY, Device
 from kubedev.api.objects import Pod
 from kubedev.cluster import events as e
-from kubedev.cluster._container_config import container_spec, host_path, read_file
+from kubedev.cluster._container_config import command_of, host_path, read_file
 from kubedev.cluster._nvidia.config import PluginConfig, StartupError, load_config
 from kubedev.cluster._nvidia.hardware import XID, GPUNode
 from kubedev.cluster._nvidia.plugin import PluginRun, list_devices, socket_name
@@ -75,10 +75,9 @@ def _configure(state: ClusterState, pod: Pod, container: ContainerState, lines: 
         raise StartupError(f"failed to create FS watcher for {SOCKET_DIR}/: no such file or directory")
     lines.append(("I", "main.go:294", "Starting Plugins."))
     lines.append(("I", "main.go:351", "Loading configuration."))
-    spec = container_spec(pod, container.name)
     try:
         config = load_config(
-            (*spec.texts("command"), *spec.texts("args")),
+            command_of(pod, container.name),
             {**dict(container.envs), **container.gpu.envs},
             lambda path: read_file(state.store, pod, container.name, path),
         )

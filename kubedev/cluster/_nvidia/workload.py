@@ -1,10 +1,12 @@
 """What the sample workload and nvidia-smi do as a container's command. The CUDA errors are CUDA's own."""
 
+import re
+from collections.abc import Sequence
 from dataclasses import replace
 
 from kubedev.api.objects import Pod
 from kubedev.cluster import events as e
-from kubedev.cluster._container_config import container_spec
+from kubedev.cluster._container_config import command_of
 from kubedev.cluster._nvidia import smi
 from kubedev.cluster._nvidia.queries import (
     VisibleGPU,
@@ -13,13 +15,15 @@ from kubedev.cluster._nvidia.queries import (
     run_nvidia_smi,
     started_containers,
 )
-from kubedev.cluster._workload import read_command
+from kubedev.cluster._workload import SHELLS, read_command
 from kubedev.cluster.state import ClusterState, ContainerState, enqueue, with_container
 
 DEFAULT_MEMORY = 1024
 """The MiB that `gpu-workload` uses without `--memory`."""
 START_ERROR_EXIT_CODE = 128
 _MIB = 2**20
+_WAITING = "Waiting for the other pods of the Job"
+_SMI_SCRIPT = re.compile(r"\s*nvidia-smi\b([^;&|\n]*)(&&|;|\n(?=\s*\S)|(?=\s*$))")
 _ECC_ERROR = "CUDA error: uncorrectable ECC error encountered"
 
 
@@ -35,12 +39,12 @@ def write(
 def start(state: ClusterState, pod: Pod, container: ContainerState) -> ClusterState:
     """Run a container's command, if it is one that uses GPUs."""
     assert container.gpu is not None
-    spec, command = container_spec(pod, container.name), read_command(pod, container.name)
-    program, *arguments = (*spec.texts("command"), *spec.texts("args")) or ("",)
-    if program.rpartition("/")[2] == "nvidia-smi":
-        return _run_smi(state, container, arguments)
+    command, words = read_command(pod, container.name), command_of(pod, container.name)
+    if words and words[0].rpartition("/")[2] == "nvidia-smi":
+        lines, exit_code = _run_smi(state, container, words[1:]) or ([smi.NOT_FOUND], START_ERROR_EXIT_CODE)
+        return write(state, container, *lines, exit_code=exit_code)
     if not command.is_sample:
-        return state
+        return _run_script(state, container, words)
     if command.error:
         return write(state, container, *command.error.splitlines(), exit_code=command.exit_code)
     memory = DEFAULT_MEMORY if command.memory is None else max(-(-command.memory // _MIB), 1)
@@ -51,18 +55,39 @@ def start(state: ClusterState, pod: Pod, container: ContainerState) -> ClusterSt
     if error := _cuda_error(container.gpu.visibility.driver, gpus, memory):
         return write(state, container, *lines, *error, exit_code=1)
     lines += [f"Allocated {memory} MiB on GPU {number}" for number in range(len(gpus))]
-    lines.append("Waiting for the other pods of the Job" if command.wait_for_peers else "Working")
+    lines.append(_WAITING if command.wait_for_peers else "Working")
     state = with_container(state, pod.uid, container.name, gpu=replace(container.gpu, memory=memory))
     return write(state, container, *lines)
 
 
-def _run_smi(state: ClusterState, container: ContainerState, arguments: list[str]) -> ClusterState:
+def _run_smi(
+    state: ClusterState, container: ContainerState, arguments: Sequence[str]
+) -> tuple[list[str], int | None] | None:
     result = run_nvidia_smi(state, container, arguments)
-    if result is None:
-        return write(state, container, smi.NOT_FOUND, exit_code=START_ERROR_EXIT_CODE)
-    if tuple(arguments) not in smi.SUPPORTED:
-        return write(state, container, f"kubedev doesn't simulate nvidia-smi {' '.join(arguments)}")
-    return write(state, container, *result[0], exit_code=result[1])
+    if result is not None and tuple(arguments) not in smi.SUPPORTED:
+        return [f"kubedev doesn't simulate nvidia-smi {' '.join(arguments)}"], None
+    return result
+
+
+def _run_script(state: ClusterState, container: ContainerState, words: Sequence[str]) -> ClusterState:
+    """Log the output of nvidia-smi, if a shell script starts with it, as in `sh -c 'nvidia-smi && sleep 60'`."""
+    script = _SMI_SCRIPT.match(words[2]) if len(words) > 2 and words[0].rpartition("/")[2] in SHELLS else None
+    if script is None:
+        return state
+    lines, exit_code = _run_smi(state, container, script[1].split()) or (
+        ["sh: 1: nvidia-smi: not found"],
+        127,
+    )
+    ends_script = exit_code and script[2] in ("", "&&")
+    return write(state, container, *lines, exit_code=exit_code if ends_script else None)
+
+
+def log_progress(before: ClusterState, state: ClusterState) -> ClusterState:
+    """Log that workloads have stopped waiting for their peers."""
+    for container in state.containers.values() if state.containers is not before.containers else ():
+        if container.work_started is not None and container.log and container.log[-1] == _WAITING:
+            state = write(state, container, "Working")
+    return state
 
 
 def _cuda_error(has_driver: bool, gpus: list[VisibleGPU], memory: int) -> list[str]:

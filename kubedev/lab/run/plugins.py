@@ -109,7 +109,13 @@ class PluginActions(Branches):
         known = [d.id for d in self.state.plugins[key].devices]
         if device not in known:
             raise ValueError(f"{key[1]} has no device {device!r} (its devices: {', '.join(known) or 'none'})")
-        self.do(e.HealthSet(*key, device, HEALTHY if healthy else UNHEALTHY))
+        reported = e.HealthSet(*key, device, HEALTHY if healthy else UNHEALTHY)
+        found = self.state.gpu_nodes[key[0]].find(device) if self.state.plugins[key].settings else None
+        if found is None:
+            self.do(reported)
+            return
+        # The device is on one of the node's GPUs, so the fault belongs to that GPU.
+        self.do(e.GPUHealthSet(key[0], found[0].index, healthy), *[reported] * healthy)
 
     @action
     def unlist_device(self, device: str, resource: str = "", node: str = "", listed: bool = False) -> None:

@@ -3,6 +3,7 @@
 A pod *holds* a device if the kubelet has allocated the device to it. The `scene` is the diagram that is being drawn.
 """
 
+import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
@@ -21,9 +22,9 @@ SQUARE_STEP = 36
 
 
 def fit_on_cards(resource: str, devices: Sequence[DeviceFacts]) -> bool:
-    """Return whether to draw the devices as graphics cards. That requires a small number of GPUs with short IDs."""
+    """Return whether to draw the devices as graphics cards. That requires a small number of GPUs with short labels."""
     has_short_ids = all(text_width(device.id, 13, bold=True) <= 28 for device in devices)
-    return "gpu" in resource and len(devices) <= _MAX_CARDS and has_short_ids
+    return "gpu" in resource and len(devices) <= _MAX_CARDS and (has_short_ids or _are_whole_gpus(devices))
 
 
 def draw_cards(
@@ -97,7 +98,13 @@ def are_numbered(devices: Iterable[DeviceFacts]) -> bool:
     return any(text_width(device.id, 13, bold=True) > 30 for device in devices)
 
 
+def _are_whole_gpus(devices: Sequence[DeviceFacts]) -> bool:
+    return all(re.fullmatch("GPU-[-0-9a-f]{36}", device.id) for device in devices)
+
+
 def _labels(devices: Sequence[DeviceFacts]) -> list[str]:
+    if _are_whole_gpus(devices):
+        return [str(index) for index in range(len(devices))]  # as nvidia-smi numbers them
     if are_numbered(devices):
         return [str(number) for number in range(1, len(devices) + 1)]
     return [device.id for device in devices]
