@@ -43,7 +43,7 @@ def _config_data(store: Store, pod: Pod, reference: Fields) -> dict[str, str]:
 
 
 def _variables(store: Store, pod: Pod, container: Fields) -> dict[str, str]:
-    variables = {}
+    variables: dict[str, str] = {}
     for source in container.children("envFrom"):
         if source.has("configMapRef"):
             data = _config_data(store, pod, source.child("configMapRef"))

@@ -71,7 +71,7 @@ def _gpu_table(node: GPUNode, gpus: Mapping[GPU, list[Instance]], used: Mapping[
     yield _row(_COLUMNS, ("", ""), ("", ""), ("", "MIG M."))
     yield _rule(_COLUMNS, "=")
     for number, gpu in enumerate(gpus):
-        busy = any(used.get(device.id) for device in (gpu, *gpu.instances))
+        busy = bool(used.get(gpu.id)) or any(used.get(instance.id) for instance in gpu.instances)
         power = f"{model.power * (3 if busy else 1) // 5}W / {model.power:>4}W"
         memory, load = f"{used.get(gpu.id, 0)}MiB / {model.memory:>6}MiB", "100%" if busy else "0%"
         mig = "Disabled" if model.compute_capability in ((8, 0), (9, 0)) else "N/A"
