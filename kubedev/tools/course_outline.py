@@ -16,7 +16,9 @@ PARTS = {
     "05": "NUMA and the node",
     "09": "The scheduler",
     "12": "Beyond devices",
-    "14": "Build your own",
+    "14": "Extending Kubernetes",
+    "16": "GPUs at work",
+    "19": "Put it all together",
 }
 """The title of each part of the course, keyed by the number of the part's first lab."""
 FIRST_SECTION_TITLE = "Introduction"

@@ -41,7 +41,7 @@ def build_pages(
     labs = [lab for lab in course(folder) if lab.name in names]
     links = Links(folder, names, repository(), student)
     manual = _manual_pages(links)
-    pages = [landing_page(labs), slides_page(labs, student=student), search_page(), *manual]
+    pages = [landing_page(labs, student=student), slides_page(labs, student=student), search_page(), *manual]
     pages += [] if student else [solutions_page(labs)]
     files = {"assets/colors.css": _colors_css()}
     runs = run_labs([folder / f"{lab.name}.ipynb" for lab in labs], student=student)

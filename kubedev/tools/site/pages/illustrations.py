@@ -102,6 +102,15 @@ def draw_part(first_lab: str) -> Canvas:
         case "14":
             canvas.text(14, 23, "class MyPlugin:", mono=True)
             canvas.text(31, 47, "def allocate(…):", color="accent", mono=True)
+        case "16":
+            for x in (30, 100, 170):
+                canvas.icon(x, 12, "pod", color="accent")
+                canvas.line((x, 26), (100, 44), color="accent")
+            canvas.device(100, 54, mark="taken", size=28)
+        case "19":
+            canvas.line((20, 35), (180, 35))
+            for index in range(4):
+                canvas.verdict(20 + 53 * index, 35, index != 2)
         case _:
             canvas.icon(24, 33, "pod", color="accent", scale=1.6)
             canvas.line((50, 33), (96, 33), color="accent", width=2, arrow=True)

@@ -19,7 +19,7 @@ def by_part(labs: Sequence[Outline]) -> dict[str, list[Outline]]:
     return {part: list(members) for part, members in groupby(labs, lambda lab: lab.part)}
 
 
-def landing_page(labs: Sequence[Outline]) -> Page:
+def landing_page(labs: Sequence[Outline], *, student: bool = False) -> Page:
     """Return the landing page, which `home.html` lays out."""
     parts = [
         {
@@ -33,7 +33,7 @@ def landing_page(labs: Sequence[Outline]) -> Page:
         {"caption": caption, "picture": _svg(draw_step(step))} for step, caption in enumerate(STEP_CAPTIONS)
     ]
     meta = {"template": "home.html", "search": {"exclude": True}, "parts": parts, "steps": steps}
-    return Page("index.md", dict(meta))
+    return Page("index.md", {**meta, "shows_solutions": not student})
 
 
 def _svg(canvas: Canvas) -> str:
