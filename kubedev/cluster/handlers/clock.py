@@ -7,9 +7,10 @@ from kubedev.cluster import events as e
 from kubedev.cluster.controllers import manager
 from kubedev.cluster.controllers.persistent_volumes import finish_provisioning
 from kubedev.cluster.handlers import scheduler, stats
-from kubedev.cluster.state import ClusterState, enqueue
+from kubedev.cluster.state import ClusterState, enqueue, with_container
 from kubedev.core.endpoint import NODE_STATUS_PERIOD, STOP_GRACE_PERIOD
 from kubedev.kubelet.events import NodeStatusDue
+from kubedev.kubelet.pods import MAX_BACK_OFF
 
 __all__ = ["advance", "next_due"]
 
@@ -34,6 +35,7 @@ NEXT_TIMER_FUNCTIONS: tuple[Callable[[ClusterState], float | None], ...] = (
     manager.next_due,
     stats.next_due,
     _next_grace_expiry,
+    lambda state: state.controllers.retry_at if state.controllers else None,
 )
 """Each function returns the time at which one component's next timer expires.
 
@@ -47,6 +49,28 @@ def next_due(state: ClusterState) -> float | None:
     return min(times, default=None)
 
 
+def next_change(state: ClusterState) -> float | None:
+    """Like `next_due`, but leave out the periodic checks and the retries of things that keep failing."""
+    times = (manager.next_due(state), _next_grace_expiry(state))
+    return min((time for time in times if time is not None and time > state.now), default=None)
+
+
+def _count_skipped_restarts(state: ClusterState) -> ClusterState:
+    """Add the restarts that crashing containers missed because the clock jumped, so that their counts are right."""
+    for kubelet in state.kubelets.values():
+        for uid, record in kubelet.pods.items():
+            for name, back_off in record.back_offs if record.reason == "CrashLoopBackOff" else ():
+                container = state.containers.get((uid, name))
+                if container and container.phase == "ended" and back_off.wait == MAX_BACK_OFF:
+                    late = state.now - back_off.ended - back_off.wait
+                    period = back_off.wait + back_off.ended - back_off.changed
+                    if late >= period:
+                        state = with_container(
+                            state, uid, name, attempt=container.attempt + int(late // period)
+                        )
+    return state
+
+
 def advance(state: ClusterState, event: e.ClockAdvanced) -> ClusterState:
     """Advance the clock.
 
@@ -54,6 +78,8 @@ def advance(state: ClusterState, event: e.ClockAdvanced) -> ClusterState:
     eviction check if one is due.
     """
     before, state = state.now, finish_provisioning(replace(state, now=state.now + event.seconds))
+    if state.controllers:
+        state = _count_skipped_restarts(state)
     state = manager.tick(scheduler.tick(state), before)
     state = enqueue(state, (e.OnKubelet(name, NodeStatusDue()) for name in sorted(state.kubelets)))
     return enqueue(state, stats.eviction_checks(state, before))

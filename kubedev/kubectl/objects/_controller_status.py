@@ -1,18 +1,20 @@
 """The status and metadata that the workload controllers give their objects, as JSON."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from itertools import groupby
 
 from kubedev.api.objects import Pod
 from kubedev.api.types._workload_settings import settings_of
 from kubedev.api.types.cluster_objects import Workload
 from kubedev.cluster.controllers._workloads import queries as q
+from kubedev.cluster.controllers._workloads.records import Progress
 from kubedev.cluster.controllers._workloads.stateful_set import revision_of
+from kubedev.cluster.controllers._workloads.sync import PILE_UP_NOTE
 from kubedev.cluster.controllers._workloads.templates import HASH_LABEL, metadata_of, template_hash
 from kubedev.cluster.controllers.daemon_placement import should_run
 from kubedev.cluster.state import ClusterState
 from kubedev.kubectl.objects.pod_status import conditions_to_json
-from kubedev.kubectl.objects.values import Json, timestamp
+from kubedev.kubectl.objects.values import Json, dig, timestamp
 
 
 def controller_metadata(workload: Workload, state: ClusterState) -> Json:
@@ -90,6 +92,20 @@ def controller_status(workload: Workload, state: ClusterState) -> Json:
             timestamp(progress.progressed_at) if is_progressing else condition["lastTransitionTime"]
         )
     return status | {name: value for name, value in optional.items() if value}
+
+
+def pile_up_notes(items: Iterable[Json], state: ClusterState) -> Iterator[str]:
+    """Yield a note for each owner of these objects that has stopped replacing its failed pods."""
+    progress = state.controllers.progress if state.controllers else {}
+    owners = {
+        (owner["kind"], dig(item, "metadata.namespace", ""), owner["name"]): None
+        for item in (items if progress else ())
+        for owner in dig(item, "metadata.ownerReferences", [])
+        if item["kind"] == "Pod"
+    }
+    for kind, namespace, name in owners:
+        if progress.get(f"{kind}/{namespace}/{name}", Progress()).stopped_on:
+            yield f"The pods of {kind} {name} keep failing. {PILE_UP_NOTE}"
 
 
 def _count_revision(pods: Iterable[Pod], revision: str) -> int:

@@ -13,6 +13,7 @@ from kubedev.cluster.controllers._workloads.queries import replica_sets_of
 from kubedev.kubectl.client import Client
 from kubedev.kubectl.command_line import Arguments
 from kubedev.kubectl.errors import KubectlError
+from kubedev.kubectl.objects._controller_status import pile_up_notes
 from kubedev.kubectl.objects.values import Json, dig, timestamp
 from kubedev.kubectl.objects.workloads import owned_pods
 from kubedev.kubectl.printers._describe_workloads import OTHER_LAYOUTS, SUMMARIES, describe_workload
@@ -57,7 +58,10 @@ def get(client: Client, arguments: Arguments, stdin: str) -> str:
         return _nothing_found(selection, arguments)
     if expression := arguments.value("sort-by"):
         items = sort_objects(items, expression)
-    return selection.raise_if_missing(format_objects(items, selection.is_single, arguments, client.state.now))
+    text = format_objects(items, selection.is_single, arguments, client.state.now)
+    if is_table and not selection.by_name and not arguments.is_on("no-headers"):
+        text += "".join(f"Warning: {note}\n" for note in pile_up_notes(items, client.state))
+    return selection.raise_if_missing(text)
 
 
 def _nothing_found(selection: Selection, arguments: Arguments) -> str:

@@ -3,10 +3,14 @@
 from typing import Protocol
 
 from kubedev.cluster import events as e
-from kubedev.cluster.handlers.clock import next_due
+from kubedev.cluster.handlers.clock import next_change, next_due
+from kubedev.cluster.recorder import EVENT_TTL
 from kubedev.cluster.state import ClusterState
 
 __all__ = ["advance_clock", "seconds_until_retry"]
+
+QUIET_PERIOD = 1200.0
+"""If no pod has changed for this many seconds, every retry has failed at least once, and would keep failing."""
 
 
 class _Cluster(Protocol):
@@ -25,11 +29,22 @@ def advance_clock(cluster: _Cluster, seconds: float) -> None:
     # The clock stops at each timer, so one advance can take several events. The message log should still show a single
     # line. So the first event is logged with the total number of seconds, and the others pass 0 to stay out of the log.
     until, requested_seconds = cluster.state.now + seconds, seconds
+    pods, quiet_since = _pod_summary(cluster.state), cluster.state.now
     while (due := next_due(cluster.state)) is not None and due < until:
+        state = cluster.state
+        if state.controllers and pods != (summary := _pod_summary(state)):
+            pods, quiet_since = summary, state.now
+        if state.controllers and state.now - quiet_since > QUIET_PERIOD:
+            # Skip the retries, except for those whose Events will still exist at the end.
+            due = max(due, min(next_change(state) or until, until - EVENT_TTL))
         cluster.do(e.ClockAdvanced(due - cluster.state.now, requested_seconds))
         requested_seconds = 0
     remaining = max(until - cluster.state.now, 0.0)
     cluster.do(e.ClockAdvanced(remaining, None if requested_seconds else 0))
+
+
+def _pod_summary(state: ClusterState) -> list[tuple[str, str, str]]:
+    return [(pod.uid, pod.node_name, pod.phase) for pod in state.store.pods.values()]
 
 
 def seconds_until_retry(state: ClusterState) -> float:

@@ -68,11 +68,13 @@ class ControllersState:
         progress: Each workload's progress, under the workload's key in the store.
         due: Whether something has happened that the controllers haven't seen.
         wake_at: The time of their next timer.
+        retry_at: The time of the next retry of something that keeps failing. A long advance can skip those.
     """
 
     progress: Mapping[str, Progress] = field(default_factory=dict)
     due: bool = False
     wake_at: float | None = None
+    retry_at: float | None = None
 
 
 @dataclass(frozen=True, slots=True)

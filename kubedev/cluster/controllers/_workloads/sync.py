@@ -33,7 +33,7 @@ REPLACEMENT_DELAY = 0.25
 MAX_FAILED_PODS = 100
 PILE_UP_REASON = "SimulationLimit"
 PILE_UP_NOTE = (
-    f"kubedev stopped replacing these pods after {MAX_FAILED_PODS} of them failed, and tries again when the cluster "
+    f"kubedev stopped replacing them after {MAX_FAILED_PODS} had failed, and tries again when the cluster "
     "changes. A real controller would keep going."
 )
 
@@ -45,6 +45,7 @@ class Turn:
         self.state, self.now = state, state.now
         self.requests: list[e.Event] = []
         self.wake_at: float | None = None
+        self.retry_at: float | None = None
         self.daemon_back_offs = {
             key: replace(back_off, waits=False)
             for key, back_off in state.daemon_back_offs.items()
@@ -61,9 +62,11 @@ class Turn:
         """The namespace and name of every pod, including those that this turn creates."""
         return {(pod.namespace, pod.name) for pod in self.state.store.pods.values()}
 
-    def has_come(self, time: float) -> bool:
+    def has_come(self, time: float, is_retry: bool = False) -> bool:
         """Return whether the clock has reached a time. If it hasn't, set a timer for it."""
-        if time > self.now:
+        if time > self.now and is_retry:
+            self.retry_at = min(time, self.retry_at or time)
+        elif time > self.now:
             self.wake_at = min(time, self.wake_at or time)
         return time <= self.now
 
@@ -141,7 +144,7 @@ class Sync:
         situation = (self.progress.generation, *running, *state.store.nodes.values(), *configs)
         self.progress = replace(self.progress, stopped_on=situation)
         if not before:
-            self.record(WARNING, PILE_UP_REASON, PILE_UP_NOTE)
+            self.record(WARNING, PILE_UP_REASON, f"Its pods keep failing. {PILE_UP_NOTE}")
         return int(bool(before) and situation != before)
 
     def create_wanted(self) -> Iterator[None]:
@@ -186,14 +189,16 @@ class Sync:
 
     def _report_rejection(self, pod: Pod, error: str) -> None:
         """Record FailedCreate. The same error is only repeated when a real controller would try again."""
-        if error == self.progress.create_error and not self.turn.has_come(self.progress.retry_at):
+        if error == self.progress.create_error and not self.turn.has_come(
+            self.progress.retry_at, is_retry=True
+        ):
             return
         failures = self.progress.create_failures
         retry_at = self.now + min(FIRST_RETRY * 2 ** min(failures, 10), MAX_RETRY)
         self.progress = replace(
             self.progress, create_error=error, create_failures=failures + 1, retry_at=retry_at
         )
-        self.turn.has_come(retry_at)
+        self.turn.has_come(retry_at, is_retry=True)
         if self.workload.kind == "StatefulSet":
             message = f"create Pod {pod.name} in StatefulSet {self.workload.name} failed error: {error}"
         else:

@@ -73,7 +73,11 @@ def template_hash(workload: Workload) -> str:
 @lru_cache(maxsize=256)
 def _hash_of(key: IdentityKey[Workload]) -> str:
     template = _without_defaults(template_of(key.value))
-    template.get("metadata", {}).get("labels", {}).pop(HASH_LABEL, None)
+    metadata = template.setdefault("metadata", {})
+    added = job_labels(key.value) if key.value.kind == "Job" else (HASH_LABEL,)
+    metadata["labels"] = {
+        name: value for name, value in metadata.get("labels", {}).items() if name not in added
+    }
     number = int.from_bytes(sha256(json.dumps(template, sort_keys=True, default=str).encode()).digest()[:4])
     return "".join(ALPHABET[ord(digit) % len(ALPHABET)] for digit in str(number))
 

@@ -54,7 +54,7 @@ def handle_turn(state: ClusterState, event: e.ControllersTurn) -> ClusterState:
     progress = {key: sync.progress for key, sync in syncs.items()}
     assert state.controllers is not None
     is_due = bool(turn.requests) or progress != state.controllers.progress
-    controllers = ControllersState(progress, is_due, turn.wake_at)
+    controllers = ControllersState(progress, is_due, turn.wake_at, turn.retry_at)
     return enqueue(
         replace(state, controllers=controllers, daemon_back_offs=turn.daemon_back_offs), turn.requests
     )
@@ -90,9 +90,19 @@ def _run_commands(turn: Turn, syncs: Mapping[str, Sync]) -> ClusterState:
         if started is None and (not command.wait_for_peers or _peers_are_running(record.pod, syncs)):
             started = turn.now
             state = with_container(state, uid, name, work_started=started)
+            if command.wait_for_peers:
+                state = _log(state, uid, name, "All pods are running", "Working")
         if started is not None and command.seconds is not None and turn.has_come(started + command.seconds):
+            if command.is_sample and not command.exit_code:
+                state = _log(state, uid, name, "Done")
+            elif command.error:
+                state = _log(state, uid, name, *command.error.splitlines())
             turn.requests.append(e.ContainerFinished(uid, name, command.exit_code))
     return state
+
+
+def _log(state: ClusterState, uid: str, name: str, *lines: str) -> ClusterState:
+    return with_container(state, uid, name, log=(*(state.containers[uid, name].log or ()), *lines))
 
 
 def _peers_are_running(pod: Pod, syncs: Mapping[str, Sync]) -> bool:
@@ -110,4 +120,7 @@ def _set_restart_timers(turn: Turn) -> None:
         for record in kubelet.pods.values():
             if record.reason == "CrashLoopBackOff":
                 for _, back_off in record.back_offs:
-                    turn.has_come(back_off.ended + back_off.wait)
+                    # A Job counts its restarts toward its backoffLimit, so none of them can be skipped.
+                    turn.has_come(
+                        back_off.ended + back_off.wait, is_retry=record.pod.restart_policy == "Always"
+                    )
