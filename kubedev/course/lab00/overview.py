@@ -258,7 +258,8 @@ def _draw_node_status(canvas: Canvas, node: NodeDevices, stage: Stage) -> None:
     box = canvas.rect(26, 88, 270, 70, fill="accent-soft" if stage == Stage.REPORT else "panel", radius=8)
     left, right = box.x + 10, box.right - 10
     canvas.paragraph(left, 93, 150, f"**Node** {node.node}", size=13)
-    canvas.text(right, 102, GPU, size=13, color="muted", anchor="end")
+    with canvas.detail():
+        canvas.text(right, 102, GPU, size=13, color="muted", anchor="end")
     if stage > Stage.REPORT:  # the numbers would give away the lab's first question
         note = "The numbers are hidden for now. You'll predict them later."
         canvas.paragraph(left, 116, right - left, note, size=13, color="muted")
@@ -276,7 +277,8 @@ def _draw_pod(canvas: Canvas, run: RunValues, stage: Stage) -> None:
     right = box.right - 10
     canvas.icon(box.x + 21, box.cy, "pod", scale=0.85)
     canvas.paragraph(box.x + 42, box.cy - 19, 130, f"**Pod** {POD}", size=13)
-    canvas.text(box.x + 42, box.cy + 10, "requests 1 GPU", size=13, color="muted")
+    with canvas.detail():
+        canvas.text(box.x + 42, box.cy + 10, "requests 1 GPU", size=13, color="muted")
     phase, color = ("Running", "free") if running else ("Pending", "reusable")
     canvas.text(right, box.cy - 10, phase, size=13, color=color, bold=True, anchor="end")
     node_label = "no node yet" if stage == Stage.CREATE else f"on {run.reported.node}"

@@ -27,8 +27,9 @@ def _draw_step(
     canvas = Canvas()
     draw_panel(canvas, 0, hardware, only_node=only_node)
     y = 60.0
-    for note in notes:
-        y = canvas.paragraph(_NOTES_X, y, PANEL_WIDTH - 64, note, size=16).bottom + 22
+    with canvas.aside():
+        for note in notes:
+            y = canvas.paragraph(_NOTES_X, y, PANEL_WIDTH - 64, note, size=16).bottom + 22
     alt = " ".join([f"{title}.", caption, *notes]).replace("**", "")
     return Diagram(canvas, title, caption, alt=alt, tables=[hardware.table()], graph=hardware.graph())
 

@@ -91,7 +91,8 @@ def _draw(step: int, statuses: dict[str, str], allocated: tuple[str, ...]) -> Di
     for index, (serial, mark) in enumerate(marks.items()):
         y = 82 + 67 * index
         canvas.gpu(906, y, serial, mark)
-        canvas.text(958, y - 9, f"/dev/acme{index}", size=13, mono=True)
+        with canvas.detail():
+            canvas.text(958, y - 9, f"/dev/acme{index}", size=13, mono=True)
         canvas.text(
             958, y + 10, statuses[serial], size=13, color="unhealthy" if mark == "unhealthy" else "muted"
         )

@@ -7,6 +7,7 @@ notebook.
 
 import argparse
 import os
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from importlib.util import find_spec
@@ -38,17 +39,21 @@ from kubedev.tools.notebooks import (
     read_notebook,
 )
 from kubedev.tools.run import CELL_TIMEOUT_SECONDS, new_kernel
+from kubedev.tools.slides._inspection import inspect_talk
+from kubedev.tools.slides._own_talk import Wording, combine, reword
 from kubedev.tools.slides.deck import CodeMode, deck_html
 from kubedev.tools.slides.handout import BROWSERS, find_browser, print_pdf
 from kubedev.tools.slides.images import save_figures
 from kubedev.tools.slides.sections import UnknownSectionError, select_section_numbers, split_sections
 from kubedev.tools.slides.talk import Talk, can_be_talk, plan_talk
 from kubedev.tools.slides.talk_html import talk_html
+from kubedev.tools.slides.visuals import Slide
 from kubedev.views.texts import ui_text
 
 __all__ = ["BrokenLabError", "Options", "build_deck", "main", "record", "slides_html"]
 
 WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
+_COMBINED_NAME = "talk"
 CAPTURE_SETUP_CODE = """from kubedev.views import style as _style
 _style.WIDTH = 720  # Set this before anything is drawn. Slides scale the diagrams up to 1240 px.
 from kubedev.lab import slide_capture as _slide_capture
@@ -82,13 +87,42 @@ class Options:
 def _parser() -> Parser:
     parser = Parser("kubedev slides", description="Run labs and turn each one into slides for a talk.")
     add = parser.add_argument
-    add("labs", nargs="*", metavar="LAB", help="a lab's number, name or path (default: all labs)")
+    add(
+        "labs",
+        nargs="*",
+        metavar="LAB",
+        help="a lab's number, name or path, and optionally its sections, as in 05:1,3 (default: all labs)",
+    )
     add(
         "--sections",
         metavar="LIST",
         help="use only these sections: numbers such as 1,3-4, or a word from a heading",
     )
     add("--list", action="store_true", help="list the sections and exit")
+    add("--combine", action="store_true", help="make one talk from all the given labs")
+    add("--title", default="", metavar="TEXT", help="the heading of the title slide")
+    add("--subtitle", default="", metavar="TEXT", help="the text below that heading")
+    add("--footer", default="", metavar="TEXT", help="a line at the bottom of every slide")
+    add(
+        "--link",
+        default="",
+        type=_web_address,
+        metavar="URL",
+        help="the address of the labs, for the first and last slides",
+    )
+    add(
+        "--headline",
+        action="append",
+        default=[],
+        type=_replacement,
+        metavar="WORDS=TEXT",
+        help="replace the headline that contains WORDS with TEXT (can be repeated)",
+    )
+    add(
+        "--check",
+        action="store_true",
+        help="report small or cropped text, and write an image of all slides (needs Chromium)",
+    )
     add("--deeper", action="store_true", help='include the section "Going deeper"')
     add("--full", action="store_true", help="put the whole notebook on slides instead of making a talk")
     add("--no-notes", action="store_false", dest="notes", help="leave out the speaker notes")
@@ -113,6 +147,36 @@ def _parser() -> Parser:
     return parser
 
 
+def _web_address(text: str) -> str:
+    if text and not re.fullmatch(r"https?://\S+", text):
+        raise argparse.ArgumentTypeError(
+            f"{text!r} must be a web address that starts with https:// or http://"
+        )
+    return text
+
+
+def _replacement(text: str) -> tuple[str, str]:
+    words, _, headline = (part.strip() for part in text.partition("="))
+    if not (words and headline):
+        raise argparse.ArgumentTypeError(
+            f"{text!r} must have the form 'words from a headline=Your own headline'"
+        )
+    return words, headline
+
+
+def _wording(args: argparse.Namespace) -> Wording:
+    return Wording(args.title, args.subtitle, args.footer, args.link, tuple(args.headline))
+
+
+@dataclass(frozen=True)
+class _Source:
+    """A lab that was named on the command line. `mine` is true if its edited version is wanted."""
+
+    notebook: Path
+    mine: bool
+    options: Options
+
+
 def main(argv: Sequence[str] | None = None) -> int:
     """Build the slides of the given labs, or of all labs. The exit status is 1 if a lab fails, or 2 for bad usage."""
     exit_on_signals(ui_text("slides.stopped"))
@@ -120,22 +184,37 @@ def main(argv: Sequence[str] | None = None) -> int:
     args = parser.parse_args(argv)
     if args.full and (args.pptx or args.figures):
         parser.error("--pptx and --figures work only for talks, so leave out --full")
+    if args.full and _needs_talk(args):
+        parser.error("--combine, --check and your own wording work only for talks, so leave out --full")
     if args.pptx and not find_spec("pptx"):
         parser.error("--pptx needs python-pptx. Install it with `pip install python-pptx`")
-    if (args.pdf or args.pptx or args.figures == "png") and not find_browser():
+    if (args.pdf or args.pptx or args.check or args.figures == "png") and not find_browser():
         parser.error(ui_text("slides.no_browser", names=", ".join(BROWSERS)))
     folder = prepare_work_folder(upgrade=False) if args.mine else packaged_labs_dir()
     try:
-        labs = [(find(lab, folder), args.mine or _is_path(lab)) for lab in args.labs]
-        labs = labs or [(notebook, args.mine) for notebook in all_labs(folder)]
+        sources = [_source(lab, folder, args) for lab in args.labs or map(str, all_labs(folder))]
         if not args.list:
             args.out.mkdir(parents=True, exist_ok=True)
     except (UnknownLabError, OSError) as error:
         parser.error(describe_error(error))
-    if not labs:
+    if not sources:
         parser.error(ui_text("slides.none", folder=folder))
     console = Console(highlight=False, soft_wrap=True)
-    return max([_process_lab(notebook, args, console, mine=mine) for notebook, mine in labs])
+    decks = [sources] if args.combine and not args.list else [[source] for source in sources]
+    return max([_process_deck(deck, args, console) for deck in decks])
+
+
+def _needs_talk(args: argparse.Namespace) -> bool:
+    return bool(args.combine or args.check) or _wording(args) != Wording()
+
+
+def _source(argument: str, folder: Path, args: argparse.Namespace) -> _Source:
+    """Look up an argument such as `05` or `05:1,3`. A colon can also be part of a path."""
+    lab, colon, sections = argument.rpartition(":")
+    if not colon or argument.endswith(".ipynb") or os.path.lexists(argument):
+        lab, sections = argument, args.sections
+    options = Options(args.code, sections, args.deeper, args.full, args.notes)
+    return _Source(find(lab, folder), args.mine or (bool(args.labs) and _is_path(lab)), options)
 
 
 def _is_path(lab: str) -> bool:
@@ -146,17 +225,36 @@ def _escaped(text: object) -> str:
     return escape(escape_control_chars(str(text)))
 
 
-def _process_lab(notebook: Path, args: argparse.Namespace, console: Console, *, mine: bool) -> int:
-    """Build one lab's deck or list its sections, print the result, and return the exit status."""
-    lab = _escaped(notebook.stem)
+def _process_deck(sources: Sequence[_Source], args: argparse.Namespace, console: Console) -> int:
+    """Build one deck or list a lab's sections, print the result, and return the exit status."""
+    name = _COMBINED_NAME if args.combine and not args.list else sources[0].notebook.stem
+    current = name  # what an error is about
     try:
-        document = _read_lab(notebook, mine=mine)
-        if args.list:
-            headings = [f"{s.number:3}  {s.heading}" for s in split_sections(document) if s.level == 2]
-            console.print(lab, *map(_escaped, headings), sep="\n")
-            return 0
-        with console.status(lab):
-            for line in _write_outputs(notebook, document, args):
+        documents = []
+        for source in sources:
+            current = source.notebook.stem
+            documents.append(_read_lab(source.notebook, mine=source.mine))
+            if args.list:
+                headings = [
+                    f"{s.number:3}  {s.heading}" for s in split_sections(documents[0]) if s.level == 2
+                ]
+                console.print(_escaped(name), *map(_escaped, headings), sep="\n")
+                return 0
+            _selected_sections(
+                documents[-1], source.options
+            )  # Report an unknown section before running any lab.
+        runs = []
+        for source, document in zip(sources, documents, strict=True):
+            current = source.notebook.stem
+            with console.status(_escaped(current)):
+                runs.append(record(source.notebook, document))
+            if (args.pptx or args.figures or _needs_talk(args)) and not can_be_talk(runs[-1][0]):
+                raise BrokenLabError(
+                    "these options need a notebook that uses `%load_ext kubedev` or kubedev.course"
+                )
+        current = name
+        with console.status(_escaped(name)):
+            for line in _write_outputs(args.out / f"{name}.html", sources, runs, args):
                 console.print(line)
     except (
         BrokenLabError,
@@ -166,41 +264,62 @@ def _process_lab(notebook: Path, args: argparse.Namespace, console: Console, *, 
         RuntimeError,
         OSError,
     ) as error:
-        console.print(
-            ui_text("slides.failed", lab=lab, error=_escaped(describe_error(error).splitlines()[0]))
-        )
+        reason = _escaped(describe_error(error).splitlines()[0])
+        console.print(ui_text("slides.failed", lab=_escaped(current), error=reason))
         return 1
     return 0
 
 
-def _write_outputs(notebook: Path, document: NotebookNode, args: argparse.Namespace) -> Iterator[str]:
-    """Write the files that the arguments ask for, and yield a line about each."""
+def _describe_file(file: Path) -> str:
+    return ui_text("slides.file-written", file=_escaped(file), size=file.stat().st_size / 1e6)
 
-    def describe_file(file: Path) -> str:
-        return ui_text("slides.file-written", file=_escaped(file), size=file.stat().st_size / 1e6)
 
-    options = Options(args.code, args.sections, args.deeper, args.full, args.notes)
-    _selected_sections(document, options)  # Report an unknown section before running the lab.
-    document, pictures = record(notebook, document)
-    if (args.pptx or args.figures) and not can_be_talk(document):
-        raise BrokenLabError(
-            "--pptx and --figures need a notebook that uses `%load_ext kubedev` or kubedev.course"
-        )
-    file = _write_deck(notebook, args.out, slides_html(notebook, document, pictures, options))
-    yield describe_file(file)
-    talk = _plan_talk_or_none(notebook, document, options) or Talk()
-    for warning in talk.warnings:
-        yield f"{_escaped(notebook.stem)}  [yellow]warning[/yellow]  {_escaped(warning)}"
+def _write_outputs(
+    file: Path,
+    sources: Sequence[_Source],
+    runs: Sequence[tuple[NotebookNode, dict[str, str]]],
+    args: argparse.Namespace,
+) -> Iterator[str]:
+    """Write the deck `file` and the other files that the arguments ask for, and yield a line about each."""
+    labs = [(source, document) for source, (document, _) in zip(sources, runs, strict=True)]
+    talks = [
+        _plan_talk_or_none(source.notebook, document, source.options) or Talk() for source, document in labs
+    ]
+    slides = reword(combine([talk.slides for talk in talks]), _wording(args))
+    if slides:
+        minutes = 0 if args.combine else read_outline(file.stem, runs[0][0]).minutes
+        html = talk_html(slides, minutes, notes=args.notes, footer=args.footer)
+    else:
+        html = slides_html(sources[0].notebook, *runs[0], sources[0].options)
+    yield _describe_file(_write_deck(file, html))
+    for source, talk in zip(sources, talks, strict=True):
+        for warning in talk.warnings:
+            yield f"{_escaped(source.notebook.stem)}  [yellow]warning[/yellow]  {_escaped(warning)}"
     if args.pdf:
-        yield describe_file(print_pdf(file))
+        yield _describe_file(print_pdf(file))
     if args.pptx:
         from kubedev.tools.slides.powerpoint import write_pptx
 
-        yield describe_file(write_pptx(talk.slides, file.with_suffix(".pptx"), notes=options.notes))
-    if args.figures:
-        folder = args.out / notebook.stem
-        files = save_figures(_selected_sections(document, options).cells, folder, args.figures)
+        yield _describe_file(
+            write_pptx(slides, file.with_suffix(".pptx"), notes=args.notes, footer=args.footer)
+        )
+    for source, document in labs if args.figures else []:
+        folder = args.out / source.notebook.stem
+        files = save_figures(_selected_sections(document, source.options).cells, folder, args.figures)
         yield f"{_escaped(folder)}  {len(files)} {args.figures.upper()} file{'s' * (len(files) != 1)}"
+    if args.check:
+        yield from _check(slides, args.footer, file.with_suffix(".png"))
+
+
+def _check(slides: Sequence[Slide], footer: str, sheet: Path) -> Iterator[str]:
+    """Write a contact sheet, and yield a line about each problem. Raises BrokenLabError if there were any."""
+    problems = inspect_talk(slides, footer=footer, sheet=sheet).problems
+    yield _describe_file(sheet)
+    yield from map(_escaped, problems)
+    if problems:
+        raise BrokenLabError(
+            "some text would be hard to read. The manual's page on slides says what to change"
+        )
 
 
 def build_deck(
@@ -212,7 +331,9 @@ def build_deck(
     """
     mine = mine or notebook.resolve().parent != packaged_labs_dir()
     document, pictures = record(notebook, _read_lab(notebook, mine=mine))
-    return _write_deck(notebook, out, slides_html(notebook, document, pictures, Options(code, full=full)))
+    return _write_deck(
+        out / f"{notebook.stem}.html", slides_html(notebook, document, pictures, Options(code, full=full))
+    )
 
 
 def slides_html(notebook: Path, document: NotebookNode, pictures: Mapping[str, str], options: Options) -> str:
@@ -260,8 +381,7 @@ def _read_lab(notebook: Path, *, mine: bool) -> NotebookNode:
     return read_notebook(notebook) if text is None else parse_notebook(text)
 
 
-def _write_deck(notebook: Path, out: Path, html: str) -> Path:
-    file = out / f"{notebook.stem}.html"
+def _write_deck(file: Path, html: str) -> Path:
     with atomic_write(file) as temp_file:
         temp_file.write_text(html, "utf-8", errors="replace")
     return file

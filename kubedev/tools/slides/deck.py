@@ -13,7 +13,7 @@ import base64
 import json
 import mimetypes
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from html import escape
@@ -25,6 +25,7 @@ from nbformat import NotebookNode
 
 from kubedev.console import read_bytes
 from kubedev.lab.slide_capture import ANSWER_MIME
+from kubedev.views.drawing.card import compact_script
 from kubedev.views.drawing.colors import theme_variables
 from kubedev.views.texts import ui_text
 from kubedev.views.widgets.live import unpack_frames
@@ -91,17 +92,21 @@ def deck_html(
     return page_html(_title(notebook), sections, minutes, talk=False)
 
 
-def page_html(title: str, sections: str, minutes: int, *, talk: bool) -> str:
+def page_html(
+    title: str, sections: str, minutes: int, *, talk: bool, then: Sequence[str] = ("show.js",)
+) -> str:
     """Wrap the HTML of the slides in a page with reveal.js.
 
     If `talk` is true, the page uses the layout for a talk. Otherwise, it uses the layout for a whole notebook.
+    `then` names the scripts that run once the slides are laid out.
     """
     style = (
         theme_variables().replace(".kdl", ".talk") + _read_asset("talk.css")
         if talk
         else _read_asset("cards.css")
     )
-    layout = _read_asset("talk.js") if talk else _read_asset("cards.js") + _read_asset("deck.js")
+    names = ("common.js", *(("talk.js",) if talk else ("cards.js", "deck.js")), *then)
+    layout = compact_script() * talk + "".join(map(_read_asset, names))
     return _PAGE.format(
         title=escape(title),
         minutes=minutes,
@@ -140,7 +145,7 @@ def _scripts(layout: str, *, charts: bool) -> Iterator[str]:
 
         sources.append(get_plotlyjs())
     yield from map(script_tag, sources)
-    for source in (page_script(), _read_asset("common.js") + layout + _read_asset("show.js")):
+    for source in (page_script(), layout):
         yield f'<script type="module">{source}</script>'
 
 

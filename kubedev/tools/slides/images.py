@@ -59,12 +59,14 @@ def _pictures(cell: NotebookNode) -> Iterator[str | Chart]:
             )
 
 
-def bare_svg(figure: Figure) -> str:
-    """Return a figure as an SVG file in the light theme, without its title and caption."""
+def bare_svg(figure: Figure, size: tuple[float, float] | None = None) -> str:
+    """Return a figure as an SVG file in the light theme, without its title and caption. `size` is in pixels."""
     opening_tag, _, content = figure.svg.partition(">")
     box = re.search(r'viewBox="(\S+ \S+ (\S+) (\S+))"', opening_tag)
-    assert box is not None
-    attributes = f'xmlns="http://www.w3.org/2000/svg" viewBox="{box[1]}" width="{box[2]}" height="{box[3]}"'
+    width, height = size or (box.group(2, 3) if box else ("100%", "100%"))
+    view_box = f' viewBox="{box[1]}"' if box else ""
+    attributes = f'xmlns="http://www.w3.org/2000/svg"{view_box} width="{width}" height="{height}"'
+    attributes += ' text-rendering="geometricPrecision"'
     if 'class="kd"' in opening_tag:  # an interactive diagram gets its styles from CSS classes
         sheet = style_sheet("light").replace(".kd text{", ".kd text:where(:not([fill])){")
         return resolve_colors(f'<svg class="kd" {attributes}><style>{sheet}</style>{content}', "light")

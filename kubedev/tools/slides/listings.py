@@ -14,7 +14,7 @@ __all__ = ["find_key_terms", "manifest_listings", "session_listing", "source_lis
 
 MAX_LINES = 15
 _MIN_OUTPUT_LINES = 6
-_MAX_COLUMNS = 104
+_MAX_COLUMNS = 97
 _MAX_TABLE_WIDTH = 80
 _TABLE_HEADER = re.compile(r"[A-Z][A-Z -]*  [A-Z -]*[A-Z]")
 _MAX_MANIFESTS = 3
@@ -40,7 +40,11 @@ def session_listing(
         parts.append(terminal_listing(commands, output, headline, nearby_text, max_rows - reserved))
         max_rows -= len(parts[-1].lines)
     lines = tuple(line for part in parts for line in part.lines)
-    return Listing(lines, "terminal", any(part.excerpt for part in parts))
+    # Highlighting a whole line doesn't help when the line is a long message, so its key terms are highlighted too.
+    messages = [line.text for line in lines if len(line.text) > _MAX_TABLE_WIDTH and line.role != "command"]
+    terms = [term for term in find_key_terms(f"{headline} {nearby_text}") if " " in term]
+    phrases = tuple(dict.fromkeys(term for term in terms if any(_mentions(text, term) for text in messages)))
+    return Listing(lines, "terminal", any(part.excerpt for part in parts), phrases)
 
 
 def terminal_listing(

@@ -1,214 +1,180 @@
-"""Write a lab's slides as a PowerPoint file. Diagrams are images, and everything else is editable text."""
+"""Write a talk as a PowerPoint file. Diagrams are images, and everything else is editable text.
+
+A browser lays out the HTML deck first, and every picture, table and box of text is copied from there. So both decks
+have the same slides, with the same content in the same places.
+"""
 
 import base64
-import math
-import re
-from collections.abc import Iterator, Sequence
-from html import unescape
+from collections.abc import Iterator, Mapping, Sequence
 from io import BytesIO
 from pathlib import Path
-from string import ascii_uppercase
 from typing import Any
 
 from pptx import Presentation
 from pptx.dml.color import RGBColor
 from pptx.enum.shapes import MSO_SHAPE
-from pptx.enum.text import MSO_ANCHOR, PP_ALIGN
-from pptx.util import Emu, Pt
+from pptx.enum.text import MSO_ANCHOR, MSO_AUTO_SIZE, PP_ALIGN
+from pptx.oxml.ns import qn
+from pptx.util import Emu
 
 from kubedev.tools.notebooks import atomic_write
-from kubedev.tools.slides.deck import markdown_html
+from kubedev.tools.slides._inspection import inspect_talk
 from kubedev.tools.slides.images import bare_svg, render
-from kubedev.tools.slides.visuals import Chart, Figure, Listing, Prose, Slide
-from kubedev.views.drawing.colors import COLORS
-from kubedev.views.drawing.markup import split_spans, strip_markup
+from kubedev.tools.slides.visuals import Chart, Figure, Slide
 
 __all__ = ["write_pptx"]
 
 Box = tuple[float, float, float, float]
 """Left, top, width and height, in the pixels of a 1280 by 720 slide."""
 
-_LEFT, _WIDTH, _BOTTOM, _GAP = 56, 1168, 684, 16
+_Block = Mapping[str, Any]
+
 _TITLE_ONLY_LAYOUT = 5  # The index of the "Title Only" layout in python-pptx's default template.
-_MONOSPACE_FONT = "Consolas"
+_FONT, _MONOSPACE_FONT = "Arial", "Consolas"
 _EMU_PER_PIXEL = 9525
-_POINTS_PER_PIXEL = 0.75
+_LIST_INDENT = 42
+_MAX_LABEL_WIDTH = 100
 
 
-def write_pptx(slides: Sequence[Slide], file: Path, *, notes: bool = True) -> Path:
-    """Write the slides to `file`, and return `file`. Raises RuntimeError if the browser can't draw the diagrams."""
-    drawings = [visual for slide in slides for visual in slide.visuals if isinstance(visual, Figure | Chart)]
-    images = iter(render([bare_svg(item) if isinstance(item, Figure) else item for item in drawings], "png"))
-    deck: Any = Presentation()
-    deck.slide_width, deck.slide_height = _to_emu((0, 0, 1280, 720))[2:]
-    layout = deck.slide_layouts[_TITLE_ONLY_LAYOUT]
-    _move(layout.placeholders[0], (_LEFT, 28, _WIDTH, 96))
-    for slide in slides:
-        page = deck.slides.add_slide(layout)
-        _fill_slide(page.shapes, slide, images)
-        if notes and any(slide.notes):
-            paragraphs = [text for note in slide.notes for text in _paragraphs(markdown_html(note))]
-            page.notes_slide.notes_text_frame.text = "\n".join(paragraphs)
+def write_pptx(slides: Sequence[Slide], file: Path, *, notes: bool = True, footer: str = "") -> Path:
+    """Write the slides to `file`, and return `file`. Raises RuntimeError if the browser can't draw them."""
+    pages = inspect_talk(slides, notes=notes, footer=footer).slides
+    drawings = [drawing for page in pages for block in page["blocks"] if (drawing := _drawing(block))]
+    images = iter(render(drawings, "png"))
+    deck = _widescreen_presentation()
+    for page in pages:
+        slide = deck.slides.add_slide(deck.slide_layouts[_TITLE_ONLY_LAYOUT])
+        for block in page["blocks"]:
+            _add_block(slide.shapes, block, images)
+        if page["notes"]:
+            slide.notes_slide.notes_text_frame.text = "\n".join(page["notes"])
     with atomic_write(file) as temp_file:
         deck.save(str(temp_file))
     return file
 
 
-def _fill_slide(shapes: Any, slide: Slide, images: Iterator[bytes]) -> None:
-    """Add a slide's content, from top to bottom.
-
-    The headline and the sentence below it (`lead`) come first. Next are the diagrams, code or text (`visuals`), and
-    then the possible answers to a question (`choices`). `images` supplies the PNG for each diagram or chart, in order.
-    """
-    if slide.kind == "title":
-        _move(shapes.title, (_LEFT, 150, _WIDTH, 170))
-        _set_text(shapes.title, [slide.headline], 60, bold=True)
-        _set_text(shapes.add_textbox(*_to_emu((_LEFT, 330, _WIDTH, 280))), [slide.lead], 28, color="muted")
-        return
-    _set_text(shapes.title, [slide.headline], 40 if len(slide.headline) < 55 else 32, bold=True)
-    top, bottom = 132.0, float(_BOTTOM)
-    if slide.lead:
-        height = 28 * math.ceil(len(slide.lead) / 105) + 8
-        _set_text(
-            shapes.add_textbox(*_to_emu((_LEFT, top - 8, _WIDTH, height))), [slide.lead], 22, color="muted"
-        )
-        top += height
-    if slide.choices:
-        height = 104 if slide.visuals else 200
-        bottom = bottom - height if slide.visuals else (top + bottom - height) / 2
-        for index, box in enumerate(_columns(len(slide.choices), bottom, height)):
-            correct = index == slide.correct
-            shape = _add_panel(
-                shapes, box, "free-soft" if correct else "ground", "free" if correct else "control"
-            )
-            label = f"**{'✓' if correct else ascii_uppercase[index % 26]}**  {slide.choices[index]}"
-            _set_text(shape, [label], 26 if max(map(len, slide.choices)) < 28 else 19)
-        bottom -= _GAP
-    for visual, box in zip(slide.visuals, _columns(len(slide.visuals), top, bottom - top), strict=True):
-        if isinstance(visual, Listing):
-            _add_listing(shapes, visual, box)
-        elif isinstance(visual, Prose):
-            _add_prose(shapes, visual.html, box)
-        else:
-            _add_picture(shapes, next(images), box)
+def _widescreen_presentation() -> Any:
+    """Return an empty presentation. The template is 4:3, so its layouts for new slides are stretched too."""
+    deck: Any = Presentation()
+    factor = _emu(1280) / deck.slide_width
+    deck.slide_width, deck.slide_height = _emu(1280), _emu(720)
+    deck.element.sldSz.attrib.pop("type", None)
+    for template in (deck.slide_master, *deck.slide_layouts):
+        for shape in template.shapes:
+            if shape.element.spPr.xfrm is not None:  # The others inherit their position from the master.
+                shape.left, shape.width = round(shape.left * factor), round(shape.width * factor)
+    return deck
 
 
-def _to_emu(box: Box) -> list[Emu]:
+def _emu(pixels: float) -> Emu:
     """Convert pixels to English Metric Units, PowerPoint's unit of length."""
-    return [Emu(round(value * _EMU_PER_PIXEL)) for value in box]
+    return Emu(round(pixels * _EMU_PER_PIXEL))
 
 
-def _move(shape: Any, box: Box) -> None:
-    shape.left, shape.top, shape.width, shape.height = _to_emu(box)
+def _color(code: str) -> Any:
+    return RGBColor.from_string(code)  # type: ignore[no-untyped-call]
 
 
-def _color(name: str) -> Any:
-    return RGBColor.from_string(COLORS[name][0][1:])  # type: ignore[no-untyped-call]
+def _drawing(block: _Block) -> str | Chart | None:
+    """Return a block's SVG text or chart, if the browser has to turn it into an image."""
+    width, height = block["box"][2:]
+    if "chart" in block:
+        return Chart({**block["chart"], "size": {"width": width, "height": height}})
+    if block.get("url", "").startswith("data:image/svg+xml;base64,"):
+        return base64.b64decode(block["url"].partition(",")[2]).decode()
+    if "svg" in block:
+        return bare_svg(Figure("", "", block["svg"], ""), (width, height))
+    return None
 
 
-def _columns(count: int, top: float, height: float) -> list[Box]:
-    """Divide the slide's width into `count` equal boxes."""
-    step = (_WIDTH + _GAP) / max(count, 1)
-    return [(_LEFT + index * step, top, step - _GAP, height) for index in range(count)]
+def _add_block(shapes: Any, block: _Block, images: Iterator[bytes]) -> None:
+    box = [_emu(value) for value in block["box"]]
+    if "rows" in block:
+        _fill_table(shapes.add_table(len(block["rows"]), max(map(len, block["rows"])), *box).table, block)
+    elif "paragraphs" in block:
+        _add_text(shapes, block, box)
+    elif (is_drawn := _drawing(block) is not None) or ";base64," in block["url"]:
+        image = next(images) if is_drawn else base64.b64decode(block["url"].partition(",")[2])
+        picture = shapes.add_picture(BytesIO(image), *box)
+        picture.element.nvPicPr.cNvPr.set("descr", block.get("alt") or "")
+    else:
+        shapes.add_textbox(*box).text_frame.text = f"Image: {block['url']}"
 
 
-def _add_panel(shapes: Any, box: Box, fill: str, outline: str) -> Any:
-    shape = shapes.add_shape(MSO_SHAPE.ROUNDED_RECTANGLE, *_to_emu(box))
-    shape.adjustments[0] = 12 / min(box[2:])
-    shape.shadow.inherit = False
+def _add_text(shapes: Any, block: _Block, box: Sequence[Emu]) -> None:
+    if block.get("title") and not shapes.title.text:
+        shape = shapes.title
+        shape.left, shape.top, shape.width, shape.height = box
+    elif block.get("fill") or block.get("outline"):
+        shape = _add_panel(shapes, block, box)
+    else:
+        shape = shapes.add_textbox(*box)
+    frame, paragraphs = shape.text_frame, block["paragraphs"]
+    # A short label must not wrap just because PowerPoint's font is a little wider.
+    frame.word_wrap = block["box"][2] > _MAX_LABEL_WIDTH
+    frame.auto_size = MSO_AUTO_SIZE.NONE
+    frame.vertical_anchor = MSO_ANCHOR.MIDDLE if block.get("middle") else MSO_ANCHOR.TOP
+    frame.margin_left, frame.margin_top = map(_emu, block.get("inset", (0, 0)))
+    frame.margin_right = frame.margin_bottom = 0
+    _write(frame, paragraphs, PP_ALIGN.CENTER if block.get("round") else PP_ALIGN.LEFT)
+
+
+def _add_panel(shapes: Any, block: _Block, box: Sequence[Emu]) -> Any:
+    shape = shapes.add_shape(MSO_SHAPE.OVAL if block.get("round") else MSO_SHAPE.ROUNDED_RECTANGLE, *box)
+    if not block.get("round"):
+        shape.adjustments[0] = 12 / min(block["box"][2:])
+    shape.element.remove(shape.element.find(qn("p:style")))  # It would add a shadow and a blue outline.
     shape.fill.solid()
-    shape.fill.fore_color.rgb, shape.line.color.rgb = _color(fill), _color(outline)
+    shape.fill.fore_color.rgb = _color(block.get("fill") or "ffffff")
+    if block.get("outline"):
+        shape.line.color.rgb, shape.line.width = _color(block["outline"]), _emu(2)
     return shape
 
 
-def _new_paragraphs(shape: Any, count: int) -> list[Any]:
-    frame = shape.text_frame
-    frame.word_wrap, frame.vertical_anchor = True, MSO_ANCHOR.MIDDLE
-    paragraphs = [frame.paragraphs[0], *(frame.add_paragraph() for _ in range(count - 1))]
-    for paragraph in paragraphs:
-        paragraph.alignment = PP_ALIGN.LEFT
-    return paragraphs[:count]
+def _fill_table(table: Any, block: _Block) -> None:
+    table.first_row = (
+        False  # The header keeps its own color, which wouldn't be readable on the template's blue.
+    )
+    for column, width in zip(table.columns, block["widths"], strict=False):
+        column.width = _emu(width)
+    for row, paragraphs in zip(table.rows, block["rows"], strict=True):
+        for cell, paragraph in zip(row.cells, paragraphs, strict=False):
+            cell.vertical_anchor = MSO_ANCHOR.MIDDLE
+            _write(cell.text_frame, [paragraph], PP_ALIGN.LEFT)
 
 
-def _add_run(paragraph: Any, text: str, size: float, color: str, *, bold: bool, mono: bool) -> None:
+def _write(frame: Any, paragraphs: Sequence[_Block], alignment: PP_ALIGN) -> None:
+    for index, source in enumerate(paragraphs):
+        paragraph = frame.add_paragraph() if index else frame.paragraphs[0]
+        paragraph.alignment, paragraph.line_spacing = alignment, _emu(source["lineHeight"])
+        paragraph.space_after = _emu(source["spaceAfter"])
+        if marker := source["marker"]:
+            settings = paragraph._p.get_or_add_pPr()
+            settings.set("marL", str(_emu(_LIST_INDENT * (source["level"] + 1))))
+            settings.set("indent", str(-_emu(_LIST_INDENT)))
+            if isinstance(marker, str):
+                settings.append(settings.makeelement(qn("a:buChar"), char=marker))
+            else:
+                settings.append(
+                    settings.makeelement(qn("a:buAutoNum"), type="arabicPeriod", startAt=str(marker))
+                )
+        for run in source["runs"]:
+            _add_run(paragraph, run)
+
+
+def _add_run(paragraph: Any, source: _Block) -> None:
     """Add text to a paragraph. A *run* is PowerPoint's term for a piece of text that has a single style."""
-    run = paragraph.add_run()
-    run.text = text
-    run.font.size, run.font.bold, run.font.color.rgb = (
-        Pt(max(size * _POINTS_PER_PIXEL, 1)),
-        bold,
-        _color(color),
-    )
-    if mono:
-        run.font.name = _MONOSPACE_FONT
-
-
-def _set_text(
-    shape: Any, texts: Sequence[str], size: float, *, color: str = "ink", bold: bool = False
-) -> None:
-    for paragraph, text in zip(_new_paragraphs(shape, len(texts)), texts, strict=True):
-        paragraph.space_after = Pt(size / 2 if len(texts) > 1 else 0)
-        for piece, is_bold, is_code in split_spans(text, bold):
-            _add_run(paragraph, piece, size, color, bold=is_bold, mono=is_code)
-
-
-def _add_picture(shapes: Any, image: bytes, box: Box) -> None:
-    left, top, max_width, height = box
-    picture = shapes.add_picture(BytesIO(image), 0, 0)
-    size = picture.image.size
-    scale = min(max_width / size[0], height / size[1], 1)
-    scaled_width, scaled_height = size[0] * scale, size[1] * scale
-    _move(
-        picture,
-        (
-            left + (max_width - scaled_width) / 2,
-            top + (height - scaled_height) / 2,
-            scaled_width,
-            scaled_height,
-        ),
-    )
-
-
-def _add_listing(shapes: Any, listing: Listing, box: Box) -> None:
-    lines = [(line.text, line.role) for line in listing.lines] + [("(excerpt)", "gap")] * listing.excerpt
-
-    def fits(size: int) -> bool:
-        # A character is about 0.61 times as wide as the font size, and a row is 1.22 times as tall.
-        columns = (box[2] - 30) / (0.61 * size)
-        rows = sum(max(math.ceil(len(text) / columns), 1) for text, _ in lines)
-        return rows * 1.22 * size <= box[3] - 20 and (rows == len(lines) or size <= 18)
-
-    size = next((size for size in range(28, 6, -1) if fits(size)), 6)
-    paragraphs = _new_paragraphs(_add_panel(shapes, box, "panel", "line"), len(lines))
-    for paragraph, (text, role) in zip(paragraphs, lines, strict=True):
-        color = {"marked": "accent", "gap": "muted"}.get(role, "ink")
-        _add_run(paragraph, text or " ", size, color, bold=role in ("marked", "command"), mono=True)
-
-
-def _paragraphs(html: str) -> list[str]:
-    """Return the text of some HTML, one paragraph or list item at a time."""
-    text = re.sub(r"<(style|script)\b.*?</\1>", "", html, flags=re.S).replace("<li>", "• ")
-    return [line.strip() for line in unescape(re.sub(r"<[^>]+>", "", text)).splitlines() if line.strip()]
-
-
-def _add_prose(shapes: Any, html: str, box: Box) -> None:
-    """Add HTML content to a slide.
-
-    If the HTML has an image, only that image is added. Failing that, if the HTML has a table, only that table is
-    added. Any other HTML is added as text.
-    """
-    if image := re.search(r'src="data:image/(png|jpeg|svg\+xml);base64,([^"]+)"', html):
-        content = base64.b64decode(image[2])
-        _add_picture(shapes, render([content.decode()], "png")[0] if "svg" in image[1] else content, box)
-        return
-    rows = [re.findall(r"<t[hd]\b[^>]*>(.*?)</t[hd]>", row, re.S) for row in html.split("</tr>")[:-1]]
-    if not rows:
-        texts = _paragraphs(re.sub(r"</?code>", "`", html))
-        size = 28 if len(strip_markup("".join(texts))) < 650 else 24
-        _set_text(shapes.add_textbox(*_to_emu(box)), texts, size)
-        return
-    table = shapes.add_table(len(rows), max(map(len, rows)), *_to_emu(box)).table
-    for row, cells in enumerate(rows):
-        for column, text in enumerate(cells):
-            color = "ink" if row else "on-accent"
-            _set_text(table.cell(row, column), [" ".join(_paragraphs(text))], 22, color=color, bold=not row)
+    for index, line in enumerate(source["text"].split("\n")):
+        if index:
+            paragraph.add_line_break()
+        run = paragraph.add_run()
+        run.text, font = line, run.font
+        font.size, font.bold, font.italic = _emu(source["size"]), source["bold"], source["italic"]
+        font.color.rgb = _color(source["color"] or "000000")
+        if source["highlight"]:
+            settings = run._r.get_or_add_rPr()
+            settings.append(highlight := settings.makeelement(qn("a:highlight")))
+            highlight.append(settings.makeelement(qn("a:srgbClr"), val=source["highlight"]))
+        font.name = _MONOSPACE_FONT if source["mono"] else _FONT
+        if source.get("link"):
+            run.hyperlink.address = source["link"]

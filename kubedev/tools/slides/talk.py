@@ -1,16 +1,18 @@
 """Plan a talk from an executed notebook: which cells get a slide, under which headline, and with which notes.
 
 Each lab in the course is a notebook, and a talk is the slide deck for one lab. A talk shows the lab's diagrams,
-questions and commands, and turns the text around them into speaker notes. Three cell tags adjust the plan:
+questions and commands, and turns the text around them into speaker notes. These cell tags adjust the plan:
 
 - `talk:skip` leaves a cell out.
 - `talk:show` forces a cell onto a slide.
 - `headline: WORDS` takes the slide's headline from the closest sentence that contains those words.
+- `title: TEXT` makes that text the headline.
+- `highlight: WORDS` highlights those words in the cell's output.
 """
 
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import takewhile
 from pathlib import Path
 from typing import Any
@@ -20,6 +22,7 @@ from nbformat import NotebookNode
 
 from kubedev.lab.slide_capture import KUBECTL_MIME, VISUAL_MIME
 from kubedev.tools.slides import listings
+from kubedev.tools.slides._notes import for_speaker, vote_notes
 from kubedev.tools.slides.deck import CHART_MIME, CodeMode, prose_html
 from kubedev.tools.slides.sections import (
     Section,
@@ -43,7 +46,7 @@ _MAX_INLINE_CODE_LINES = 3  # Python cells up to this length are shown above the
 
 @dataclass
 class Talk:
-    """A lab's slides, and warnings about `headline:` tags that matched no sentence."""
+    """A lab's slides, and warnings about likely mistakes, such as a `headline:` tag that matched no sentence."""
 
     slides: list[Slide] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
@@ -80,7 +83,22 @@ def plan_talk(
         is_selected = not section.optional if sections is None else section.number in (0, *sections)
         if is_selected or (deeper and section.optional):
             talk.slides += _Planner(section, folder, code, talk.warnings).slides()
+    talk.warnings += _repeated_tours(notebook)
     return talk
+
+
+def _repeated_tours(notebook: NotebookNode) -> Iterator[str]:
+    """Warn about a tour that appears twice, which happens when a section is pasted in from another lab."""
+    first_cells: dict[tuple[str, ...], str] = {}
+    for index, cell in enumerate(notebook.cells):
+        for data in _display_data(cell) if ".tour(" in cell.source else []:
+            titles = tuple(step["title"] for step in data.get(VISUAL_MIME, {}).get("steps", []))
+            name = str(cell.get("id", index))
+            if titles and (first := first_cells.setdefault(titles, name)) != name:
+                yield (
+                    f"cell {name} repeats the tour in cell {first}. If it comes from another lab, "
+                    "it needs that lab's first code cell above it. To mix labs without pasting, use --combine"
+                )
 
 
 def split_chart_title(data: Mapping[str, Any]) -> tuple[str, Chart]:
@@ -99,8 +117,15 @@ def _tags(cell: NotebookNode) -> list[str]:
     return list(cell.metadata.get("tags", []))
 
 
+def _tag_values(cell: NotebookNode, name: str) -> list[str]:
+    """Return the text of each tag that has the form `name: text`."""
+    return [
+        text for tag in _tags(cell) if tag.startswith(f"{name}:") if (text := tag.partition(":")[2].strip())
+    ]
+
+
 def _headline_words(cell: NotebookNode) -> str:
-    return next((tag.partition(":")[2].strip() for tag in _tags(cell) if tag.startswith("headline:")), "")
+    return "".join(_tag_values(cell, "headline")[:1])
 
 
 def _plain_text_output(cell: NotebookNode) -> str:
@@ -124,7 +149,9 @@ def _question_slides(question: Mapping[str, Any]) -> Iterator[Slide]:
 
     prompt, explanation = question["prompt"], question["explanation"]
     labels = tuple(choice["label"] for choice in question["choices"])
-    yield Slide("question", prompt, visuals(question["data"]), question["context"], labels)
+    yield Slide(
+        "question", prompt, visuals(question["data"]), question["context"], labels, notes=vote_notes(question)
+    )
     feedback = [f"**{c['label']}:** {c['feedback']}" for c in question["choices"] if c["feedback"]]
     answer_visuals = visuals(question["after"] or question["data"])
     headline = as_headline(next(iter(text_sentences(explanation)), prompt))
@@ -162,12 +189,17 @@ class _Planner:
                 cell_slides[0].headline, cell_slides[0].lead = section.heading, self._exercise_task()
             for slide in cell_slides:
                 slide.cell = cell.get("id", "")
+            # A question stays the headline of its own slide, so a title goes to the answer.
+            titled = [slide for slide in cell_slides if slide.kind != "question"]
+            for slide, title in zip(titled, _tag_values(cell, "title"), strict=False):
+                slide.headline = title
             planned += cell_slides
             if cell_slides:
                 cell_slides[0].notes[:0], pending_notes = pending_notes, []
                 current = cell_slides[0] if cell_slides[-1].kind == "answer" else cell_slides[-1]
             if cell.cell_type == "markdown" and cell.source:
-                (current.notes if current else pending_notes).append(cell.source)
+                note = cell.source if slide_type(cell) == "notes" else for_speaker(cell.source)
+                (current.notes if current else pending_notes).extend([note] if note else [])
             elif (
                 not cell_slides
                 and not is_exercise
@@ -223,11 +255,10 @@ class _Planner:
     def _cell_slides(self, index: int) -> Iterator[Slide]:
         cell = self.section.cells[index]
         if cell.cell_type == "markdown" and "talk:show" in _tags(cell) and cell.source:
-            yield Slide(
-                "text",
-                self._tagged_headline(index) or self.section.heading,
-                [self._choose_prose(split_blocks(cell.source))],
-            )
+            blocks = split_blocks(cell.source)
+            heading = blocks.pop(0).lstrip("# ") if len(blocks) > 1 and blocks[0].startswith("####") else ""
+            headline = self._tagged_headline(index) or heading or self.section.heading
+            yield Slide("text", headline, [self._choose_prose(blocks)])
         if cell.cell_type != "code":
             return
         visual_slides = [slide for data in _display_data(cell) for slide in self._visual_slides(data, index)]
@@ -248,16 +279,16 @@ class _Planner:
                     headline = figure.title or as_headline(figure.caption)
                 else:
                     headline = self._tagged_headline(index) or figure.title or self._headline(index)
-                yield Slide("diagram", headline, [figure], notes=[figure.caption])
+                yield Slide("diagram", headline, [figure], notes=[for_speaker(figure.caption)])
         elif CHART_MIME in data:
             title, chart = split_chart_title(data)
             yield Slide("diagram", self._tagged_headline(index) or title or self._headline(index), [chart])
         elif "image/png" in data:
             image = f'<img alt="" src="data:image/png;base64,{data["image/png"].strip()}">'
             yield Slide("text", self._headline(index), [Prose(image)])
-        elif (
-            html := data.get("text/html") or data.get("image/svg+xml")
-        ) and 'data-kubedev="check"' not in html:
+        elif (html := data.get("text/html") or data.get("image/svg+xml")) and not re.search(
+            'data-kubedev="(check|progress)"', html
+        ):
             yield Slide("text", self._headline(index), [Prose(html)])
 
     def _listing_slides(self, index: int) -> Iterator[Slide]:
@@ -295,11 +326,10 @@ class _Planner:
                 (commands * shows_code, text) for commands, text in exchanges or [(prompts, output)]
             ]
             headline = self._headline(index)
-            yield Slide(
-                "listing",
-                headline,
-                [listings.session_listing(shown_exchanges, headline, self._nearby_text(index))],
-            )
+            phrases = tuple(_tag_values(cell, "highlight"))
+            nearby_text = " ".join([*(f"`{phrase}`" for phrase in phrases), self._nearby_text(index)])
+            listing = listings.session_listing(shown_exchanges, headline, nearby_text)
+            yield Slide("listing", headline, [replace(listing, phrases=phrases or listing.phrases)])
         elif source and shows_code and (self.code == "all" or "talk:show" in _tags(cell)):
             yield self._code_slide(index, source)
 

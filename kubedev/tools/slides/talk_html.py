@@ -1,8 +1,9 @@
 """Render the slides of a talk as a single HTML page.
 
-`talk.py` decides what goes on each slide. In the browser, `reveal/talk.js` shrinks whatever doesn't fit on a slide.
+`talk.py` decides what goes on each slide. In the browser, `reveal/talk.js` fits it on the slide or splits it.
 """
 
+import re
 from collections.abc import Sequence
 from html import escape
 from string import ascii_uppercase
@@ -13,31 +14,47 @@ from kubedev.views.drawing.markup import inline_html, strip_markup
 
 __all__ = ["talk_html"]
 
+_TICK = '<b class="tick">✓</b>'
 
-def talk_html(slides: Sequence[Slide], minutes: int = 0, *, notes: bool = True) -> str:
-    """Return the HTML page of a talk. `minutes` is the planned duration, for the timer in the speaker view."""
-    sections = "".join(_slide_html(slide, notes=notes) for slide in slides)
+
+def talk_html(
+    slides: Sequence[Slide],
+    minutes: int = 0,
+    *,
+    notes: bool = True,
+    footer: str = "",
+    then: Sequence[str] = ("show.js",),
+) -> str:
+    """Return the HTML page of a talk. `minutes` is the planned duration, for the timer in the speaker view.
+
+    `footer` goes at the bottom of every slide. See `page_html` for `then`.
+    """
+    sections = "".join(_slide_html(slide, footer, notes=notes) for slide in slides)
     title = next((strip_markup(slide.headline) for slide in slides if slide.kind == "title"), "kubedev")
-    return page_html(title, f"<section>{sections}</section>", minutes, talk=True)
+    return page_html(title, f"<section>{sections}</section>", minutes, talk=True, then=then)
 
 
-def _slide_html(slide: Slide, *, notes: bool) -> str:
+def _slide_html(slide: Slide, footer: str, *, notes: bool) -> str:
     tag = "h1" if slide.kind == "title" else "h2"
     html = f"<{tag}>{inline_html(slide.headline)}</{tag}>"
     if slide.lead:
         html += f'<p class="lead">{inline_html(slide.lead)}</p>'
+    if slide.link:
+        html += f'<p class="link"><a href="{escape(slide.link)}">{escape(slide.link)}</a></p>'
     visuals = "".join(map(_visual_html, slide.visuals))
     body = f'<div class="visuals">{visuals}</div>' if visuals else ""
     if slide.choices:
         choices = "".join(
             f'<div class="choice{" correct" * (index == slide.correct)}">'
-            f"<i>{'✓' if index == slide.correct else ascii_uppercase[index % 26]}</i>"
-            f"<span>{inline_html(label)}</span></div>"
+            f"<i>{ascii_uppercase[index % 26]}</i><span>{inline_html(label)}</span>"
+            f"{_TICK * (index == slide.correct)}</div>"
             for index, label in enumerate(slide.choices)
         )
         body += f'<div class="choices">{choices}</div>'
     if body:
         html += f'<div class="body">{body}</div>'
+    if footer:
+        html += f"<footer>{escape(footer)}</footer>"
     if notes and any(slide.notes):
         html += f'<aside class="notes">{"".join(map(markdown_html, slide.notes))}</aside>'
     return f'<section class="page talk {slide.kind}-slide" data-cell="{escape(slide.cell)}">{html}</section>'
@@ -53,8 +70,16 @@ def _visual_html(visual: Visual) -> str:
     return f'<div class="prose">{visual.html}</div>'
 
 
+def _with_marks(text: str, phrases: Sequence[str]) -> str:
+    """Return a line as HTML, with the phrases highlighted."""
+    pieces = re.split(f"({'|'.join(map(re.escape, phrases))})", text) if phrases else [text]
+    return "".join(
+        f"<mark>{escape(piece)}</mark>" if n % 2 else escape(piece) for n, piece in enumerate(pieces)
+    )
+
+
 def _listing_html(listing: Listing) -> str:
-    texts = [escape(line.text) for line in listing.lines]
+    texts = [_with_marks(line.text, listing.phrases) for line in listing.lines]
     if listing.language in ("python", "yaml"):
         source = "\n".join(line.text for line in listing.lines)
         html = highlighted(source, listing.language)

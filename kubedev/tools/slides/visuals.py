@@ -40,11 +40,12 @@ class Line:
 
 @dataclass(frozen=True)
 class Listing:
-    """Source code or terminal output. `excerpt` is true if something was left out."""
+    """Source code or terminal output. `excerpt` is true if something was left out, and `phrases` are highlighted."""
 
     lines: tuple[Line, ...]
     language: Literal["terminal", "yaml", "python", "text"]
     excerpt: bool = False
+    phrases: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -68,6 +69,7 @@ class Slide:
         correct: The index of the correct answer, on the slide that reveals it.
         notes: The speaker notes, as Markdown.
         cell: The ID of the notebook cell that the slide comes from.
+        link: A web address to show on a title slide.
     """
 
     kind: Literal["title", "diagram", "listing", "question", "answer", "text"]
@@ -78,3 +80,4 @@ class Slide:
     correct: int | None = None
     notes: list[str] = field(default_factory=list)
     cell: str = ""
+    link: str = ""

@@ -86,21 +86,24 @@ def draw_cpusets(
     left = _HARDWARE_WIDTH + 28 if is_small_machine and not narrow else 0
     height = max(_ROWS_TOP + _ROW_HEIGHT * min(len(rows), _MAX_ROWS) + 8, BOARD_HEIGHT + 50 if left else 0)
     if left:
-        canvas.panel(0, 0, left - 12, height, "The machine", icon="node")
-        draw_hardware(canvas, 8, 42, _HARDWARE_WIDTH, hardware)
-    canvas.panel(left, 0, canvas.width - left, height, "Where each container may run", icon="container")
-    _draw_grid(canvas, left, kubelet, rows[:_MAX_ROWS], pod_uid, height - 8)
+        with canvas.part("machine"):
+            canvas.panel(0, 0, left - 12, height, "The machine", icon="node")
+            draw_hardware(canvas, 8, 42, _HARDWARE_WIDTH, hardware)
+    with canvas.part("grid"):
+        canvas.panel(left, 0, canvas.width - left, height, "Where each container may run", icon="container")
+        _draw_grid(canvas, left, kubelet, rows[:_MAX_ROWS], pod_uid, height - 8)
 
     legend = [("accent-flow", "shared")] if any(not row.exclusive for row in rows) else []
     legend += [("taken", "exclusive")] * any(row.exclusive and row.pod_uid == pod_uid for row in rows)
     others_label = "exclusive to another pod" if pod_uid else "exclusive"
     legend += [("other", others_label)] * any(row.exclusive and row.pod_uid != pod_uid for row in rows)
     legend += [("unknown", "reserved for the system")] * bool(kubelet.cpus.policy)
-    legend_box = canvas.legend(4, height + 18, legend)
-    if partly_owned_cores(kubelet, pod_uid):
-        x, y = (4, legend_box.bottom + 14) if narrow else (legend_box.right + 22, legend_box.cy)
-        canvas.rect(x, y - 8, 16, 16, stroke="unhealthy", stroke_width=2.4, radius=4)
-        canvas.text(x + 26, y, "the pod has only part of this core", size=13, color="muted")
+    with canvas.part("grid"), canvas.unit():
+        legend_box = canvas.legend(4, height + 18, legend)
+        if partly_owned_cores(kubelet, pod_uid):
+            x, y = (4, legend_box.bottom + 14) if narrow else (legend_box.right + 22, legend_box.cy)
+            canvas.rect(x, y - 8, 16, 16, stroke="unhealthy", stroke_width=2.4, radius=4)
+            canvas.text(x + 26, y, "the pod has only part of this core", size=13, color="muted")
 
     default_title, caption = _describe(kubelet, rows, pod_uid)
     if len(rows) > _MAX_ROWS:

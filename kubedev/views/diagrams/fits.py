@@ -6,6 +6,7 @@ message gets its own box, called a *chip*.
 """
 
 from collections.abc import Sequence
+from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
 from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY, PODS
@@ -54,7 +55,8 @@ def draw_fits(
         ("accent", "this pod"),
         ("unhealthy", "shortfall"),
     ]
-    top = _draw_legend(canvas, legend)
+    with canvas.part("nodes"), canvas.unit():
+        top = _draw_legend(canvas, legend)
     if len(shown) < len(node_fits):
         note = f"These are {len(shown)} of the {len(node_fits)} nodes. The table has all of them."
         top = canvas.paragraph(0, top - 4, width, note, size=13, color="muted").bottom + 8
@@ -63,13 +65,20 @@ def draw_fits(
     bars_height = 54 + _ROW_HEIGHT * max((len(node.comparisons) for node in shown), default=0)
     height = bars_height + 22 + _PILL_STEP * (max([1, *map(len, pill_rows)]) - 1)
     scales = _scales(shown, card_width - 32)
+    with canvas.part("nodes"):
+        canvas.keep_scale("x", 0, width)
     arrow_starts: list[tuple[str, Point]] = []
     for index, (node, rows) in enumerate(zip(shown, pill_rows, strict=True)):
         card = Box(index * (card_width + 16), top, card_width, height)
-        _draw_card(canvas, card, node, scales)
-        arrow_starts += _draw_reasons(canvas, card, rows, with_lines=show_message and not decision.node_name)
+        with canvas.part("nodes"):
+            _draw_card(canvas, card, node, scales)
+        with canvas.part("nodes"), canvas.detail() if show_message else nullcontext():
+            arrow_starts += _draw_reasons(
+                canvas, card, rows, with_lines=show_message and not decision.node_name
+            )
     if show_message:
-        _draw_message(canvas, top + height + 58, decision, arrow_starts)
+        with canvas.part("message"):
+            _draw_message(canvas, top + height + 58, decision, arrow_starts)
     alt = " ".join([f"{title}.", *(f"{node.name}: {', '.join(node.reasons) or 'fits'}." for node in shown)])
     return Diagram(
         canvas, title, caption, alt=alt, tables=[_table(node_fits)], graph=_graph(decision, node_fits)
@@ -174,7 +183,8 @@ def _draw_labels(canvas: Canvas, area: Box, comparison: ResourceComparison, chec
     canvas.text(limit_x - 6, y, comparison.arithmetic, size=13, color=color, bold=insufficient, anchor="end")
     if insufficient:
         missing = f"{comparison.shortfall} short"
-        canvas.text(limit_x + 8, y, missing, size=13, color=color, bold=True, max_width=overflow + 4)
+        with canvas.detail():
+            canvas.text(limit_x + 8, y, missing, size=13, color=color, bold=True, max_width=overflow + 4)
     elif checked and comparison.request > 0:
         canvas.icon(limit_x + 17, area.cy, "check", color="free", scale=0.7)
 
@@ -269,7 +279,8 @@ def _draw_message(
     rest_height = scratch_canvas.paragraph(0, 0, canvas.width - 170, rest, size=13, mono=True).height
     canvas.panel(0, top, canvas.width, max(rest_top - top + rest_height + 13, 84))
     _draw_event_name(canvas, top, "FailedScheduling", "unhealthy")
-    canvas.paragraph(156, rest_top, canvas.width - 170, rest, size=13, mono=True, color="muted")
+    with canvas.aside() if as_chips else nullcontext():
+        canvas.paragraph(156, rest_top, canvas.width - 170, rest, size=13, mono=True, color="muted")
     if not as_chips:
         return
     canvas.text(156, top + 28, prefix, mono=True)
@@ -278,14 +289,16 @@ def _draw_message(
         canvas.paragraph(left + 9, chip.y + 5, width - 16, part, color="unhealthy", bold=True, mono=True)
         canvas.text(chip.right + 1, top + 28, "," if index < len(parts) - 1 else ".", mono=True)
         starts = sorted(point for name, point in arrow_starts if name == reason)
-        for start, x in zip(starts, spread(len(starts), chip.x, chip.right, max_step=60), strict=True):
-            canvas.curve(start, (x, chip.y - 1), color="unhealthy", width=1.8, arrow=True, vertical=True)
+        with canvas.detail():
+            for start, x in zip(starts, spread(len(starts), chip.x, chip.right, max_step=60), strict=True):
+                canvas.curve(start, (x, chip.y - 1), color="unhealthy", width=1.8, arrow=True, vertical=True)
         left = chip.right + 16
 
 
 def _draw_event_name(canvas: Canvas, top: float, name: str, color: str) -> None:
-    canvas.text(16, top + 28, name, size=13, color=color, bold=True, mono=True)
-    canvas.text(16, top + 47, "event message", size=13, color="muted")
+    with canvas.detail():
+        canvas.text(16, top + 28, name, size=13, color=color, bold=True, mono=True)
+        canvas.text(16, top + 47, "event message", size=13, color="muted")
 
 
 def _shrink_to_fit(wanted_widths: Sequence[float], available_width: float) -> list[float]:

@@ -206,6 +206,7 @@ def draw_pod_lifetime(
     edges = [left + step * n for n in range(len(lifetime.phases))] + [width]
     top = 44 + _ROW_HEIGHT * max(min_rows, len(lifetime.contributions)) + 34
     chart = Box(left, top, width - left, _CHART_HEIGHT)
+    canvas.keep_scale("y", chart.y, chart.bottom)
     for x in edges[:-1]:
         canvas.line((x, 30), (x, chart.bottom), color="line", width=1, dashed=True)
     _draw_phases(canvas, lifetime, edges)
@@ -214,7 +215,8 @@ def draw_pod_lifetime(
     if not narrow:
         for y, name, note in ((56, "Containers", "in starting order"), (chart.cy, "Requests", lifetime.unit)):
             canvas.text(0, y, name, bold=True)
-            canvas.text(0, y + 19, note, size=13, color="muted")
+            with canvas.detail():
+                canvas.text(0, y + 19, note, size=13, color="muted")
 
     default_title, default_caption = _title_and_caption(lifetime)
     if too_many:

@@ -158,11 +158,12 @@ def draw_registration(handshake: Handshake) -> Diagram:
         y = _STEP_Y[name]
         color = "unhealthy" if step["failed"] else "ink" if step["socket"] == KUBELET_SOCKET else "accent"
         _draw_step(canvas, handshake, name, y, color)
-        canvas.line((_KUBELET_X + 18, y), (_NOTES_X - 16, y), color="line", width=1, dashed=True)
-        canvas.badge(_NOTES_X, y, step["layer"], color=color, filled=True)
-        max_width = canvas.width - _NOTES_X - 20
-        height = Canvas().paragraph(0, 0, max_width, step["explanation"], size=13.5).height
-        canvas.paragraph(_NOTES_X + 20, y - height / 2, max_width, step["explanation"], size=13.5)
+        with canvas.aside():
+            canvas.line((_KUBELET_X + 18, y), (_NOTES_X - 16, y), color="line", width=1, dashed=True)
+            canvas.badge(_NOTES_X, y, step["layer"], color=color, filled=True)
+            max_width = canvas.width - _NOTES_X - 20
+            height = Canvas().paragraph(0, 0, max_width, step["explanation"], size=13.5).height
+            canvas.paragraph(_NOTES_X + 20, y - height / 2, max_width, step["explanation"], size=13.5)
     if handshake.error is not None:
         _draw_error(canvas, str(RpcError("Unknown", handshake.error)))
     canvas.rect(0, _BOTTOM, 0, 0)  # keeps the height the same when a registration fails

@@ -44,17 +44,21 @@ def draw_restart(
     kubelet_y = plugin_y + 34
     bottom = kubelet_y + 66
 
-    if columns > 1:
-        canvas.rect(
-            _COLUMN_EDGES[1], 32, _COLUMN_EDGES[2] - _COLUMN_EDGES[1], bottom - 32, fill="unhealthy-soft"
-        )
-    _draw_header(canvas, restart, columns, bottom)
-    _draw_allocatable(canvas, restart, columns, 58, hide_answers)
-    for row, pod in enumerate(shown, 1):
-        _draw_pod(canvas, restart, pod, columns, 58 + _ROW_HEIGHT * row)
-    _draw_plugin(canvas, restart, columns, plugin_y)
-    _draw_kubelet(canvas, restart, columns, kubelet_y, hide_answers)
-    _draw_file(canvas, restart, columns, bottom, hide_answers)
+    with canvas.part("timeline"):
+        if columns > 1:
+            canvas.rect(
+                _COLUMN_EDGES[1], 32, _COLUMN_EDGES[2] - _COLUMN_EDGES[1], bottom - 32, fill="unhealthy-soft"
+            )
+        _draw_header(canvas, restart, columns, bottom)
+        _draw_allocatable(canvas, restart, columns, 58, hide_answers)
+        for row, pod in enumerate(shown, 1):
+            _draw_pod(canvas, restart, pod, columns, 58 + _ROW_HEIGHT * row)
+        _draw_plugin(canvas, restart, columns, plugin_y)
+        _draw_kubelet(canvas, restart, columns, kubelet_y, hide_answers)
+    # The file gets a slide of its own only when the kubelet reads it, or when something is wrong with it.
+    is_about_file = columns == 3 or restart.checkpoint is None or restart.read_error
+    with canvas.part("file") if is_about_file else canvas.aside():
+        _draw_file(canvas, restart, columns, bottom, hide_answers)
 
     default_title, default_caption = _title_and_caption(restart)
     if len(pods) > len(shown):
@@ -304,7 +308,8 @@ def _draw_file(canvas: Canvas, restart: Restart, columns: int, top: float, hide_
     for row, (text, color, note) in enumerate(lines):
         middle = y + 44 + 19 * row
         if is_read and color:
-            canvas.rect(x - 6, middle - 9.5, _LISTING_WIDTH + 6, 19, fill=f"{color}-soft")
+            with canvas.detail():
+                canvas.rect(x - 6, middle - 9.5, _LISTING_WIDTH + 6, 19, fill=f"{color}-soft")
             canvas.rect(x - 6, middle - 9.5, 3, 19, fill=color)
         canvas.text(x, middle, text, size=13, mono=True, max_width=_LISTING_WIDTH - 4)
         if is_read and not (hide_answers and color == "reusable"):
@@ -312,12 +317,13 @@ def _draw_file(canvas: Canvas, restart: Restart, columns: int, top: float, hide_
                 x + _LISTING_WIDTH + 8, middle, note, size=13, color=color or "muted", bold=bool(color)
             )
 
-    canvas.arrow((_COLUMN_EDGES[0] + 37, top), (_COLUMN_EDGES[0] + 37, y), color="accent")
-    canvas.text(_COLUMN_EDGES[0] + 49, top + 15, "writes", size=13, color="accent", bold=True)
-    if is_read:
-        color = "accent" if data is not None else "unhealthy"
-        canvas.arrow(
-            (_COLUMN_EDGES[2] + 37, y), (_COLUMN_EDGES[2] + 37, top), color=color, dashed=data is None
-        )
-        label = "reads" if data is not None else "restores nothing"
-        canvas.text(_COLUMN_EDGES[2] + 49, top + 17, label, size=13, color=color, bold=True)
+    with canvas.aside():
+        canvas.arrow((_COLUMN_EDGES[0] + 37, top), (_COLUMN_EDGES[0] + 37, y), color="accent")
+        canvas.text(_COLUMN_EDGES[0] + 49, top + 15, "writes", size=13, color="accent", bold=True)
+        if is_read:
+            color = "accent" if data is not None else "unhealthy"
+            canvas.arrow(
+                (_COLUMN_EDGES[2] + 37, y), (_COLUMN_EDGES[2] + 37, top), color=color, dashed=data is None
+            )
+            label = "reads" if data is not None else "restores nothing"
+            canvas.text(_COLUMN_EDGES[2] + 49, top + 17, label, size=13, color=color, bold=True)

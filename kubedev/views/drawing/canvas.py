@@ -163,11 +163,12 @@ class Canvas(Surface):
         """Draw a short label in a rounded box, 24 px high."""
         width = text_width(text, 13, bold=filled, mono=mono) + 18
         left = x - width * {"start": 0, "middle": 0.5, "end": 1}[anchor]
-        box = self.rect(
-            left, y - 12, width, 24, fill=color if filled else _soft(color), stroke=color, radius=12
-        )
         ink = "on-accent" if filled else color
-        self.text(box.cx, y, text, size=13, color=ink, bold=filled, mono=mono, anchor="middle")
+        with self.unit():
+            box = self.rect(
+                left, y - 12, width, 24, fill=color if filled else _soft(color), stroke=color, radius=12
+            )
+            self.text(box.cx, y, text, size=13, color=ink, bold=filled, mono=mono, anchor="middle")
         return box
 
     def badge(
@@ -282,7 +283,7 @@ class Canvas(Surface):
         """Draw an 84 x 47 px graphics card centered on (x, y), with a note below. See `device` for the arguments."""
         box, is_allocated = Box.around(x, y, 84, 47), mark in ("taken", "unhealthy-taken")
         outline = "accent" if is_allocated else "edge"
-        with self.clickable(control, label, label) if control else nullcontext():
+        with self.clickable(control, label, label) if control else nullcontext(), self.unit():
             self.rect(box.x + 14, box.bottom - 3, 44, 10, fill="line", radius=2)
             self.path(
                 "M0 0v4" + "m5.7 -4v4" * 6, stroke="card", stroke_width=1.2, at=(box.x + 19, box.bottom + 2)
@@ -310,15 +311,16 @@ class Canvas(Surface):
         """
         limit = self.width if width is None else x + width
         left, middle, right = x, y, x
-        for sample, meaning in entries:
-            needed = 26 + text_width(meaning, 13)
-            if left > x and left + needed > limit:
-                left, middle = x, middle + 24
-            if sample in DEVICE_STYLES:
-                self.device(left + 9, middle, mark=sample, size=16)  # type: ignore[arg-type]
-            else:
-                self.rect(left, middle - 7, 19, 14, fill=sample, radius=2)
-            self.text(left + 26, middle, meaning, size=13, color="muted")
-            right = max(right, left + needed)
-            left += needed + 22
+        with self._hint("legend"):
+            for sample, meaning in entries:
+                needed = 26 + text_width(meaning, 13)
+                if left > x and left + needed > limit:
+                    left, middle = x, middle + 24
+                if sample in DEVICE_STYLES:
+                    self.device(left + 9, middle, mark=sample, size=16)  # type: ignore[arg-type]
+                else:
+                    self.rect(left, middle - 7, 19, 14, fill=sample, radius=2)
+                self.text(left + 26, middle, meaning, size=13, color="muted")
+                right = max(right, left + needed)
+                left += needed + 22
         return Box(x, y - 10, right - x, middle - y + 20)

@@ -32,6 +32,11 @@ def card_style() -> str:
     return f".kdl{{--kd-font:{FONT};--kd-mono:{MONO}}}{theme_variables()}{rules}{_DARK_CHARTS}"
 
 
+def compact_script() -> str:
+    """Return the JavaScript that squeezes drawings for slides and phones."""
+    return Path(__file__).with_name("compact.js").read_text("utf-8")
+
+
 def card_html(kind: str, body: str, attributes: str = "") -> str:
     """Wrap HTML in a card that includes its own style sheet, so that it works on any page.
 

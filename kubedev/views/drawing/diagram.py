@@ -10,7 +10,7 @@ from kubedev.views.drawing.card import card_html, details_html, heading_html, ta
 from kubedev.views.drawing.colors import resolve_colors
 from kubedev.views.drawing.graph_view import draw_graph
 from kubedev.views.drawing.markup import strip_markup
-from kubedev.views.drawing.surface import element
+from kubedev.views.drawing.surface import element, without_hints
 from kubedev.views.picture import Table
 from kubedev.views.style import Theme
 
@@ -85,7 +85,7 @@ class Diagram:
             role="img",
             aria_label=self.description,
         )
-        return resolve_colors(document, theme) + "\n"
+        return resolve_colors(without_hints(document), theme) + "\n"
 
     def drawing_html(self) -> str:
         """Return just the drawing, for use inside a card. It follows the page's theme and width."""

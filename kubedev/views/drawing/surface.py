@@ -1,12 +1,15 @@
 """Basic SVG shapes and measured text. `Canvas` builds the course's components from these.
 
 `group` and `clickable` add support for explorers, which are diagrams that are redrawn when you change a control.
+
+Slides and phones show a compact form of each drawing, which `compact.js` makes by squeezing out the empty space.
+`aside`, `detail`, `part`, `unit` and `keep_scale` guide it, and have no effect in a notebook.
 """
 
 import math
 import re
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from html import escape
 from itertools import combinations
 from typing import Literal
@@ -27,6 +30,14 @@ Anchor = Literal["start", "middle", "end"]
 _Span = tuple[str, bool, bool]
 """A piece of styled text, as (text, is bold, is monospace)."""
 _CONTROL_CHARACTERS = re.compile(r"[\x00-\x08\x0b-\x1f]")  # XML can't hold these
+
+# The space tells the end of a group that `_hint` made from the end of any other group.
+_HINT_END = "</g >"
+
+
+def without_hints(svg: str) -> str:
+    """Remove the groups that only guide `compact.js`, and keep their contents."""
+    return re.sub(r'<g data-fit="[^"]*">', "", svg).replace(_HINT_END, "")
 
 
 def _escape(text: str) -> str:
@@ -235,10 +246,11 @@ class Surface:
             for part in text.split("\n")
             for line in _wrap([(part, bold, True)] if mono else split_spans(part, bold), width, size)
         ]
-        boxes = [
-            self._text_line(x, y + step * (row + 0.5), line, size, color, anchor)
-            for row, line in enumerate(lines)
-        ]
+        with self._hint("paragraph"):
+            boxes = [
+                self._text_line(x, y + step * (row + 0.5), line, size, color, anchor)
+                for row, line in enumerate(lines)
+            ]
         widest = max(boxes, key=lambda box: box.width)
         return Box(widest.x, y, widest.width, step * len(lines))
 
@@ -263,6 +275,32 @@ class Surface:
         with self._wrapped(label, data_control=control, data_pick=str(value), aria_label=label):
             yield
 
+    def aside(self) -> AbstractContextManager[None]:
+        """Leave what is drawn inside the `with` block off slides and phones.
+
+        Its paragraphs become speaker notes on a slide, and ordinary text below the drawing on a phone.
+        """
+        return self._hint("aside")
+
+    def detail(self) -> AbstractContextManager[None]:
+        """Let slides and phones leave out what is drawn inside the `with` block, if that makes the rest larger."""
+        return self._hint("detail")
+
+    def part(self, name: str) -> AbstractContextManager[None]:
+        """Add what is drawn inside the `with` block to a part of the drawing that can be understood by itself.
+
+        If the drawing is too large for one slide, each part gets its own. Shapes outside any part are on all of them.
+        """
+        return self._hint(f"part {name}")
+
+    def unit(self) -> AbstractContextManager[None]:
+        """Treat what is drawn inside the `with` block as one symbol, which slides may move but never squeeze."""
+        return self._hint("unit")
+
+    def keep_scale(self, axis: Literal["x", "y"], start: float, end: float) -> None:
+        """Declare that lengths in this range stand for amounts, as on a time axis, so slides must squeeze it evenly."""
+        self._parts.append(f'<g data-fit="scale {axis} {_number(start)} {_number(end)}">{_HINT_END}')
+
     def layout_problems(self) -> list[str]:
         """List each piece of text that lies outside the canvas or overlaps other text."""
         page = Box(0, 0, self.width, self.height).inset(-2)
@@ -283,6 +321,13 @@ class Surface:
         yield
         title = element("title", _escape(tooltip)) if tooltip else ""
         self._parts[start:] = [element("g", title + "".join(self._parts[start:]), **attributes)]
+
+    @contextmanager
+    def _hint(self, hint: str) -> Iterator[None]:
+        start = len(self._parts)
+        yield
+        if shapes := "".join(self._parts[start:]):
+            self._parts[start:] = [f'<g data-fit="{_escape(hint)}">{shapes}{_HINT_END}']
 
     def _add(self, shape: str, box: Box) -> Box:
         self._parts.append(shape)

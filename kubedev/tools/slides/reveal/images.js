@@ -9,7 +9,7 @@ function report(url) {
 
 async function convert(job) {
   if (typeof job !== "string")
-    return Plotly.toImage(job, { format: FORMAT, width: 900, height: 440, scale: FORMAT === "png" ? PIXELS_PER_POINT : 1 });
+    return Plotly.toImage(job, { format: FORMAT, width: 900, height: 440, ...job.size, scale: FORMAT === "png" ? PIXELS_PER_POINT : 1 });
   const url = `data:image/svg+xml,${encodeURIComponent(job)}`;
   if (FORMAT === "svg") return url;
   const image = new Image();

@@ -1,16 +1,22 @@
-// Fits each slide of a talk into 1280 by 720 pixels. Nothing is cropped: drawings are scaled, and text gets smaller.
+// Fits each slide of a talk into 1280 by 720 pixels, with text that can be read from the back of a room. Drawings are
+// squeezed by compact.js. A slide whose text would still be too small becomes several slides.
 //
 // A talk is a slide deck made from a lab notebook. A slide's visuals are its drawings and its listings (blocks of
-// code or output).
+// code or output). All sizes here are font sizes in pixels.
 
-const MAX_DRAWING_SCALE = 1.9; // the most that a drawing is enlarged
-const DRAWING_FONT_SIZE = 14; // the usual font size in a drawing, which a listing next to the drawing matches
-const MAX_FONT_SIZE = 30;
-const MIN_UNWRAPPED_FONT_SIZE = 20; // below this size, long lines wrap instead of shrinking
-// Wrapping breaks up columns and indentation. So if a listing's longest line has this many characters (from, to), its
-// font may shrink below MIN_UNWRAPPED_FONT_SIZE before its lines wrap.
-const UNWRAPPED_LINE_LENGTHS = [90, 118];
-const SHORT_FUNCTION_LINES = 10; // a function this short has room to wrap, so it keeps a larger font
+const MIN_SIZE = 20;
+const GOOD_SIZE = 24; // drawings are squeezed until their labels are this large
+const MAX_SIZE = 30;
+const MIN_SIZE_OF_PARTS = 22; // below this size, a drawing that has parts is split
+const MAX_WRAPPED_SIZE = 24;
+// The ways to squeeze a drawing. A way's cost is how much larger it has to make the labels to be worth it.
+const WAYS_TO_SQUEEZE = [
+  { together: true, omitted: [], cost: 0 },
+  { together: true, omitted: ["detail"], cost: 1.5 },
+  { omitted: [], cost: 3 },
+  { omitted: ["detail"], cost: 4.5 },
+  { omitted: ["detail", "legend"], cost: 9 },
+];
 
 /** Lower an element's font size until a condition holds. */
 function shrinkFont(node, smallest, fits) {
@@ -20,91 +26,169 @@ function shrinkFont(node, smallest, fits) {
 
 const lineCount = (node) => Math.round(node.offsetHeight / parseFloat(getComputedStyle(node).lineHeight));
 
-/** Draw all visuals of a slide at one scale, and return whether they fit. */
-function scaleVisuals(area, scale) {
-  const parts = [...area.children];
-  const size = Math.min(scale * DRAWING_FONT_SIZE, MAX_FONT_SIZE);
-  for (const part of parts) {
-    const box = part.matches(".figure") && part.firstElementChild.viewBox.baseVal;
-    if (box) part.style.cssText = `width: ${box.width * scale}px; height: ${box.height * scale}px`;
-    else part.style.fontSize = `${size}px`;
-    const longest = Math.max(...[...part.querySelectorAll(".line:not(.command)")].map((line) => line.textContent.length));
-    const avoidsWrapping = longest >= UNWRAPPED_LINE_LENGTHS[0] && longest <= UNWRAPPED_LINE_LENGTHS[1];
-    const isShortFunction = part.matches(".python") && part.querySelectorAll(".line").length <= SHORT_FUNCTION_LINES;
-    const wrapBelow = isShortFunction ? 24 : avoidsWrapping ? 15 : MIN_UNWRAPPED_FONT_SIZE;
-    part.classList.toggle("wrapped", parts.length === 1 && size <= wrapBelow);
+/** Draw all visuals of a slide with one font size, and return whether they fit. */
+function sizeVisuals(area, size) {
+  const visuals = [...area.children];
+  for (const visual of visuals) {
+    const box = visual.drawing?.[size > GOOD_SIZE ? "natural" : "smallest"].map((length) => (length * size) / LABEL_SIZE);
+    if (box) visual.style.cssText = `width: ${box[0]}px; height: ${box[1]}px`;
+    else visual.style.fontSize = `${size}px`;
   }
   const bounds = area.getBoundingClientRect();
-  return parts.every((part) => {
-    const box = part.getBoundingClientRect();
+  return visuals.every((visual) => {
+    const box = visual.getBoundingClientRect();
     const inside = box.top >= bounds.top - 0.5 && box.left >= bounds.left - 0.5;
-    return inside && [part, ...part.querySelectorAll("pre")].every((each) => each.scrollWidth <= each.clientWidth + 1);
+    const texts = visual.drawing ? [] : [visual, ...visual.querySelectorAll("pre")];
+    return inside && texts.every((each) => each.scrollWidth <= each.clientWidth + 1);
   });
 }
 
-/** Find the largest scale at which the visuals fit, and leave them at it. */
-function fitVisuals(area) {
-  let [low, high] = [0.05, area.querySelector(".figure") ? MAX_DRAWING_SCALE : MAX_FONT_SIZE / DRAWING_FONT_SIZE];
-  if (scaleVisuals(area, high)) return high;
-  while (high - low > 0.01) {
-    const middle = (low + high) / 2;
-    if (scaleVisuals(area, middle)) low = middle;
-    else high = middle;
-  }
-  scaleVisuals(area, low);
-  return low;
+/** Find the largest font size at which the visuals fit, and leave them at it. */
+function fitVisuals(area, largest) {
+  let size = largest;
+  while (!sizeVisuals(area, size) && size > 2) size -= size > GOOD_SIZE || size < MIN_SIZE - 4 ? 1 : 0.25;
+  return size;
 }
 
 /**
- * Choose the layout that makes the visuals largest. The choices of a question can go below or beside the visuals, and
- * the visuals can form a row or a column.
+ * Choose the layout that makes the visuals largest, and return their font size. The choices of a question can go below
+ * or beside the visuals, the visuals can form a row or a column, and long lines can wrap.
  */
 function arrange(body) {
   const [area, choices] = [".visuals", ".choices"].map((part) => body.querySelector(part));
   const isLong = choices && [...choices.children].some((choice) => choice.textContent.length > 44);
-  if (!area) return choices.classList.toggle("column", choices.textContent.length > 50);
-  const apply = ({ beside, stacked }) => {
+  if (!area) {
+    choices.classList.toggle("column", choices.textContent.length > 50);
+    shrinkFont(choices, MIN_SIZE, () => choices.offsetHeight <= body.clientHeight);
+    return MAX_SIZE;
+  }
+  const apply = ({ beside, stacked, wrapped }) => {
     body.classList.toggle("beside", beside);
     area.classList.toggle("stacked", stacked);
+    area.classList.toggle("wrapped", wrapped);
     if (choices) {
       choices.classList.toggle("column", beside || (isLong && choices.textContent.length > 190));
       choices.style.fontSize = isLong ? "22px" : "";
     }
-    const overflows = beside && choices.firstElementChild.offsetTop < choices.offsetTop;
-    return overflows ? 0 : fitVisuals(area);
+    const overflows = choices && (choices.firstElementChild.offsetTop < choices.offsetTop || choices.scrollWidth > choices.clientWidth);
+    return overflows ? 0 : fitVisuals(area, wrapped ? MAX_WRAPPED_SIZE : MAX_SIZE);
   };
-  const layouts = (choices ? [false, true] : [false]).flatMap((beside) =>
-    (area.children.length > 1 ? [false, true] : [false]).map((stacked) => ({ beside, stacked })),
-  );
-  const scales = layouts.map(apply);
-  if (layouts.length > 1) apply(layouts[scales.indexOf(Math.max(...scales))]);
+  const best = (wrapped) =>
+    (choices ? [false, true] : [false])
+      .flatMap((beside) => (area.children.length > 1 ? [false, true] : [false]).map((stacked) => ({ beside, stacked, wrapped })))
+      .map((layout) => ({ ...layout, size: apply(layout) }))
+      .reduce((a, b) => (b.size > a.size ? b : a));
+  const unwrapped = best(false);
+  // Wrapping breaks up columns and indentation, so it is the last resort.
+  return apply(unwrapped.size < MIN_SIZE && area.querySelector(".listing") ? best(true) : unwrapped);
 }
 
-async function fitSlide(page) {
-  const frame = document.createElement("div"); // reveal.js sets the slide's own display property
-  frame.className = "frame";
-  frame.append(...page.querySelectorAll(":scope > :not(.notes)"));
-  page.prepend(frame);
-  const [headline, lead, body] = ["h2", ".lead", ".body"].map((part) => frame.querySelector(part));
-  if (headline && lineCount(headline) > 1) {
-    shrinkFont(headline, 36, () => lineCount(headline) === 1);
-    shrinkFont(headline, 26, () => lineCount(headline) <= 2);
+const tourDrawings = new Map();
+
+/** Squeeze a slide's drawings and lay out its body. Return the font size. */
+function fitBody(page, steps) {
+  const body = page.querySelector(".body");
+  const figures = [...body.querySelectorAll(".figure")];
+  // The steps of a tour are squeezed together, so that their components keep their places.
+  function squeezeTogether(omitted) {
+    const key = `${planned.indexOf(steps[0])} ${omitted}`;
+    if (!tourDrawings.has(key)) tourDrawings.set(key, compact(steps.map((step) => step.querySelector("svg")), omitted));
+    return tourDrawings.get(key);
   }
-  const steps = talkPages.filter((other) => other.matches(".diagram-slide") && other.dataset.cell === page.dataset.cell);
-  if (steps.length > 1 && steps.includes(page)) headline.style.minHeight = "84px"; // two lines, so the drawing doesn't jump
-  if (lead) shrinkFont(lead, 20, () => lineCount(lead) <= (body ? 3 : 9));
+  const isUsable = (way) => (steps.length > 1 || !way.together) && way.omitted.slice(-1).every((hint) => hinted(body, hint).length || way.together);
+  const use = (way) => {
+    figures.forEach((figure, index) => (figure.drawing = way.drawings[index]));
+    return arrange(body);
+  };
+  let best;
+  for (const way of figures.length ? WAYS_TO_SQUEEZE.filter(isUsable) : []) {
+    if (best?.score >= GOOD_SIZE - way.cost) break;
+    const drawings = figures.map((figure) => (way.together ? squeezeTogether(way.omitted) : compact([figure.firstElementChild], way.omitted)));
+    const size = Math.min(use({ drawings }), GOOD_SIZE);
+    const score = size < MIN_SIZE ? size - GOOD_SIZE : size - way.cost;
+    if (!(best?.score >= score)) best = { ...way, drawings, score };
+  }
+  const size = use(best);
+  // Relax each drawing into whatever room is left.
+  const area = body.querySelector(".visuals");
+  const scale = size / LABEL_SIZE;
+  for (const figure of figures) {
+    const along = area.matches(".stacked") ? 1 : 0;
+    const lengthOf = (node) => node.getBoundingClientRect()[along ? "height" : "width"];
+    const room = [area.clientWidth, area.clientHeight];
+    for (const other of area.children) if (other !== figure) room[along] -= lengthOf(other) + 20;
+    const svg = figure.drawing.draw(best.together ? steps.indexOf(page.original) : 0, room.map((length) => (length - 2) / scale));
+    const { width, height } = svg.viewBox.baseVal;
+    figure.replaceChildren(svg);
+    figure.style.cssText = `width: ${width * scale}px; height: ${height * scale}px`;
+  }
+  return size;
+}
+
+/** Return a slide as several simpler ones, or as none if it can't be simplified. */
+function split(page, size) {
+  const all = (selector, root = page) => [...root.querySelectorAll(selector)];
+  const has = (selector) => all(selector).length > 0;
+  const edited = (edit) => {
+    const copy = page.cloneNode(true);
+    edit(copy);
+    for (const body of all(".body:empty", copy)) body.remove();
+    return copy;
+  };
+  const without = (selector) => edited((copy) => all(selector, copy).forEach((node) => node.remove()));
+  const parts = partsOf(page);
+  const eachPart = () => parts.map((name) => edited((copy) => all(".figure > svg", copy).forEach((svg) => svg.replaceWith(onlyPart(svg, name)))));
+
+  if (size >= MIN_SIZE) return parts.length > 1 && size < MIN_SIZE_OF_PARTS && !has(".choices") ? eachPart() : [];
+  if (page.matches(".answer-slide") && has(".choice:not(.correct)")) return [without(".choice:not(.correct)")];
+  if (page.matches(".answer-slide") && has(".lead")) return [without(".lead")];
+  if (has(".lead") && has(".choices")) return [without(".choices"), without(".lead")];
+  if (parts.length > 1) return eachPart();
+  if (has(".lead")) return [without(".body"), without(".lead")];
+  if (has(".choices")) return page.matches(".answer-slide") ? [without(".visuals"), without(".choices")] : [without(".choices"), without(".visuals")];
+  const ROWS = has(".visuals > :nth-child(2)") ? ".visuals > *" : ".line, .prose > * > li, .prose tbody > tr";
+  const half = Math.ceil(all(ROWS).length / 2);
+  if (all(ROWS).length < 2) return [];
+  const second = edited((copy) => {
+    all(ROWS, copy).slice(0, half).forEach((row) => row.remove());
+    for (const list of all(".prose > ol", copy)) list.start += half;
+  });
+  return [edited((copy) => all(ROWS, copy).slice(half).forEach((row) => row.remove())), second];
+}
+
+/** Lay out a copy of a slide. Return one or more slides, each with the font size of its visuals. */
+async function fitSlide(original, steps = []) {
+  const page = Object.assign(original.cloneNode(true), { original });
+  const frame = createElement("div", "frame", ...page.querySelectorAll(":scope > :not(.notes, footer)"));
+  page.prepend(frame); // reveal.js sets the slide's own display property, so the layout needs another element
+  measuringArea.append(page);
+  const [headline, lead, body] = ["h1, h2", ".lead", ".body"].map((part) => frame.querySelector(part));
+  if (headline.matches("h2")) shrinkFont(headline, 34, () => lineCount(headline) === 1);
+  shrinkFont(headline, 26, () => lineCount(headline) <= 2);
+  if (steps.length > 1) headline.style.minHeight = "79px"; // two lines, so the drawing doesn't jump
+  if (lead) shrinkFont(lead, 22, () => lineCount(lead) <= (body ? 3 : 9));
   const chart = page.querySelector(".chart");
   if (chart) await drawChart(chart, body.clientHeight);
-  else if (body) arrange(body);
+  const size = body && !chart ? fitBody(page, steps) : MAX_SIZE;
+  page.remove();
+
+  const simpler = [];
+  for (const each of split(original, size)) simpler.push(...(await fitSlide(each)));
+  return simpler.length && simpler.every((slide) => slide.size > size) ? simpler : [{ page, size }];
 }
 
 await document.fonts.ready;
 const stack = document.querySelector(".slides > section");
-const talkPages = [...stack.children];
-for (const page of talkPages) {
-  measuringArea.append(page);
-  await fitSlide(page);
-  stack.append(page);
+const planned = [...stack.children];
+for (const page of planned) {
+  const asides = [...page.querySelectorAll(".figure > svg")].flatMap(takeAsides);
+  page.querySelector(".notes")?.append(...asides);
+}
+for (const [index, page] of planned.entries()) {
+  const isStep = (other) => other?.matches(".diagram-slide:has(.figure)") && other.dataset.cell === page.dataset.cell;
+  let [first, last] = [index, index];
+  while (isStep(page) && isStep(planned[first - 1])) first--;
+  while (isStep(page) && isStep(planned[last + 1])) last++;
+  page.replaceWith(...(await fitSlide(page, planned.slice(first, last + 1))).map((slide) => slide.page));
 }
 measuringArea.remove();
-

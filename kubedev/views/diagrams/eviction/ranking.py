@@ -44,7 +44,8 @@ def draw_ranking(ranking: Ranking, title: str = "") -> Diagram:
     victim = next((ranked_pod for ranked_pod in ranking.ranked if not is_critical_pod(ranked_pod.pod)), None)
     canvas.text(14, 12, "Eviction order", bold=True)
     canvas.text(212, 12, "Memory", bold=True)
-    canvas.text(212, 30, "The outline is the request, and the bar is the usage.", size=13, color="muted")
+    with canvas.detail():
+        canvas.text(212, 30, "The outline is the request, and the bar is the usage.", size=13, color="muted")
     for x, name, direction in _COLUMNS.values():
         canvas.text(x, 12, name, bold=True, anchor="middle")
         canvas.text(x, 30, direction, size=13, color="muted", anchor="middle")
@@ -78,9 +79,11 @@ def draw_ranking(ranking: Ranking, title: str = "") -> Diagram:
         elif not comparison.key:
             canvas.pill(_COLUMNS[AMOUNT][0], y, "tie", color="muted", filled=False)
     bottom = _TOP + _ROW_HEIGHT * len(shown) + 10
-    _draw_legend(canvas, 14, bottom)
-    canvas.line((612, bottom - 9), (612, bottom + 10), color="accent", width=3, arrow=True)
-    canvas.text(626, bottom, "the rule that puts a pod before the next one", size=13, color="muted")
+    with canvas.unit():
+        _draw_legend(canvas, 14, bottom)
+    with canvas.unit():
+        canvas.line((612, bottom - 9), (612, bottom + 10), color="accent", width=3, arrow=True)
+        canvas.text(626, bottom, "the rule that puts a pod before the next one", size=13, color="muted")
     if hidden := len(ranking.ranked) - len(shown):
         canvas.text(14, bottom + 24, f"The table lists {hidden} more.", size=13, color="muted")
     default_title = (
@@ -134,6 +137,7 @@ def _draw_usage(canvas: Canvas, x: float, y: float, width: float, ranked_pod: Ra
         width * amount / largest for amount in (ranked_pod.request.value(), ranked_pod.usage or 0)
     )
     canvas.text(x, y - 12, _amounts_text(ranked_pod), size=13, max_width=width)
+    canvas.keep_scale("x", x, x + width)
     canvas.rect(x, y + 1, request, 16)
     canvas.rect(x, y + 1, min(request, usage), 16, fill="accent-flow")
     if usage > request:

@@ -55,7 +55,10 @@ def draw_memory_timeline(
     """
     shown = _checks_to_show(checks)
     scale, canvas = _scale(shown), Canvas()
-    _draw_zoom(canvas, scale, shown[-1].capacity)
+    canvas.keep_scale("x", _LEFT, _RIGHT)
+    canvas.keep_scale("y", _TOP, _BOTTOM)
+    with canvas.detail():
+        _draw_zoom(canvas, scale, shown[-1].capacity)
     _draw_thresholds(canvas, scale, shown[-1])
     _draw_available(canvas, scale, shown)
     if show_actions:

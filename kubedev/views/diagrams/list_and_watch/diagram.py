@@ -49,6 +49,8 @@ def draw_timeline(timeline: ResourceRecord, title: str = "", caption: str = "") 
 
     edges = [x_of(moment.at) for moment in moments] + [_RIGHT]
     spans = [_Span(moment, edges[n], edges[n + 1]) for n, moment in enumerate(moments)]
+    canvas.keep_scale("x", _LEFT, _RIGHT)
+    canvas.keep_scale("y", _CHART_TOP, _CHART_BOTTOM)
     for span in spans:
         if span.moment.kind == "end":
             canvas.rect(span.left, _STREAM_Y, span.width, _CHART_BOTTOM - _STREAM_Y, fill="unhealthy-soft")
@@ -62,7 +64,8 @@ def draw_timeline(timeline: ResourceRecord, title: str = "", caption: str = "") 
         (282, "Node status", timeline.resource),
     ):
         canvas.text(0, y, name, bold=True)
-        canvas.text(0, y + 19, detail, size=13, color="muted", max_width=112)
+        with canvas.detail():
+            canvas.text(0, y + 19, detail, size=13, color="muted", max_width=112)
     if notes:
         canvas.paragraph(_LEFT, _CHART_BOTTOM + 34, _RIGHT - _LEFT, " ".join(notes), size=13, color="muted")
 
@@ -260,7 +263,8 @@ def _draw_event(canvas: Canvas, span: _Span, left: float, width: float, detailed
     if moment.kind != "list":
         color = "unhealthy" if moment.kind == "end" else "ink"
         canvas.text(left, 26 if detailed else 42, moment.label, size=13, color=color, bold=True)
-        canvas.text(left, 44, _detail(moment) * detailed, size=13, color="muted")
+        with canvas.detail():
+            canvas.text(left, 44, _detail(moment) * detailed, size=13, color="muted")
         canvas.line((min(max(span.left, left + 8), left + width - 8), 55), (span.left, _STREAM_Y), width=1)
         return
     canvas.text(left, 9, moment.label, size=13, bold=True)

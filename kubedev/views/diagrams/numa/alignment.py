@@ -57,8 +57,10 @@ def describe_placement(hardware: Hardware) -> str:
 def draw_alignment(first: Hardware, second: Hardware) -> Diagram:
     """Draw two placements of a pod side by side. The diagram's `graph` attribute describes only the second one."""
     canvas = Canvas()
-    draw_panel(canvas, 0, first)
-    draw_panel(canvas, WIDTH - PANEL_WIDTH, second)
+    with canvas.part("first"):
+        draw_panel(canvas, 0, first)
+    with canvas.part("second"):
+        draw_panel(canvas, WIDTH - PANEL_WIDTH, second)
     return Diagram(
         canvas,
         "A GPU is closer to some CPUs and memory than to others",
@@ -104,11 +106,12 @@ def draw_panel(canvas: Canvas, x: float, hardware: Hardware, *, only_node: int |
     canvas.panel(x, 0, PANEL_WIDTH, max(PANEL_HEIGHT, bottom + 96))
     _draw_verdict(canvas, x, hardware)
     draw_hardware(canvas, x + 12, 42, PANEL_WIDTH - 24, hardware, only_node=only_node)
-    max_devices = max(len(hardware.devices(node)) for node in hardware.nodes)
-    if len(hardware.nodes) <= MAX_DETAILED_NODES and max_devices <= _MAX_GRAPH_DEVICES:
-        _draw_graph(canvas, x + 10, bottom + 26, hardware, only_node)
-    if hardware.distances and hardware.data_paths:
-        _draw_distance(canvas, x + 402, bottom + 14, hardware)
+    with canvas.aside():
+        max_devices = max(len(hardware.devices(node)) for node in hardware.nodes)
+        if len(hardware.nodes) <= MAX_DETAILED_NODES and max_devices <= _MAX_GRAPH_DEVICES:
+            _draw_graph(canvas, x + 10, bottom + 26, hardware, only_node)
+        if hardware.distances and hardware.data_paths:
+            _draw_distance(canvas, x + 402, bottom + 14, hardware)
 
 
 def _draw_verdict(canvas: Canvas, x: float, hardware: Hardware) -> None:

@@ -113,18 +113,21 @@ def draw_hints(hardware: Hardware, hints: ResourceHints, *, control: str | None 
     canvas = Canvas()
     graph = draw_lattice(canvas, LATTICE_WIDTH, LATTICE_HEIGHT, hardware, [hints], control=control)
     title, reason = _explain(hardware, hints)
-    canvas.panel(PANEL.x, 0, PANEL.width, PANEL.height)
-    inner = PANEL.inset(16)
-    canvas.text(inner.x, 24, f"{resource_label(hints.resource)} hints", bold=True, max_width=inner.width)
-    if hints.hints:
-        draw_hint_list(
-            canvas, Box(inner.x - 6, 40, inner.width + 6, 4 * _ROW_HEIGHT), hints_as_tuple(hints.hints)
-        )
-    else:
-        canvas.text(inner.x, 54, "no preference" if hints.hints is None else "an empty list", color="muted")
-    canvas.line((inner.x, 156), (inner.right, 156), color="line")
-    canvas.paragraph(inner.x, 168, inner.width, reason)
-    draw_legend(canvas, PANEL.x, PANEL.bottom + 16, PANEL.width, hardware, [hints])
+    with canvas.aside():
+        canvas.panel(PANEL.x, 0, PANEL.width, PANEL.height)
+        inner = PANEL.inset(16)
+        canvas.text(inner.x, 24, f"{resource_label(hints.resource)} hints", bold=True, max_width=inner.width)
+        if hints.hints:
+            draw_hint_list(
+                canvas, Box(inner.x - 6, 40, inner.width + 6, 4 * _ROW_HEIGHT), hints_as_tuple(hints.hints)
+            )
+        else:
+            canvas.text(
+                inner.x, 54, "no preference" if hints.hints is None else "an empty list", color="muted"
+            )
+        canvas.line((inner.x, 156), (inner.right, 156), color="line")
+        canvas.paragraph(inner.x, 168, inner.width, reason)
+        draw_legend(canvas, PANEL.x, PANEL.bottom + 16, PANEL.width, hardware, [hints])
     listed = ", ".join(
         f"{hint_label(h)}{' (preferred)' * h.preferred}" for h in hints_as_tuple(hints.hints)[:16]
     )

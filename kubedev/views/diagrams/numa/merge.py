@@ -76,12 +76,15 @@ def draw_merge(
     has_mask = any(hint.numa_node_affinity for hint in combination.values())
     canvas = Canvas()
     best = decision.merge.hint if decision and decision.merge and has_mask else None
-    graph = draw_lattice(canvas, LATTICE_WIDTH, LATTICE_HEIGHT, before, hints, best=best, control=control)
+    with canvas.part("masks"):
+        graph = draw_lattice(canvas, LATTICE_WIDTH, LATTICE_HEIGHT, before, hints, best=best, control=control)
 
     outcome, reason = _explain(decision, admission, hints, after)
     panel_height = _draw_panel(Canvas(), 0, hints, decision, combination, admission, reason)
-    _draw_panel(canvas, max(panel_height, PANEL.height), hints, decision, combination, admission, reason)
-    draw_legend(canvas, PANEL.x, max(panel_height, PANEL.height) + 14, PANEL.width, before, hints)
+    with canvas.part("merge"):
+        _draw_panel(canvas, max(panel_height, PANEL.height), hints, decision, combination, admission, reason)
+    with canvas.aside():
+        draw_legend(canvas, PANEL.x, max(panel_height, PANEL.height) + 14, PANEL.width, before, hints)
     request = " and ".join(count_text(provider.request, provider.resource) for provider in hints)
     title = f"A pod with {request} is {outcome}"
     return Diagram(

@@ -123,7 +123,8 @@ def _draw_headings(canvas: Canvas, stage: CycleStage) -> None:
         color = "accent" if step <= stage else "muted"
         canvas.badge(x + 12, 12, step + 1, color=color, filled=step == stage)
         canvas.text(x + 30, 12, name, size=15, bold=True, color="ink" if step <= stage else "muted")
-        canvas.text(x, 36, question, size=13, color="muted")
+        with canvas.detail():
+            canvas.text(x, 36, question, size=13, color="muted")
 
 
 def _draw_filter_result(canvas: Canvas, y: float, passed: bool) -> None:
@@ -158,6 +159,7 @@ def _draw_scores(
     canvas: Canvas, y: float, node: str, scores: Scores, colors: dict[str, Color], wins: bool
 ) -> None:
     scale = (_TOTAL_X - 54 - _BARS_X) / max(500, *scores.totals.values())
+    canvas.keep_scale("x", _BARS_X, _TOTAL_X - 54)
     points = {scored.plugin: scored.weighted(node) for scored in scores.plugins}
     x = float(_BARS_X)
     for plugin, color in colors.items():
@@ -200,15 +202,17 @@ def _device_legend(resource: str) -> list[tuple[DeviceMark, str]]:
 def _draw_legend(
     canvas: Canvas, y: float, resource: str, scores: Scores | None, colors: dict[str, Color]
 ) -> None:
-    canvas.legend(0, y, _device_legend(resource))
+    with canvas.detail():
+        canvas.legend(0, y, _device_legend(resource))
     weights = {scored.plugin: scored.weight for scored in scores.plugins} if scores else {}
-    x, row = float(_FILTER_X - 46), 0
-    for plugin, color in colors.items():
-        label = plugin if weights[plugin] == 1 else f"{plugin} × {weights[plugin]}"
-        if x + 26 + text_width(label, 13) > WIDTH:
-            x, row = _FILTER_X - 46, row + 1
-        canvas.rect(x, y + 22 * row - 7, 19, 14, fill=color, radius=2)
-        x = canvas.text(x + 26, y + 22 * row, label, size=13, color="muted", max_width=600).right + 20
+    with canvas.unit():
+        x, row = float(_FILTER_X - 46), 0
+        for plugin, color in colors.items():
+            label = plugin if weights[plugin] == 1 else f"{plugin} × {weights[plugin]}"
+            if x + 26 + text_width(label, 13) > WIDTH:
+                x, row = _FILTER_X - 46, row + 1
+            canvas.rect(x, y + 22 * row - 7, 19, 14, fill=color, radius=2)
+            x = canvas.text(x + 26, y + 22 * row, label, size=13, color="muted", max_width=600).right + 20
 
 
 def _filter_result(decision: Decision, node: str) -> str:

@@ -97,6 +97,7 @@ def draw_pod(
 
 def draw_slots(canvas: Canvas, x: float, y: float, slot_width: float, used: int, total: int) -> None:
     """Draw the background for a node's row of devices, with a square for each free device."""
+    canvas.keep_scale("x", x, x + max(used, total) * slot_width)
     canvas.rect(x - 2, y - 4, total * slot_width + 4, POD_HEIGHT + 8, fill="panel", radius=10)
     for index in range(used, total):
         canvas.device(x + slot_width * (index + 0.5), y + POD_HEIGHT / 2, size=min(20, slot_width * 0.7))

@@ -96,10 +96,11 @@ def draw_victim_search(
     for index, step in enumerate(rows):
         y = top + pitch * index
         middle, reached = y + POD_HEIGHT / 2, index < len(visible)
-        if index:
-            canvas.arrow((13, middle - pitch + 14), (13, middle - 14))
-        current = steps_shown == index + 1
-        canvas.badge(13, middle, index + 1, color="accent" if reached else "muted", filled=current)
+        with canvas.detail():
+            if index:
+                canvas.arrow((13, middle - pitch + 14), (13, middle - 14))
+            current = steps_shown == index + 1
+            canvas.badge(13, middle, index + 1, color="accent" if reached else "muted", filled=current)
         draw_slots(canvas, left, y, slot_width, requested[index] if reached else total, total)
         if not reached:
             continue

@@ -97,10 +97,12 @@ def draw_retries(retries: Retries, title: str, caption: str = "") -> Diagram:
     def x(time: float) -> float:
         return _LEFT + (_RIGHT - _LEFT) * min(time, end) / end
 
+    canvas.keep_scale("x", _LEFT, _RIGHT)
     canvas.rect(_LEFT - 16, 62, WIDTH - _LEFT + 16, 166, fill="panel", radius=12)
     for y, name, detail in _LABELS:
         canvas.text(0, y - 9, name, bold=True)
-        canvas.text(0, y + 9, detail, size=13, color="muted")
+        with canvas.detail():
+            canvas.text(0, y + 9, detail, size=13, color="muted")
     tick = next(n for n in (1, 2, 5, 10, 60, 300, 3600, end) if end / n <= 16)
     canvas.line((_LEFT, _AXIS_Y), (_RIGHT, _AXIS_Y))
     for time in (index * tick for index in range(int(end // tick) + 1)):

@@ -1,0 +1,53 @@
+"""Have a browser lay out a talk, and report the result. `reveal/inspect.js` writes the report."""
+
+import json
+import math
+import re
+import tempfile
+from collections.abc import Sequence
+from dataclasses import dataclass
+from html import unescape
+from pathlib import Path
+from typing import Any
+
+from kubedev.tools.notebooks import atomic_write
+from kubedev.tools.slides.handout import run_browser
+from kubedev.tools.slides.talk_html import talk_html
+from kubedev.tools.slides.visuals import Slide
+
+_SHEET_WIDTH, _SHEET_COLUMNS = 1920, 4
+_SLIDES_PER_PLANNED_SLIDE = 1.25  # The browser splits some slides, so the contact sheet needs spare room.
+
+
+@dataclass(frozen=True)
+class Inspection:
+    """A talk as the browser laid it out.
+
+    Attributes:
+        problems: A sentence about each thing that is too small to read, cropped or overlapping.
+        slides: For each slide, its `notes` and its `blocks`. A block is a picture, a table or a box of text, and its
+            `box` is the left, top, width and height in pixels.
+    """
+
+    problems: list[str]
+    slides: list[dict[str, Any]]
+
+
+def inspect_talk(
+    slides: Sequence[Slide], *, notes: bool = True, footer: str = "", sheet: Path | None = None
+) -> Inspection:
+    """Lay out a talk. If `sheet` is given, write a PNG of all slides there. Raises RuntimeError on failure."""
+    rows = math.ceil(len(slides) * _SLIDES_PER_PLANNED_SLIDE / _SHEET_COLUMNS)
+    with tempfile.TemporaryDirectory(prefix="kubedev-") as folder:
+        page, image = Path(folder) / "talk.html", Path(folder) / "sheet.png"
+        html = talk_html(slides, notes=notes, footer=footer, then=("check.js", "inspect.js"))
+        page.write_text(html, "utf-8", errors="replace")
+        size = f"--window-size={_SHEET_WIDTH},{rows * _SHEET_WIDTH // _SHEET_COLUMNS * 9 // 16}"
+        document = run_browser(size, "--dump-dom", *[f"--screenshot={image}"] * bool(sheet), page.as_uri())
+        report = re.search(r'<output hidden="">(\{.*?\})</output>', document, re.S)
+        if not report:
+            raise RuntimeError("the browser didn't finish laying out the slides")
+        if sheet:
+            with atomic_write(sheet) as temp_file:
+                temp_file.write_bytes(image.read_bytes())
+    return Inspection(**json.loads(unescape(report[1])))

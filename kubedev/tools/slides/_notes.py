@@ -1,0 +1,50 @@
+"""Turn a lab's text, which talks to a reader at a keyboard, into notes for a speaker."""
+
+import re
+from collections.abc import Mapping
+from string import ascii_uppercase
+from typing import Any
+
+from kubedev.tools.slides.sections import is_paragraph, split_blocks, text_sentences
+
+_ABOUT_THE_NOTEBOOK = re.compile(
+    r"\b(?:cells?|click\w*|sliders?|buttons?|More options|the controls|(?:first|second|third) control)\b"
+    r"|`\.\.\.`|Shift ?\+ ?Enter|\blab\.\w+|\bin the diagram to\b"
+    r"|^(?:Drag|Hover|Press|Select|Edit|Change|Switch|Run it)\b|^(?:Set|Use|Choose) \*\*|^Try (?:it|each|these)\b",
+    re.I,
+)
+_CELL_AS_SUBJECT = re.compile(r"\b([Tt])h(?:is|e|e next) cell\b(?= \w+s\b)")
+
+
+def for_speaker(markdown: str) -> str:
+    """Return some text without its instructions for using the notebook, such as "Click a GPU"."""
+    blocks = []
+    for block in split_blocks(markdown):
+        if is_paragraph(block):
+            sentences = [_CELL_AS_SUBJECT.sub(r"\1he lab", sentence) for sentence in text_sentences(block)]
+            kept = [s for s in sentences if not _ABOUT_THE_NOTEBOOK.search(s) and "to start over" not in s]
+            blocks.append(" ".join(kept))
+        else:
+            items = re.split(r"\n(?=[-*+] |\d+\. )", block)
+            is_list = bool(re.match(r"[-*+] |\d+\. ", block))
+            blocks.append(
+                "\n".join(
+                    i for i in items if not (is_list and _ABOUT_THE_NOTEBOOK.search(i.partition(" ")[2]))
+                )
+            )
+    return "\n\n".join(filter(None, blocks))
+
+
+def vote_notes(question: Mapping[str, Any]) -> list[str]:
+    """Return the notes for the slide on which the room votes: what to do, and what each wrong vote means."""
+    letters = [ascii_uppercase[index % 26] for index in range(len(question["choices"]))]
+    correct = question["correct"]
+    return [
+        f"Let the room think, and then ask for a show of hands for {', '.join(letters[:-1])} and {letters[-1]}.",
+        f"The answer is **{letters[correct]}**: {question['choices'][correct]['label']}",
+        *(
+            f"To those who vote for **{letter}**: {choice['feedback']}"
+            for letter, choice in zip(letters, question["choices"], strict=True)
+            if letter != letters[correct]
+        ),
+    ]

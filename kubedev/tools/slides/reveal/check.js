@@ -1,0 +1,45 @@
+// Measures the slides of a talk as they were rendered. All of them must be visible, at 1280 by 720 pixels.
+
+/** Return a sentence about each thing that is too small to read, cropped or overlapping. */
+function findProblems() {
+  const SMALLEST_TEXT = 20;
+  const isOutside = (node, around) => {
+    const [box, bounds] = [node, around].map((each) => each.getBoundingClientRect());
+    return box.left < bounds.left - 2 || box.top < bounds.top - 2 || box.right > bounds.right + 2 || box.bottom > bounds.bottom + 2;
+  };
+  const sizeOf = (node) => {
+    const { a, b } = node.getScreenCTM?.() ?? { a: 1, b: 0 };
+    return parseFloat(getComputedStyle(node).fontSize) * Math.hypot(a, b);
+  };
+  const hasText = (node) => [...node.childNodes].some((child) => child.nodeType === Node.TEXT_NODE && child.data.trim());
+  const overlaps = (first, second) => {
+    const [a, b] = [first, second].map((each) => each.getBoundingClientRect());
+    const spacing = 0.3 * Math.min(a.height, b.height); // a label's box includes the space between lines
+    return Math.min(a.right, b.right) - Math.max(a.left, b.left) > 2 && Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > spacing;
+  };
+  return [...document.querySelectorAll("section.page")].flatMap((page, index) => {
+    const shown = [...page.querySelectorAll(".frame *, footer")].filter((node) => node.getBoundingClientRect().height > 0);
+    const sticksOut = (selector, parent) => shown.filter((node) => node.matches(selector) && isOutside(node, node.closest(parent)));
+    const labels = shown.filter((node) => node.matches(".figure text"));
+    const small = shown.filter((node) => hasText(node) && sizeOf(node) < SMALLEST_TEXT - 0.05);
+    const problems = {
+      [`too small (${Math.min(...small.map(sizeOf)).toFixed(1)} px)`]: small,
+      "off the slide": shown.filter((node) => !node.closest("svg *") && isOutside(node, page)),
+      cropped: [
+        ...sticksOut(".figure text", "svg"),
+        ...sticksOut(".line", ".listing"),
+        ...shown.filter((node) => node.matches("footer") && node.scrollWidth > node.clientWidth),
+      ],
+      overlapping: [
+        ...sticksOut(".visuals > *", ".visuals"),
+        ...sticksOut(".choice", ".body"),
+        ...labels.filter((label, position) => labels.slice(0, position).some((other) => overlaps(label, other))),
+      ],
+      "no headline": page.querySelector("h1, h2").textContent.trim() ? [] : [page],
+      "nothing below the headline": page.matches(".title-slide") || page.querySelector(".visuals > *, .choice, .lead") ? [] : [page],
+    };
+    const place = `slide ${index + 1}${page.dataset.cell ? ` (cell ${page.dataset.cell})` : ""}`;
+    const quoted = (nodes) => [...new Set(nodes.map((node) => JSON.stringify(node.textContent.trim().slice(0, 30))))].join(", ");
+    return Object.entries(problems).flatMap(([problem, nodes]) => (nodes.length ? [`${place}: ${problem}: ${quoted(nodes)}`] : []));
+  });
+}
