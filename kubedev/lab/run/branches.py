@@ -233,7 +233,7 @@ class Branches:
         """
         if self.closed:
             raise ClusterError(ui_text("lab.closed"))
-        step, earlier = self.position, self.actions
+        (_, step), earlier = self._begin_action(), self.actions
         if not self.state.idle:
             self._start_fork(self.position)
             self._replay_step = None
