@@ -10,8 +10,10 @@ from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder
 from types import CodeType, ModuleType
 
+from kubedev.compat.members import add_old_members, add_old_parameters, pairs
 from kubedev.compat.modules import MOVED
 from kubedev.compat.names import PATCHED, RENAMED
+from kubedev.compat.renames import MEMBERS, PARAMETERS
 
 __all__ = ["install"]
 
@@ -32,7 +34,7 @@ class _Finder:
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        if not any(name in table for table in (MOVED, RENAMED, PATCHED, _PARENTS)):
+        if not any(name in table for table in (MOVED, RENAMED, PATCHED, MEMBERS, PARAMETERS, _PARENTS)):
             return None
         spec = PathFinder.find_spec(name, path)
         # A folder that only holds a stale __pycache__ is found too, but it has no loader.
@@ -56,6 +58,10 @@ class _LoaderWithOldNames:
     def exec_module(self, module: ModuleType) -> None:
         self._loader.exec_module(module)  # type: ignore[attr-defined]
         _add_old_names(module)
+        for name, renamed in MEMBERS.get(module.__name__, {}).items():
+            add_old_members(vars(module)[name], pairs(renamed))
+        if changes := PARAMETERS.get(module.__name__):
+            add_old_parameters(module, changes)
         if patch := PATCHED.get(module.__name__):
             getattr(import_module("kubedev.compat.arguments"), patch)(module)
 

@@ -60,7 +60,7 @@ RENAMED: dict[str, dict[str, str]] = {
         "turns": "kubedev.compat.old_lab.stepper:turns",
         "victims": "kubedev.compat.old_views.scheduling.preemption:",
     },
-    "kubedev.lab.run.dra": {"Claims": "DRAActions"},
+    "kubedev.lab.run.dra": {"Claims": "kubedev.compat.lab_members:Watched"},
     "kubedev.lab.run.idle": {
         "AFTER": "IDLE_TIMEOUT",
         "EVERY": "CHECK_INTERVAL",
@@ -98,9 +98,9 @@ RENAMED: dict[str, dict[str, str]] = {
         "unhandled": "unhandled_pod_notes",
         "SchedulerConfig": "SchedulerConfigLoader",
     },
-    "kubedev.lab.run.nodes": {"Nodes": "NodeActions"},
-    "kubedev.lab.run.queries": {"Watched": "kubedev.compat.lab_members:OldLabMembers"},
-    "kubedev.lab.run.resource_usage": {"Usages": "ResourceUsageActions"},
+    "kubedev.lab.run.nodes": {"Nodes": "kubedev.compat.lab_members:Watched"},
+    "kubedev.lab.run.queries": {"Watched": "kubedev.compat.lab_members:Watched"},
+    "kubedev.lab.run.resource_usage": {"Usages": "kubedev.compat.lab_members:Watched"},
     "kubedev.core.capacity": {
         "list_and_watch": "kubedev.core.list_and_watch:list_and_watch",
         "pods_to_update": "kubedev.core.list_and_watch:pods_to_update",
@@ -142,10 +142,11 @@ RENAMED: dict[str, dict[str, str]] = {
     "kubedev.core.fits": {"wanted": "requested_amounts"},
     "kubedev.api.parsing.kinds": {"is_of_devices": "is_dra_api_version"},
     "kubedev.api.parsing.decode_object": {
+        "refuse_duplicates": "kubedev.compat.removed:refuse_duplicates",
         "RefusedError": "InvalidObjectError",
         "notes_on": "object_notes",
         "GATE_IS_OFF": "DRA_IS_OFF",
-        "read": "decode_object",
+        "read": "kubedev.compat.adapters:read_object",
     },
     "kubedev.api.parsing.yaml_reader": {"read": "parse_document"},
     "kubedev.api.parsing.yaml_scalars": {"resolved": "resolve_scalar", "key_text": "key_to_string"},
@@ -168,6 +169,7 @@ RENAMED: dict[str, dict[str, str]] = {
         "marked_unknown": "mark_unknown_request",
     },
     "kubedev.cluster.controllers.persistent_volumes": {
+        "VOLUMES": "kubedev.cluster.handlers.apiserver:VOLUME_CONTROLLERS",
         "reconciled": "reconcile",
         "provisioned": "finish_provisioning",
         "due": "needed_updates",
@@ -182,6 +184,7 @@ RENAMED: dict[str, dict[str, str]] = {
         "where_it_is": "volume_node_affinity",
     },
     "kubedev.cluster.controllers.resource_claims": {
+        "CLAIMS": "kubedev.cluster.handlers.apiserver:RESOURCE_CLAIM_CONTROLLER",
         "synced_pod": "sync_pod",
         "synced_claim": "sync_claim",
         "LONGEST_BASE": "MAX_NAME_PREFIX",
@@ -281,6 +284,7 @@ RENAMED: dict[str, dict[str, str]] = {
         "scheduler_last": "postpone_scheduling_cycle",
     },
     "kubedev.cluster.step": {
+        "SOCKET_DIR": "kubedev.cluster.handlers.kubelets:SOCKET_DIR",
         "FROM_OUTSIDE": "EXTERNAL_HANDLERS",
         "FROM_INSIDE": "INTERNAL_HANDLERS",
         "watched": "deliver_watch_event",
@@ -448,7 +452,10 @@ RENAMED: dict[str, dict[str, str]] = {
         "claims_of": "plan_claim_binding",
         "seeing": "profile_with_claims",
     },
-    "kubedev.scheduler.cycle": {"way_of": "choose_evaluator"},
+    "kubedev.scheduler.cycle": {
+        "Found": "kubedev.scheduler.filtering:FilterResult",
+        "way_of": "choose_evaluator",
+    },
     "kubedev.kubelet.pressure.critical_preemption": {
         "Handled": "FailureHandling",
         "PREEMPTING": "PREEMPTION_REASON",
@@ -468,7 +475,10 @@ RENAMED: dict[str, dict[str, str]] = {
         "in_tree": "in_tree_registry",
         "Silent": "PlaceholderPlugin",
     },
-    "kubedev.scheduler.framework": {"Unasked": "PreFilterNotRun"},
+    "kubedev.scheduler.framework": {
+        "ExtensionPoint": "kubedev.scheduler.extension_points:ExtensionPoint",
+        "Unasked": "PreFilterNotRun",
+    },
     "kubedev.scheduler.dra.selection": {
         "Wanted": "RequestData",
         "refusal_of": "find_selector_mismatch",
@@ -517,7 +527,14 @@ RENAMED: dict[str, dict[str, str]] = {
     "kubedev.scheduler.configuration.validation": {"ADDRESS": "ADDRESS_PLACEHOLDER"},
     "kubedev.scheduler.configuration.defaults": {"POINTS": "CONFIGURABLE_POINTS"},
     "kubedev.scheduler.configuration.profiles": {"METHOD_OF": "METHOD_BY_POINT"},
-    "kubedev.scheduler.plugins.resource_scores": {"usage": "requested_and_allocatable"},
+    "kubedev.scheduler.plugins.resource_scores": {
+        "NodeResourcesFit": "kubedev.scheduler.plugins.node_resources_fit:NodeResourcesFit",
+        "Fraction": "kubedev.scheduler.plugins.node_resources_balanced_allocation:Fraction",
+        "NodeResourcesBalancedAllocation": (
+            "kubedev.scheduler.plugins.node_resources_balanced_allocation:NodeResourcesBalancedAllocation"
+        ),
+        "usage": "requested_and_allocatable",
+    },
     "kubedev.scheduler.plugins.topology.spread_counts": {"with_pod": "update_with_pod"},
     "kubedev.scheduler.plugins.volumes.topologies": {
         "topologies": "volume_topologies",
@@ -579,6 +596,7 @@ RENAMED: dict[str, dict[str, str]] = {
         "on_numa_nodes": "with_numa_nodes",
     },
     "kubedev.tools.kubelet.runner": {
+        "main": "kubedev.tools.kubelet.command:main",
         "COMMANDS_AHEAD": "MAX_QUEUED_COMMANDS",
         "HUGE": "NODE_CAPACITY",
         "Say": "PrintLine",
@@ -635,7 +653,7 @@ RENAMED: dict[str, dict[str, str]] = {
         "node_changed": "edit_node",
         "pod_changed": "edit_pod",
     },
-    "kubedev.tools.dump.documents": {"entries": "parse_entries"},
+    "kubedev.tools.dump.documents": {"typed": "fast_json", "entries": "parse_entries"},
     "kubedev.tools.why.amounts": {
         "shortage": "format_shortage",
         "sum_that_does_not_work_out": "describe_insufficient_resource",
@@ -743,11 +761,16 @@ RENAMED: dict[str, dict[str, str]] = {
     "kubedev.views.controls": {"What": "ControlSpec", "act": "make_action"},
     "kubedev.views.formatting": {"mask_words": "format_mask", "natural": "natural_sort_key"},
     "kubedev.compat.old_views.parts.arrows": {"Tag": "InlineMessage", "Wired": "WithArrows", "Way": "Arrow"},
-    "kubedev.views.texts": {"say": "ui_text"},
+    "kubedev.views.texts": {
+        "register": "kubedev.compat.removed:register",
+        "ENGLISH": "TEXTS",
+        "PICTURES": "TEXTS",
+        "say": "ui_text",
+    },
     "kubedev.views.graphs": {"layered": "assign_layers"},
     "kubedev.views.layout": {
         "Words": "Label",
-        "Knob": "ControlPart",
+        "Knob": "kubedev.views.part:ControlPart",
         "Facts": "HiddenTable",
         "stacked": "stack_blocks",
         "AtLeast": "MinHeight",
@@ -778,6 +801,7 @@ RENAMED: dict[str, dict[str, str]] = {
     "kubedev.compat.old_views.path.scene": {"tick": "timeline_label"},
     "kubedev.views.picture": {"table": "make_table", "legend": "legend_marks"},
     "kubedev.views.style": {
+        "fit_middle": "kubedev.compat.removed:fit_middle",
         "colour": "theme_color",
         "ON_A_NODE": "NODE_LEGEND_STATES",
         "fit": "truncate",
@@ -811,9 +835,15 @@ RENAMED: dict[str, dict[str, str]] = {
     "kubedev.wire.backends": {"world": "create_world", "backend": "create_backend"},
     "kubedev.wire.backpressure": {"AHEAD": "MAX_QUEUED_LISTS", "Inflow": "DeviceListQueue"},
     "kubedev.wire.kubelet_io": {"Tell": "PostEvent", "KubeletWire": "KubeletIO"},
-    "kubedev.wire.memory": {"Waiting": "KubeletWatcher"},
+    "kubedev.wire.memory": {
+        "MemoryPlugin": "kubedev.wire.memory_plugin:MemoryPlugin",
+        "Waiting": "KubeletWatcher",
+    },
     "kubedev.wire.processes.container_program": {"OWN": "HIDDEN_VARIABLES", "lines": "output_lines"},
-    "kubedev.wire.processes.plugin_process": {"started": "start_child_process"},
+    "kubedev.wire.processes.plugin_process": {
+        "main": "kubedev.tools.plugin:main",
+        "started": "start_child_process",
+    },
     "kubedev.wire.processes.plugin_runner": {"RETRY": "RETRY_SECONDS", "NOT_THERE": "UNREACHABLE_CODES"},
     "kubedev.wire.resume": {
         "UnderWay": "PluginProgress",
@@ -847,6 +877,12 @@ RENAMED: dict[str, dict[str, str]] = {
     "kubedev.wire.timeout": {"within": "with_timeout"},
     # Names that only commit 9a68219 had
     "kubedev.compat.first_release.allocation": {
+        "carry": "kubedev.compat.removed:carry",
+        "AllocationScene": "kubedev.compat.old_lab.devices.allocation_scene:AllocationScene",
+        "MASKS": "kubedev.compat.old_lab.devices.allocation_scene:MASKS",
+        "PLUGINS": "kubedev.compat.old_lab.devices.allocation_scene:PLUGINS",
+        "Prefer": "kubedev.compat.old_lab.devices.allocation_scene:Prefer",
+        "RESOURCE": "kubedev.compat.old_lab.devices.allocation_scene:RESOURCE",
         "decide": "kubedev.compat.old_lab.devices.allocation_scene:decide",
         "edge_of_alignment": "kubedev.compat.old_lab.devices.allocation_scene:edge_of_alignment",
         "first_question": "kubedev.compat.old_lab.devices.allocation_scene:first_question",
@@ -862,6 +898,8 @@ RENAMED: dict[str, dict[str, str]] = {
         "explosion_figure": "kubedev.compat.old_views.charts:explosion_figure",
     },
     "kubedev.compat.first_release.numa": {
+        "GPU": "kubedev.cluster.machine:GPU",
+        "full_name": "kubedev.cluster.machine:full_resource_name",
         "POLICIES": "kubedev.compat.old_lab.node.machine:POLICIES",
         "on": "kubedev.compat.old_lab.node.machine:on",
         "pod_asking": "kubedev.compat.old_lab.node.machine:pod_asking",
@@ -879,6 +917,7 @@ RENAMED: dict[str, dict[str, str]] = {
         "verdicts": "kubedev.compat.old_lab.node.numa:verdicts",
     },
     "kubedev.compat.first_release.requests": {
+        "MIB": "kubedev.kubelet.cgroups.limit_enforcement:MIB",
         "Hunger": "kubedev.kubelet.cgroups.limit_enforcement:WorkloadNeeds",
         "as_in_2021": "kubedev.compat.old_lab.pods:as_in_2021",
         "draw_against_limits": "kubedev.compat.old_lab.pods:draw_limits",
@@ -889,15 +928,133 @@ RENAMED: dict[str, dict[str, str]] = {
         "try_apply": "kubedev.compat.old_lab.pods:apply",
     },
     "kubedev.compat.first_release.timeline": {
+        "sample_of": "kubedev.compat.old_lab.devices.streams:sample_of",
         "chart": "kubedev.compat.old_lab.devices.streams:chart",
         "lists": "kubedev.compat.old_lab.devices.streams:lists",
         "numbers": "kubedev.compat.old_lab.devices.streams:numbers",
         "timeline": "kubedev.compat.old_lab.devices.streams:timeline",
     },
     "kubedev.compat.old_lab.devices.device_checks": {
+        "key_gone": "kubedev.compat.first_release.checks:key_gone",
         "capacity_kept": "kubedev.compat.old_lab.devices.streams:capacity_kept",
         "check_list": "kubedev.compat.old_lab.devices.stream_ends:check_list",
         "holds": "kubedev.compat.old_lab.check:holds",
+    },
+    "kubedev.api.objects": {
+        "Namespace": "kubedev.api.types.cluster_objects:Namespace",
+        "PodDisruptionBudget": "kubedev.api.types.cluster_objects:PodDisruptionBudget",
+        "PriorityClass": "kubedev.api.types.cluster_objects:PriorityClass",
+        "Service": "kubedev.api.types.cluster_objects:Service",
+        "Workload": "kubedev.api.types.cluster_objects:Workload",
+    },
+    "kubedev.core.device_manager": {"running_containers": "kubedev.compat.removed:running_containers"},
+    "kubedev.kubelet.devices": {
+        "ContainerDevices": "kubedev.core.device_state:ContainerDevices",
+        "DeviceAllocateInfo": "kubedev.core.device_state:DeviceAllocateInfo",
+        "DeviceManagerState": "kubedev.core.device_state:DeviceManagerState",
+        "DevicesPerNUMA": "kubedev.core.device_state:DevicesPerNUMA",
+        "Ids": "kubedev.core.device_state:Ids",
+        "NODE_WITHOUT_TOPOLOGY": "kubedev.core.device_state:NODE_WITHOUT_TOPOLOGY",
+        "PodDevices": "kubedev.core.device_state:PodDevices",
+        "Written": "kubedev.core.device_state:WrittenCheckpoint",
+        "allocated_by": "kubedev.core.device_state:allocated_by",
+        "by_numa_node": "kubedev.core.device_state:by_numa_node",
+        "container_devices": "kubedev.core.device_state:container_devices",
+        "get_allocatable_devices": "kubedev.core.device_state:get_allocatable_devices",
+        "get_devices": "kubedev.core.device_state:get_devices",
+        "insert": "kubedev.core.device_state:insert",
+        "is_device_plugin_resource": "kubedev.core.device_state:is_device_plugin_resource",
+        "mark_resource_unhealthy": "kubedev.core.device_state:mark_resource_unhealthy",
+        "write_checkpoint": "kubedev.core.device_state:write_checkpoint",
+    },
+    "kubedev.kubelet.kubelet": {"Talk": "kubedev.kubelet.kubelet_state:PendingConversation"},
+    "kubedev.core.run_options": {"start_container": "kubedev.kubelet.start_container:start_container"},
+    "kubedev.kubelet.topology": {
+        "ANYWHERE": "kubedev.kubelet.topology.topology:ANYWHERE",
+        "AffinityStore": "kubedev.kubelet.topology.topology:AffinityStore",
+        "Alignment": "kubedev.kubelet.topology.topology:Alignment",
+        "Allocated": "kubedev.kubelet.topology.topology:Allocated",
+        "BEST_EFFORT": "kubedev.kubelet.topology.topology:BEST_EFFORT",
+        "HintProvider": "kubedev.kubelet.topology.topology:HintProvider",
+        "KeepsAffinities": "kubedev.kubelet.topology.topology:HasAffinities",
+        "NONE": "kubedev.kubelet.topology.topology:NONE",
+        "PolicyDecision": "kubedev.kubelet.topology.topology:PolicyDecision",
+        "RESTRICTED": "kubedev.kubelet.topology.topology:RESTRICTED",
+        "Refusal": "kubedev.kubelet.topology.topology:Refusal",
+        "SINGLE_NUMA_NODE": "kubedev.kubelet.topology.topology:SINGLE_NUMA_NODE",
+        "TopologyAdmission": "kubedev.kubelet.topology.topology:TopologyAdmission",
+        "TopologyManager": "kubedev.kubelet.topology.topology:TopologyManager",
+        "TopologyManagerError": "kubedev.kubelet.topology.topology:TopologyManagerError",
+        "admit": "kubedev.kubelet.topology.topology:admit",
+        "align": "kubedev.kubelet.topology.topology:align",
+        "decide": "kubedev.kubelet.topology.topology:decide",
+    },
+    "kubedev.lab.controls": {
+        "button": "kubedev.compat.first_release.controls:button",
+        "history_slider": "kubedev.compat.first_release.controls:history_slider",
+        "offer": "kubedev.compat.first_release.controls:offer",
+        "row": "kubedev.compat.first_release.controls:row",
+        "FIT": "kubedev.compat.old_lab.inputs:FIT",
+        "ROW": "kubedev.compat.old_lab.inputs:ROW",
+        "control": "kubedev.compat.old_lab.inputs:control",
+    },
+    "kubedev.compat.first_release.registration": {
+        "HandMade": "kubedev.compat.old_lab.devices.manual_plugin:HandMade"
+    },
+    "kubedev.compat.old_lab.predict": {"ANSWERS": "kubedev.lab.progress_file:FILE"},
+    "kubedev.lab.run": {
+        "CELL_SECONDS": "kubedev.tools.run:CELL_TIMEOUT_SECONDS",
+        "Outcome": "kubedev.tools.run:Outcome",
+        "execute": "kubedev.tools.run:execute",
+        "main": "kubedev.tools.run:main",
+    },
+    "kubedev.compat.old_lab.devices.stream_ends": {
+        "WireBench": "kubedev.compat.first_release.wire_bench:WireBench",
+        "wire_bench": "kubedev.compat.first_release.wire_bench:wire_bench",
+    },
+    "kubedev.scheduler.cache": {
+        "AssumedPod": "kubedev.scheduler.cache.cache:AssumedPod",
+        "Cache": "kubedev.scheduler.cache.cache:Cache",
+        "CacheError": "kubedev.scheduler.cache.cache:CacheError",
+    },
+    "kubedev.scheduler.plugins.node_ports": {"NodeName": "kubedev.scheduler.plugins.node_name:NodeName"},
+    "kubedev.scheduler.preemption": {
+        "CRITERIA": "kubedev.scheduler.preemption.preemption:CRITERIA",
+        "Criterion": "kubedev.scheduler.preemption.preemption:Criterion",
+        "DefaultPreemption": "kubedev.scheduler.preemption.preemption:DefaultPreemption",
+        "Preemption": "kubedev.scheduler.preemption.preemption:Preemption",
+        "Round": "kubedev.scheduler.preemption.preemption:Round",
+        "eligible": "kubedev.scheduler.preemption.preemption:why_not_eligible",
+        "select_candidate": "kubedev.scheduler.preemption.preemption:select_candidate",
+    },
+    "kubedev.scheduler.queue": {
+        "SchedulingQueue": "kubedev.scheduler.queue.queue:SchedulingQueue",
+        "Durations": "kubedev.scheduler.queue.queue_state:Durations",
+    },
+    "kubedev.scheduler.plugins.taint_toleration": {
+        "NodeUnschedulable": "kubedev.scheduler.plugins.node_unschedulable:NodeUnschedulable",
+        "UNSCHEDULABLE_TAINT": "kubedev.scheduler.plugins.node_unschedulable:UNSCHEDULABLE_TAINT",
+    },
+    "kubedev.tools.dump.missing_kinds": {"missing_kinds": "kubedev.compat.missing_kinds:missing_kinds"},
+    "kubedev.compat.old_views.charts": {
+        "arithmetic_figure": "kubedev.compat.first_release.arithmetic:arithmetic_figure"
+    },
+    "kubedev.compat.old_views.node.limits": {
+        "LimitsRun": "kubedev.kubelet.cgroups.limit_enforcement:LimitsRun",
+        "PERIOD": "kubedev.kubelet.cgroups.limit_enforcement:PERIOD_MS",
+    },
+    "kubedev.views.live": {
+        "unpacked": "kubedev.views.widgets.live:unpack_frames",
+        "page_script": "kubedev.views.widgets.page:page_script",
+        "page_sheet": "kubedev.views.widgets.page:page_sheet",
+        "UPDATES_A_SECOND": "kubedev.views.widgets.throttle:MAX_UPDATES_PER_SECOND",
+    },
+    "kubedev.views.path": {"path_picture": "kubedev.compat.old_views.path.path:path_picture"},
+    "kubedev.compat.first_release.applying": {
+        "asked_resources": "kubedev.lab.run.apply_manifest:requested_resources",
+        "is_there": "kubedev.lab.run.apply_manifest:is_already_applied",
+        "manifests": "kubedev.lab.run.apply_manifest:manifests",
+        "new_node": "kubedev.lab.run.apply_manifest:new_node",
     },
 }
 """Current module -> old name -> replacement.

@@ -3,11 +3,15 @@
 import gzip
 import json
 import re
-
-import pytest
+import subprocess
+import sys
 
 from tests.compatibility import exports
-from tests.compatibility.releases import COMMITS, RELEASED
+from tests.compatibility.releases import COMMITS, RELEASED, each_release
+from tests.conftest import ROOT
+
+GONE = ("kubedev.views.animate", "kubedev.views.images", "kubedev.views.samples")
+"""How the names start of the modules that only drew the repository's own images and test samples."""
 
 
 def exported_by(commit):
@@ -15,13 +19,31 @@ def exported_by(commit):
 
 
 def losses(commit):
-    return [line for key, entry in exported_by(commit).items() for line in exports.problems(key, entry)]
+    kept = {key: entry for key, entry in exported_by(commit).items() if not key.startswith(GONE)}
+    return [line for key, entry in kept.items() for line in exports.problems(key, entry)]
 
 
-@pytest.mark.parametrize("commit", ["4bed72e7"])
+@each_release
 def test_exported_names_keep_their_members_and_parameters(commit):
     lost = losses(commit)
     assert not lost, "\n".join(["See labs/docs/compatibility.md for how to keep these working:", *lost])
+
+
+def test_the_guard_fails_when_an_alias_is_removed():
+    script = """
+from kubedev.compat import modules, names, renames
+del modules.MOVED["kubedev.api.gourl"], names.RENAMED["kubedev.api.objects"]["Service"]
+del renames.MEMBERS["kubedev.core.plugin"], renames.PARAMETERS["kubedev.kubelet.topology.hints"]
+from tests.compatibility.test_exports import exported_by, exports
+for key, entry in (exported_by("9a68219") | exported_by("e818866")).items():
+    if key.startswith(("kubedev.api", "kubedev.deviceplugin.plugin", "kubedev.kubelet.topology.hints")):
+        print(*exports.problems(key, entry), sep="\\n")
+"""
+    run = subprocess.run([sys.executable, "-c", script], cwd=ROOT, capture_output=True, text=True, check=True)
+    assert re.search(r"kubedev.api.gourl:\w+ is gone", run.stdout)
+    assert "kubedev.api.objects:Service is gone" in run.stdout
+    assert "kubedev.deviceplugin.plugin:Plugin lost the member own" in run.stdout
+    assert "hints:generate_topology_hints lost the parameter places" in run.stdout
 
 
 def test_a_module_that_no_release_had_is_private():

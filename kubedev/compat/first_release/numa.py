@@ -1,6 +1,7 @@
 """Stand in for `kubedev.lab.numa_scene`, `numa_machine`, and `numa_checks`, which lab 05 imported."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Self
 
 from kubedev.api.messages import Device
@@ -8,10 +9,14 @@ from kubedev.compat.old_lab.explore import Explorer
 from kubedev.compat.old_lab.node import machine as current
 from kubedev.compat.old_lab.node import numa
 from kubedev.compat.old_lab.session import Lab
+from kubedev.compat.old_views.node import machine_scene
 from kubedev.compat.old_views.node.machine_scene import machine_board, machine_part
 from kubedev.compat.old_views.node.numa import numa_picture
+from kubedev.compat.old_views.path.state import DeviceView
+from kubedev.kubelet.topology.hints import ResourceHints
 from kubedev.views.layout import build_picture
 from kubedev.views.picture import Picture
+from kubedev.views.texts import ui_text
 
 STATES = ("free", "in use", "sick", "not listed")
 _CURRENT_STATES = {"in use": "allocated", "sick": "unhealthy"}
@@ -88,6 +93,20 @@ def fragmented(one: str, two: str, **_: Any) -> Machine:
     """Return a machine with four GPUs, of which the pods `one` and `two` hold one each."""
     devices = current.on(0, "a0 a1") + current.on(1, "b0 b1")
     return Machine.of(gpu=devices).taken(one, by="one").taken(two, by="two")
+
+
+def answers_by_request(machine: Machine, requests: Iterable[int], short: str = "gpu") -> list[ResourceHints]:
+    """What a resource answers to several requests, each named after its number: the rows of a heat map."""
+    rows = []
+    for request in requests:
+        (hints,) = machine.hints(**{short: request})
+        rows.append(replace(hints, resource=ui_text("scene.asks", request=request)))
+    return rows
+
+
+def device_views(machine: current.Machine, resource: str) -> tuple[DeviceView, ...]:
+    """Return a resource's devices as diagrams show them."""
+    return machine_scene.device_views(machine.kubelet, resource)
 
 
 def listed(found: Mapping[str, str]) -> str:

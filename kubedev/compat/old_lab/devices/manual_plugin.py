@@ -112,12 +112,12 @@ class RegistrationLab(Lab):
             title, tuple(c for c in before if c.text != "ListAndWatch" or not error), error, note, pod
         )
 
-    def end(self) -> None:
+    def _shut_down(self) -> None:
         """End the plugins by hand, then the rest."""
         for hand in self._hands:
             hand.end()
         self._hands = []
-        super().end()
+        super()._shut_down()
 
 
 class HandMade:

@@ -52,7 +52,7 @@ _ARROWS = (
 def path_picture(state: PathState, width: float = WIDTH) -> Picture:
     """Return the diagram for one step."""
     node = next((n for n in state.nodes if n.name == state.node), next(iter(state.nodes), None))
-    message = state.messages[-1] if state.messages else None
+    message = state.messages[-1] if state.messages and not state.quiet else None
     wide = width > _WIDE_LAYOUT_WIDTH
     control_plane = Card(ui_text("path.control-plane"), _control_plane(state, message, wide=wide))
     components = Column(

@@ -41,6 +41,9 @@ def path_state(
     node: str = "",
     controls: PathControls | None = None,
     show_status: bool = True,
+    focus: str = "",
+    forked_at: int | None = None,
+    quiet: bool = False,
 ) -> PathState:
     """Return the diagram's data for a cluster's state.
 
@@ -62,6 +65,9 @@ def path_state(
         bound=sum(1 for pod in state.store.pods.values() if pod.node_name),
         controls=controls,
         show_status=show_status,
+        focus=focus,
+        forked_at=forked_at,
+        quiet=quiet,
     )
 
 

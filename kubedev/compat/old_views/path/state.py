@@ -172,6 +172,8 @@ class PathState:
         queued: The number of pods that are waiting to be scheduled.
         bound: The number of pods that are bound to a node.
         show_status: Whether to show the node's capacity and allocatable.
+        quiet: Whether no message is under way, although the log has some.
+        forked_at: The step at which this branch of the history left another one.
     """
 
     title: str
@@ -188,3 +190,5 @@ class PathState:
     bound: int = 0
     controls: PathControls | None = None
     show_status: bool = True
+    quiet: bool = False
+    forked_at: int | None = None
