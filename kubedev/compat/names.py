@@ -1040,7 +1040,6 @@ RENAMED: dict[str, dict[str, str]] = {
         "arithmetic_figure": "kubedev.compat.first_release.arithmetic:arithmetic_figure"
     },
     "kubedev.compat.old_views.node.limits": {
-        "LimitsRun": "kubedev.kubelet.cgroups.limit_enforcement:LimitsRun",
         "PERIOD": "kubedev.kubelet.cgroups.limit_enforcement:PERIOD_MS",
     },
     "kubedev.views.live": {

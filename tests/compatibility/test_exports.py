@@ -6,6 +6,8 @@ import re
 import subprocess
 import sys
 
+import pytest
+
 from tests.compatibility import exports
 from tests.compatibility.releases import COMMITS, RELEASED, each_release
 from tests.conftest import ROOT
@@ -29,6 +31,7 @@ def test_exported_names_keep_their_members_and_parameters(commit):
     assert not lost, "\n".join(["See labs/docs/compatibility.md for how to keep these working:", *lost])
 
 
+@pytest.mark.slow
 def test_the_guard_fails_when_an_alias_is_removed():
     script = """
 from kubedev.compat import modules, names, renames

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from kubedev.views.picture import Dots, Line, Mark, Picture, Pill, Point, Text
+from kubedev.views.picture import Dots, Drawing, Line, Mark, Picture, Pill, Point, Text
 from kubedev.views.style import SIZE_HEADING, WIDTH, truncate
 
 _GAP = 18.0
@@ -38,5 +38,7 @@ def _lowered(mark: Mark, prefix: str, by: float) -> Mark:
             return replace(mark, key=key, points=tuple(map(down, mark.points)))
         case Pill():
             return replace(mark, key=key, y=mark.y + by, start=mark.start and down(mark.start))
+        case Drawing():
+            return replace(mark, key=key, svg=f'<g transform="translate(0 {by:g})">{mark.svg}</g>')
         case _:
             return replace(mark, key=key, y=mark.y + by)
