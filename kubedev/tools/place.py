@@ -18,7 +18,14 @@ from kubedev.tools.dump.sources import DumpError, Progress
 from kubedev.tools.why.amounts import format_amount
 from kubedev.tools.why.certainty import caveat_lines, warning_lines
 from kubedev.tools.why.json_values import victims_to_json
-from kubedev.tools.why.options import DUMP_HELP, NO_NODES, add_shared_options, exit_status, load_cluster
+from kubedev.tools.why.options import (
+    DUMP_HELP,
+    NO_NODES,
+    add_shared_options,
+    dry_run_server,
+    exit_status,
+    load_cluster,
+)
 from kubedev.tools.why.placement import MAX_ROWS, Placement, place_with_caveats
 from kubedev.tools.why.wording import abbreviate, describe_eviction, format_count
 
@@ -56,7 +63,9 @@ def main(argv: Sequence[str] | None = None) -> int:
     try:
         cluster = load_cluster(options, options.dumps, progress)
         dump = cluster.dump
-        pods = pods_in_manifests(dump, options.manifests, options.recursive, cluster.namespace)
+        pods = pods_in_manifests(
+            dump, options.manifests, options.recursive, cluster.namespace, dry_run_server(options)
+        )
         if not dump.nodes:
             raise DumpError(NO_NODES)
         progress.show(f"placing {len(pods)} pods")

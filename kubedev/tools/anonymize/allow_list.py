@@ -37,26 +37,27 @@ DEVICE = (
     "allNodes,bindsToNode,allowMultipleAllocations:number taints:Taint bindingConditions,bindingFailureConditions:key"
 )
 WORKLOAD = (
-    "template:PodTemplate replicas,parallelism,completions,suspend:number strategy:Strategy "
+    "template:PodTemplate replicas,parallelism,completions,suspend,paused:number strategy:Strategy "
     "volumeClaimTemplates:VolumeClaimTemplate jobTemplate:JobTemplate | *"
 )
 
 KINDS: Mapping[str, str] = {
     "Pod": "metadata:PodMeta spec:PodSpec status:PodStatus",
     "Node": "metadata:NodeMeta spec:NodeSpec status:NodeStatus",
-    "Namespace": "metadata:NamespaceMeta | spec status",
+    "Namespace": "metadata:NamespaceMeta status:Phase | spec",
     "Service": "metadata:Meta spec:ServiceSpec | status",
-    "ReplicationController": "metadata:Meta spec:ControllerSpec | status",
-    "ReplicaSet": "metadata:ReplicaSetMeta spec:WorkloadSpec | status",
+    "ReplicationController": "metadata:Meta spec:ControllerSpec status:WorkloadStatus",
+    "ReplicaSet": "metadata:ReplicaSetMeta spec:WorkloadSpec status:WorkloadStatus",
     **dict.fromkeys(
-        ("Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob"),
-        "metadata:Meta spec:WorkloadSpec | status",
+        ("Deployment", "StatefulSet", "DaemonSet", "Job"),
+        "metadata:Meta spec:WorkloadSpec status:WorkloadStatus",
     ),
+    "CronJob": "metadata:Meta spec:WorkloadSpec | status",
     "PodDisruptionBudget": "metadata:Meta spec:BudgetSpec status:BudgetStatus",
     "PriorityClass": "metadata:Meta value,globalDefault:number preemptionPolicy:enum | description",
     "RuntimeClass": "metadata:Meta handler:name overhead:Overhead scheduling:RuntimeScheduling",
     "LimitRange": "metadata:Meta spec:LimitRangeSpec",
-    "ResourceQuota": "metadata:Meta | spec status",
+    "ResourceQuota": "metadata:Meta spec,status:Quota",
     "PersistentVolumeClaim": "metadata:Meta spec:VolumeClaimSpec status:Phase",
     "PersistentVolume": "metadata:VolumeMeta spec:VolumeSpec status:Phase",
     "StorageClass": "metadata:Meta provisioner:provisioner volumeBindingMode,reclaimPolicy:enum "
@@ -147,11 +148,15 @@ TYPES: Mapping[str, str] = {
     "declaredFeatures:name | *",
     "NodeCondition": "type,status:enum | *",
     "Image": "names:image sizeBytes:number",
-    "NodeInfo": "kubeletVersion:kubelet_version | *",
+    "NodeInfo": "kubeletVersion:kubelet_version containerRuntimeVersion:name | *",
     # Workloads and policies
     "ServiceSpec": "selector:labels | *",
     "ControllerSpec": "selector:labels replicas:number template:PodTemplate | *",
     "WorkloadSpec": f"selector:LabelSelector {WORKLOAD}",
+    "WorkloadStatus": "active,succeeded,desiredNumberScheduled:number conditions:Condition | *",
+    "Quota": "hard,used:quota_amounts scopes:enum scopeSelector:ScopeSelector",
+    "ScopeSelector": "matchExpressions:Scope",
+    "Scope": "scopeName,operator:enum values:name",
     "JobTemplate": "spec:WorkloadSpec | metadata",
     "PodTemplate": "metadata:Meta spec:PodSpec",
     "Strategy": "type:enum rollingUpdate:RollingUpdate",
@@ -228,8 +233,15 @@ TYPES: Mapping[str, str] = {
 }
 
 ANNOTATIONS: Mapping[str, str] = {
+    "autopilot.gke.io/resource-adjustment": "name",
+    "dapr.io/enabled": "value",
     "deployment.kubernetes.io/revision": "digits",
+    "gke-gcsfuse/volumes": "value",
+    "gpu-fraction": "name",
+    "gpu-memory": "name",
+    "k8s.v1.cni.cncf.io/networks": "name",
     "kubernetes.io/config.mirror": "name",
+    "linkerd.io/inject": "value",
     "openshift.io/node-selector": "name",
     "pv.kubernetes.io/bind-completed": "value",
     "pv.kubernetes.io/bound-by-controller": "value",
@@ -238,16 +250,23 @@ ANNOTATIONS: Mapping[str, str] = {
     "scheduler.alpha.kubernetes.io/node-selector": "name",
     "scheduler.alpha.kubernetes.io/tolerationsWhitelist": "name",
     "scheduling.k8s.io/group-name": "name",
+    "sidecar.istio.io/inject": "value",
     "storage.alpha.kubernetes.io/migrated-plugins": "provisioners",
     "storageclass.kubernetes.io/is-default-class": "value",
+    "vault.hashicorp.com/agent-inject": "value",
     "volume.beta.kubernetes.io/storage-class": "name",
     "volume.kubernetes.io/selected-node": "node",
+    "vpaUpdates": "name",
 }
 """The annotations that are kept, each with the rule for its value."""
 
 POD_CONDITIONS = ("PodScheduled", "PodResizePending", "PodResizeInProgress", "DisruptionTarget")
 NODE_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure", "PIDPressure", "NetworkUnavailable")
-CONDITIONS = {"PodStatus": POD_CONDITIONS, "NodeStatus": NODE_CONDITIONS}
+CONDITIONS = {
+    "PodStatus": POD_CONDITIONS,
+    "NodeStatus": NODE_CONDITIONS,
+    "WorkloadStatus": ("Complete", "Failed", "ReplicaFailure"),
+}
 """The types of conditions that are kept."""
 
 

@@ -32,6 +32,7 @@ MAP_RULES = {
     "capacities": ("attribute", "Capacity"),
     "device_amounts": ("attribute", "amount"),
     "disrupted_pods": ("pod", "time"),
+    "quota_amounts": ("quota_key", "amount"),
     "settings": ("enum", "setting"),
 }
 """For each kind of map, the names of the rules for its keys and its values."""
@@ -146,7 +147,7 @@ class Copier:
                 value = {**value, "conditions": kept_conditions or None}
             return copy(value)
 
-        special = {"Owner": copy_owner, "PodStatus": copy_status, "NodeStatus": copy_status}
+        special = {"Owner": copy_owner, **dict.fromkeys(CONDITIONS, copy_status)}
         self._compiled[name] = special.get(name, copy)
         rules.update({field: self.rule(rule) for field, rule in kept.items()})
 

@@ -28,7 +28,11 @@ DOMAINS = words(
     habana.ai google.com aws.amazon.com vpc.amazonaws.com rdma cloud.google.com eks.amazonaws.com
     kubernetes.azure.com karpenter.sh ebs.csi.aws.com efs.csi.aws.com pd.csi.storage.gke.io disk.csi.azure.com
     file.csi.azure.com cinder.csi.openstack.org csi.vsphere.vmware.com pxd.portworx.com topology.gke.io
-    topology.ebs.csi.aws.com topology.cinder.csi.openstack.org topology.disk.csi.azure.com example.com"""
+    topology.ebs.csi.aws.com topology.cinder.csi.openstack.org topology.disk.csi.azure.com example.com
+    aws-node-termination-handler node.cluster.x-k8s.io node.cilium.io readiness.k8s.io
+    startup-taint.cluster-autoscaler.kubernetes.io ignore-taint.cluster-autoscaler.kubernetes.io
+    status-taint.cluster-autoscaler.kubernetes.io pod-security.kubernetes.io istio.io sidecar.istio.io linkerd.io
+    clusterresourceoverrides.admission.autoscaling.openshift.io"""
 )
 """Well-known driver names, and well-known prefixes of keys and resource names (`nvidia.com` in `nvidia.com/gpu`)."""
 
@@ -39,6 +43,8 @@ KEY_NAMES = words(
     pod-group.scheduling.sigs.k8s.io
     not-ready unreachable unschedulable disk-pressure memory-pressure pid-pressure network-unavailable
     out-of-service uninitialized CriticalAddonsOnly ToBeDeletedByClusterAutoscaler admission
+    DeletionCandidateOfClusterAutoscaler shutdown unregistered agent-not-ready disrupted disruption outdated-revision
+    impending-node-termination spot-itn enforce istio-injection rev inject enabled gpumem gpumem-percentage gpucores
     dedicated environment group owner pool nodepool nodegroup project purpose role team tenant tier workload
     capacity-type gke-accelerator gke-nodepool gpu.present gpu.product gpu.family gpu.count gpu.memory gpu.replicas
     gpu.compute.major gpu.compute.minor mig.strategy mig.capable mig.config
@@ -50,12 +56,13 @@ KEY_NAMES = words(
 
 OBJECT_NAMES = DOMAINS | words(
     """default kube-system kube-public kube-node-lease default-scheduler system-node-critical
-    system-cluster-critical"""
+    system-cluster-critical kubernetes"""
 )
 """Names of objects that Kubernetes or a well-known driver creates."""
 
 VALUES = OBJECT_NAMES | words(
-    "true false True False linux windows amd64 arm64 present gpu mig spot on-demand none single mixed"
+    "true false True False linux windows amd64 arm64 present gpu mig spot on-demand none single mixed "
+    "privileged baseline restricted enabled disabled"
 )
 """Values of labels and taints."""
 
@@ -87,7 +94,7 @@ ENUMS = words(
     PodOSNotSupported DeadlineExceeded Error ContainerCreating PodInitializing ErrImagePull ImagePullBackOff
     InvalidImageName CreateContainerConfigError CreateContainerError RunContainerError CrashLoopBackOff
     Node Deployment ReplicaSet StatefulSet DaemonSet ReplicationController Job CronJob JobSet LeaderWorkerSet
-    PyTorchJob MPIJob RayCluster PersistentVolumeClaim ResourceClaim
+    Complete ReplicaFailure FailedCreate PyTorchJob MPIJob RayCluster PersistentVolumeClaim ResourceClaim
     * PrioritySort SchedulingGates NodeName NodeUnschedulable TaintToleration NodeAffinity NodePorts NodeResourcesFit
     VolumeRestrictions NodeVolumeLimits VolumeBinding VolumeZone PodTopologySpread InterPodAffinity DynamicResources
     DefaultPreemption NodeResourcesBalancedAllocation ImageLocality DefaultBinder DefaultPreemptionArgs
@@ -125,6 +132,7 @@ MESSAGE_WORDS = words(
     untolerated used using victims volume volumes waiting was were which with yet zone Allocate number nominated
     access blocked non-empty code Unknown PersistentVolume PersistentVolume's PVC pv pvc StorageClass ResourceSlice
     CEL another in-use non-existent admin as attached deallocation disabled feature invalid internal key runtime
-    resources satisfied schedulable scheduler-enforced still subrequests supported unsupported value"""
+    resources satisfied schedulable scheduler-enforced still subrequests supported unsupported value
+    exceeded forbidden limited must quota specify"""
 )
 """The words of the scheduler's and the kubelet's messages."""

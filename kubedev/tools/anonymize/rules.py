@@ -26,7 +26,9 @@ AMOUNT = re.compile(r"[+-]?(\d+\.?\d*|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)
 SETTING = re.compile(
     rf"{AMOUNT.pattern}|[\d.]+%|([\d.]+(ns|us|ms|s|m|h))+|\d{{1,4}}([-,] ?\d{{1,4}})*|", re.ASCII
 )
-HARDWARE = re.compile(r"hugepages-\d{1,4}[KMG]i|mig-(\d+c\.)?\d{1,2}g\.\d{1,3}gb(\.me)?", re.ASCII)
+HARDWARE = re.compile(
+    r"hugepages-\d{1,4}[KMG]i|mig-(\d+c\.)?\d{1,2}g\.\d{1,3}gb(\.me)?|[sdtqc]px(_nps\d)?", re.ASCII
+)
 """Matches resource names that only describe hardware, such as `hugepages-2Mi` and `mig-1g.5gb`. They are kept."""
 VERSION = re.compile(r"v?\d{1,5}\.\d{1,5}\.\d{1,5}(?!\d)", re.ASCII)
 EBS_VOLUME = re.compile(r"aws://[^/]*/+(vol-[^/]*)/*")
@@ -200,6 +202,11 @@ class Rules:
         """Rename a resource."""
         return self._rename_qualified("resource", text)
 
+    def quota_key(self, text: str) -> str:
+        """Rename what a ResourceQuota limits, such as `requests.nvidia.com/gpu`."""
+        prefix = next(filter(text.startswith, ("requests.", "limits.", "count/")), "")
+        return prefix + self.resource(text.removeprefix(prefix))
+
     def finalizer(self, text: str) -> str:
         """Rename a finalizer, unless it is the one that the scheduler adds to claims."""
         return text if text == "resource.kubernetes.io/delete-protection" else self.key(text)
@@ -289,9 +296,10 @@ class Rules:
         return text if text in public.API_VERSIONS else f"{self.name(text)}.example/v1"
 
     def kubelet_version(self, text: str) -> str:
-        """Keep a kubelet's version number, but drop any vendor suffix. `v1.32.1-gke.100` becomes `v1.32.1`."""
+        """Keep a kubelet's version number, and `-gke` or `-eks`. `v1.32.1-gke.100` becomes `v1.32.1-gke`."""
         match = VERSION.match(text) or re.match(r"v?\d\.\d{1,3}(?!\d)", text, re.ASCII)
-        return match[0] if match else self.name(text)
+        vendor = re.search(r"-(gke|eks)\b", text)
+        return match[0] + (vendor[0] if vendor else "") if match else self.name(text)
 
     def time(self, text: str) -> str:
         """Keep a timestamp."""

@@ -42,7 +42,14 @@ def admit_pods(pods: Iterable[Pod], policies: Sequence[AdmissionPolicy], remarks
             raise DumpError(
                 f'the API server would reject a pod: pods "{pod.name}" is forbidden: {error}'
             ) from None
+    has_classes = any(isinstance(one, PriorityClass) for one in policies)
     for problem, pod in priority_problems.items():
+        if not has_classes and problem.startswith("no PriorityClass"):
+            remarks.doubt(
+                f"The input has no PriorityClasses, so kubedev can't look up {pod.priority_class_name} for pod "
+                f"{pod.namespace}/{pod.name}. kubedev assumes priority {pod.priority or 0}."
+            )
+            continue
         remarks.doubt(
             f"Judging by the PriorityClasses in the dump, the API server would reject pod {pod.namespace}/{pod.name} "
             f"({problem}). kubedev assumes priority {pod.priority or 0}."

@@ -13,6 +13,7 @@ from typing import Any
 from kubedev.api.defaults import apply_gates, default_node, default_pod, is_from_api_server
 from kubedev.api.field_reader import FieldError, Fields
 from kubedev.api.objects import Node, Pod
+from kubedev.api.parsing.custom_workloads import is_custom_workload
 from kubedev.api.parsing.dump_kinds import HOW_TO_DUMP
 from kubedev.api.parsing.kinds import TYPES, Object, Values
 from kubedev.api.parsing.pasted_text import Remarks
@@ -54,6 +55,7 @@ REJECTION_REASONS = {
 
 Any reason that starts with `OutOf` also counts.
 """
+DOCUMENT_KINDS = CREATES_PODS | {"ReplicaSet", "StatefulSet", "ReplicationController", "ResourceQuota"}
 MAX_DUPLICATES = 5
 """The maximum number of duplicate objects that get a note of their own. If there are more, a note gives the total."""
 
@@ -80,6 +82,8 @@ class Dump:
         api_versions: Every apiVersion that was seen.
         gates: The feature gates that are on in the cluster's Kubernetes version. Set this before loading manifests.
         admission_rules: The (kind, namespace, name) of each quota and webhook. kubedev doesn't model them.
+        documents: For each workload and ResourceQuota, by (kind, namespace, name), a function that returns it.
+        server_admitted: The keys of the new pods that the real API server has admitted in a dry run.
     """
 
     objects: dict[str, dict[str, Any]] = field(default_factory=dict)
@@ -97,6 +101,8 @@ class Dump:
     gates: frozenset[str] = frozenset()
     admission_rules: list[tuple[str, str, str]] = field(default_factory=list)
     node_documents: dict[str, Callable[[], Mapping[str, Any]]] = field(default_factory=dict)
+    documents: dict[tuple[str, str, str], Callable[[], Mapping[str, Any]]] = field(default_factory=dict)
+    server_admitted: set[str] = field(default_factory=set)
 
     def of(self, kind: str) -> list[Any]:
         """Return the objects of one kind."""
@@ -201,6 +207,8 @@ class _Builder:
         if kind in ("KubeSchedulerConfiguration", "KubeletConfiguration"):
             add_configuration(dump, entry.values(), source)
             return
+        if entry.name and (kind in DOCUMENT_KINDS or is_custom_workload(entry.api_version, kind)):
+            dump.documents[kind, entry.namespace or "default", entry.name] = entry.values
         object_type = TYPES.get((entry.api_version or "v1", kind))
         if object_type is None or kind in CREATES_PODS or not entry.name:
             self._skipped.add(entry, source)

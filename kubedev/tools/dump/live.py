@@ -1,6 +1,6 @@
 """Read a running cluster's objects for --live, using the user's own kubectl.
 
-Only `kubectl version`, `kubectl config view` and `kubectl get` are run, so nothing in the cluster changes.
+This module only runs `kubectl version`, `kubectl config view` and `kubectl get`, so nothing in the cluster changes.
 """
 
 import json
@@ -43,7 +43,7 @@ class Kubectl:
     context: str | None = None
     kubeconfig: str | None = None
 
-    def run(self, *arguments: str, timeout: float) -> bytes:
+    def run(self, *arguments: str, timeout: float, stdin: bytes = b"") -> bytes:
         """Return kubectl's standard output. Raises DumpError."""
         program = shutil.which("kubectl")
         if program is None:
@@ -56,7 +56,7 @@ class Kubectl:
         try:
             result = subprocess.run(
                 [program, *arguments, *flags],
-                stdin=subprocess.DEVNULL,  # standard input may hold the manifest for -f
+                input=stdin,  # never our own standard input, which may hold the manifest for -f
                 capture_output=True,
                 timeout=timeout,
                 check=False,
@@ -81,7 +81,9 @@ class LiveCluster:
     kubectl_results: Mapping[str, KubectlResult]
 
 
-def fetch_cluster(kubectl: Kubectl, namespace: str = "") -> LiveCluster:
+def fetch_cluster(
+    kubectl: Kubectl, namespace: str = "", more_kinds: Mapping[str, Kind] | None = None
+) -> LiveCluster:
     """List every kind that the user may read. Raises DumpError if nodes or pods can't be listed."""
     version = server_version(kubectl)
     namespace = namespace or current_namespace(kubectl)
@@ -99,7 +101,9 @@ def fetch_cluster(kubectl: Kubectl, namespace: str = "") -> LiveCluster:
                 "Ask an administrator for access or for a dump. "
                 "Until then, `kubectl describe pod` shows the scheduler's own message."
             )
-    others = {name: kind for name, kind in KINDS.items() if name not in kubectl_results}
+    others = {
+        name: kind for name, kind in {**KINDS, **(more_kinds or {})}.items() if name not in kubectl_results
+    }
     with ThreadPoolExecutor(PARALLEL_REQUESTS) as pool:
         kubectl_results.update(zip(others, pool.map(fetch, others.values()), strict=True))
     return LiveCluster(version, namespace, kubectl_results)

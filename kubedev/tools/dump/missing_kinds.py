@@ -12,8 +12,10 @@ from collections.abc import Iterator, Mapping
 from functools import cached_property
 from typing import Any, NamedTuple
 
+from kubedev.api.field_reader import Fields
 from kubedev.api.objects import Pod
 from kubedev.api.types.storage import PersistentVolumeClaim
+from kubedev.api.validators.admission import BUILT_IN_NAMESPACES
 from kubedev.scheduler.event_handlers import FINISHED_PHASES
 from kubedev.scheduler.plugins.volumes.pod_claims import pod_claims
 from kubedev.tools.dump.dump import Dump
@@ -46,7 +48,7 @@ class Inventory:
         """Return whether objects of a kind may be missing. Pass a `namespace` if only that namespace matters."""
         if (kubectl_result := self._kubectl_results.get(kind)) is not None:
             return bool(kubectl_result.problem) and kubectl_result.namespace != namespace
-        return not self._dump.objects.get(kind)
+        return not self._dump.objects.get(kind) and not self._dump.skipped[kind]
 
     def find_gaps(
         self, kinds: str, task: str, namespace: str | None = None, can_change_verdict: bool = True
@@ -80,12 +82,7 @@ class Inventory:
         if self._kubectl_results:
             yield from self.find_gaps("Pod", "count what the other pods use")
             if is_new:
-                yield from self.find_gaps(
-                    "LimitRange", "apply the namespace's default requests", pod.namespace
-                )
-                yield from self.find_gaps(
-                    "ResourceQuota", "tell whether a quota applies", pod.namespace, False
-                )
+                yield from self._for_admission(pod)
         elif self._omits_system_pods:
             yield Gap(
                 "The nodes have the kube-proxy image, but the dump has no pods in kube-system, so it seems to "
@@ -93,7 +90,22 @@ class Inventory:
                 fits,
             )
         elif self._dump.nodes and not self._dump.pod_documents:
-            yield Gap("The dump has no pods, so kubedev assumed that every node is empty.", False)
+            sentence = "The dump has no pods, so kubedev assumed that every node is empty."
+            yield Gap(sentence, fits and self._has_real_kubelets)
+        elif self._only_namespace:
+            yield Gap(
+                f"All the pods in the dump are in namespace {self._only_namespace}, so it seems to leave out the "
+                "pods of other namespaces. Create the dump again, and run `kubectl get` with -A.",
+                fits or depends_on_other_pods(pod),
+            )
+        if self._absent_nodes:
+            first, *others = self._absent_nodes
+            names = f"{first} and {len(others)} more" if others else first
+            yield Gap(
+                f"Some pods run on nodes that aren't in the dump ({names}), "
+                "so it seems to cover only part of the cluster. Create the dump again with all the nodes.",
+                not fits or depends_on_other_pods(pod),
+            )
         for claim in pod_claims(pod):
             volume_claim = self._dump.objects.get("PersistentVolumeClaim", {}).get(
                 f"{pod.namespace}/{claim.name}"
@@ -117,6 +129,16 @@ class Inventory:
     def for_preemption(self) -> list[Gap]:
         """Return the gaps that matter for predicting which pods a preemption evicts."""
         return self.find_gaps("PodDisruptionBudget", "check PodDisruptionBudgets", can_change_verdict=False)
+
+    def _for_admission(self, pod: Pod) -> Iterator[Gap]:
+        """Yield the gaps in what the API server checks for a new pod, unless a dry run has settled that."""
+        admitted = self._dump.server_admitted
+        is_admitted = f"{pod.namespace}/{pod.name}" in admitted
+        if not is_admitted:
+            yield from self.find_gaps("LimitRange", "apply the namespace's default requests", pod.namespace)
+            yield from self.find_gaps("Namespace", "tell whether the namespace accepts the pod")
+        if not is_admitted or len(admitted) > 1:  # a dry run doesn't add up the pods
+            yield from self.find_gaps("ResourceQuota", "tell whether a quota applies", pod.namespace)
 
     def _for_volume(self, claim: PersistentVolumeClaim, fits: bool) -> Iterator[Gap]:
         if claim.volume_name:
@@ -196,6 +218,34 @@ class Inventory:
         return any("kube-proxy" in name for node in nodes for image in node.images for name in image.names)
 
     @cached_property
+    def _has_real_kubelets(self) -> bool:
+        """Whether the nodes report a container runtime. Such a cluster almost always has system pods."""
+        nodes = (Fields.of(read()) for read in list(self._dump.node_documents.values())[:5])
+        return any(node.child("status").child("nodeInfo").has("containerRuntimeVersion") for node in nodes)
+
+    @cached_property
+    def _only_namespace(self) -> str:
+        """The namespace of all the pods, if there are signs that the cluster has pods in other namespaces too."""
+        dump = self._dump
+        namespaces = {pod.namespace for pod in dump.pods.values() if pod.resource_version}
+        if len(namespaces) != 1 or "kube-system" in namespaces:
+            return ""
+        lists_others = {one.name for one in dump.of("Namespace")} - namespaces - set(BUILT_IN_NAMESPACES)
+        # Every cluster has this Service, so a dump that has it wasn't limited to some other namespace.
+        may_be_scoped = "default" not in namespaces and "default/kubernetes" not in dump.objects.get(
+            "Service", {}
+        )
+        return namespaces.pop() if lists_others or may_be_scoped or self._has_real_kubelets else ""
+
+    @cached_property
+    def _absent_nodes(self) -> list[str]:
+        """The nodes that have running pods but aren't in the dump. With --live, such nodes have been deleted."""
+        if self._kubectl_results:
+            return []
+        used = {pod.node_name for pod in self._running_pods if pod.deletion_timestamp is None}
+        return sorted(used - {node.name for node in self._dump.nodes})
+
+    @cached_property
     def _others_select_namespaces(self) -> bool:
         """Whether the required anti-affinity of a running pod depends on the labels of namespaces."""
         return any(
@@ -219,6 +269,14 @@ class Inventory:
     def _volume_counts(self) -> Counter[str]:
         volumes = self._dump.of("PersistentVolume")
         return Counter(volume.sources.get("csi", {}).get("driver", "") for volume in volumes)
+
+
+def depends_on_other_pods(pod: Pod) -> bool:
+    """Return whether the pod has a required rule about where other pods run."""
+    rules = (pod.affinity.pod_affinity, pod.affinity.pod_anti_affinity) if pod.affinity else ()
+    return any(rule and rule.required for rule in rules) or any(
+        one.when_unsatisfiable == "DoNotSchedule" for one in pod.topology_spread_constraints
+    )
 
 
 def selects_namespaces(pod: Pod, anti_affinity_only: bool = False) -> bool:

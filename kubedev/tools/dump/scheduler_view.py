@@ -86,6 +86,10 @@ class SchedulerView:
         """Return a copy of this view with different nodes and pods."""
         return SchedulerView(replace(self.state, cache=cache), self.rules, self.kubectl_results)
 
+    def with_claims(self, claims: Claims) -> "SchedulerView":
+        """Return a copy of this view with different ResourceClaims, DeviceClasses and ResourceSlices."""
+        return SchedulerView(self.state.with_claims(claims), self.rules, self.kubectl_results)
+
     def with_pod(self, pod: Pod) -> "SchedulerView":
         """Return a copy of this view in which the pod runs on the node that `pod.node_name` names."""
         return self.with_cache(self.state.cache.add_pod(pod))

@@ -9,6 +9,7 @@ Pods that differ only in name, such as replicas, are grouped so that they are ex
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from difflib import get_close_matches
+from typing import TYPE_CHECKING
 
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
@@ -16,6 +17,9 @@ from kubedev.api.unmodeled import unmodeled_fields
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.dump import Dump, was_rejected
 from kubedev.tools.dump.sources import DumpError
+
+if TYPE_CHECKING:
+    from kubedev.tools.dump.live import Kubectl
 
 __all__ = [
     "SelectedPod",
@@ -75,22 +79,31 @@ def similar_pod_names(dump: Dump, name: str) -> list[str]:
 
 
 def pods_in_manifests(
-    dump: Dump, paths: Sequence[str], recursive: bool = False, namespace: str = ""
+    dump: Dump,
+    paths: Sequence[str],
+    recursive: bool = False,
+    namespace: str = "",
+    server: "Kubectl | None" = None,
 ) -> list[Pod]:
     """Return the pods that `kubectl apply` would create from these `-f` arguments. Raises DumpError.
 
-    The manifests' other objects are added to the dump. `recursive` and `namespace` are kubectl's -R and -n.
+    The manifests' other objects are added to the dump. `recursive` and `namespace` are kubectl's -R and -n. With
+    `server`, the real API server admits the pods in a dry run.
     """
     from kubedev.tools.dump.what_if import apply_manifests  # the validators are slow to import
 
-    return apply_manifests(dump, paths, recursive, namespace)
+    return apply_manifests(dump, paths, recursive, namespace, server)
 
 
 def select_in_manifests(
-    dump: Dump, paths: Sequence[str], recursive: bool = False, namespace: str = ""
+    dump: Dump,
+    paths: Sequence[str],
+    recursive: bool = False,
+    namespace: str = "",
+    server: "Kubectl | None" = None,
 ) -> list[SelectedPod]:
     """Like `pods_in_manifests`, but group the pods that differ only in name."""
-    return _group_identical(pods_in_manifests(dump, paths, recursive, namespace))
+    return _group_identical(pods_in_manifests(dump, paths, recursive, namespace, server))
 
 
 def pods_in_manifest(dump: Dump, path: str) -> list[Pod]:
@@ -134,6 +147,11 @@ def _group_identical(pods: Iterable[Pod]) -> list[SelectedPod]:
         else:
             identical.append(pod)
     return [SelectedPod(pod, tuple(map(key_of, others)), tuple(others)) for _, pod, others in groups]
+
+
+def template_key(pod: Pod) -> object:
+    """Return a key that is equal for the new pods that come from the same template."""
+    return pod.namespace, pod.owner_references or pod.name, id(pod.manifest.get("spec"))
 
 
 def differ_only_in_name(one: Pod, other: Pod) -> bool:

@@ -109,7 +109,7 @@ class SkippedObjects:
                 )
         if self._counts:
             listed = [f"{kind} ({count})" for kind, count in sorted(self._counts.items())]
-            self._remarks.note(f"kubedev didn't use these kinds in the dump: {', '.join(listed)}.")
+            self._remarks.note(f"kubedev didn't use these kinds for scheduling: {', '.join(listed)}.")
 
     def _check_config_map(self, entry: Entry, source: str) -> None:
         data = Fields.of(entry.values()).child("data").values

@@ -6,6 +6,7 @@ the pods that their workloads, such as Deployments, would create.
 
 from collections.abc import Iterable, Sequence
 from functools import partial
+from typing import TYPE_CHECKING
 
 from kubedev.api.defaults import default_pod
 from kubedev.api.immutable import replace
@@ -20,11 +21,18 @@ from kubedev.api.types.resource_claims import ResourceClaim
 from kubedev.api.types.storage import PersistentVolume, PersistentVolumeClaim
 from kubedev.api.validators.admission import BUILT_IN_NAMESPACES
 from kubedev.api.validators.resource_admission import ADMIN_ACCESS_LABEL, admin_access_problems
+from kubedev.scheduler.queue.queued_pod import key_of
+from kubedev.tools.dump._admission_signs import AdmissionSigns, reject_terminating_namespaces
+from kubedev.tools.dump._references import check_references
 from kubedev.tools.dump.admit import admit_pods
 from kubedev.tools.dump.controller_labels import with_controller_labels
 from kubedev.tools.dump.dump import Dump, add_configuration
+from kubedev.tools.dump.select_pods import template_key
 from kubedev.tools.dump.skipped_objects import CREATES_PODS
 from kubedev.tools.dump.sources import DumpError, read_sources, wrap_read_errors
+
+if TYPE_CHECKING:
+    from kubedev.tools.dump.live import Kubectl
 
 __all__ = ["apply_manifests"]
 
@@ -32,13 +40,17 @@ MAX_NAMES = 3
 MAX_NOTES = 20
 
 
-def apply_manifests(dump: Dump, paths: Sequence[str], recursive: bool, namespace: str) -> list[Pod]:
+def apply_manifests(
+    dump: Dump, paths: Sequence[str], recursive: bool, namespace: str, server: "Kubectl | None" = None
+) -> list[Pod]:
     """Add the manifests' objects to the dump, and return the pods that they would create. Raises DumpError.
 
-    The pods have been through admission, but aren't added to the dump.
+    The pods have been through admission, but aren't added to the dump. With `server`, the real API server admits
+    them in a dry run.
     """
     label, earlier_doubt_count = ", ".join(paths), len(dump.uncertain)
-    dump_has_namespaces = "/kube-system" in dump.objects.get("Namespace", {})
+    namespaces = {one.name: one for one in dump.of("Namespace")}
+    policies = dump.admission_policies
     loaded = _load(dump, paths, recursive, namespace)
     for obj in loaded.objects:
         if not isinstance(obj, Pod):
@@ -57,8 +69,33 @@ def apply_manifests(dump: Dump, paths: Sequence[str], recursive: bool, namespace
             n for n in dump.notes if n.endswith("creates no pods.")
         ]
         raise DumpError(" ".join((f"{label} has no pods, and no workloads that create pods.", *reasons[:3])))
-    _report_admission(dump, {pod.namespace for pod in pods}, dump_has_namespaces)
-    pods = admit_pods(with_controller_labels(pods, dump.remarks), dump.admission_policies, dump.remarks)
+    pods = with_controller_labels(pods, dump.remarks)
+    templates = list({template_key(pod): pod for pod in reversed(pods)}.values())[::-1]
+    reject_terminating_namespaces(templates, namespaces)
+    check_references(templates, dump.remarks)
+    admitted: dict[str, Pod] = {}
+    if server is not None:
+        from kubedev.tools.dump._server_dry_run import admit_on_server
+
+        unapplied = {one.name for one in loaded.objects if not isinstance(one, Pod | Workload)}
+        admitted = admit_on_server(server, dump, pods, unapplied | {one.name for one in loaded.skipped})
+        dump.server_admitted.update(admitted)
+        if admitted and (
+            policies != dump.admission_policies or any(dump.find(one) != one for one in namespaces.values())
+        ):
+            dump.remarks.doubt(
+                "The manifests change a namespace or an admission policy, which the dry run didn't see."
+            )
+    _report_admission(dump, pods, "kube-system" in namespaces)
+    signs = AdmissionSigns(dump)
+    for pod in (pod for pod in templates if key_of(pod) not in admitted):
+        dump.uncertain += signs.describe(pod, namespaces.get(pod.namespace))
+    simulated = iter(
+        admit_pods(
+            (one for one in pods if key_of(one) not in admitted), dump.admission_policies, dump.remarks
+        )
+    )
+    pods = [admitted.get(key_of(pod)) or next(simulated) for pod in pods]
     if any(pod.resource_claims or pod.volumes for pod in pods):
         # This module is slow to import, because it imports the simulated cluster.
         from kubedev.tools.dump.new_claims import create_claims
@@ -158,13 +195,16 @@ def _report_skipped(dump: Dump, loaded: Manifests) -> None:
             )
 
 
-def _report_admission(dump: Dump, namespaces: set[str], dump_has_namespaces: bool) -> None:
+def _report_admission(dump: Dump, pods: Sequence[Pod], dump_has_namespaces: bool) -> None:
     """Report the quotas, webhooks, and missing namespaces that could make the API server reject the new pods.
 
     `dump_has_namespaces` says whether the dump lists namespaces. If it doesn't, we can't tell that one is missing.
     """
     rules: dict[str, list[str]] = {}
-    for kind, namespace, name in dump.admission_rules:
+    namespaces = {pod.namespace for pod in pods}
+    # A dry run checks one pod at a time, so it can't tell whether a quota has room for several.
+    is_settled = len(pods) == len(namespaces) == len(dump.server_admitted)
+    for kind, namespace, name in () if is_settled else dump.admission_rules:
         if not namespace or namespace in namespaces:
             rules.setdefault(kind, []).append(name)
     for kind, object_names in rules.items():

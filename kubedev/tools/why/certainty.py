@@ -18,9 +18,12 @@ from kubedev.tools.dump.detect_version import VersionRules
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.missing_kinds import Inventory
 from kubedev.tools.dump.scheduler_view import SchedulerView
+from kubedev.tools.why._newer_rules import describe_changed_rules
+from kubedev.tools.why._repeated_rejections import describe_repeated_rejections
+from kubedev.tools.why._toleration_plugin import describe_added_tolerations
 from kubedev.tools.why.amounts import amounts_by_name
 from kubedev.tools.why.claims_uncertainty import claim_doubts
-from kubedev.tools.why.new_pods import warn_about_double_counting
+from kubedev.tools.why.new_pods import awaits_admission, warn_about_double_counting
 from kubedev.tools.why.unmodeled_input import describe_unmodeled_input
 
 __all__ = ["Caveats", "Verdict", "caveat_lines", "collect_caveats", "reasons_in", "warning_lines"]
@@ -79,8 +82,9 @@ def collect_caveats(
 ) -> Caveats:
     """Collect the caveats for these verdicts, by looking for input that is missing or that kubedev doesn't model.
 
-    The first doubts in the result are about pods that fit according to kubedev, but that the real scheduler couldn't
-    schedule. Next come `known_doubts`, which the caller has already found, and then all other doubts.
+    The first doubts in the result are about rules that changed in a newer Kubernetes version, and about pods that fit
+    according to kubedev, but that the real scheduler couldn't schedule. Next come `known_doubts`, which the caller has
+    already found, and then all other doubts.
     """
     inventory = Inventory(dump, view.kubectl_results)
     missing: list[str] = []
@@ -95,7 +99,11 @@ def collect_caveats(
             missing_doubts += (gap.sentence for gap in gaps if gap.can_change_verdict)
     scheduler_notes = list(describe_other_schedulers(view, verdicts))
     extender_notes = list(describe_extenders(dump, verdicts))
+    rejections = list(describe_repeated_rejections(dump, [(one.pod, one.node) for one in verdicts]))
+    unmodeled_claims = list(claim_doubts(view, [(one.pod, one.message) for one in verdicts], dump.skipped))
     uncertain = (
+        *describe_changed_rules(view, [(one.pod, one.node, one.message) for one in verdicts]),
+        *(unmodeled_claims if view.rules.cluster_is_newer else ()),
         *describe_contradictions(verdicts),
         *known_doubts,
         *dump.uncertain,
@@ -104,13 +112,17 @@ def collect_caveats(
         *describe_unmodeled_input(dump, view, [(verdict.pod, verdict.node) for verdict in verdicts]),
         *describe_scheduler_bypass(verdicts),
         *warn_about_double_counting(dump, (verdict.pod for verdict in verdicts if not verdict.node)),
-        *claim_doubts(view, [(verdict.pod, verdict.message) for verdict in verdicts], dump.skipped),
+        *unmodeled_claims,
+        *describe_added_tolerations(
+            dump, view, (one.pod for one in verdicts if not one.node and awaits_admission(dump, one.pod))
+        ),
+        *(sentence for sentence, is_ongoing in rejections if is_ongoing),
         *missing_doubts,
     )
     notes = (
         *dump.notes,
         *scheduler_notes,
-        *(sentence for sentence, _ in extender_notes),
+        *(sentence for sentence, _ in (*extender_notes, *rejections)),
         view.rules.describe_mismatch(),
     )
     return Caveats(view.rules, dump.version, unique(uncertain), unique(notes), unique(missing))

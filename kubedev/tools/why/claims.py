@@ -6,12 +6,13 @@ selector, a constraint, or the fact that a device is already taken.
 In this module, `view` is a snapshot of the cluster as the scheduler sees it.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
 from kubedev.api.objects import Node, Pod
+from kubedev.api.types.resource_claims import ResourceClaim
 from kubedev.scheduler.dra import shortfall
 from kubedev.scheduler.dra.shortfall import Obstacle, Shortfall, find_shortfalls
 from kubedev.scheduler.dra.steps import Allocation, AllocationError
@@ -31,12 +32,13 @@ class FailedRequest:
     """A device request that can't be satisfied on a node.
 
     `counts` says how many devices the request needs and how many each obstacle rules out. `holders` names the other
-    claims that hold devices that the request could have used.
+    claims that hold devices that the request could have used, and `holding_pods` names the pods that use those claims.
     """
 
     node: str
     counts: Shortfall
     holders: tuple[str, ...]
+    holding_pods: tuple[str, ...] = ()
 
     def as_json(self) -> dict[str, Any]:
         """Return one entry of the report's `device_requests` list."""
@@ -60,6 +62,7 @@ class FailedRequest:
                 for one, count in counts.ruled_out
             ],
             "held_by": list(self.holders),
+            "held_by_pods": list(self.holding_pods),
         }
 
 
@@ -107,10 +110,17 @@ def failed_requests(
     )
     if closest is None:
         return ()
-    return tuple(
-        FailedRequest(closest, one, _claims_holding_devices(plugin.claims, one))
-        for one in shortfalls_by_node[closest]
-    )
+    failed = []
+    for one in shortfalls_by_node[closest]:
+        holders = _claims_holding_devices(plugin.claims, one)
+        pods = (key for claim in map(plugin.claims.claim, holders) for key in pods_using(claim))
+        failed.append(FailedRequest(closest, one, holders, tuple(dict.fromkeys(pods))))
+    return tuple(failed)
+
+
+def pods_using(claim: ResourceClaim) -> list[str]:
+    """Return the `namespace/name` of each pod that a claim is reserved for."""
+    return [f"{claim.namespace}/{one.name}" for one in claim.reserved_for if one.resource == "pods"]
 
 
 def describe_claim_failure(
@@ -123,11 +133,13 @@ def describe_claim_failure(
         devices = abbreviate([str(one.id) for one in allocation.devices] if allocation else [], MAX_NAMES)
         yield f"The ResourceClaim {key} is already allocated, and these nodes can't use its devices: {devices}."
     if "does not exist" in status.message:
-        yield from _describe_missing_classes(claims, pod)
+        yield from _describe_missing_classes(claims, pod, _was_listed(view, "DeviceClass", claims.classes))
     if not failed:
         return
     first = failed[0]
-    if not first.counts.devices:
+    if not _was_listed(view, "ResourceSlice", claims.slices):
+        yield "The input has no ResourceSlices, so kubedev can't tell which devices the nodes have."
+    elif not first.counts.devices:
         yield f"No ResourceSlice offers any device on node {first.node}. Check that a DRA driver runs there."
     request = first.counts.request.partition("/")[0]
     subject = f"Request {request} of the ResourceClaim {first.counts.claim}"
@@ -155,12 +167,21 @@ def _claims_holding_devices(claims: Claims, counts: Shortfall) -> tuple[str, ...
     return tuple(sorted(set(claim_keys)))
 
 
-def _describe_missing_classes(claims: Claims, pod: Pod) -> Iterator[str]:
+def _was_listed(view: SchedulerView, kind: str, objects: Mapping[str, object]) -> bool:
+    """Return whether the input includes a kind, so that an object that isn't there doesn't exist."""
+    result = view.kubectl_results.get(kind)
+    return bool(objects) or (result is not None and not result.problem)
+
+
+def _describe_missing_classes(claims: Claims, pod: Pod, was_listed: bool) -> Iterator[str]:
     requests = (request for claim in pod_resource_claims(pod, claims) for request in claim.spec.requests)
     names = {one.device_class_name for request in requests for _, one in request.alternatives}
     existing = abbreviate(sorted(claims.classes), MAX_NAMES) or "none"
     for name in sorted(names - claims.classes.keys()):
-        yield f"There is no DeviceClass {name}. Existing classes: {existing}."
+        if was_listed:
+            yield f"There is no DeviceClass {name}. Existing classes: {existing}."
+        else:
+            yield f"The input has no DeviceClasses, so kubedev can't tell whether {name} exists."
 
 
 def _request_lines(subject: str, failed: FailedRequest, indent: str) -> Iterator[str]:
@@ -174,6 +195,8 @@ def _request_lines(subject: str, failed: FailedRequest, indent: str) -> Iterator
     )
     for obstacle, count in counts.ruled_out:
         yield f"{indent}{format_count(count, 'device')} {_describe_obstacle(obstacle, failed)}"
+    if failed.holding_pods:
+        yield f"{indent}The pods that hold those devices: {abbreviate(failed.holding_pods, MAX_NAMES)}"
     if counts.usable >= counts.needed:
         yield f"{indent}That would give the claim more than its limit of 32 devices."
 

@@ -22,11 +22,21 @@ from kubedev.scheduler.dra.selection import RequestData, find_selector_mismatch
 from kubedev.scheduler.dra.steps import SEARCH_LIMIT_PREFIX, AllocationError
 from kubedev.scheduler.dra.tracker import Claims, pod_resource_claims
 from kubedev.scheduler.queue.queued_pod import key_of
+from kubedev.tools.dump.detect_version import major_minor
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why.claims import claims_in_view
 from kubedev.tools.why.wording import abbreviate
 
 __all__ = ["claim_doubts"]
+
+ON_BY_DEFAULT_IN_1_36 = (
+    "device taints and tolerations",
+    "partitionable devices",
+    "per-device node selection",
+    "consumable capacity",
+    "binding conditions",
+    EXTENDED_RESOURCES.name,
+)
 
 
 def claim_doubts(
@@ -53,7 +63,12 @@ def claim_doubts(
             objects_by_feature.setdefault(feature, {})[object_name] = None
     for feature, names in objects_by_feature.items():
         verb = "depends" if len(names) == 1 else "depend"
-        yield f"{abbreviate(list(names), 2)} {verb} on {feature}, which kubedev doesn't model."
+        sentence = f"{abbreviate(list(names), 2)} {verb} on {feature}, which kubedev doesn't model."
+        if major_minor(view.rules.detected) >= (1, 36) and feature.name in ON_BY_DEFAULT_IN_1_36:
+            sentence += f" That is on by default since 1.36, and your cluster runs {view.rules.detected}."
+        elif view.rules.cluster_is_newer:
+            sentence += f" Your cluster runs {view.rules.detected}, so its rules may differ."
+        yield sentence
 
 
 class _FeatureFinder:

@@ -28,14 +28,21 @@ from kubedev.console import (
 from kubedev.tools.dump.scheduler_view import LoadedCluster
 from kubedev.tools.dump.select_pods import SelectedPod, all_waiting, select_by_name, select_in_manifests
 from kubedev.tools.dump.sources import STANDARD_INPUT, DumpError, Progress
-from kubedev.tools.why.options import DUMP_HELP, NO_NODES, add_shared_options, exit_status, load_cluster
+from kubedev.tools.why._workloads import POD_PREFIXES, kind_named, kinds_to_fetch, select_workload
+from kubedev.tools.why.options import (
+    DUMP_HELP,
+    NO_NODES,
+    add_shared_options,
+    dry_run_server,
+    exit_status,
+    load_cluster,
+)
 from kubedev.tools.why.report import build_report
 from kubedev.tools.why.text_report import format_report
 
 __all__ = ["kubectl_plugin", "main"]
 
 NAME, PLUGIN_NAME = "kubedev why", "kubectl why"
-POD_PREFIXES = ("pod", "pods", "po")
 EPILOG = f"""{DUMP_HELP}
 
 You can also pass a KubeSchedulerConfiguration, a KubeletConfiguration, a node's kubelet_internal_checkpoint,
@@ -46,7 +53,7 @@ If you don't name a pod, kubedev lists every pod that is waiting for a node or w
 
 exit status:
   0  every pod you asked about can be scheduled, or already has been
-  1  at least one pod can't be scheduled, or was rejected
+  1  at least one pod can't be scheduled or was rejected, or the workload can't create its pods
   2  the input can't be used or, with --strict, kubedev can't be sure of the result"""
 
 
@@ -75,9 +82,13 @@ def _run(parser: Parser, argv: Sequence[str] | None) -> int:
     progress = Progress(is_terminal(2))
     try:
         files, name = _split_arguments(options)
-        cluster = load_cluster(options, files, progress)
+        cluster = load_cluster(options, files, progress, kinds_to_fetch(name))
         progress.show("running the scheduler")
-        selected, dump = _select_pods(cluster, name, options), cluster.dump
+        namespace = "" if options.all_namespaces else cluster.namespace
+        workload = select_workload(
+            cluster, name, namespace, prefer_pod=options.namespace in ("", name.partition("/")[0])
+        )
+        selected, dump = workload.pods if workload else _select_pods(cluster, name, options), cluster.dump
         if not (dump.nodes or dump.node_files or any(one.pod.phase == "Failed" for one in selected)):
             raise DumpError(NO_NODES)
         brief = not (name or options.manifests)
@@ -89,13 +100,17 @@ def _run(parser: Parser, argv: Sequence[str] | None) -> int:
     progress.clear()
     if brief:
         _note_namespace_scope(report, cluster, options.all_namespaces)
+    if workload:
+        workload.add_to(report)
     _print(report, options.json, brief, options.explain)
     gc.freeze()  # skip the final garbage collection at exit
-    return exit_status(report["certain"], all(pod["scheduled"] for pod in report["pods"]), options.strict)
+    is_blocked = workload is not None and workload.summary["blocked_by"]
+    all_scheduled = not is_blocked and all(pod["scheduled"] for pod in report["pods"])
+    return exit_status(report["certain"], all_scheduled, options.strict)
 
 
 def _parser(name: str) -> Parser:
-    pod = "[[NAMESPACE/]POD | -f FILE]"
+    pod = "[[NAMESPACE/]POD | TYPE/NAME | -f FILE]"
     usage = f"{name} [options] DUMP [DUMP ...] {pod}\n       {name} [options] --live {pod}"
     parser = Parser(
         name,
@@ -108,7 +123,7 @@ def _parser(name: str) -> Parser:
         "arguments",
         nargs="*",
         metavar="DUMP",
-        help="dump files or folders (- for standard input), optionally followed by a pod name",
+        help="dump files or folders (- for standard input), optionally followed by a pod or a workload (job/NAME)",
     )
     add_shared_options(parser, "explain the pods in a manifest that you haven't applied yet", False)
     parser.add_argument(
@@ -130,6 +145,10 @@ def _split_arguments(options: argparse.Namespace) -> tuple[list[str], str]:
     arguments = options.arguments
     if options.live and arguments[:1] and arguments[0] in POD_PREFIXES and len(arguments) == 2:
         arguments = arguments[1:]  # `kubectl why pod NAME`, by analogy with `kubectl describe`
+    elif (
+        options.live and len(arguments) == 2 and kind_named(arguments[0]) and not os.path.isfile(arguments[0])
+    ):
+        arguments = ["/".join(arguments)]  # `kubectl why job NAME`
     files = [one for one in arguments if one == STANDARD_INPUT or os.path.exists(one)]
     # A pod often has the same name as a local folder. With --live, treat a final name without a slash as the pod.
     last = arguments[-1] if arguments else ""
@@ -151,7 +170,9 @@ def _select_pods(cluster: LoadedCluster, name: str, options: argparse.Namespace)
     """Return the pods that the user asked about. Raises DumpError."""
     dump = cluster.dump
     if options.manifests:
-        return select_in_manifests(dump, options.manifests, options.recursive, cluster.namespace)
+        return select_in_manifests(
+            dump, options.manifests, options.recursive, cluster.namespace, dry_run_server(options)
+        )
     namespace = "" if options.all_namespaces else cluster.namespace
     if not name:
         return [one for one in all_waiting(dump) if namespace in ("", one.pod.namespace)]

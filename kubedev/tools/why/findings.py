@@ -15,6 +15,7 @@ from kubedev.scheduler.cycle import Decision
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.scheduler_view import SchedulerView
+from kubedev.tools.why._other_gpus import describe_free_device_classes, describe_free_gpu_resources, is_gpu
 from kubedev.tools.why.rejection_groups import Group
 from kubedev.tools.why.remedies.change import fits_without
 from kubedev.tools.why.remedies.other_resources import describe_sibling, free_siblings
@@ -54,6 +55,7 @@ def find_underlying_causes(
     yield from detect_preemption_in_progress(view, decision)
     yield from detect_rolling_update(view, decision.pod)
     yield from detect_sibling_resources(view, groups)
+    yield from detect_other_gpus(view, groups)
 
 
 def detect_preemption_in_progress(view: SchedulerView, decision: Decision) -> Iterator[Finding]:
@@ -106,6 +108,18 @@ def detect_sibling_resources(view: SchedulerView, groups: Sequence[Group]) -> It
         if lines:
             heading = f"The pod requests {name}, so it can't use these related resources, which have different names:"
             yield Finding("sibling resource", (heading, *lines))
+
+
+def detect_other_gpus(view: SchedulerView, groups: Sequence[Group]) -> Iterator[Finding]:
+    """Recognize free GPUs that come from another vendor, or that are offered in a way that the pod doesn't use."""
+    short = set(filter(is_gpu, {cause.resource for group in groups for cause in group.causes}))
+    claims_gpus = any("gpu" in one.counts.device_class for group in groups for one in group.device_requests)
+    if short and (lines := list(describe_free_device_classes(view))):
+        heading = "These GPUs are offered through Dynamic Resource Allocation, so a pod needs a ResourceClaim for them:"
+        yield Finding("device class", (heading, *lines))
+    if (short or claims_gpus) and (lines := list(describe_free_gpu_resources(view, short))):
+        heading = "These GPUs are free under other resource names. They may need a different image or driver:"
+        yield Finding("other gpus", (heading, *lines))
 
 
 def explain_stuck_pod(dump: Dump, view: SchedulerView, pod: Pod) -> Iterator[Finding]:

@@ -48,6 +48,11 @@ def _is_new(dump: Dump, pod: Pod) -> bool:
     return existing is None or (existing.node_name, existing.uid) != (pod.node_name, pod.uid)
 
 
+def awaits_admission(dump: Dump, pod: Pod) -> bool:
+    """Return whether the pod comes from a manifest, and no real API server has admitted it in a dry run."""
+    return _is_new(dump, pod) and key_of(pod) not in dump.server_admitted
+
+
 def _workload_of(pod: Pod) -> tuple[str, str, str]:
     """Return the namespace, kind and name of the object that a user would apply to get this pod."""
     owner = next((one for one in pod.owner_references if one.controller), None)

@@ -4,14 +4,18 @@
 """
 
 import argparse
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
 
 from kubedev.api.versions import VERSIONS, Version, find_version
 from kubedev.tools.dump.detect_version import choose_rules
 from kubedev.tools.dump.dump import read_dump
-from kubedev.tools.dump.kinds import DRA_RESOURCES, DUMP_COMMAND
+from kubedev.tools.dump.kinds import DRA_RESOURCES, DUMP_COMMAND, Kind
 from kubedev.tools.dump.scheduler_view import LoadedCluster
 from kubedev.tools.dump.sources import STANDARD_INPUT, DumpError, Progress, Source
+
+if TYPE_CHECKING:
+    from kubedev.tools.dump.live import Kubectl
 
 __all__ = ["DUMP_HELP", "NO_NODES", "add_shared_options", "exit_status", "load_cluster"]
 
@@ -56,6 +60,11 @@ def add_shared_options(parser: argparse.ArgumentParser, manifest_help: str, mani
     add("--live", action="store_true", help="read the cluster with kubectl instead of from a dump")
     add("--context", help="with --live, the kubeconfig context to use")
     add("--kubeconfig", metavar="FILE", help="with --live, the kubeconfig file to use")
+    add(
+        "--server-dry-run",
+        action="store_true",
+        help="with --live and -f, let the API server check the pods in a dry run (needs the right to create pods)",
+    )
 
 
 def parse_version_option(text: str) -> Version:
@@ -66,7 +75,21 @@ def parse_version_option(text: str) -> Version:
         raise argparse.ArgumentTypeError(str(error)) from None
 
 
-def load_cluster(options: argparse.Namespace, files: Sequence[str], progress: Progress) -> LoadedCluster:
+def dry_run_server(options: argparse.Namespace) -> "Kubectl | None":
+    """Return the kubectl that sends the pods from -f to the API server, if the user asked for that."""
+    if not options.server_dry_run:
+        return None
+    from kubedev.tools.dump.live import Kubectl
+
+    return Kubectl(options.context, options.kubeconfig)
+
+
+def load_cluster(
+    options: argparse.Namespace,
+    files: Sequence[str],
+    progress: Progress,
+    more_kinds: Mapping[str, Kind] | None = None,
+) -> LoadedCluster:
     """Read the dump files and, with --live, also fetch the cluster's objects. Raises DumpError."""
     if [*files, *options.manifests].count(STANDARD_INPUT) > 1:
         raise DumpError("standard input (-) can only be read once. Save one of the inputs in a file.")
@@ -75,6 +98,8 @@ def load_cluster(options: argparse.Namespace, files: Sequence[str], progress: Pr
             raise DumpError(f"--{name} only applies with --live")
         if getattr(options, name) == "":  # kubectl would silently use the default cluster
             raise DumpError(f"--{name} is empty")
+    if getattr(options, "server_dry_run", False) and not (options.live and options.manifests):
+        raise DumpError("--server-dry-run only applies with both --live and -f")
     if not options.live:
         if not files:
             raise DumpError("pass a dump, or use --live to read the cluster with kubectl")
@@ -84,7 +109,7 @@ def load_cluster(options: argparse.Namespace, files: Sequence[str], progress: Pr
     from kubedev.tools.dump.live import Kubectl, fetch_cluster  # subprocess is slow to import
 
     progress.show("running kubectl")
-    live = fetch_cluster(Kubectl(options.context, options.kubeconfig), options.namespace)
+    live = fetch_cluster(Kubectl(options.context, options.kubeconfig), options.namespace, more_kinds)
     fetched = [
         Source(f"kubectl's {kind} list", result.data)
         for kind, result in live.kubectl_results.items()

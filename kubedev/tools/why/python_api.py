@@ -20,6 +20,7 @@ from kubedev.tools.dump.dump import Dump, read_dump
 from kubedev.tools.dump.scheduler_view import LoadedCluster, SchedulerView
 from kubedev.tools.dump.select_pods import all_waiting, pods_in_manifests, select_by_name
 from kubedev.tools.place import format_placement
+from kubedev.tools.why._workloads import select_workload
 from kubedev.tools.why.placement import Placement, place_with_caveats
 from kubedev.tools.why.report import build_report
 from kubedev.tools.why.text_report import format_report
@@ -83,17 +84,21 @@ class DumpedCluster:
         return self.world([found]).decide(found)
 
     def why(self, pod: str = "") -> Explanation:
-        """Return the `kubedev why` report for the named pod.
+        """Return the `kubedev why` report for the named pod, or for a workload such as `job/train`.
 
         Without a name, return a summary of all the pods that are waiting for a node or that a kubelet has rejected.
 
         Raises ValueError if the name doesn't match exactly one pod.
         """
-        selected = [select_by_name(self._dump, pod)] if pod else all_waiting(self._dump)
+        if workload := select_workload(self._loaded, pod, ""):
+            selected = workload.pods
+        else:
+            selected = [select_by_name(self._dump, pod)] if pod else all_waiting(self._dump)
         view = self.world([selection.pod for selection in selected])
-        return Explanation(
-            build_report(self._dump, view, selected, include_node_results=False, brief=not pod)
-        )
+        report = build_report(self._dump, view, selected, include_node_results=False, brief=not pod)
+        if workload:
+            workload.add_to(report)
+        return Explanation(report)
 
     def place(self, pods: Iterable[Pod] | str | os.PathLike[str]) -> Placement:
         """Predict where new pods would be scheduled, as `kubedev place` does. The snapshot doesn't change.

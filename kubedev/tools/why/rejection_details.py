@@ -24,6 +24,7 @@ from kubedev.scheduler.plugins.volumes.node_volume_limits import VolumeLimit
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.scheduler.status import Status
 from kubedev.tools.dump.scheduler_view import SchedulerView
+from kubedev.tools.why._lifecycle_taints import describe_lifecycle_taints
 from kubedev.tools.why.missing_labels import missing_labels
 from kubedev.tools.why.wording import abbreviate, format_count, format_port, format_taint
 
@@ -41,8 +42,10 @@ MAX_NAMES = 4
 def describe_rejection(view: SchedulerView, pod: Pod, info: NodeInfo, status: Status) -> Iterator[str]:
     """Yield sentences that explain why one node was filtered out.
 
-    Some reasons, such as a resource shortage or a taint, yield nothing because the report explains them elsewhere.
+    Some reasons, such as a resource shortage, yield nothing because the report explains them elsewhere.
     """
+    if status.plugin in ("TaintToleration", "NodeUnschedulable"):
+        yield from describe_lifecycle_taints(info.node)
     if status.plugin == "NodeAffinity":
         missing = missing_labels(pod, info.node)
         if missing:

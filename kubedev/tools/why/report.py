@@ -21,6 +21,7 @@ from kubedev.scheduler.status import Status
 from kubedev.tools.dump.dump import Dump, was_rejected
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.dump.select_pods import SelectedPod
+from kubedev.tools.why._repeated_rejections import describe_repeated_rejections
 from kubedev.tools.why.amounts import amounts_by_name
 from kubedev.tools.why.certainty import Verdict, collect_caveats
 from kubedev.tools.why.findings import explain_stuck_pod, find_underlying_causes
@@ -98,7 +99,9 @@ def build_report(
         )
     caveats["certain"] = not caveats["uncertain"]
     nodes = filter(None, map(view.node, dict.fromkeys(pod["node"] for pod in pods)))
+    rejected = [(one.pod, one.pod.node_name) for one in selected if one.pod.phase == "Failed"]
     caveats["notes"] += [
+        *(sentence for sentence, _ in describe_repeated_rejections(dump, rejected)),
         *dict.fromkeys(describe_overflows((view.apply_feature_gates(one.pod) for one in selected), nodes)),
         *warn_about_broken_checkpoints(dump),
         *warn_about_combined_fit(pods, brief),
@@ -178,6 +181,7 @@ def explain_pod(
         "same": list(selected.identical_names),
         "requests": dict(amounts_by_name(compute_pod_resource_request(pod))),
         "host_ports": [format_port(port) for port in host_ports(pod)],
+        "claims": [claim.resource_claim_name or claim.name for claim in pod.resource_claims],
         "priority": pod.priority or 0,
         "scheduled": False,
         "state": "pending",

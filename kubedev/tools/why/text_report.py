@@ -16,6 +16,7 @@ are a public format, so they can't be renamed. These are the least obvious:
   pod's request, and `now` is the reason why the kubelet would reject the pod now.
 """
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
@@ -40,6 +41,7 @@ Values = Mapping[str, Any]
 STYLES = {"bold": "1", "good": "32", "bad": "31", "warning": "33", "dim": "2"}
 """The ANSI code for each text style."""
 MAX_HOLDERS, MAX_NAMES = 4, 4
+NOT_FOUND = re.compile("not found|does not exist|could not find")
 NO_PODS = "No pods are waiting for a node, and none were rejected by a kubelet."
 
 
@@ -56,10 +58,13 @@ class ReportFormatter:
     def format_full_report(self, report: Values) -> Iterator[str]:
         """Format the full report for each pod."""
         pods = report["pods"]
-        if not pods:
+        if workload := report.get("workload"):
+            first, *others = workload["lines"]
+            yield from (self.style(first, "bold"), *(f"  {line}" for line in others))
+        elif not pods:
             yield NO_PODS
         for index, pod in enumerate(pods):
-            if index:
+            if index or workload:
                 yield ""
             yield from self.format_pod(pod, report)
         yield from self.format_footer(report)
@@ -130,10 +135,13 @@ class ReportFormatter:
 
     def format_waiting_pod(self, pod: Values, report: Values) -> Iterator[str]:
         """Explain why a pod has no node."""
+        if report["missing"] and NOT_FOUND.search(pod["message"]):
+            yield "  Some kinds are missing from the input. If the cluster had none of them, the scheduler would say:"
         yield f"  {pod['message']}"
         yield from self.format_condition(pod, report)
         requests = [f"{key}: {format_amount(key, number)}" for key, number in pod["requests"].items()]
         requests += [f"host port {port}" for port in pod["host_ports"]]
+        requests += [f"devices through the claim {name}" for name in pod.get("claims", ())]
         yield f"  The pod requests {', '.join(requests) or 'no resources'}."
         yield from self.format_section("What's going on", format_findings(pod))
         if "remedies" in pod:

@@ -92,7 +92,8 @@ def _check_admission(dump: Dump, pod: Pod) -> Iterator[tuple[str, str]]:
     """Check for labels and annotations that could make admission change, delay, or reject a new pod."""
     if KUEUE_LABEL in pod.labels:
         yield key_of(pod), f"the label {KUEUE_LABEL} names a Kueue queue, which kubedev doesn't model"
-    if namespace := dump.objects.get("Namespace", {}).get(f"/{pod.namespace}"):
+    namespace = dump.objects.get("Namespace", {}).get(f"/{pod.namespace}")
+    if namespace and key_of(pod) not in dump.server_admitted:
         annotations = Fields.of(namespace.manifest).child("metadata").child("annotations").values
         for key in filter(annotations.get, NAMESPACE_ANNOTATIONS):
             problem = f"the annotation {key} can change or reject new pods, which kubedev doesn't model"

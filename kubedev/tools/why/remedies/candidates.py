@@ -16,9 +16,11 @@ from kubedev.api.names import label_value_problems
 from kubedev.api.objects import Container, Node, Pod
 from kubedev.api.selectors import Taint, Toleration
 from kubedev.tools.dump.scheduler_view import SchedulerView
+from kubedev.tools.why._lifecycle_taints import LEAVING, meaning_of
 from kubedev.tools.why.amounts import format_amount
 from kubedev.tools.why.rejection_details import similar_names, volume_claim_names, with_claim
 from kubedev.tools.why.rejection_groups import Group, count_unhealthy
+from kubedev.tools.why.remedies._claimed_devices import propose_smaller_claims
 from kubedev.tools.why.remedies.add_labels import propose_label_changes
 from kubedev.tools.why.remedies.change import ProposedChange, edit_node, edit_pod
 from kubedev.tools.why.remedies.other_resources import propose_other_resources
@@ -57,14 +59,18 @@ def propose_changes(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) ->
     yield from propose_uncordoning(view, pod, groups)
     yield from propose_other_resources(view, pod, groups)
     yield from propose_smaller_requests(view, pod, groups)
+    yield from propose_smaller_claims(groups)
     yield from propose_repairing_devices(view, pod, groups)
+    yield from propose_recovering_nodes(view, pod, groups)
     yield from propose_relaxing_rules(view, pod, groups)
     yield from propose_removing_host_ports(view, pod, groups)
 
 
 def propose_tolerations(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]) -> Iterator[ProposedChange]:
-    """Propose a toleration for each taint that blocks the pod."""
+    """Propose a toleration for each taint that blocks the pod, unless it says that the node can't run pods."""
     for taint in dict.fromkeys(group.taint for group in groups if group.taint):
+        if meaning_of(taint.key):
+            continue
         exact = "" if label_value_problems(taint.value) else taint.value
         operator = "Equal" if exact else "Exists"
         added = Toleration(taint.key, operator, exact, taint.effect)
@@ -96,7 +102,7 @@ def propose_removing_taints(
     """
     for group in groups:
         taint = group.taint
-        if taint is None or taint.key.startswith("node.kubernetes.io/"):
+        if taint is None or taint.key.startswith("node.kubernetes.io/") or meaning_of(taint.key):
             continue
         added = Toleration(taint.key, "Exists", "", taint.effect)
         name = view.decide(with_toleration(pod, added), preempting=False).node_name
@@ -113,6 +119,36 @@ def propose_removing_taints(
 def without_taint(node: Node, taint: Taint) -> dict[str, object]:
     """Return the node fields that change when a taint is removed."""
     return {"taints": tuple(one for one in node.taints if one != taint)}
+
+
+def propose_recovering_nodes(
+    view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
+) -> Iterator[ProposedChange]:
+    """Propose getting an unhealthy or starting node ready, after which its controllers remove its taints."""
+    for group in groups:
+        meaning = meaning_of(group.taint.key) if group.taint else None
+        for name in group.nodes[:3] if meaning else ():
+            if not is_leaving(view, name):
+                yield ProposedChange(
+                    cost=55,
+                    kind="node ready",
+                    description=f"Get node {name} ready",
+                    instructions="The taint goes away once the node is healthy. Start with: "
+                    + kubectl_command("describe node", [name]),
+                    apply=edit_node(name, without_lifecycle_taints),
+                )
+
+
+def is_leaving(view: SchedulerView, name: str) -> bool:
+    """Return whether a node's taints say that it is about to be deleted."""
+    info = view.node(name)
+    meanings = (meaning_of(taint.key) for taint in info.node.taints) if info else ()
+    return any(meaning and meaning.advice == LEAVING for meaning in meanings)
+
+
+def without_lifecycle_taints(node: Node) -> dict[str, object]:
+    """Return the node fields that change when a node becomes ready."""
+    return {"taints": tuple(one for one in node.taints if not meaning_of(one.key))}
 
 
 def propose_allowing_preemption(
@@ -152,7 +188,7 @@ def propose_uncordoning(view: SchedulerView, pod: Pod, groups: tuple[Group, ...]
     """Propose uncordoning each of the first few cordoned nodes."""
     for group in groups:
         if group.plugin == "NodeUnschedulable":
-            for name in group.nodes[:5]:
+            for name in (name for name in group.nodes[:5] if not is_leaving(view, name)):
                 yield ProposedChange(
                     cost=11,
                     kind="uncordon",

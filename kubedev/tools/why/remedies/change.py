@@ -11,6 +11,8 @@ from kubedev.api.immutable import replace
 from kubedev.api.objects import Node, Pod
 from kubedev.scheduler.queue.cluster_events import (
     ASSIGNED_POD_DELETE,
+    ActionType,
+    ClusterEvent,
     node_scheduling_properties_change,
     pod_scheduling_properties_change,
 )
@@ -82,13 +84,22 @@ def edit_node(name: str, edit: Callable[[Node], Mapping[str, object]]) -> ApplyC
 
 
 def remove_pods(pods: Sequence[Pod]) -> ApplyChange:
-    """Return a function that simulates removing these pods from their nodes."""
+    """Return a function that simulates removing these pods from their nodes, which also frees their claims."""
 
     def apply(view: SchedulerView, pod: Pod) -> ChangeResult:
         cache = view.state.cache
         for other in pods:
             cache = cache.remove_pod(other)
-        return view.with_cache(cache), pod, tuple((ASSIGNED_POD_DELETE, other, None) for other in pods)
+        events: list[ObjectEvent] = [(ASSIGNED_POD_DELETE, other, None) for other in pods]
+        gone = {(other.namespace, other.name) for other in pods if other.resource_claims}
+        claims = view.state.listers.claims
+        for claim in claims.claims.values() if gone else ():
+            if claim.reserved_for and all((claim.namespace, one.name) in gone for one in claim.reserved_for):
+                released = replace(claim, allocation=None, reserved_for=())
+                claims = claims.seen(claim, released)
+                events.append((ClusterEvent("ResourceClaim", ActionType.UPDATE), claim, released))
+        view = view.with_cache(cache)
+        return view.with_claims(claims) if gone else view, pod, tuple(events)
 
     return apply
 

@@ -21,7 +21,9 @@ from kubedev.scheduler.preemption.preemption import DefaultPreemption, Preemptio
 from kubedev.scheduler.queue.cluster_events import NODE_ADD
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.scheduler_view import SchedulerView
+from kubedev.tools.why._lifecycle_taints import meaning_of
 from kubedev.tools.why.rejection_groups import Group
+from kubedev.tools.why.remedies._claimed_devices import find_device_holders
 from kubedev.tools.why.remedies.change import ADD_NODE_KIND, ChangeResult, ProposedChange, remove_pods
 from kubedev.tools.why.remedies.safety import is_tied_to_node
 
@@ -48,6 +50,7 @@ def propose_removing_pods(
         protected = [replace(one, priority=HIGHEST_PRIORITY) if is_tied_to_node(one) else one for one in pods]
         cache = Cache.of([info.node for info in view.nodes], protected)
         victims = find_victims(view.with_cache(cache), pod, groups)
+    victims = victims or find_device_holders(view, pod, groups)
     if victims:
         yield ProposedChange(
             cost=50,
@@ -112,13 +115,22 @@ def propose_adding_node(view: SchedulerView) -> Iterator[ProposedChange]:
 def add_node(
     view: SchedulerView, pod: Pod, new_node: Node, daemon_pods: Sequence[Pod], template_name: str
 ) -> ChangeResult:
-    """Simulate adding a node and its DaemonSet pods. Volume attach limits are copied from the node `template_name`."""
+    """Simulate adding a node and its DaemonSet pods. Attach limits and DRA devices are copied from `template_name`."""
     cache, listers = view.state.cache.add_node(new_node), view.state.listers
     for daemon in daemon_pods:
         cache = cache.add_pod(daemon)
     if (limits := listers.storage.csi_nodes.get(template_name)) is not None:
         listers = replace(listers, storage=listers.storage.with_object(replace(limits, name=new_node.name)))
     state = replace(view.state, cache=cache, listers=listers)
+    slices = dict(listers.claims.slices)
+    for one in listers.claims.slices.values() if pod.resource_claims else ():
+        if one.node_name == template_name:
+            name, pool = (
+                f"{one.name}/{new_node.name}",
+                replace(one.pool, name=f"{one.pool.name}/{new_node.name}"),
+            )
+            slices[name] = replace(one, name=name, node_name=new_node.name, pool=pool)
+    state = state.with_claims(replace(listers.claims, slices=slices))
     return SchedulerView(state, view.rules, view.kubectl_results), pod, ((NODE_ADD, None, new_node),)
 
 
@@ -144,4 +156,6 @@ def node_type_key(info: NodeInfo) -> object:
 
 def permanent_taints(taints: tuple[Taint, ...]) -> tuple[Taint, ...]:
     """Return the taints that don't come from a temporary node condition, such as `node.kubernetes.io/not-ready`."""
-    return tuple(taint for taint in taints if not taint.key.startswith("node.kubernetes.io/"))
+    return tuple(
+        one for one in taints if not one.key.startswith("node.kubernetes.io/") and not meaning_of(one.key)
+    )

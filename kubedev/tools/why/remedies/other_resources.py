@@ -2,6 +2,7 @@
 
 Siblings are different ways to get the same kind of GPU. For example, `nvidia.com/gpu` is a whole GPU,
 `nvidia.com/gpu.shared` is a time-sliced share, and `nvidia.com/mig-1g.5gb` is a Multi-Instance GPU (MIG) partition.
+AMD's partitions have names such as `amd.com/cpx_nps4`.
 """
 
 import re
@@ -19,6 +20,7 @@ from kubedev.tools.why.remedies.reduce_requests import rename_resource, without_
 __all__ = ["describe_sibling", "free_siblings", "propose_other_resources"]
 
 SHARED_SUFFIX, MIG_PREFIX = ".shared", "mig-"
+AMD_PARTITION = re.compile(r"amd\.com/[sdtqc]px(_nps\d)?")
 REPLACE_INSTRUCTIONS = "Recreate the pod with {} in both its requests and its limits."
 
 
@@ -92,7 +94,9 @@ def is_misspelling(name: str, other: str) -> bool:
 
 
 def whole_device_resource(name: str) -> str:
-    """Return the whole-device resource that a MIG or time-sliced resource comes from."""
+    """Return the whole-device resource that a partition or a time-sliced resource comes from."""
+    if AMD_PARTITION.fullmatch(name):
+        return "amd.com/gpu"
     domain, slash, kind = name.removesuffix(SHARED_SUFFIX).partition("/")
     return f"{domain}{slash}{'gpu' if kind.startswith(MIG_PREFIX) else kind}"
 
@@ -104,14 +108,21 @@ def free_siblings(view: SchedulerView, name: str) -> dict[str, dict[str, int]]:
     for other in sorted(
         one for one in advertised - {name} if whole_device_resource(one) == whole_device_resource(name)
     ):
-        for info in view.nodes:
-            if (free := info.allocatable.get(other) - info.requested.get(other)) > 0:
-                free_by_sibling.setdefault(other, {})[info.name] = free
+        if free := free_by_node(view, other):
+            free_by_sibling[other] = free
     return free_by_sibling
+
+
+def free_by_node(view: SchedulerView, name: str) -> dict[str, int]:
+    """Return the free amount of a resource on each node that has some."""
+    amounts = ((info.name, info.allocatable.get(name) - info.requested.get(name)) for info in view.nodes)
+    return {node: free for node, free in amounts if free > 0}
 
 
 def describe_sibling(name: str) -> str:
     """Say what one unit of the resource is, such as "a whole device" or "a MIG partition of a GPU"."""
+    if AMD_PARTITION.fullmatch(name):
+        return "a partition of an AMD GPU"
     unit = "MIG partition of a GPU" if f"/{MIG_PREFIX}" in name else "device"
     if name.endswith(SHARED_SUFFIX):
         return f"a time-sliced share of a {unit}"

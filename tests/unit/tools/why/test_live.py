@@ -224,3 +224,29 @@ def test_the_readme_and_the_manual_use_the_same_list_of_kinds():
     for page in (ROOT / "README.md", *(ROOT / "labs/docs").glob("*.md")):
         for line in re.findall(r"kubectl get nodes,pods,.*> dump\.json", page.read_text("utf-8")):
             assert line == DUMP_COMMAND, page
+
+
+@pytest.mark.parametrize("kind", ["resourcequotas", "limitranges", "namespaces"])
+def test_a_new_pod_is_uncertain_if_admission_cannot_be_read(kubectl, why, tmp_path, kind):
+    (tmp_path / "new.json").write_text(json.dumps(pod("new")))
+    assert why("-f", "new.json")["certain"]
+    kubectl.fail(f"get {kind}", FORBIDDEN)
+    assert kind in why("-f", "new.json")["uncertain"][0]
+    assert "create" not in {call[0] for call in kubectl.calls}
+
+
+def test_a_server_dry_run_schedules_the_pod_that_the_server_returns(kubectl, why, tmp_path):
+    (tmp_path / "new.json").write_text(json.dumps(pod("new")))
+    kubectl.reply("create", json.dumps(pod("new", cpu="9")))
+    report = why("-f", "new.json", "--server-dry-run")
+    assert (report["pods"][0]["requests"], report["pods"][0]["scheduled"]) == ({"cpu": 9000}, False)
+    assert [call[1] for call in kubectl.calls if call[0] == "create"] == ["--dry-run=server"]
+    assert main(["why", "--live", "web", "--server-dry-run"]) == 2
+
+
+@pytest.mark.parametrize("arguments", [["job/tune"], ["job", "tune"]])
+def test_a_workload_is_fetched_when_it_is_named(kubectl, why, arguments):
+    metadata = {"name": "tune", "resourceVersion": "1"}
+    job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata, "spec": {"suspend": True}}
+    kubectl.serve("get jobs.batch", job)
+    assert why(*arguments)["workload"]["blocked_by"] == "suspension"

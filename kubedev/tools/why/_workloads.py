@@ -1,0 +1,234 @@
+"""Answer `kubedev why job/NAME` and the like: find a workload's waiting pods, and say why it lacks pods."""
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple
+
+from kubedev.api.defaults import default_pod
+from kubedev.api.field_reader import Fields
+from kubedev.api.objects import Pod
+from kubedev.scheduler.event_handlers import FINISHED_PHASES
+from kubedev.tools.dump.dump import Dump
+from kubedev.tools.dump.kinds import KINDS, Kind
+from kubedev.tools.dump.missing_kinds import Inventory
+from kubedev.tools.dump.scheduler_view import LoadedCluster
+from kubedev.tools.dump.select_pods import SelectedPod, all_waiting
+from kubedev.tools.dump.sources import DumpError
+from kubedev.tools.why._quotas import describe_exceeded_quotas
+from kubedev.tools.why.unmodeled_input import KUEUE_LABEL
+from kubedev.tools.why.wording import abbreviate, format_count
+
+WORKLOAD_KINDS: Mapping[str, Kind] = {
+    "Deployment": Kind("deployments", "apps", "deploy", namespaced=True),
+    "DaemonSet": Kind("daemonsets", "apps", "ds", namespaced=True),
+    "Job": Kind("jobs", "batch", namespaced=True),
+    "CronJob": Kind("cronjobs", "batch", "cj", namespaced=True),
+    "JobSet": Kind("jobsets", "jobset.x-k8s.io", namespaced=True),
+    **{name: KINDS[name] for name in ("ReplicaSet", "StatefulSet", "ReplicationController")},
+}
+POD_PREFIXES = ("pod", "pods", "po")
+MAX_OWNER_DEPTH = 4
+Key = tuple[str, str, str]
+"""An object's kind, namespace and name."""
+
+
+class SelectedWorkload(NamedTuple):
+    """A workload's waiting pods, the `workload` field of the report, and any doubts about the two."""
+
+    pods: list[SelectedPod]
+    summary: dict[str, Any]
+    doubts: list[str]
+
+    def add_to(self, report: dict[str, Any]) -> None:
+        """Add the summary and the doubts to the report about the pods."""
+        report["workload"] = self.summary
+        report["uncertain"] += (doubt for doubt in self.doubts if doubt not in report["uncertain"])
+        report["certain"] = not report["uncertain"]
+
+
+def kind_named(word: str) -> str:
+    """Return the kind that kubectl means by a word such as `deploy` or `jobs.batch`, or "" if it isn't a workload."""
+    word = word.lower().partition(".")[0]
+    names = ((name, (name.lower(), kind.plural, kind.short_name)) for name, kind in WORKLOAD_KINDS.items())
+    return next((name for name, words in names if word in words), "")
+
+
+def kinds_to_fetch(name: str) -> dict[str, Kind]:
+    """Return the additional kinds that --live needs for an argument such as `job/train`."""
+    kind = kind_named(name.partition("/")[0]) if "/" in name else ""
+    wanted = (kind, "Job") if kind in ("CronJob", "JobSet") else (kind,)
+    return {one: WORKLOAD_KINDS[one] for one in wanted if one and one not in KINDS}
+
+
+def select_workload(
+    cluster: LoadedCluster, argument: str, namespace: str, prefer_pod: bool = True
+) -> SelectedWorkload | None:
+    """Look up `TYPE/NAME`. Return None if the argument means a pod instead. Raises DumpError.
+
+    With `prefer_pod`, an existing pod with this `NAMESPACE/NAME` wins.
+    """
+    dump = cluster.dump
+    word, slash, name = argument.partition("/")
+    if not slash or word in POD_PREFIXES or (prefer_pod and argument in dump.pods):
+        return None
+    kind, custom = kind_named(word), word.lower().partition(".")[0]
+    members: dict[Key, list[Pod]] = {key: [] for key in dump.documents if key[0] != "ResourceQuota"}
+    owners: dict[object, list[Key]] = {}
+    for pod in dump.pods.values():
+        if (siblings := (pod.namespace, pod.owner_references)) not in owners:
+            owners[siblings] = list(dict.fromkeys(_owners_of(dump, pod)))
+        for owner in owners[siblings]:
+            members.setdefault(owner, []).append(pod)
+    same_kind = [key for key in members if key[0] == kind or custom in (key[0].lower(), f"{key[0].lower()}s")]
+    if not kind and not same_kind:
+        return None
+    found = [key for key in same_kind if key[2] == name and namespace in ("", key[1])]
+    if len(found) > 1:
+        choices = abbreviate(sorted(key[1] for key in found), 6)
+        raise DumpError(
+            f"several namespaces have a {found[0][0]} named {name}. Choose one with -n: {choices}"
+        )
+    if found:
+        return _summarize(cluster, found[0], members[found[0]])
+    if any(pod.namespace == word for pod in dump.pods.values()) and not same_kind:
+        return None  # a misspelled pod in a namespace that has the name of a kind
+    kind, where = kind or same_kind[0][0], f" in namespace {namespace}" if namespace else ""
+    others = abbreviate([f"{key[2]} (namespace {key[1]})" for key in same_kind], 4)
+    hint = f" It has {others}." if others else ""
+    raise DumpError(
+        f"the input has no {kind} {name}{where} and no pods of it.{hint} {_how_to_add(cluster, kind)}".strip()
+    )
+
+
+def _how_to_add(cluster: LoadedCluster, kind: str) -> str:
+    """Say why a kind may be missing from the input, or return "" if it isn't."""
+    if (result := cluster.kubectl_results.get(kind)) is not None:
+        return f"kubectl couldn't list every {kind} ({result.problem})." if result.problem else ""
+    if any(key[0] == kind for key in cluster.dump.documents):
+        return ""
+    return f"To include {kind} objects, add `{kind.lower()}s` to the kubectl command that creates the dump."
+
+
+def _owners_of(dump: Dump, pod: Pod) -> Iterator[Key]:
+    """Yield the pod's owners and theirs. If an owner isn't in the dump, its name may still reveal the next one."""
+    owners = [(owner.kind, pod.namespace, owner.name) for owner in pod.owner_references]
+    for _ in range(MAX_OWNER_DEPTH):
+        yield from owners
+        children, owners = owners, []
+        for kind, namespace, name in children:
+            prefix, _dash, suffix = name.rpartition("-")
+            if read := dump.documents.get((kind, namespace, name)):
+                references = Fields.of(read()).child("metadata").children("ownerReferences")
+                owners += ((one.text("kind"), namespace, one.text("name")) for one in references)
+            elif kind == "ReplicaSet" and suffix == pod.labels.get("pod-template-hash"):
+                owners.append(("Deployment", namespace, prefix))
+            elif kind == "Job" and re.fullmatch(
+                r"\d{8}", suffix
+            ):  # the scheduled time, in minutes since 1970
+                owners.append(("CronJob", namespace, prefix))
+
+
+def _summarize(cluster: LoadedCluster, key: Key, pods: list[Pod]) -> SelectedWorkload:
+    dump, (kind, namespace, name) = cluster.dump, key
+    title, read = f"{kind} {namespace}/{name}", dump.documents.get(key)
+    fields = Fields.of(read() if read else {})
+    active = [pod for pod in pods if pod.phase not in FINISHED_PHASES and pod.deletion_timestamp is None]
+    unscheduled = sum(not pod.node_name for pod in active)
+    lines = [f"{title} has {format_count(len(active), 'active pod')}, with {unscheduled} waiting for a node."]
+    doubts, blocked_by = [], ""
+    wanted = _wanted_pods(kind, fields) if read else None
+    if ended := next(filter(None, (_condition(fields, one) for one in ("Complete", "Failed"))), None):
+        lines.append(
+            f"It has {'completed' if ended.text('type') == 'Complete' else 'failed'}, so it creates no pods."
+        )
+    elif fields.child("spec").boolean("suspend") or fields.child("spec").child("runPolicy").boolean(
+        "suspend"
+    ):
+        blocked_by = "suspension"
+        lines.append("It is suspended, so it creates no pods until `suspend` is false.")
+        if queue := fields.child("metadata").text_map("labels").get(KUEUE_LABEL):
+            lines.append(f"Kueue resumes it when the queue {queue} admits it. Check `kubectl get workloads`.")
+    elif failures := _creation_failures(dump, key):
+        blocked_by = "quota" if "quota" in failures[0].lower() else "admission"
+        lines.append(f"Its controller can't create pods: {failures[0]}")
+    elif wanted is not None and len(active) < wanted:
+        lines.append(f"It should have {format_count(wanted, 'pod')}.")
+        if quotas := list(describe_exceeded_quotas(dump, _template_pod(fields, namespace))):
+            blocked_by, lines = "quota", [*lines, *(text for text, _ in quotas)]
+            if not any(is_sure for _, is_sure in quotas):
+                doubts.append("kubedev doesn't check which pods a ResourceQuota's scopes cover.")
+        elif fields.child("spec").boolean("paused"):
+            blocked_by = "suspension"
+            lines.append(
+                "It is paused, so it creates no new ReplicaSet until you run `kubectl rollout resume`."
+            )
+        elif all(pod.phase == "Running" for pod in active):  # otherwise, it may be waiting for a pod
+            blocked_by = "unknown"
+            doubts.append(
+                f"The input doesn't show why {title} lacks pods. `kubectl describe` shows its events."
+            )
+            gaps = Inventory(dump, cluster.kubectl_results).find_gaps(
+                "ResourceQuota", "check quotas", namespace
+            )
+            doubts += (gap.sentence for gap in gaps)
+    elif wanted is None and not unscheduled and kind != "CronJob" and not (read and active):
+        doubts.append(
+            f"kubedev can't tell how many pods {title} should have. {_how_to_add(cluster, kind)}".strip()
+        )
+    # Rejected pods stay around after they have been replaced, so they only matter while pods are missing.
+    shows_rejected = len(active) < (wanted if wanted is not None else 1)
+    uids = {pod.uid for pod in (pods if shows_rejected else active)}
+    selected = [one for one in all_waiting(dump) if one.pod.uid in uids]
+    unstarted = [pod for pod in active if pod.node_name and pod.phase == "Pending"]
+    selected += (SelectedPod(dump.pod(f"{namespace}/{pod.name}")) for pod in unstarted[:3])
+    summary = {"kind": kind, "name": f"{namespace}/{name}", "active": len(active), "wanted": wanted}
+    return SelectedWorkload(selected, summary | {"blocked_by": blocked_by, "lines": lines}, doubts)
+
+
+def _condition(workload: Fields, name: str) -> Fields | None:
+    conditions = workload.child("status").children("conditions")
+    return next((one for one in conditions if (one.text("type"), one.text("status")) == (name, "True")), None)
+
+
+def _wanted_pods(kind: str, workload: Fields) -> int | None:
+    """Return how many active pods a workload should have now, or None if its kind doesn't say."""
+    spec, status = workload.child("spec"), workload.child("status")
+    if kind == "Job":
+        parallelism, succeeded = spec.integer("parallelism", 1), status.integer("succeeded")
+        if _condition(workload, "Complete") or (succeeded and not spec.has("completions")):
+            return 0
+        return max(0, min(parallelism, spec.integer("completions", parallelism) - succeeded))
+    if kind == "DaemonSet":
+        return status.optional_integer("desiredNumberScheduled")
+    return spec.integer("replicas", 1) if kind == "Deployment" or kind in KINDS else None
+
+
+def _creation_failures(dump: Dump, key: Key) -> list[str]:
+    """Return the errors that a workload, or the ReplicaSets or Jobs that it owns, ran into while creating pods."""
+    messages = []
+    for (kind, namespace, name), read in dump.documents.items():
+        if (kind, namespace, name) != key and (namespace != key[1] or kind not in ("ReplicaSet", "Job")):
+            continue
+        fields = Fields.of(read())
+        owners = fields.child("metadata").children("ownerReferences")
+        is_child = any((one.text("kind"), namespace, one.text("name")) == key for one in owners)
+        if (is_child or (kind, namespace, name) == key) and (failure := _condition(fields, "ReplicaFailure")):
+            messages.append(failure.text("message"))
+        elif is_child and kind == "Job" and _is_stalled(fields):
+            messages += (
+                text
+                for text, is_sure in describe_exceeded_quotas(dump, _template_pod(fields, namespace))
+                if is_sure
+            )
+    return messages
+
+
+def _is_stalled(job: Fields) -> bool:
+    """Return whether a Job should have pods but has none."""
+    has_pods = job.child("status").integer("active")
+    return bool(_wanted_pods("Job", job)) and not has_pods and not _condition(job, "Failed")
+
+
+def _template_pod(workload: Fields, namespace: str) -> Pod:
+    spec = workload.child("spec").child("template").child("spec").values
+    return default_pod(Pod.parse({"metadata": {"name": "template", "namespace": namespace}, "spec": spec}))

@@ -1,0 +1,118 @@
+"""`kubedev why job/NAME` and the like."""
+
+import json
+
+import pytest
+
+from kubedev import cluster_from
+from kubedev.__main__ import main
+from kubedev.tools.anonymize import anonymized
+from tests.support.why_world import GPU, dump, node, pod
+from tests.unit.tools.why.reports import mentions
+from tests.unit.tools.why.test_blind_spots import make, stored
+
+TEMPLATE = {"spec": {"containers": [{"name": "main", "image": "app", "resources": {"limits": {GPU: "2"}}}]}}
+QUOTA_ERROR = 'pods "web-1" is forbidden: exceeded quota: zq-gpus'
+
+
+def owned(obj, kind, name, **metadata):
+    return stored(obj, ownerReferences=[{"kind": kind, "name": name, "controller": True}], **metadata)
+
+
+def job(status=None, **spec):
+    return make("Job", "tune", "batch/v1", spec={"template": TEMPLATE, **spec}, status=status or {})
+
+
+def quota(used, **spec):
+    status = {"hard": {f"requests.{GPU}": "4"}, "used": {f"requests.{GPU}": used}}
+    return stored(make("ResourceQuota", "zq-gpus", spec=spec, status=status), namespace="default")
+
+
+def condition(name, message=""):
+    return {"conditions": [{"type": name, "status": "True", "message": message}]}
+
+
+@pytest.fixture
+def why(tmp_path, capsys):
+    def run(objects, *arguments):
+        status = main(["why", dump(tmp_path, node("worker"), *objects), "--json", *arguments])
+        output = capsys.readouterr()
+        return status, json.loads(output.out) if output.out else output.err
+
+    return run
+
+
+@pytest.mark.parametrize(
+    ("argument", "kind", "owner"),
+    [
+        ("job/tune", "Job", "tune"),
+        ("jobs.batch/tune", "Job", "tune"),
+        ("deploy/tune", "ReplicaSet", "tune-abc"),
+        ("sts/tune", "StatefulSet", "tune"),
+        ("cj/tune", "Job", "tune-29000000"),
+        ("pytorchjob/tune", "PyTorchJob", "tune"),
+    ],
+)
+def test_the_waiting_pods_are_found_through_their_owners(why, argument, kind, owner):
+    members = [pod("waiting", cpu="9"), pod("running", "worker")]
+    members = [owned(one, kind, owner, labels={"pod-template-hash": "abc"}) for one in members]
+    status, report = why([*members, owned(pod("stranger"), kind, "other")], argument, "-n", "default")
+    assert (status, [one["pod"] for one in report["pods"]], report["certain"]) == (
+        1,
+        ["default/waiting"],
+        True,
+    )
+
+
+@pytest.mark.parametrize(
+    ("objects", "status", "blocked_by", "certain"),
+    [
+        ([job(suspend=True)], 1, "suspension", True),
+        ([job(), quota("3")], 1, "quota", True),
+        ([job(parallelism=2), quota("3"), owned(pod("first", "worker"), "Job", "tune")], 1, "quota", True),
+        ([job(), quota("3", scopes=["Terminating"])], 1, "quota", False),
+        ([job(), quota("2")], 1, "unknown", False),
+        ([job(condition("Complete")), quota("4")], 0, "", True),
+        ([job(), quota("4"), owned(pod("first", "worker"), "Job", "tune")], 0, "", True),
+    ],
+)
+def test_a_job_without_waiting_pods(why, objects, status, blocked_by, certain):
+    copy, names = anonymized(objects)
+    assert "zq" not in json.dumps(copy)
+    for items, name in ((objects, "tune"), (copy["items"], names.name("tune"))):
+        actual, report = why(items, f"job/{name}")
+        assert (actual, report["workload"]["blocked_by"], report["certain"]) == (status, blocked_by, certain)
+
+
+def test_a_deployment_reports_the_error_of_its_replica_set(tmp_path):
+    replica_set = make(
+        "ReplicaSet", "web-abc", "apps/v1", spec={}, status=condition("ReplicaFailure", QUOTA_ERROR)
+    )
+    report = cluster_from(
+        dump(
+            tmp_path,
+            node("worker"),
+            owned(replica_set, "Deployment", "web"),
+            make("Deployment", "web", "apps/v1", spec={}),
+        )
+    ).why("deploy/web")
+    assert report["workload"]["blocked_by"] == "quota"
+    assert QUOTA_ERROR in repr(report)
+
+
+def test_an_existing_pod_wins_over_a_workload(why):
+    objects = [
+        job(suspend=True),
+        stored(pod("tune"), namespace="job"),
+        owned(pod("executor"), "Pod", "driver"),
+    ]
+    assert why(objects, "job/tune")[1]["pods"][0]["pod"] == "job/tune"
+    assert why(objects, "job/tune", "-n", "default")[1]["workload"]["name"] == "default/tune"
+    assert why(objects, "pod/executor")[1]["pods"][0]["pod"] == "default/executor"
+
+
+def test_an_unknown_or_ambiguous_workload_is_an_error(why):
+    status, error = why([pod("web")], "job/tune")
+    assert (status, mentions(error, "jobs")) == (2, True)
+    status, error = why([job(), stored(job(), namespace="research")], "job/tune")
+    assert (status, mentions(error, "default", "research")) == (2, True)
