@@ -28,10 +28,16 @@ def is_gpu(resource: str) -> bool:
 
 
 def describe_free_gpu_resources(view: SchedulerView, requested: Collection[str]) -> Iterator[str]:
-    """Yield a line for each GPU resource that has room, apart from the requested resources and their siblings."""
+    """Yield a line for each GPU resource that has room, apart from the requested resources and their siblings.
+
+    Other vendors' GPUs are only worth mentioning if the cluster has none from the vendor that the pod asks for.
+    """
     known = set(map(whole_device_resource, requested))
-    for name in sorted({name for info in view.nodes for name in info.allocatable.scalar_resources}):
-        if is_gpu(name) and whole_device_resource(name) not in known and (free := free_by_node(view, name)):
+    amounts = (pair for info in view.nodes for pair in info.allocatable.scalar_resources.items())
+    offered = list(filter(is_gpu, sorted({name for name, amount in amounts if amount})))
+    vendors = tuple(f"{name.partition('/')[0]}/" for name in requested)
+    for name in [name for name in offered if name.startswith(vendors)] or offered:
+        if whole_device_resource(name) not in known and (free := free_by_node(view, name)):
             yield f"{name}: {sum(free.values())} free on {abbreviate(list(free), 4)}"
 
 

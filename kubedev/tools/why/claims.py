@@ -196,7 +196,7 @@ def _request_lines(subject: str, failed: FailedRequest, indent: str) -> Iterator
     for obstacle, count in counts.ruled_out:
         yield f"{indent}{format_count(count, 'device')} {_describe_obstacle(obstacle, failed)}"
     if failed.holding_pods:
-        yield f"{indent}The pods that hold those devices: {abbreviate(failed.holding_pods, MAX_NAMES)}"
+        yield f"{indent}The devices in use belong to these pods: {abbreviate(failed.holding_pods, MAX_NAMES)}"
     if counts.usable >= counts.needed:
         yield f"{indent}That would give the claim more than its limit of 32 devices."
 

@@ -78,6 +78,13 @@ def change_spread(fix, text):
 
 
 def lower_requests(fix, text):
+    if match := re.search(r"request (\S+) of the ResourceClaim (\S+) to (\d+)", text):
+        claim = next(
+            obj for obj in fix.objects if obj["kind"] == "ResourceClaim" and full_name(obj) == match[2]
+        )
+        request = next(one for one in claim["spec"]["devices"]["requests"] if one["name"] == match[1])
+        request.get("exactly", request)["count"] = int(match[3])
+        return
     containers = {one["name"]: one for one in containers_of(fix.pod)}
     settings = re.findall(r"`(\S+): (\S+)` in (.*?)(?:;|\.$|\. )", text)
     assert settings, text
@@ -115,17 +122,22 @@ def repair_devices(fix, text):
 def remove_pods(fix, text):
     names = re.findall(r"\w+/running-\d+", text)
     fix.objects = [obj for obj in fix.objects if obj["kind"] != "Pod" or full_name(obj) not in names]
+    for claim in (obj for obj in fix.objects if obj["kind"] == "ResourceClaim" and "status" in obj):
+        if f"{claim['metadata']['namespace']}/{claim['status']['reservedFor'][0]['name']}" in names:
+            del claim["status"]  # the ResourceClaim controller would release it
 
 
 def add_node(fix, text):
-    """Add a fresh copy of a node. It gets the same DaemonSet pods and CSI driver, but has pulled no images."""
+    """Add a fresh copy of a node. It gets the same DaemonSet pods, CSI driver and devices, but no images."""
     original = name_of(fix.node_in(text))
     for obj in copy.deepcopy(fix.objects):
-        if obj["kind"] in ("Node", "CSINode") and name_of(obj) == original:
+        if obj["kind"] in ("Node", "CSINode", "ResourceSlice") and name_of(obj) == original:
             obj["metadata"]["name"] = "new-node"
             if obj["kind"] == "Node":
                 obj["metadata"]["labels"][HOSTNAME] = "new-node"
                 obj["spec"]["unschedulable"], obj["status"]["images"] = False, []
+            elif obj["kind"] == "ResourceSlice":
+                obj["spec"]["nodeName"] = obj["spec"]["pool"]["name"] = "new-node"
             fix.objects.append(obj)
         elif "ownerReferences" in obj["metadata"] and obj["spec"]["nodeName"] == original:
             obj["metadata"]["name"] += "-copy"
