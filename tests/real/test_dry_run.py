@@ -160,3 +160,50 @@ def test_reference_errors_match_the_server(cluster, manifest):
     except DumpError as error:
         ours = str(error).partition("is invalid: ")[2].partition(". Hint")[0]
     assert ours == server_error(cluster, manifest).partition("is invalid: ")[2]
+
+
+def test_stateful_sets_and_daemon_sets_keep_what_their_controllers_add(cluster):
+    labels = {"app": "db"}
+    spec = {
+        "selector": {"matchLabels": labels},
+        "template": {"metadata": {"labels": labels}, "spec": pod()["spec"]},
+    }
+    assert dry_run(
+        cluster,
+        "place",
+        make(
+            "DaemonSet",
+            "agent",
+            "apps/v1",
+            spec=spec
+            | {"template": spec["template"] | {"spec": pod(tolerations=[{"operator": "Exists"}])["spec"]}},
+        ),
+    )["placed"] == {"default/agent-worker": "worker"}
+    spec["template"]["spec"] = pod(container={"volumeMounts": [{"name": "data", "mountPath": "/data"}]})[
+        "spec"
+    ]
+    claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    spec |= {"replicas": 2, "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}]}
+    left = dry_run(cluster, "place", make("StatefulSet", "db", "apps/v1", spec=spec))["left"]
+    assert ["unbound immediate PersistentVolumeClaims" in message for message in left.values()] == [
+        True,
+        True,
+    ]
+
+
+def test_workloads_that_real_controllers_cannot_create_pods_for(cluster):
+    cluster.start_controller_manager("deployment", "replicaset", "job")
+    spec = pod(container={"resources": {"limits": {GPU: "2"}}})["spec"]
+    template = {"metadata": {"labels": {"app": "web"}}, "spec": spec}
+    deployment = {"selector": {"matchLabels": {"app": "web"}}, "template": template}
+    path, _ = cluster.create(make("Deployment", "web", "apps/v1", "limited", spec=deployment))
+    job = {"template": {"spec": spec | {"restartPolicy": "Never"}}}
+    cluster.create(make("Job", "tune", "batch/v1", "limited", spec=job))
+    cluster.wait_for(
+        lambda: "ReplicaFailure" in str(cluster.request("GET", path)), "the Deployment's condition"
+    )
+    for name in ("deploy/web", "job/tune"):
+        result = kubedev(
+            cluster, "why", "--live", name, "-n", "limited", "--json", "--strict", kubeconfig="kubeconfig"
+        )
+        assert (result.returncode, json.loads(result.stdout)["workload"]["blocked_by"]) == (1, "quota")

@@ -8,9 +8,9 @@ from kubedev.api.defaults import default_pod
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
 from kubedev.scheduler.queue.queued_pod import key_of
+from kubedev.tools.dump.admit import template_key
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.live import CONNECT_TIMEOUT, Kubectl, KubectlError
-from kubedev.tools.dump.select_pods import template_key
 from kubedev.tools.dump.sources import DumpError
 
 REJECTIONS = (

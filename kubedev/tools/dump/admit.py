@@ -57,6 +57,11 @@ def admit_pods(pods: Iterable[Pod], policies: Sequence[AdmissionPolicy], remarks
     return admitted
 
 
+def template_key(pod: Pod) -> object:
+    """Return a key that is equal for the new pods that come from the same template."""
+    return pod.namespace, pod.owner_references or pod.name, id(pod.manifest.get("spec"))
+
+
 def _admit_anyway(pod: Pod, policies: Sequence[AdmissionPolicy]) -> Pod:
     """Admit a pod whose priority conflicts with its PriorityClass, or whose class isn't in the dump.
 

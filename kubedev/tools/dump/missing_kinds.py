@@ -15,7 +15,6 @@ from typing import Any, NamedTuple
 from kubedev.api.field_reader import Fields
 from kubedev.api.objects import Pod
 from kubedev.api.types.storage import PersistentVolumeClaim
-from kubedev.api.validators.admission import BUILT_IN_NAMESPACES
 from kubedev.scheduler.event_handlers import FINISHED_PHASES
 from kubedev.scheduler.plugins.volumes.pod_claims import pod_claims
 from kubedev.tools.dump.dump import Dump
@@ -230,7 +229,10 @@ class Inventory:
         namespaces = {pod.namespace for pod in dump.pods.values() if pod.resource_version}
         if len(namespaces) != 1 or "kube-system" in namespaces:
             return ""
-        lists_others = {one.name for one in dump.of("Namespace")} - namespaces - set(BUILT_IN_NAMESPACES)
+        lists_others = any(
+            one.name not in (*namespaces, "default", "kube-system", "kube-public", "kube-node-lease")
+            for one in dump.of("Namespace")
+        )
         # Every cluster has this Service, so a dump that has it wasn't limited to some other namespace.
         may_be_scoped = "default" not in namespaces and "default/kubernetes" not in dump.objects.get(
             "Service", {}

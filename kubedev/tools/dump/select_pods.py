@@ -149,11 +149,6 @@ def _group_identical(pods: Iterable[Pod]) -> list[SelectedPod]:
     return [SelectedPod(pod, tuple(map(key_of, others)), tuple(others)) for _, pod, others in groups]
 
 
-def template_key(pod: Pod) -> object:
-    """Return a key that is equal for the new pods that come from the same template."""
-    return pod.namespace, pod.owner_references or pod.name, id(pod.manifest.get("spec"))
-
-
 def differ_only_in_name(one: Pod, other: Pod) -> bool:
     """Return whether two pods are the same apart from their names, timestamps, and conditions."""
     return _without_identity(one) == _without_identity(other)

@@ -24,10 +24,9 @@ from kubedev.api.validators.resource_admission import ADMIN_ACCESS_LABEL, admin_
 from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump._admission_signs import AdmissionSigns, reject_terminating_namespaces
 from kubedev.tools.dump._references import check_references
-from kubedev.tools.dump.admit import admit_pods
+from kubedev.tools.dump.admit import admit_pods, template_key
 from kubedev.tools.dump.controller_labels import with_controller_labels
 from kubedev.tools.dump.dump import Dump, add_configuration
-from kubedev.tools.dump.select_pods import template_key
 from kubedev.tools.dump.skipped_objects import CREATES_PODS
 from kubedev.tools.dump.sources import DumpError, read_sources, wrap_read_errors
 

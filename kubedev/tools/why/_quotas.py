@@ -8,7 +8,6 @@ from kubedev.api.names import CPU, MEMORY, PODS
 from kubedev.api.objects import Pod
 from kubedev.api.quantity import MILLI
 from kubedev.api.requests import compute_pod_resource_request
-from kubedev.api.validators.limit_ranges import with_default_resources
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.why.amounts import amounts_by_name, format_amount
 
@@ -18,6 +17,10 @@ def describe_exceeded_quotas(dump: Dump, pod: Pod) -> Iterator[tuple[str, bool]]
 
     kubedev can't be sure about a quota that has scopes.
     """
+    from kubedev.api.validators.limit_ranges import (
+        with_default_resources,  # the validators are slow to import
+    )
+
     pod = with_default_resources(
         pod, [one for one in dump.of("LimitRange") if one.namespace == pod.namespace]
     )

@@ -3,7 +3,7 @@
 The scheduler doesn't learn from rejections, so it keeps choosing such a node.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator, Sequence
 
 from kubedev.api.objects import Pod
 from kubedev.api.requests import compute_pod_resource_request
@@ -17,14 +17,14 @@ UNFORESEEABLE_REASONS = ("UnexpectedAdmissionError", "TopologyAffinityError", "S
 
 
 def describe_repeated_rejections(
-    dump: Dump, predictions: Iterable[tuple[Pod, str]]
+    dump: Dump, predictions: Sequence[tuple[Pod, str]]
 ) -> Iterator[tuple[str, bool]]:
     """Yield `(sentence, is_ongoing)` for each predicted node that has rejected similar pods.
 
     The problem is ongoing if there were several rejections, and the node hasn't started a similar pod since.
     """
     failed: dict[str, list[Pod]] = {}
-    for other in dump.pods.values():
+    for other in dump.pods.values() if any(node for _, node in predictions) else ():
         if other.phase == "Failed" and other.reason.startswith(UNFORESEEABLE_REASONS):
             failed.setdefault(other.node_name, []).append(other)
     for pod, node in predictions:
