@@ -1,6 +1,6 @@
 """Helpers that make cheap modified copies of immutable state, by sharing everything that didn't change.
 
-`replace` works like `dataclasses.replace`, but is about six times as fast. `SharedMap` is an immutable mapping that
+`replace` works like `dataclasses.replace`, but is about ten times as fast. `SharedMap` is an immutable mapping that
 is cheap to update. For example, if a map holds 50,000 pods and one of them changes, only a few hundred references are
 copied.
 """
@@ -19,46 +19,41 @@ else:
 
     def replace(value, /, **changes):
         """Return a copy of a dataclass instance with some fields changed. Raises TypeError for an unknown field."""
-        cls = type(value)
-        changed = _replacer_of(cls)(cls, value, changes)
-        if changes:
-            raise TypeError(f"{cls.__name__} has no field {next(iter(changes))!r}")
-        return changed
+        return _replacer_of(type(value))(value, **changes)
 
 
 @cache
-def _replacer_of(cls: type) -> Callable[[type, Any, dict[str, Any]], Any]:
+def _replacer_of(cls: type) -> Callable[..., Any]:
     """Generate the function that implements `replace` for one dataclass.
 
-    The generated function takes the class, an instance, and a dict of changes. It pops each change that it applies,
-    so any that remain are unknown fields.
-
-    The function has a separate expression for each field, because that is faster than a loop. If the class has slots
-    and its constructor doesn't check or compute anything, the function skips the constructor and sets the slots
-    directly.
+    The function has a separate parameter and expression for each field, because that is faster than a loop. If the
+    class has slots and its constructor doesn't check or compute anything, the function skips the constructor. Setting
+    the fields of a frozen object is slow, so it fills in an instance of a mutable subclass and then changes its class.
     """
     if any(field.kw_only for field in fields(cls)):
         raise TypeError(f"{cls.__name__} has keyword-only fields, so use dataclasses.replace for it")
     names = [field.name for field in fields(cls) if field.init]
-    expressions = {name: f"changes.pop({name!r}) if {name!r} in changes else value.{name}" for name in names}
-    slots: dict[str, Any] = {f"set_{field.name}": getattr(cls, field.name, None) for field in fields(cls)}
-    scope: dict[str, Any]
+    expressions = {name: f"_old.{name} if {name} is _same else {name}" for name in names}
+    scope: dict[str, Any] = {"_cls": cls, "_same": object(), "_new": object.__new__, "_reject": _reject_field}
     if (
         hasattr(cls, "__post_init__")
-        or len(names) < len(slots)
-        or not all(map(ismemberdescriptor, slots.values()))
+        or len(names) < len(fields(cls))
+        or not all(ismemberdescriptor(getattr(cls, name, None)) for name in names)
     ):
-        lines, scope = [f"return cls({', '.join(expressions.values())})"], {}
+        lines = [f"return _cls({', '.join(expressions.values())})"]
     else:
-        lines = [
-            "made = new(cls)",
-            *(f"set_{name}(made, {part})" for name, part in expressions.items()),
-            "return made",
-        ]
-        scope = {"new": object.__new__} | {name: slot.__set__ for name, slot in slots.items()}
-    exec("\n    ".join(["def replacer(cls, value, changes):", *lines]), scope)
-    replacer: Callable[[type, Any, dict[str, Any]], Any] = scope["replacer"]
+        mutable = {"__slots__": (), "__setattr__": object.__setattr__, "__delattr__": object.__delattr__}
+        scope["_mutable"] = type(cls.__name__, (cls,), mutable)
+        assignments = (f"_made.{name} = {expression}" for name, expression in expressions.items())
+        lines = ["_made = _new(_mutable)", *assignments, "_made.__class__ = _cls", "return _made"]
+    header = f"def replacer(_old, /, {''.join(f'{name}=_same, ' for name in names)}**_unknown):"
+    exec("\n    ".join([header, "if _unknown: _reject(_cls, *_unknown)", *lines]), scope)
+    replacer: Callable[..., Any] = scope["replacer"]
     return replacer
+
+
+def _reject_field(cls: type, name: str, *_: str) -> None:
+    raise TypeError(f"{cls.__name__} has no field {name!r}")
 
 
 K = TypeVar("K")

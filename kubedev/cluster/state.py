@@ -302,15 +302,17 @@ class ClusterState:
 
 def enqueue(state: ClusterState, events: Iterable[Event]) -> ClusterState:
     """Add events to the end of the pending events."""
-    return replace(state, pending=(*state.pending, *events))
+    added = tuple(events)
+    return replace(state, pending=state.pending + added) if added else state
 
 
 def postpone_scheduling_cycle(state: ClusterState) -> ClusterState:
     """Move the next scheduling cycle behind all other pending events, so that the scheduler sees their changes."""
-    turn = SchedulerTurn()
-    if turn not in state.pending or state.pending[-1] == turn:
+    types, pending = list(map(type, state.pending)), state.pending
+    if SchedulerTurn not in types[:-1]:
         return state
-    return replace(state, pending=(*(event for event in state.pending if event != turn), turn))
+    index = types.index(SchedulerTurn)
+    return replace(state, pending=(*pending[:index], *pending[index + 1 :], pending[index]))
 
 
 def with_container(state: ClusterState, uid: str, name: str, **changes: Any) -> ClusterState:

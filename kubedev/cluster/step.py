@@ -114,7 +114,7 @@ def step(state: ClusterState, event: e.Event) -> ClusterState:
     """
     if type(event) not in HANDLERS:
         raise TypeError(f"expected an event from kubedev.cluster.events, got {event!r}")
-    if state.pending and event == state.pending[0]:
+    if state.pending and (event is state.pending[0] or event == state.pending[0]):
         state = replace(state, pending=state.pending[1:])
     elif type(event) in INTERNAL_HANDLERS:
         expected = f"the pending event {state.pending[0]!r}" if state.pending else "an external event"
@@ -130,4 +130,5 @@ def step(state: ClusterState, event: e.Event) -> ClusterState:
         map(_is_scheduler_watch_event, after.pending[len(state.pending) :])
     ):
         after = postpone_scheduling_cycle(after)
-    return replace(after, messages=state.messages.with_more(describe(state, event, after)))
+    messages = state.messages.with_more(describe(state, event, after))
+    return after if messages is after.messages else replace(after, messages=messages)

@@ -83,9 +83,9 @@ def _with_scheduler(
     state = enqueue(
         replace(state, scheduler=new_scheduler), (e.SchedulerRequest(effect) for effect in effects)
     )
-    turn = e.SchedulerTurn()
     has_work = new_scheduler.queue.active or _skips_backoff(state)
-    return enqueue(state, [turn]) if has_work and turn not in state.pending else state
+    needs_turn = has_work and e.SchedulerTurn not in map(type, state.pending)
+    return enqueue(state, [e.SchedulerTurn()]) if needs_turn else state
 
 
 def _skips_backoff(state: ClusterState) -> bool:

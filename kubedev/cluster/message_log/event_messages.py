@@ -8,7 +8,7 @@ kubelets are cut off from the API server.
 """
 
 from collections.abc import Iterable, Iterator
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from kubedev.api.defaults import default_pod
 from kubedev.api.names import is_extended_resource_name
@@ -26,22 +26,17 @@ from kubedev.cluster.message_log.kubelet_messages import (
     describe_kubelet_event,
 )
 from kubedev.cluster.message_log.parties import API_SERVER, SCHEDULER, YOU, Line, plugin_party
+from kubedev.cluster.state import ClusterState, Message
 from kubedev.deviceplugin.dra_driver import driver_name
 from kubedev.scheduler import events as s
-
-if TYPE_CHECKING:
-    from kubedev.cluster.state import ClusterState, Message
 
 __all__ = ["describe"]
 
 
-def describe(before: "ClusterState", event: e.Event, after: "ClusterState") -> Iterator["Message"]:
+def describe(before: ClusterState, event: e.Event, after: ClusterState) -> Iterator[Message]:
     """Yield the messages for an event. Most events produce one message, but internal bookkeeping produces none."""
-    from kubedev.cluster.state import Message
-
-    number = len(before.messages)
-    for kind, source, target, key, values in _describe_event(before, event, after):
-        number += 1
+    lines = _describe_event(before, event, after)
+    for number, (kind, source, target, key, values) in enumerate(lines, len(before.messages) + 1):
         pairs = tuple((name, str(value)) for name, value in values.items())
         node = getattr(event, "node", "")
         yield Message(
@@ -49,7 +44,7 @@ def describe(before: "ClusterState", event: e.Event, after: "ClusterState") -> I
         )
 
 
-def _describe_event(before: "ClusterState", event: e.Event, after: "ClusterState") -> Iterator[Line]:
+def _describe_event(before: ClusterState, event: e.Event, after: ClusterState) -> Iterator[Line]:
     match event:
         case e.NodeCreated(node):
             yield "api", YOU, API_SERVER, "node-created", {"node": node.name}
@@ -150,7 +145,7 @@ def _describe_event(before: "ClusterState", event: e.Event, after: "ClusterState
             yield from _describe_scheduler_effect(before, effect)
 
 
-def _describe_claim_changes(before: "ClusterState", after: "ClusterState") -> Iterator[Line]:
+def _describe_claim_changes(before: ClusterState, after: ClusterState) -> Iterator[Line]:
     """Describe the ResourceClaims that the ResourceClaim controller created, deallocated or deleted."""
     old, new = before.store.resource_claims, after.store.resource_claims
     for key in dict.fromkeys((*old, *new)):
@@ -204,7 +199,7 @@ def _format_taints(taints: Iterable[Taint]) -> str:
     return ", ".join(f"{t.key}{f'={t.value}' if t.value else ''}:{t.effect}" for t in taints)
 
 
-def _describe_controller_effect(before: "ClusterState", effect: object) -> Iterator[Line]:
+def _describe_controller_effect(before: ClusterState, effect: object) -> Iterator[Line]:
     def name(uid: str) -> str:
         pod = before.store.pods.get(uid)
         return pod.name if pod else uid
@@ -240,7 +235,7 @@ def _describe_controller_effect(before: "ClusterState", effect: object) -> Itera
             yield "api", API_SERVER, API_SERVER, "daemon-pod-deleted", {"pod": name(uid)}
 
 
-def _describe_scheduling_result(after: "ClusterState") -> Iterator[Line]:
+def _describe_scheduling_result(after: ClusterState) -> Iterator[Line]:
     decision = after.decision
     if decision is None:
         return
@@ -253,7 +248,7 @@ def _describe_scheduling_result(after: "ClusterState") -> Iterator[Line]:
         yield "local", SCHEDULER, SCHEDULER, "unschedulable", {"pod": pod, "message": decision.message}
 
 
-def _describe_scheduler_effect(before: "ClusterState", effect: Any) -> Iterator[Line]:
+def _describe_scheduler_effect(before: ClusterState, effect: Any) -> Iterator[Line]:
     match effect:
         case s.Bind(pod, node):
             yield "api", SCHEDULER, API_SERVER, "bind", {"pod": pod.name, "node": node}

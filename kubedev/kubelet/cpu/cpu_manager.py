@@ -324,6 +324,8 @@ def remove_stale_state(state: CPUManagerState, active_pods: Collection[Pod]) -> 
 
     Go: `cpu_manager.go: removeStaleState`.
     """
+    if not state.assignments:
+        return state
     active = {(pod.uid, c.name) for pod in active_pods for c in (*pod.init_containers, *pod.containers)}
     for uid, containers in state.assignments.items():
         for container in containers:

@@ -14,6 +14,7 @@ A real process can't be rewound, so a fork runs in memory and uses the plugins' 
 continues alongside it. `back_to_live` discards the fork, and `go_live` makes it the new live run.
 """
 
+import gc
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -143,8 +144,15 @@ class Branches:
         Raises:
             ClusterError: If the cluster is closed or doesn't settle.
         """
-        self.post(*events)
-        self.wait()
+        # A history only grows and has no cycles, so scanning it for garbage again and again would be wasted work.
+        was_collecting = gc.isenabled()
+        gc.disable()
+        try:
+            self.post(*events)
+            self.wait()
+        finally:
+            if was_collecting:
+                gc.enable()
 
     def post(self, *events: e.Event) -> None:
         """Post events without waiting. Raises ClusterError if the cluster is closed.

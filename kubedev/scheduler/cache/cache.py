@@ -23,6 +23,7 @@ from kubedev.scheduler.queue.queued_pod import key_of
 __all__ = ["AssumedPod", "Cache", "CacheError"]
 
 CORRUPTED = "scheduler cache is corrupted and can badly affect scheduling decisions"
+EMPTY_NODE = NodeInfo()
 
 
 class CacheError(ValueError):
@@ -176,7 +177,7 @@ class Cache:
         return NodesInOrder(self.nodes, self.tree.names())
 
     def _add(self, pod: Pod) -> "Cache":
-        info = self.nodes.get(pod.node_name, NodeInfo()).add_pod(pod)
+        info = self.nodes.get(pod.node_name, EMPTY_NODE).add_pod(pod)
         return replace(
             self,
             nodes=with_item(self.nodes, pod.node_name, info),

@@ -122,10 +122,10 @@ def pod_scheduling_properties_change(new: Pod, old: Pod | None) -> tuple[Cluster
 
 def is_scaled_down(new: Pod, old: Pod) -> bool:
     """Return whether the pod requests less of any resource than before."""
-    new_requests = pod_requests(new)
-    return any(
+    new_requests, old_requests = pod_requests(new), pod_requests(old)
+    return new_requests is not old_requests and any(
         name not in new_requests or quantity.milli_value() > new_requests[name].milli_value()
-        for name, quantity in pod_requests(old).items()
+        for name, quantity in old_requests.items()
     )
 
 

@@ -12,8 +12,8 @@ from kubedev.cluster.controllers._workloads.records import PutObject
 from kubedev.cluster.controllers._workloads.sync import Sync, in_deletion_order
 from kubedev.cluster.controllers._workloads.templates import new_pod, owner_reference
 
-BURST_REPLICAS = 500
-"""The most pods that one sync creates or deletes."""
+BURST_REPLICAS = 100
+"""The most pods that one sync creates or deletes. A long queue of requests would slow down every step."""
 
 
 def sync_replica_set(sync: Sync) -> None:
