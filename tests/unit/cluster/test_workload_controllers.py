@@ -199,6 +199,24 @@ def test_rejected_pods_pile_up_to_a_limit_and_a_repair_still_works(cluster):
     assert "Warning:" not in cluster.kubectl("get pods")
 
 
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
+def test_pods_that_are_evicted_at_once_are_replaced_as_the_clock_advances(cluster, kind):
+    cluster.kubectl("taint node gpu-node-1 broken:NoExecute")
+    apply(cluster, workload(kind, "web", gpus=0, pod={"nodeName": "gpu-node-1"}))
+    cluster.advance(2)
+    cluster.kubectl("taint node gpu-node-1 broken:NoExecute-")
+    cluster.advance(1)
+    assert phases(cluster)["Running"] == 1
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
+def test_pod_that_is_rejected_after_a_reboot_is_replaced(cluster, kind):
+    apply(cluster, workload(kind, "web"))
+    (before,) = pods(cluster)
+    cluster.restart_kubelet(reboot=True, node=before.node_name)
+    assert [pod.uid != before.uid for pod in pods(cluster) if pod.phase == "Running"] == [True]
+
+
 # StatefulSets and DaemonSets
 
 

@@ -50,7 +50,7 @@ def sync_daemon_set(sync: Sync) -> None:
         elif old:
             outdated.append((node, old[0]))
     if sync.settings.strategy == "OnDelete":
-        return
+        outdated = []
     surge = scaled(sync.settings.max_surge, eligible, round_up=True)
     limit = max(scaled(sync.settings.max_unavailable, eligible, round_up=True), 1)
     allowed = surge - updating if surge else limit - unavailable
@@ -63,6 +63,7 @@ def sync_daemon_set(sync: Sync) -> None:
             _create(sync, node, newest)
         else:
             sync.delete([pod])
+    del sync.wanted[sync.limit_replacements(len(sync.wanted)) :]
 
 
 def _target_node(pod: Pod) -> str:

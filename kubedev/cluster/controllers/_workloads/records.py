@@ -30,9 +30,9 @@ class Progress:
         revisions: The templates of a StatefulSet or DaemonSet, oldest first.
         current_revision: The hash of the template that a StatefulSet last rolled out completely.
         counts: A Deployment's updated, old, ready and available replicas. They last improved at `progressed_at`.
-        tracked: The UIDs of the pods of a Job that haven't been counted as succeeded or failed.
+        tracked: The UIDs of the pods that the last turn created. A Job tracks each pod until it has counted it.
         succeeded: The completion index of each pod of a Job that succeeded. Without indexes, each is 0.
-        failed: How many pods of a Job have failed.
+        failed: How many pods have failed.
         failures_in_a_row: How many pods have failed since the last success. The latest did at `failed_at`.
     """
 

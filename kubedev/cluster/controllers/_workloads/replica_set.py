@@ -21,9 +21,12 @@ def sync_replica_set(sync: Sync) -> None:
     if _claim_pods(sync):
         return
     replica_set, active = sync.workload, q.active_pods(sync.pods)
-    failed = [pod for pod in sync.pods if pod.phase == "Failed"]
+    failed = sum(pod.phase == "Failed" for pod in sync.pods)
+    if failed < sync.progress.failed:  # The user has deleted some, so they can pile up again.
+        sync.progress = replace(sync.progress, failures_in_a_row=min(failed, sync.progress.failures_in_a_row))
+    sync.progress = replace(sync.progress, failed=failed)
     missing = replica_set.replicas - len(active)
-    if count := sync.limit_replacements(min(max(missing, 0), BURST_REPLICAS), failed, len(failed)):
+    if count := sync.limit_replacements(min(max(missing, 0), BURST_REPLICAS)):
         sync.wanted += [(new_pod(replica_set), f"{replica_set.name}-")] * count
     if missing < 0:
         owner = sync.turn.state.store.workloads.get(q.owner_key(replica_set), replica_set)

@@ -9,7 +9,7 @@ from kubedev.api.types.workloads import volume_claims_of, with_claim_volumes
 from kubedev.api.validators.storage import default_storage
 from kubedev.cluster.controllers._workloads import queries as q
 from kubedev.cluster.controllers._workloads.records import PutObject
-from kubedev.cluster.controllers._workloads.sync import NORMAL, WARNING, Sync
+from kubedev.cluster.controllers._workloads.sync import MAX_FAILED_PODS, NORMAL, WARNING, Sync
 from kubedev.cluster.controllers._workloads.templates import REVISION_LABEL, named, new_pod, with_spec
 
 
@@ -24,7 +24,7 @@ def sync_stateful_set(sync: Sync) -> None:
     newest = sync.update_revisions([sync.progress.current_revision, *map(revision_of, sync.pods)])
     updated = sum(revision_of(pod) == newest and q.ready_since(pod) is not None for pod in sync.pods)
     if updated == len(sync.pods) == sync.workload.replicas or not sync.progress.current_revision:
-        sync.progress = replace(sync.progress, current_revision=newest, failures_in_a_row=0)
+        sync.progress = replace(sync.progress, current_revision=newest)
     in_order = settings.pod_management_policy == "OrderedReady"
     surplus = {pod.name: pod for pod in sync.pods}
     pods = [surplus.pop(f"{name}-{settings.first_ordinal + i}", None) for i in range(sync.workload.replicas)]
@@ -38,7 +38,7 @@ def sync_stateful_set(sync: Sync) -> None:
             finished.append(pod)
         if in_order and not healthy[position]:
             break
-    _delete_finished(sync, finished)
+    _replace_finished(sync, finished)
     if in_order and not all(healthy):
         return
     descending = sorted(surplus.values(), key=lambda pod: (len(pod.name), pod.name), reverse=True)
@@ -54,15 +54,18 @@ def sync_stateful_set(sync: Sync) -> None:
             return
 
 
-def _delete_finished(sync: Sync, pods: list[Pod]) -> None:
+def _replace_finished(sync: Sync, pods: list[Pod]) -> None:
     stateful_set = f"{sync.workload.namespace}/{sync.workload.name}"
-    if not pods:
-        return
-    for pod in pods[: sync.limit_replacements(len(pods), pods, sync.progress.failures_in_a_row)]:
+    allowed = sync.limit_replacements(len(pods) + len(sync.wanted))
+    del sync.wanted[allowed:]
+    for pod in pods[:allowed]:
         if pod.phase == "Failed":
             message = f"StatefulSet {stateful_set} is recreating failed Pod {pod.name}"
             sync.record(WARNING, "RecreatingFailedPod", message)
-        sync.progress = replace(sync.progress, failures_in_a_row=sync.progress.failures_in_a_row + 1)
+        failures = min(
+            sync.progress.failures_in_a_row, MAX_FAILED_PODS - 1
+        )  # so that the pod is created again
+        sync.progress = replace(sync.progress, failures_in_a_row=failures)
         sync.delete([pod])
 
 

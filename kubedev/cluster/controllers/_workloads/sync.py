@@ -24,6 +24,7 @@ from kubedev.cluster.controllers._workloads.templates import (
 )
 from kubedev.cluster.controllers.effects import CreatePod, DeletePod, Effect
 from kubedev.cluster.state import ClusterState
+from kubedev.cluster.store import new_uid
 
 NORMAL, WARNING = "Normal", "Warning"
 FIRST_RETRY, MAX_RETRY = 1.0, 1000.0
@@ -128,16 +129,26 @@ class Sync:
             self.progress = replace(self.progress, revisions=(*(r for r in known if r.hash in kept), newest))
         return digest
 
-    def limit_replacements(self, wanted: int, failed: Sequence[Pod], total_failed: int) -> int:
+    def limit_replacements(self, wanted: int) -> int:
         """Return how many of the `wanted` pods to create now, so that failing pods pile up at a realistic pace.
 
-        Once `total_failed` reaches the limit, only one more pod is tried each time that the cluster changes.
+        After too many failures in a row, only one more pod is tried each time that the cluster changes.
         """
-        if total_failed < MAX_FAILED_PODS or not wanted:
+        progress, pods = self.progress, self.turn.state.store.pods
+        survivors = q.active_pods(pods[uid] for uid in progress.tracked if uid in pods)
+        if failed := len(progress.tracked) - len(survivors):
+            progress = replace(
+                progress, failures_in_a_row=progress.failures_in_a_row + failed, failed_at=self.now
+            )
+        if not wanted or (survivors and not failed):
+            progress = replace(progress, failures_in_a_row=0)
+        self.progress = replace(progress, tracked=())
+        if progress.failures_in_a_row < MAX_FAILED_PODS:
             self.progress = replace(self.progress, stopped_on=())
-            times = (pod.creation_timestamp or 0.0 for pod in failed)
-            is_due = not (wanted and failed) or self.turn.has_come(max(times) + REPLACEMENT_DELAY)
-            return wanted if is_due else 0
+            must_wait = progress.failures_in_a_row and not self.turn.has_come(
+                progress.failed_at + REPLACEMENT_DELAY
+            )
+            return 0 if must_wait else wanted
         state, before = self.turn.state, self.progress.stopped_on
         running = (pod.uid for pod in q.active_pods(state.store.pods.values()) if pod.node_name)
         configs = (kubelet.config for kubelet in state.kubelets.values())
@@ -152,14 +163,14 @@ class Sync:
         for pod, prefix in self.wanted:
             pod = self._with_generated_name(pod, prefix) if prefix else pod
             try:
-                self.request(CreatePod(self._admitted(pod)))
+                pod = self._admitted(pod)
             except AdmissionError as error:
                 self._report_rejection(pod, f'pods "{pod.name}" {error}')
                 return
+            self.request(CreatePod(pod))
             self.turn.pod_names.add((pod.namespace, pod.name))
-            self.progress = replace(self.progress, created=self.progress.created + 1)
-            if self.workload.kind == "Job":  # The pod must be counted even if it fails before the next turn.
-                self.progress = replace(self.progress, tracked=(*self.progress.tracked, pod.uid))
+            tracked = (*self.progress.tracked, pod.uid)
+            self.progress = replace(self.progress, created=self.progress.created + 1, tracked=tracked)
             yield
         if self.progress.create_error:
             self.progress = replace(self.progress, create_error="", create_failures=0)
@@ -185,7 +196,7 @@ class Sync:
             self.turn.quotas.charge(pod)
         except AdmissionError as error:
             raise AdmissionError(f"is forbidden: {error}") from None
-        return replace(pod, creation_timestamp=self.now)
+        return replace(pod, uid=new_uid(state.store, pod), creation_timestamp=self.now)
 
     def _report_rejection(self, pod: Pod, error: str) -> None:
         """Record FailedCreate. The same error is only repeated when a real controller would try again."""
