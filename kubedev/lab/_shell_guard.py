@@ -23,9 +23,12 @@ to allow it until the kernel restarts."""
 
 
 def guard_notebook() -> None:
-    """Make the current IPython shell, if there is one, check its shell commands before it runs them."""
+    """Make the current IPython shell, if there is one, check its shell commands before it runs them.
+
+    The browser-only version can't start programs, so it needs no guard.
+    """
     shell = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
-    if shell is None or getattr(shell, "_kubedev_guarded", False):
+    if shell is None or sys.platform == "emscripten" or getattr(shell, "_kubedev_guarded", False):
         return
     shell._kubedev_guarded = True
     # `!`, `!!`, `x = !`, `%sx`, `%system` and aliases all end up in one of these two methods.

@@ -9,7 +9,10 @@ from copy import deepcopy
 from dataclasses import replace
 from typing import Any
 
+from kubedev.api.field_reader import Fields
 from kubedev.api.objects import Pod
+from kubedev.api.parsing.decode_object import object_notes
+from kubedev.api.parsing.workload_fields import unknown_workload_fields
 from kubedev.api.parsing.yaml_reader import YAMLError, parse_document
 from kubedev.api.types.cluster_objects import Workload
 from kubedev.api.types.workloads import template_path
@@ -32,6 +35,12 @@ SERVER_METADATA = (
     "generation",
     "uid",
 )
+FIELDS = {
+    "Namespace": "spec spec.finalizers",
+    "PodDisruptionBudget": "spec spec.selector spec.minAvailable spec.maxUnavailable spec.unhealthyPodEvictionPolicy",
+    "PriorityClass": "value globalDefault description preemptionPolicy",
+}
+"""The fields of some kinds in which `apply` doesn't look for misspellings."""
 PATCH_EXAMPLE = """Put the patch in single quotes, as in -p '{"spec": {"replicas": 2}}'."""
 
 
@@ -56,10 +65,12 @@ def _plan(client: Client, before: Json, after: Json) -> ManifestEntry | None:
     if formats.is_same(before, after):
         return None
     _check_editable(before)
-    _check_strategy(after)
+    _check_change(before, after)
     live: Any = client.from_json(before)
     # Store only what changed, so that the defaults don't look like part of the last applied manifest.
     manifest = formats.merge_patch(to_json_value(live.manifest) or before, formats.difference(before, after))
+    if after["kind"] == "Job":  # Its default for completions depends on parallelism, which may have changed.
+        manifest = formats.merge_patch(manifest, {"spec": {"completions": dig(after, "spec.completions")}})
     try:
         entry = check_document(
             client, manifest if isinstance(live, Workload) else after, dig(before, "metadata.namespace", "")
@@ -68,6 +79,10 @@ def _plan(client: Client, before: Json, after: Json) -> ManifestEntry | None:
         message = error.message.replace('error when creating "": ', "")
         raise KubectlError(message, *error.hints) from None
     assert entry.obj is not None
+    known = set(object_notes(before, client.dra_enabled, client.state.gates))
+    entry.warnings = [note for note in entry.warnings if note not in known]
+    if unknown := sorted(_unknown_fields(after) - _unknown_fields(before)):
+        raise KubectlError(f'error: unknown field "{unknown[0]}"')
     if isinstance(live, Workload):
         entry.update = plan_update(client, live, entry.obj)
         return entry if client.to_json(entry.obj) != client.to_json(live) else None
@@ -81,19 +96,31 @@ def _plan(client: Client, before: Json, after: Json) -> ManifestEntry | None:
     return entry if entry.update.changed else None
 
 
+def _unknown_fields(obj: Json) -> set[str]:
+    """Return the misspelled fields that `apply` would accept, because a patch that has one achieves nothing."""
+    if obj["kind"] in FIELDS:
+        present = {*obj, *(f"spec.{key}" for key in dig(obj, "spec", ()))}
+        return present - {"apiVersion", "kind", "metadata", *FIELDS[obj["kind"]].split()}
+    is_workload = obj["kind"] in (*SCALABLE_KINDS, "DaemonSet", "Job", "CronJob")
+    return set(unknown_workload_fields(obj["kind"], Fields.of(obj).child("spec")) if is_workload else ())
+
+
 def _check_editable(obj: Json) -> None:
     if obj["kind"] == "Event":
         raise KubectlError("error: kubedev's kubectl can't change Events")
 
 
-def _check_strategy(obj: Json) -> None:
-    """Reject `Recreate` next to rolling update settings, which the API server has usually filled in as defaults."""
-    if dig(obj, "spec.strategy.type") == "Recreate" and dig(obj, "spec.strategy.rollingUpdate") is not None:
-        problem = (
-            "spec.strategy.rollingUpdate: Forbidden: may not be specified when strategy `type` is 'Recreate'"
-        )
-        hint = 'Add "rollingUpdate": null next to "type" to remove those settings.'
-        raise invalid_object(obj["kind"], obj["metadata"]["name"], [problem], hint)
+def _check_change(before: Json, after: Json) -> None:
+    """Reject a change that kubedev can't make, or that adds a setting without removing the one that it excludes."""
+    kind, name = after["kind"], after["metadata"]["name"]
+    if kind == "Pod" and dig(before, "metadata.ownerReferences") != dig(after, "metadata.ownerReferences"):
+        raise KubectlError("error: kubedev can't change a pod's ownerReferences")
+    if dig(after, "spec.strategy.type") == "Recreate" and dig(after, "spec.strategy.rollingUpdate") is not None:
+        problem = "spec.strategy.rollingUpdate: Forbidden: may not be specified when strategy `type` is 'Recreate'"
+        raise invalid_object(kind, name, [problem], 'Add "rollingUpdate": null next to "type" to remove it.')
+    if None not in (dig(after, "spec.minAvailable"), dig(after, "spec.maxUnavailable")):
+        problem = "spec: Invalid value: ...: minAvailable and maxUnavailable cannot be both set"
+        raise invalid_object(kind, name, [problem], "Set one of them to null to remove it.")
 
 
 def patch(client: Client, arguments: Arguments, stdin: str) -> str:

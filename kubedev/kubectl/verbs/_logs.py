@@ -64,7 +64,7 @@ def _log(client: Client, arguments: Arguments, pod: Pod) -> str:
     if not arguments.is_on("prefix") and not arguments.is_on("all-pods"):
         return text
     names = [
-        arguments.value("container") or "".join(arguments.words[1:]) or containers._default_container(pod)[0]
+        arguments.value("container") or "".join(arguments.words[1:]) or containers.default_container(pod)[0]
     ]
     if arguments.is_on("all-containers"):
         names = [container.name for container in (*pod.init_containers, *pod.containers)]

@@ -178,7 +178,8 @@ def check_document(client: Client, document: Json, namespace: str) -> ManifestEn
 
 def carry_out_updates(client: Client, items: Sequence[ManifestEntry]) -> list[str]:
     """Carry out the updates that were planned for objects from `check_document`, and return the warnings."""
-    return [text for item in items if item.update for text in item.update.warnings] + _update(client, items)
+    warnings = [text for item in items if item.update for text in (*item.warnings, *item.update.warnings)]
+    return warnings + _update(client, items)
 
 
 def _decode(client: Client, arguments: Arguments, source: str, document: Json) -> ManifestEntry:

@@ -51,7 +51,7 @@ def logs(client: Client, arguments: Arguments, _stdin: str) -> str:
     names = [container.name for container in (*pod.init_containers, *pod.containers)]
     notice = ""
     if not arguments.is_on("all-containers"):
-        name, notice = (requested_container, "") if requested_container else _default_container(pod)
+        name, notice = (requested_container, "") if requested_container else default_container(pod)
         if name not in names:
             raise KubectlError(f"error: container {name} is not valid for pod {pod.name}")
         names = [name]
@@ -121,7 +121,7 @@ def execute(client: Client, arguments: Arguments, _stdin: str) -> str:
             f"error: cannot exec into a container in a completed pod; current phase is {pod.phase}"
         )
     name, notice = (
-        (arguments.value("container"), "") if arguments.value("container") else _default_container(pod)
+        (arguments.value("container"), "") if arguments.value("container") else default_container(pod)
     )
     if name not in [container.name for container in (*pod.init_containers, *pod.containers)]:
         raise KubectlError(f"{BAD_REQUEST} container {name} is not valid for pod {pod.name}")
@@ -262,7 +262,7 @@ def _find_pod(client: Client, arguments: Arguments) -> Pod:
     return found
 
 
-def _default_container(pod: Pod) -> tuple[str, str]:
+def default_container(pod: Pod) -> tuple[str, str]:
     """Return the container to use if `-c` isn't given, and kubectl's "Defaulted container" notice.
 
     The notice is empty if the pod has only one container, or if an annotation names the default.

@@ -95,7 +95,7 @@ def test_wait_stops_when_a_suspended_job_has_run(managed):
     with pytest.raises(KubectlError, match="timed out waiting for the condition on jobs/train"):
         managed.kubectl("wait job/train --for=condition=complete")
     assert managed.state.now == 30
-    managed.kubectl("""patch job train -p '{"spec": {"suspend": false}}'""")
+    managed.kubectl("""patch job train -p '{"spec": {"suspend": false, "parallelism": 2}}'""")
     assert managed.kubectl("wait job/train --for=condition=complete --timeout=1h").endswith("condition met")
     assert managed.state.now == 130
     assert "Duration: 100s" in " ".join(managed.kubectl("describe job train").split())
@@ -131,6 +131,8 @@ def test_a_patched_quota_lets_more_pods_run(managed):
         "patch deploy/web pod/bare -p 'spec: {replicas: 3}'",
         "patch pod bare -p 'spec: {restartPolicy: Never}'",
         "patch node gpu-node-1 -p 'spec: {taints: [{key: a, effect: Sometimes}]}'",
+        "patch pdb web -p 'spec: {maxUnavailable: 1}'",
+        "patch pdb web -p 'spec: {minAvailabel: 0}'",
         "scale deploy/web pod/bare --replicas 3",
         "scale deploy web --replicas 1000000",
         "set image deploy/web main=app:2 other=app:2",
@@ -140,11 +142,17 @@ def test_a_patched_quota_lets_more_pods_run(managed):
     ],
 )
 def test_an_invalid_change_changes_nothing(managed, command):
-    apply(managed, workload("Deployment", "web") + pod("bare"))
+    apply(managed, workload("Deployment", "web") + pod("bare") + budget(minAvailable=1))
     before = managed.state
     with pytest.raises(KubectlError):
         managed.kubectl(command)
     assert managed.state is before
+
+
+def test_a_misspelled_patch_is_rejected_without_controllers_too(cluster):
+    apply(cluster, workload("Deployment", "web"))
+    with pytest.raises(KubectlError, match=r"spec\.replica"):
+        cluster.kubectl("patch deploy web -p 'spec: {replica: 2}'")
 
 
 def test_a_manifest_can_be_applied_again_after_a_patch(cluster):
