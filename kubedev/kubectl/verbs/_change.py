@@ -115,8 +115,13 @@ def _check_change(before: Json, after: Json) -> None:
     kind, name = after["kind"], after["metadata"]["name"]
     if kind == "Pod" and dig(before, "metadata.ownerReferences") != dig(after, "metadata.ownerReferences"):
         raise KubectlError("error: kubedev can't change a pod's ownerReferences")
-    if dig(after, "spec.strategy.type") == "Recreate" and dig(after, "spec.strategy.rollingUpdate") is not None:
-        problem = "spec.strategy.rollingUpdate: Forbidden: may not be specified when strategy `type` is 'Recreate'"
+    if (
+        dig(after, "spec.strategy.type") == "Recreate"
+        and dig(after, "spec.strategy.rollingUpdate") is not None
+    ):
+        problem = (
+            "spec.strategy.rollingUpdate: Forbidden: may not be specified when strategy `type` is 'Recreate'"
+        )
         raise invalid_object(kind, name, [problem], 'Add "rollingUpdate": null next to "type" to remove it.')
     if None not in (dig(after, "spec.minAvailable"), dig(after, "spec.maxUnavailable")):
         problem = "spec: Invalid value: ...: minAvailable and maxUnavailable cannot be both set"
