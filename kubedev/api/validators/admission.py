@@ -50,14 +50,14 @@ def check_namespace(namespace: str, known: Collection[str]) -> None:
         raise NamespaceError(f'namespaces "{namespace}" not found')
 
 
-def admit_pod(pod: Pod, classes: Iterable[AdmissionPolicy]) -> Pod:
+def admit_pod(pod: Pod, classes: Iterable[AdmissionPolicy], complete: bool = False) -> Pod:
     """Run admission on a pod whose defaults are already set. Raises AdmissionError if the API server would reject it.
 
     `classes` are the cluster's PriorityClasses, RuntimeClasses, and LimitRanges. A pod that an API server has
     already stored is returned unchanged.
 
-    A missing RuntimeClass isn't an error, because the input may not include the cluster's RuntimeClass objects. Use
-    `missing_runtime_class` to detect that case.
+    A missing RuntimeClass is only an error if `complete` is true, because otherwise `classes` may leave out the
+    cluster's RuntimeClass objects. Use `missing_runtime_class` to detect that case.
     """
     policies = tuple(classes)
     priorities = [policy for policy in policies if isinstance(policy, PriorityClass)]
@@ -75,6 +75,8 @@ def admit_pod(pod: Pod, classes: Iterable[AdmissionPolicy]) -> Pod:
         pod = _with_limit_ranges(pod, ranges)
     pod = with_default_tolerations(with_affinity_label_keys(resolve_priority(pod, priorities)))
     runtime = _runtime_class_of(pod, policies)
+    if complete and runtime is None and (name := _runtime_class_name(pod)):
+        raise AdmissionError(f'pod rejected: RuntimeClass "{name}" not found')
     return _with_runtime_class(pod, runtime) if runtime else pod
 
 

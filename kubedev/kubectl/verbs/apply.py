@@ -320,7 +320,7 @@ def _admit(client: Client, items: Sequence[ManifestEntry]) -> None:
         if problems := list(admin_access_problems(item.obj, namespaces.get(reference.namespace, {}))):
             raise _rejection(item.source, item.document, problems)
         try:
-            item.pods = [admit_pod(pod, policies) for pod in item.pods]
+            item.pods = [admit_pod(pod, policies, bool(client.state.gpu_nodes)) for pod in item.pods]
         except AdmissionError as error:
             problem = f'pods "{item.pods[0].name}" is forbidden: {error}'
             raise KubectlError(f"Error from server (Forbidden): {error_prefix}: {problem}") from None

@@ -111,7 +111,7 @@ def admit_manifest(
     objects: list[Any] = []
     for obj in loaded.objects:
         if isinstance(obj, Pod):
-            objects.append(_admit_pod(obj, policies, source))
+            objects.append(_admit_pod(obj, policies, source, bool(state.gpu_nodes)))
         else:
             objects.append(registered.pop(0) if isinstance(obj, Node) else obj)
     if rename:
@@ -124,9 +124,9 @@ def admit_manifest(
     return replace(loaded, notes=(*loaded.notes, *_simulator_notes(loaded, policies)))
 
 
-def _admit_pod(pod: Pod, policies: Iterable[AdmissionPolicy], source: str) -> Pod:
+def _admit_pod(pod: Pod, policies: Iterable[AdmissionPolicy], source: str, complete: bool) -> Pod:
     try:
-        return admit_pod(pod, policies)
+        return admit_pod(pod, policies, complete)
     except AdmissionError as error:
         raise _forbidden(pod, error, source) from None
 

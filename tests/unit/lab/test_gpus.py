@@ -382,6 +382,40 @@ def test_an_invalid_config_map_changes_nothing(make, change):
     assert not cluster.state.store.config_maps
 
 
+def test_a_missing_runtime_class_is_rejected(make):
+    with pytest.raises(KubectlError, match='RuntimeClass "nvida" not found'):
+        run(make(), "trainer", runtimeClassName="nvida")
+
+
+def test_with_controllers_the_repairs_are_rollouts():
+    template = {
+        "metadata": {"labels": {"app": "a"}},
+        "spec": {
+            "restartPolicy": "Never",
+            "containers": [
+                {
+                    "name": "main",
+                    "image": CUDA,
+                    "command": ["gpu-workload", "--seconds", "30", "--wait-for-peers"],
+                    "resources": {"limits": {GPU: 1}},
+                }
+            ],
+        },
+    }
+    job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "train"}}
+    with Cluster(gpus=1, controllers=True, transport="memory") as cluster:
+        install(install(cluster), sliced(2))
+        apply(cluster, {**job, "spec": {"parallelism": 2, "completions": 2, "template": template}})
+        waiting = cluster.kubectl("logs job/train").splitlines()[-1]
+        cluster.advance(60)
+        assert cluster.kubectl("logs job/train").splitlines()[-1] == waiting
+        cluster.kubectl("-n kube-system rollout restart ds/nvidia-device-plugin")
+        cluster.advance(60)
+        assert counts(cluster) == (2, 2)
+        assert cluster.kubectl("get job train -o jsonpath={.status.succeeded}") == "2"
+        assert cluster.kubectl("logs job/train").splitlines()[-1] != waiting
+
+
 def test_start_plugin_still_works(make):
     cluster = make()
     cluster.start_plugin(GPU, devices=2)

@@ -11,7 +11,7 @@ from kubedev.api.switches import CLAIMS_GATE
 from kubedev.api.types._resource_quota import QuotaLedger
 from kubedev.api.types._workload_settings import settings_of
 from kubedev.api.types.cluster_objects import Workload
-from kubedev.api.validators.admission import admit_pod, missing_runtime_class
+from kubedev.api.validators.admission import admit_pod
 from kubedev.cluster import events as e
 from kubedev.cluster.controllers._workloads import queries as q
 from kubedev.cluster.controllers._workloads.records import RecordEvent, Revision
@@ -190,9 +190,7 @@ class Sync:
             raise AdmissionError("already exists")
         try:
             pod = default_pod(pod if CLAIMS_GATE in state.gates else without_claims(pod), state.gates)
-            pod = admit_pod(pod, state.store.admission_policies)
-            if name := missing_runtime_class(pod, state.store.admission_policies):
-                raise AdmissionError(f'pod rejected: RuntimeClass "{name}" not found')
+            pod = admit_pod(pod, state.store.admission_policies, complete=True)
             self.turn.quotas.charge(pod)
         except AdmissionError as error:
             raise AdmissionError(f"is forbidden: {error}") from None
