@@ -28,6 +28,7 @@ from kubedev.api.parsing.kinds import (
 )
 from kubedev.api.parsing.limits import InputError
 from kubedev.api.switches import CLAIMS_GATE
+from kubedev.api.types._config_map import ConfigMap
 from kubedev.api.types.admission_policies import merge_policies
 from kubedev.api.types.cluster_objects import Namespace, Workload
 from kubedev.api.types.storage import PersistentVolumeClaim
@@ -122,7 +123,10 @@ def _apply(client: Client, arguments: Arguments, stdin: str, verb: str) -> str:
         _admit(client, items)
         for item in items:
             _plan(client, item, force=arguments.is_on("force"))
-        notes = _create(client, [entry for entry in items if not entry.update and not entry.replaces], files)
+        new = [entry for entry in items if not entry.update and not entry.replaces]
+        # A new pod has to see the changes that the same manifest makes to its ConfigMaps.
+        config_maps = [entry for entry in items if new and entry.update and isinstance(entry.obj, ConfigMap)]
+        notes = _create(client, [*config_maps, *new], files)
     except KubectlError as error:
         unapplied = f"None of the {count} objects was applied." if count > 1 else ""
         raise KubectlError(error.message, *error.hints, unapplied) from None

@@ -267,6 +267,12 @@ def test_an_old_pod_keeps_its_config(make):
     assert cluster.node().labels["nvidia.com/gpu.product"] == "NVIDIA-A100-SXM4-80GB"
 
 
+def test_a_new_pod_reads_the_config_from_the_same_manifest(make):
+    cluster = install(make())
+    cluster.kubectl("-n kube-system delete ds --all")
+    assert counts(install(cluster, sliced(3))) == (6, 6)
+
+
 def test_time_slicing_shares_memory(make):
     cluster = install(make(1), sliced(4))
     run(cluster, "first", {GPU: 2}, "gpu-workload --memory 50Gi")
