@@ -1,21 +1,31 @@
 """The time from applying a Deployment until its pods are Running, in an in-memory cluster of 20 nodes."""
 
-from time import process_time
+import inspect
+import subprocess
+import sys
+from functools import cache
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pytest
 
-from kubedev.lab.session import Lab
-from tests.bench.timing import (
-    REFERENCE_LOOP,
-)
+from tests.bench.timing import REFERENCE_LOOP
 from tests.support.measurements import Baseline
 
 FEW = 100
+RELEASE = "4bed72e7"
 
 
-def seconds_per_pod(count: int) -> float:
-    """Start `count` pods, and return the CPU seconds per pod."""
-    manifest = f"""
+def seconds_to_run(count, images=("web:1",), **options):
+    """Apply a Deployment with each image in turn, and return the CPU seconds that the last one takes."""
+    from time import process_time
+
+    from kubedev import Cluster
+
+    with Cluster(nodes=20, transport="memory", **options) as cluster:
+        for image in images:
+            start = process_time()
+            cluster.apply(f"""
 apiVersion: apps/v1
 kind: Deployment
 metadata: {{name: web}}
@@ -24,21 +34,47 @@ spec:
   selector: {{matchLabels: {{app: web}}}}
   template:
     metadata: {{labels: {{app: web}}}}
-    spec: {{containers: [{{name: c, image: i, resources: {{requests: {{cpu: 10m}}}}}}]}}
-"""
-    with Lab("many pods", nodes=20, transport="memory") as lab:
-        start = process_time()
-        lab.apply(manifest)
-        taken = process_time() - start
-        assert {pod.phase for pod in lab.state.store.pods.values()} == {"Running"}
-        assert len(lab.state.store.pods) == count
-    return taken / count
+    spec: {{containers: [{{name: c, image: "{image}", resources: {{requests: {{cpu: 10m}}}}}}]}}
+""")
+            taken = process_time() - start
+        pods = cluster.state.store.pods.values()
+        assert [(pod.containers[0].image, pod.phase) for pod in pods] == [(images[-1], "Running")] * count
+    return taken
 
 
+@cache
+def seconds_in_release():
+    """Start 2,000 replicas with the code of the earlier release, from this checkout's history."""
+    root = Path(__file__).parents[2]
+    archive = subprocess.run(
+        ["git", "archive", RELEASE, "kubedev"], cwd=root, capture_output=True, check=False
+    )
+    if archive.returncode:
+        pytest.skip(f"this checkout doesn't have the commit {RELEASE}")
+    program = f"{inspect.getsource(seconds_to_run)}\nseconds_to_run({FEW})\nprint(seconds_to_run(2000))"
+    with TemporaryDirectory() as folder:
+        subprocess.run(["tar", "-x"], cwd=folder, input=archive.stdout, check=True)
+        return float(subprocess.check_output([sys.executable, "-c", program], cwd=folder))
+
+
+@pytest.mark.parametrize("controllers", [False, True])
 @pytest.mark.parametrize("count", [400, pytest.param(2000, marks=pytest.mark.slow)])
-def test_starting_a_large_deployment(benchmark, measure, count):
-    seconds = benchmark.pedantic(seconds_per_pod, (count,), rounds=1)
-    few = Baseline(f"{FEW} replicas", lambda: min(seconds_per_pod(FEW) for _ in range(2)))
-    measure(f"Cluster: time per pod to start {count:,} replicas", seconds, few, at_most=3)
+def test_starting_a_large_deployment(benchmark, measure, count, controllers):
+    if controllers and benchmark.disabled:
+        pytest.skip("only runs with --benchmark-enable")
+    subject = "Cluster with controllers" if controllers else "Cluster"
+    seconds = benchmark.pedantic(seconds_to_run, (count,), {"controllers": controllers}, rounds=1)
+    few = Baseline(
+        f"{FEW} replicas", lambda: min(seconds_to_run(FEW, controllers=controllers) for _ in range(2)) / FEW
+    )
+    measure(f"{subject}: time per pod to start {count:,} replicas", seconds / count, few, at_most=1.25)
     if count == 2000:
-        measure("Cluster: start 2,000 replicas", seconds * count, REFERENCE_LOOP, at_most=3000)
+        release = Baseline(f"the release {RELEASE}", seconds_in_release)
+        measure(f"{subject}: start 2,000 replicas", seconds, release, at_most=1 / 3)
+
+
+def test_rolling_update(benchmark, measure):
+    seconds = benchmark.pedantic(seconds_to_run, (FEW, ("web:1", "web:2")), {"controllers": True}, rounds=1)
+    measure(
+        "Cluster with controllers: a rolling update of 100 replicas", seconds, REFERENCE_LOOP, at_most=2000
+    )
