@@ -46,12 +46,14 @@ from kubedev.kubectl.objects.field_types import check_field_types
 from kubedev.kubectl.objects.values import Json, dig
 from kubedev.kubectl.resources import BY_KIND
 from kubedev.kubectl.selection import ManifestFile, namespace_of, read_files
+from kubedev.kubectl.verbs._patch_formats import merge_patch
 from kubedev.kubectl.verbs.delete import delete_objects
 from kubedev.kubectl.verbs.updates import Update, plan_update
 
 __all__ = ["apply"]
 
 KINDS_BY_LOWERCASE = {kind.lower(): kind for kind in VERSIONS}
+RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
 
 
 @dataclass
@@ -119,6 +121,7 @@ def _apply(client: Client, arguments: Arguments, stdin: str, verb: str) -> str:
         ]
         if verb == "create":
             _check_new(client, items)
+        items = [_with_restart_mark(client, arguments, item) for item in items]
         _check_size(items)
         _admit(client, items)
         for item in items:
@@ -132,6 +135,19 @@ def _apply(client: Client, arguments: Arguments, stdin: str, verb: str) -> str:
         raise KubectlError(error.message, *error.hints, unapplied) from None
     notes += _update(client, items)
     return "".join(f"{line}\n" for line in _report(items, notes))
+
+
+def _with_restart_mark(client: Client, arguments: Arguments, item: ManifestEntry) -> ManifestEntry:
+    """Keep the mark that `rollout restart` left on a workload, because removing it would replace the pods again."""
+    if not isinstance(item.obj, Workload):
+        return item
+    live = client.find(BY_KIND[item.obj.kind], item.obj.namespace, item.obj.name)
+    path = "spec.template.metadata.annotations"
+    restarted_at = dig(live.manifest, path, {}).get(RESTARTED_AT) if isinstance(live, Workload) else None
+    if restarted_at is None or RESTARTED_AT in dig(item.document, path, {}):
+        return item
+    mark = {"spec": {"template": {"metadata": {"annotations": {RESTARTED_AT: restarted_at}}}}}
+    return _decode(client, arguments, item.source, merge_patch(item.document, mark))
 
 
 def _with_generated_names(files: Sequence[ManifestFile], client: Client) -> Iterator[ManifestFile]:

@@ -234,3 +234,12 @@ def test_commands_that_fail_halfway_can_be_repeated_rewound_and_exported(managed
     managed.kubectl("wait deploy/web --for=delete", check=False)
     managed.back_to_live()
     assert summary(managed) == expected
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "DaemonSet"])
+def test_applying_the_same_manifest_after_a_restart_keeps_the_pods(either, kind):
+    apply(either, workload(kind, "web"))
+    either.kubectl(f"rollout restart {kind}/web")
+    before = uids(either)
+    assert "unchanged" in apply(either, workload(kind, "web"))
+    assert uids(either) == before
