@@ -233,11 +233,10 @@ class Inventory:
             one.name not in (*namespaces, "default", "kube-system", "kube-public", "kube-node-lease")
             for one in dump.of("Namespace")
         )
-        # Every cluster has this Service, so a dump that has it wasn't limited to some other namespace.
-        may_be_scoped = "default" not in namespaces and "default/kubernetes" not in dump.objects.get(
-            "Service", {}
-        )
-        return namespaces.pop() if lists_others or may_be_scoped or self._has_real_kubelets else ""
+        # The documented command, which has -A, always lists this Service. Other namespaces may just be empty then.
+        seems_complete = "default/kubernetes" in dump.objects.get("Service", {})
+        seems_scoped = not seems_complete and (lists_others or "default" not in namespaces)
+        return namespaces.pop() if seems_scoped or self._has_real_kubelets else ""
 
     @cached_property
     def _absent_nodes(self) -> list[str]:

@@ -90,6 +90,7 @@ def why_new(tmp_path, capsys):
         ("default", [versioned("v1.34.3", node("real"), containerRuntimeVersion="zq://2")], False),
         ("default", [make("Namespace", "kube-system")], True),
         ("zq-team", [make("Service", "kubernetes")], True),
+        ("default", [make("Service", "kubernetes"), make("Namespace", "zq-empty")], True),
         (
             "zq-team",
             [make("Namespace", "zq-other"), stored(pod("dns", "worker"), namespace="kube-system")],
