@@ -1,5 +1,8 @@
 """A slide deck in a browser window without a network."""
 
+import hashlib
+import json
+import os
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Literal
@@ -7,7 +10,8 @@ from typing import Any, Literal
 import nbformat
 from playwright.sync_api import Browser, BrowserContext, Page
 
-from kubedev.tools.slides.command import build_deck
+from kubedev.tools.notebooks import atomic_write, read_notebook
+from kubedev.tools.slides.command import build_deck, record
 
 SIZES = [(1280, 720), (1920, 1080)]
 
@@ -75,6 +79,20 @@ def notebook(*cells: str) -> Any:
     slide = {"slideshow": {"slide_type": "slide"}}
     made = [nbformat.v4.new_code_cell(cell, metadata=slide) for cell in cells]
     return nbformat.v4.new_notebook(cells=made, metadata={"kernelspec": kernel})
+
+
+def record_once(tmp_path_factory: Any, lab: Path) -> tuple[Any, dict[str, str]]:
+    """Run a lab as `record` does, unless the tests of the site or the slides have already run it in this session."""
+    folder = tmp_path_factory.getbasetemp()
+    folder = folder.parent if "PYTEST_XDIST_WORKER" in os.environ else folder  # All workers share the parent.
+    cells = json.dumps([(cell.source, cell.metadata) for cell in read_notebook(lab).cells], sort_keys=True)
+    file = folder / f"{lab.stem}-{hashlib.sha256(cells.encode()).hexdigest()[:12]}.json"
+    if not file.exists():
+        recording = json.dumps(record(lab))
+        with atomic_write(file) as temp_file:
+            temp_file.write_text(recording, "utf-8")
+    document, pictures = json.loads(file.read_text("utf-8"))
+    return nbformat.from_dict(document), pictures
 
 
 def small_deck(folder: Path, *cells: str, full: bool = False) -> Path:

@@ -2,6 +2,7 @@
 
 import re
 from functools import cache
+from importlib.resources import files
 from io import BytesIO
 from xml.etree import ElementTree
 
@@ -11,10 +12,10 @@ from PIL import Image
 from pptx import Presentation
 from pptx.enum.shapes import MSO_SHAPE_TYPE
 
-from kubedev.tools.slides.command import build_deck, main
+from kubedev.tools.slides.command import Options, main, slides_html
 from kubedev.tools.slides.handout import print_pdf
 from tests.browser.looks import CHECK, PALE
-from tests.browser.slide_deck import ON_PAPER, SIZES, Slides, notebook, small_deck, window
+from tests.browser.slide_deck import ON_PAPER, SIZES, Slides, notebook, record_once, small_deck, window
 from tests.notebooks.labs import LABS, for_each
 
 pytestmark = pytest.mark.timeout(900)
@@ -22,7 +23,13 @@ pytestmark = pytest.mark.timeout(900)
 
 @pytest.fixture(scope="module")
 def deck_of(tmp_path_factory):
-    return cache(lambda lab: build_deck(lab, tmp_path_factory.mktemp("slides"), mine=True))
+    @cache
+    def deck_of(lab):
+        deck = tmp_path_factory.mktemp("slides") / f"{lab.stem}.html"
+        deck.write_text(slides_html(lab, *record_once(tmp_path_factory, lab), Options()), "utf-8")
+        return deck
+
+    return deck_of
 
 
 @pytest.fixture
@@ -40,49 +47,37 @@ def show(chromium):
         assert (len(slides.requests), slides.errors) == (1, [])
 
 
-# For each slide on paper, where all of them are visible at once: what is cropped, overlaps or is too small to read.
-PROBLEMS = """() => [...document.querySelectorAll('section.page')].flatMap((page, index) => {
-  const frame = page.getBoundingClientRect();
-  const shown = [...page.querySelectorAll('.frame *')].filter((node) => node.getBoundingClientRect().height > 0);
-  const outside = (node, around) => {
-    const box = node.getBoundingClientRect();
-    return box.left < around.left - 2 || box.top < around.top - 2
-      || box.right > around.right + 2 || box.bottom > around.bottom + 2;
-  };
-  const size = (node) => parseFloat(getComputedStyle(node).fontSize)
-    * (node.getScreenCTM ? Math.hypot(node.getScreenCTM().a, node.getScreenCTM().b) : 1);
-  const within = (selector, parent) => shown.filter(
-    (node) => node.matches(selector) && outside(node, node.closest(parent).getBoundingClientRect()));
-  const problems = {
-    'off the slide': shown.filter((node) => !node.closest('svg *') && outside(node, frame)),
-    'cropped': [...within('.figure text', 'svg'), ...within('.line', '.listing')],
-    'overlapping': [...within('.visuals > *', '.visuals'), ...within('.choice', '.body')],
-    'too small': shown.filter(
-      (node) => node.matches('text, pre, .prose') && size(node) < (node.matches('text') ? 10 : 13)),
-    'no headline': page.querySelector('h1, h2').textContent.trim() ? [] : [page],
-    'no visual': index && !page.querySelector('.visuals > *, .choice') ? [page] : [],
-  };
-  return Object.entries(problems).flatMap(
-    ([problem, nodes]) => nodes.map((node) => `slide ${index + 1}: ${problem}: ${node.textContent.slice(0, 40)}`));
-})"""
+CHECK_SCRIPT = (files("kubedev.tools.slides") / "reveal" / "check.js").read_text("utf-8")
 
 
 def problems(slides):
+    """Measure the slides on paper, where all of them are visible at once."""
     slides.page.emulate_media(media="print")
-    return slides.page.evaluate(PROBLEMS)
+    return slides.page.evaluate(f"() => {{ {CHECK_SCRIPT}; return findProblems(); }}")
 
 
 @for_each(LABS)
-def test_every_lab_is_a_short_talk_in_which_everything_fits(show, deck_of, lab):
+def test_every_lab_is_a_talk_with_no_small_or_cropped_text(show, deck_of, lab):
     slides = show(deck_of(lab))
     assert problems(slides) == []
-    assert 12 <= slides.count <= 28
+    assert 12 <= slides.count <= 40
 
 
-def test_cropped_and_tiny_content_is_noticed(show, deck_of):
-    slides = show(deck_of(LABS[0]))
-    slides.page.add_style_tag(content=".figure { scale: 2 } .listing { font-size: 9px !important }")
-    assert {"off the slide", "too small"} <= {problem.split(": ")[1] for problem in problems(slides)}
+@pytest.mark.parametrize(
+    ("style", "problem"),
+    [
+        (".figure { scale: 2 }", "off the slide"),
+        (".figure { scale: .6 }", "too small"),
+        (".listing { font-size: 19px !important }", "too small (19.0 px)"),
+        (".choice span { font-size: 19px }", "too small (19.0 px)"),
+        (".figure text { font-size: 40px }", "overlapping"),
+        (".figure svg > * { translate: 200px }", "cropped"),
+    ],
+)
+def test_cropped_and_tiny_content_is_noticed(show, small_talk, style, problem):
+    slides = show(small_talk / "small.html")
+    slides.page.add_style_tag(content=style)
+    assert any(f": {problem}" in found for found in problems(slides))
 
 
 def test_text_has_enough_contrast_in_the_dark_theme(show, deck_of):
@@ -105,6 +100,7 @@ from kubedev.views.drawing import Canvas, Diagram
 def drawing(title, height=200):
     canvas = Canvas(height=height)
     canvas.text(10, height - 20, f"bottom of {title}")
+    canvas.text(400, height - 20, "a second label")
     return Diagram(canvas, title)
 
 lab = Lesson("90")
@@ -124,7 +120,7 @@ FAILURE = "cluster.set_health('d0', healthy=False)\ncluster.show(title='After')"
 
 
 @pytest.fixture(scope="module")
-def small_talk(tmp_path_factory):
+def small_talk(chromium, tmp_path_factory):
     """Build a small notebook's deck and all its exports, and return the folder."""
     folder = tmp_path_factory.mktemp("talk")
     cells = [
@@ -201,3 +197,94 @@ def test_the_full_layout_keeps_cards_whole_and_kubectl_columns_intact(show, tmp_
     output = slides.page.locator("section.present.page .output pre")
     lines = output.evaluate("(pre) => pre.offsetHeight / parseFloat(getComputedStyle(pre).lineHeight)")
     assert round(lines) == 3
+
+
+WIDE = """from kubedev.views.drawing import Canvas, Diagram
+canvas = Canvas()
+canvas.keep_scale("x", 0, 1000)
+for row, (length, color) in enumerate([(250, "free"), (1000, "accent")]):
+    canvas.rect(0, 40 * row, length, 30, fill=color)
+canvas.text(8, 15, "a label that needs most of it")
+canvas.text(1000, 100, "the end", anchor="end")
+with canvas.aside():
+    canvas.paragraph(0, 200, 300, "Only the speaker needs to know this, and it takes several lines.")
+Diagram(canvas, "Bars")"""
+PARTS = """canvas = Canvas()
+for x, name in [(0, "left"), (530, "right")]:
+    with canvas.part(name):
+        canvas.text(x, 10, f"{name} {'x' * 58}", size=13, mono=True)
+Diagram(canvas, "Halves")"""
+STEPS = "\n".join(f"{n}. Step number {n}." for n in range(1, 25))
+YAML = "%%kubectl apply -f -\napiVersion: v1\nkind: Namespace\nmetadata:\n  name: team"
+
+
+@pytest.fixture(scope="module")
+def own_talk(chromium, tmp_path_factory):
+    """Combine two notebooks into an instructor's talk, and return the folder."""
+    folder = tmp_path_factory.mktemp("own")
+    text, code = nbformat.v4.new_markdown_cell, nbformat.v4.new_code_cell
+    contents = {
+        "drawings": [text("# Drawings\n\nLook."), text("## Scale"), code(WIDE), code(PARTS)],
+        "words": [
+            text("# Words\n\nRead."),
+            code("%load_ext kubedev\nfrom kubedev import Cluster\ncluster = Cluster(transport='memory')"),
+            text("## Unwanted\n\nNot this."),
+            text(f"## Steps\n\n{STEPS}"),
+            text("## A manifest\n\nHere is a namespace."),
+            code(YAML),
+        ],
+    }
+    for name, cells in contents.items():
+        document = notebook()
+        document.cells = cells
+        nbformat.write(document, folder / f"{name}.ipynb")
+    wording = ["--title", "GPU day", "--footer", "<b>Acme</b> 2027", "--link", "https://example.com/labs"]
+    labs = [str(folder / "drawings.ipynb"), f"{folder / 'words.ipynb'}:2-3"]
+    options = ["--combine", "--headline", "bars=Lengths, to scale", "--pptx", "--check", "--out", str(folder)]
+    assert main([*labs, *wording, *options]) == 0
+    return folder
+
+
+def test_a_squeezed_drawing_keeps_its_scale_and_an_aside_goes_in_the_notes(show, own_talk):
+    slides = show(own_talk / "talk.html")
+    slides.page.emulate_media(media="print")
+    bars = slides.page.locator("section.page", has_text="Lengths, to scale")
+    short, long = (bar.bounding_box()["width"] for bar in bars.locator("rect").all())
+    assert long / short == pytest.approx(4, rel=0.02)
+    assert "Only the speaker" not in bars.locator(".frame").text_content()
+    assert (
+        "Only the speaker needs to know this, and it takes several lines."
+        in bars.locator(".notes").text_content()
+    )
+
+
+def test_a_combined_talk_has_the_instructors_words_and_splits_what_is_too_large(show, own_talk):
+    slides = show(own_talk / "talk.html")
+    assert slides.page.locator("section.page :is(h1, h2)").all_text_contents() == [
+        *["GPU day", "Drawings", "Lengths, to scale", "Halves", "Halves"],
+        *["Words", "Steps", "Steps", "Here is a namespace", "Try the labs"],
+    ]
+    assert slides.page.locator("footer").all_text_contents() == ["<b>Acme</b> 2027"] * slides.count
+    assert slides.page.locator("a[href='https://example.com/labs']").count() == 2
+    assert slides.page.locator(".prose li").all_text_contents() == [f"Step number {n}." for n in range(1, 25)]
+    assert Image.open(own_talk / "talk.png").width >= 1280
+
+
+def test_powerpoint_has_the_same_slides_with_indentation_numbers_and_colors(show, own_talk):
+    deck = Presentation(own_talk / "talk.pptx")
+    headlines = show(own_talk / "talk.html").page.locator("section.page :is(h1, h2)").all_text_contents()
+    assert [slide.shapes.title.text for slide in deck.slides] == headlines
+    *_, first_steps, last_steps, manifest, _ = (list(slide.shapes)[1] for slide in deck.slides)
+    assert manifest.text.splitlines() == YAML.splitlines()[1:]
+    assert len({run.font.color.rgb for line in manifest.text_frame.paragraphs for run in line.runs}) > 1
+    starts = [set(steps.element.xpath(".//a:buAutoNum/@startAt")) for steps in (first_steps, last_steps)]
+    assert starts == [{"1"}, {"13"}]
+    for title in (layout.placeholders[0] for layout in list(deck.slide_layouts)[:2]):
+        assert title.left + title.width / 2 == pytest.approx(deck.slide_width / 2, rel=0.01)
+
+
+def test_check_fails_for_a_drawing_that_cannot_be_made_readable(chromium, tmp_path, capsys):
+    source = "from kubedev.views.drawing import *\nc = Canvas()\nc.text(0, 9, 'x' * 120)\nDiagram(c, 'Wide')"
+    nbformat.write(notebook(source), tmp_path / "wide.ipynb")
+    assert main([str(tmp_path / "wide.ipynb"), "--check", "--out", str(tmp_path)]) == 1
+    assert re.search(r"slide 1 .*too small.*xxx", capsys.readouterr().out)

@@ -5,6 +5,8 @@ The articles and the browser-only version are tested in one file, because they s
 
 import re
 from collections.abc import Iterator
+from functools import partial
+from unittest.mock import patch
 from urllib.parse import unquote, urldefrag, urljoin
 
 import pytest
@@ -23,6 +25,7 @@ from tests.browser.cards import (
 from tests.browser.jupyterlab import SHOWN
 from tests.browser.panel import CellPage
 from tests.browser.site_page import SECONDS, Served, SitePage, alone, built, served
+from tests.browser.slide_deck import record_once
 from tests.notebooks.labs import (
     LABS,
     WITH_LESSON,
@@ -38,7 +41,9 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 @pytest.fixture(scope="module")
 def server(chromium: Browser, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
-    with served(built(tmp_path_factory.mktemp("site"))) as there:
+    with patch("kubedev.tools.site.pages.recording.record", partial(record_once, tmp_path_factory)):
+        folder = built(tmp_path_factory.mktemp("site"))
+    with served(folder) as there:
         yield there
 
 
@@ -171,6 +176,27 @@ def test_articles_are_complete_light_and_fit_a_phone(page: Page, server: Served)
             lesson = load_lesson(lab.name[:2])
             assert page.locator("[data-kubedev=question]").count() >= len(lesson.questions), url
             assert page.locator("[data-kubedev=tour]").count() >= len(lesson.tours), url
+
+
+LABEL_SIZES = """(output) => [...output.querySelectorAll("svg text")].filter((label) => label.checkVisibility())
+  .map((label) => parseFloat(getComputedStyle(label).fontSize) * label.getScreenCTM().a)"""
+
+
+def test_diagrams_can_be_read_on_a_phone(page: Page) -> None:
+    page.set_viewport_size({"width": 390, "height": 844})
+    page.goto(article(LABS[0]))
+    outputs = page.locator(".site-output:has(.kdl-drawing, .kd-scroll)").all()
+    assert outputs
+    for output in outputs:
+        output.scroll_into_view_if_needed()
+        expect(output.locator(".site-zoom")).to_be_attached()
+        assert min(output.evaluate(LABEL_SIZES), default=11) >= 11
+    assert page.evaluate("document.documentElement.scrollWidth") <= 390
+    tour = page.locator(".site-output:has([data-kubedev=tour])").first
+    tour.scroll_into_view_if_needed()
+    expect(tour.locator(".kdl-current .site-pane").get_by_text("kubelet", exact=True)).to_be_in_viewport()
+    tour.get_by_role("button", name="Show the whole diagram").click()
+    assert tour.locator(".kdl-current > .kdl-drawing > svg").bounding_box()["width"] <= 390
 
 
 BRIGHTNESS = """(element) => ["backgroundColor", "color"].map((name) =>

@@ -126,9 +126,10 @@ def _draw_card(canvas: Canvas, card: Box, node: NodeFit, scales: dict[str, float
     canvas.rect(card.x, card.y, card.width, card.height, stroke=outline, stroke_width=weight, radius=12)
     canvas.icon(card.x + 27, card.y + 25, "node", scale=0.8)
     color = "free" if passed else "unhealthy" if node.reasons else "muted"
-    verdict = canvas.text(
-        card.right - 16, card.y + 25, node.verdict, size=13, color=color, bold=True, anchor="end"
-    )
+    with canvas.detail() if node.checked and node.reasons else nullcontext():
+        verdict = canvas.text(
+            card.right - 16, card.y + 25, node.verdict, size=13, color=color, bold=True, anchor="end"
+        )
     canvas.text(card.x + 46, card.y + 25, node.name, size=16, bold=True, max_width=verdict.x - card.x - 52)
     for row, comparison in enumerate(node.comparisons):
         area = Box(card.x + 16, card.y + 73 + _ROW_HEIGHT * row, card.width - 32, 24)
@@ -180,11 +181,13 @@ def _draw_labels(canvas: Canvas, area: Box, comparison: ResourceComparison, chec
             max_width=available_width,
         )
         return
-    canvas.text(limit_x - 6, y, comparison.arithmetic, size=13, color=color, bold=insufficient, anchor="end")
+    with nullcontext() if insufficient else canvas.detail():
+        canvas.text(
+            limit_x - 6, y, comparison.arithmetic, size=13, color=color, bold=insufficient, anchor="end"
+        )
     if insufficient:
         missing = f"{comparison.shortfall} short"
-        with canvas.detail():
-            canvas.text(limit_x + 8, y, missing, size=13, color=color, bold=True, max_width=overflow + 4)
+        canvas.text(limit_x + 8, y, missing, size=13, color=color, bold=True, max_width=overflow + 4)
     elif checked and comparison.request > 0:
         canvas.icon(limit_x + 17, area.cy, "check", color="free", scale=0.7)
 

@@ -55,8 +55,8 @@ def draw_restart(
             _draw_pod(canvas, restart, pod, columns, 58 + _ROW_HEIGHT * row)
         _draw_plugin(canvas, restart, columns, plugin_y)
         _draw_kubelet(canvas, restart, columns, kubelet_y, hide_answers)
-    # The file gets a slide of its own only when the kubelet reads it, or when something is wrong with it.
-    is_about_file = columns == 3 or restart.checkpoint is None or restart.read_error
+    # Slides show the file only when it's written, read, missing or damaged.
+    is_about_file = columns in (1, 3) or restart.checkpoint is None or restart.read_error
     with canvas.part("file") if is_about_file else canvas.aside():
         _draw_file(canvas, restart, columns, bottom, hide_answers)
 
@@ -181,7 +181,8 @@ def _draw_allocatable(canvas: Canvas, restart: Restart, columns: int, y: float, 
 
 
 def _draw_pod(canvas: Canvas, restart: Restart, pod: PodOutcome, columns: int, y: float) -> None:
-    canvas.icon(9, y, "pod", scale=0.65)
+    with canvas.detail():
+        canvas.icon(9, y, "pod", scale=0.65)
     canvas.text(24, y, pod.name, bold=True, max_width=_COLUMN_EDGES[0] - 32)
     devices = ", ".join(pod.devices) if len(pod.devices) <= 2 else f"{len(pod.devices)} devices"
     running = f"running with {devices}" if devices else "running"
@@ -200,7 +201,8 @@ def _draw_pod(canvas: Canvas, restart: Restart, pod: PodOutcome, columns: int, y
 
 
 def _draw_plugin(canvas: Canvas, restart: Restart, columns: int, y: float) -> None:
-    canvas.icon(9, y, "plugin", scale=0.65)
+    with canvas.detail():
+        canvas.icon(9, y, "plugin", scale=0.65)
     canvas.text(24, y, "Device plugin", bold=True)
     before = ("registered", "free") if restart.before.plugin_running else ("not running", None)
     _draw_bar(canvas, y, 0, 1, columns, *before)
@@ -211,11 +213,13 @@ def _draw_plugin(canvas: Canvas, restart: Restart, columns: int, y: float) -> No
     if restart.plugin_returned and columns > 4:
         _draw_bar(canvas, y, 4, 5, columns, "registered again", "free")
         canvas.arrow((_COLUMN_EDGES[4] + 60, y + 11), (_COLUMN_EDGES[4] + 60, y + 33), color="free")
-        canvas.text(_COLUMN_EDGES[4] + 72, y + 22, "ListAndWatch", size=13, color="muted", mono=True)
+        with canvas.detail():
+            canvas.text(_COLUMN_EDGES[4] + 72, y + 22, "ListAndWatch", size=13, color="muted", mono=True)
 
 
 def _draw_kubelet(canvas: Canvas, restart: Restart, columns: int, y: float, hide_answers: bool) -> None:
-    canvas.icon(9, y + 2, "kubelet", scale=0.65)
+    with canvas.detail():
+        canvas.icon(9, y + 2, "kubelet", scale=0.65)
     canvas.text(24, y + 2, "kubelet", bold=True)
     canvas.text(_COLUMN_EDGES[0] - 8, y + 20, "healthy", size=13, color="muted", anchor="end")
     canvas.text(_COLUMN_EDGES[0] - 8, y + 48, "allocated", size=13, color="muted", anchor="end")

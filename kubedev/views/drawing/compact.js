@@ -10,6 +10,7 @@ const LABEL_SIZE = 13; // the size of ordinary labels
 const MAX_SQUEEZE = 0.25; // no distance shrinks to less than this share
 const CLEARANCE = [5, 3]; // the space to leave between neighbors. Here and below, index 0 is x and index 1 is y.
 const MIN_SHAPE_SIZE = 14;
+const MAX_LOCAL_RANGE = 30; // close neighbors may bend a scale by a few pixels, rather than stretch all of it
 const MAX_SYMBOL_SIZE = 90;
 const SYMBOL_SCALE = 0.82; // symbols that have room around their labels shrink a little
 const DOT_SIZE = 8; // a symbol this small, such as a point in a chart, may touch its neighbors
@@ -103,6 +104,7 @@ function readDrawing(svg) {
     const commands = node.matches("path") && parsePath(node);
     if (node.matches("text")) addUnit(node, box, { text: node });
     else if (node.matches("[data-fit=paragraph], [data-fit=legend]")) addUnit(node, box, { text: node.querySelector("text") });
+    else if (isUnit && width > MAX_SYMBOL_SIZE && box.low[0] < 20) addUnit(node, box, { text: node }); // keep it at the left edge
     else if (isUnit || node.matches("circle")) addUnit(node, box);
     else if (commands?.length === 2 && commands[0][1].length === 3) addUnit(node, box, { tip: commands[0][1][0] });
     else if (node.matches("path") && !commands && Math.max(width, height) <= MAX_SYMBOL_SIZE) addUnit(node, box);
@@ -154,7 +156,7 @@ function movedBox(item, axis, map) {
  * Return the distances that must be kept along an axis, as [from, to, distance]. For the y axis, `mapX` is the mapping
  * of the x axis, because that decides which things end up above each other.
  */
-function distancesToKeep({ units, walls, shapes }, bounds, axis, mapX) {
+function distancesToKeep({ units, walls, shapes }, axis, mapX) {
   const needs = [];
   const isDot = (unit) => AXES.every((each) => extent(unit, each) <= DOT_SIZE);
   const items = [...units.filter((unit) => !isDot(unit)), ...walls.filter((wall) => extent(wall, axis) < 0.5)];
@@ -169,10 +171,6 @@ function distancesToKeep({ units, walls, shapes }, bounds, axis, mapX) {
       needs.push([from, to, to - from - Math.max(gap - clearance, 0)]);
     }),
   );
-  for (const { low, high, anchor } of units) {
-    needs.push([bounds.low[axis], anchor[axis], anchor[axis] - low[axis]]);
-    needs.push([anchor[axis], bounds.high[axis], high[axis] - anchor[axis]]);
-  }
   for (const shape of shapes.filter(({ nodes }) => nodes[0].matches("rect")))
     needs.push([shape.low[axis], shape.high[axis], Math.min(0.7 * extent(shape, axis), MIN_SHAPE_SIZE)]);
   return needs.filter(([from, to, distance]) => to - from > 0.5 && distance > MAX_SQUEEZE * (to - from));
@@ -194,28 +192,35 @@ function bisect(low, high, passes) {
  * possible, and otherwise as short as possible.
  */
 function squeezeAxis(drawings, bounds, axis, length, mapX) {
-  const needs = drawings.flatMap((drawing) => distancesToKeep(drawing, bounds, axis, mapX));
+  const all = drawings.flatMap((drawing) => distancesToKeep(drawing, axis, mapX));
+  const needs = [...new Map(all.sort((a, b) => a[2] - b[2]).map((need) => [`${need[0]} ${need[1]}`, need])).values()];
   const scales = drawings.flatMap((drawing) => drawing.scales[axis]);
   const ends = [bounds.low[axis], bounds.high[axis], ...scales.flat(), ...needs.flatMap((need) => need.slice(0, 2))];
-  const cuts = [...new Set(ends)].filter((cut) => cut >= ends[0] && cut <= ends[1]).sort((a, b) => a - b);
-  const segments = cuts.slice(1).map((end, index) => ({ start: cuts[index], size: end - cuts[index] }));
-  const within = (from, to) => segments.filter(({ start }) => start >= from && start < to);
+  const inside = (value) => Math.min(Math.max(value, ends[0]), ends[1]);
+  const cuts = [...new Set(ends.map(inside))].sort((a, b) => a - b);
+  const positions = new Map(cuts.map((cut, index) => [cut, index]));
+  const segments = cuts.slice(1).map((end, index) => ({ start: cuts[index], size: end - cuts[index], own: 0, shared: { factor: MAX_SQUEEZE } }));
+  const within = (from, to) => segments.slice(positions.get(inside(from)), positions.get(inside(to)));
+  const factorOf = ({ own, shared }) => Math.max(own, shared.factor);
   // The segments of a scale share one factor.
-  for (const segment of segments) segment.shared = { factor: MAX_SQUEEZE };
-  for (const range of scales) within(...range.toSorted((a, b) => a - b)).forEach((segment, _, all) => (segment.shared = all[0].shared));
+  for (const range of scales) within(...range.toSorted((a, b) => a - b)).forEach((segment, _, each) => (segment.shared = each[0].shared));
 
-  /** Make some segments `total` long, by relaxing those that are squeezed the most. */
-  function relax(some, total) {
-    const sum = (least) => some.reduce((sum, { size, shared }) => sum + size * Math.max(shared.factor, least), 0);
+  /** Make the range from `from` to `to` at least `total` long, by relaxing the segments that are squeezed the most. */
+  function relax(from, to, total) {
+    const some = within(from, to);
+    const sum = (least) => some.reduce((sum, segment) => sum + segment.size * Math.max(factorOf(segment), least), 0);
     const least = bisect(MAX_SQUEEZE, 1, (value) => sum(value) >= total - 0.01);
-    for (const { shared } of some) shared.factor = Math.max(shared.factor, least);
+    for (const segment of some) {
+      if (to - from <= MAX_LOCAL_RANGE) segment.own = Math.max(segment.own, least);
+      else segment.shared.factor = Math.max(segment.shared.factor, least);
+    }
   }
 
   const tightness = ([from, to, distance]) => distance / (to - from);
-  for (const [from, to, distance] of needs.sort((a, b) => tightness(b) - tightness(a))) relax(within(from, to), distance);
-  relax(segments, length);
+  for (const need of needs.sort((a, b) => tightness(b) - tightness(a))) relax(...need);
+  relax(ends[0], ends[1], length);
   const covered = (value, { start, size }) => Math.min(Math.max(value - start, 0), size);
-  return (value) => segments.reduce((sum, segment) => sum + covered(value, segment) * segment.shared.factor, 0);
+  return (value) => segments.reduce((sum, segment) => sum + covered(value, segment) * factorOf(segment), 0);
 }
 
 /** Move a drawing's elements to their new places. */
@@ -282,20 +287,31 @@ function compact(svgs, omitted = []) {
   const drawings = svgs.map(measuredCopy);
   const filled = drawings.filter((drawing) => drawing.units.length + drawing.shapes.length);
   const bounds = filled.length ? union(filled) : boxAround([[0, 0]]);
-  const sizeOf = (maps) => AXES.map((axis) => maps[axis](bounds.high[axis]) + 2 * EDGE_MARGIN);
+  const units = drawings.flatMap((drawing) => drawing.units);
 
-  function mapsFor([width, height]) {
-    const mapX = squeezeAxis(drawings, bounds, 0, width - 2 * EDGE_MARGIN);
-    return [mapX, squeezeAxis(drawings, bounds, 1, height - 2 * EDGE_MARGIN, mapX)];
+  /** Return where the drawings start on an axis, and their length. Units at the edge stick out as the rest shrinks. */
+  function rangeOf(map, axis) {
+    const boxes = units.map((unit) => movedBox(unit, axis, map));
+    const shapeEnds = drawings.flatMap((drawing) => drawing.shapes).flatMap(({ low, high }) => [map(low[axis]), map(high[axis])]);
+    const ends = [...boxes.flatMap(({ low, high }) => [low[axis], high[axis]]), ...shapeEnds, ...(filled.length ? [] : [0])];
+    return [Math.min(...ends) - EDGE_MARGIN, Math.max(...ends) - Math.min(...ends) + 2 * EDGE_MARGIN];
   }
+
+  const tightX = squeezeAxis(drawings, bounds, 0, 0);
+  const tight = [tightX, squeezeAxis(drawings, bounds, 1, 0, tightX)];
+  const smallest = AXES.map((axis) => rangeOf(tight[axis], axis)[1]);
 
   return {
     natural: AXES.map((axis) => extent(bounds, axis) + 2 * EDGE_MARGIN),
-    smallest: sizeOf(mapsFor([0, 0])),
+    smallest,
     draw(index, size) {
-      const [drawing, maps] = [measuredCopy(svgs[index]), mapsFor(size)];
+      const lengths = AXES.map((axis) => tight[axis](bounds.high[axis]) + size[axis] - smallest[axis]);
+      const mapX = squeezeAxis(drawings, bounds, 0, lengths[0]);
+      const maps = [mapX, squeezeAxis(drawings, bounds, 1, lengths[1], mapX)];
+      const [[left, width], [top, height]] = maps.map(rangeOf);
+      const drawing = measuredCopy(svgs[index]);
       redraw(drawing, maps);
-      drawing.svg.setAttribute("viewBox", [-EDGE_MARGIN, -EDGE_MARGIN, ...sizeOf(maps)].join(" "));
+      drawing.svg.setAttribute("viewBox", `${left} ${top} ${width} ${height}`);
       return drawing.svg;
     },
   };

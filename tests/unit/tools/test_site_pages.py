@@ -14,6 +14,7 @@ from kubedev.tools.course_outline import course, read_outline
 from kubedev.tools.lab_copies import prepare_student_copy
 from kubedev.tools.notebooks import all_labs, is_note, packaged_labs_dir, read_notebook
 from kubedev.tools.site.errors import SiteError
+from kubedev.tools.site.pages._wording import for_article
 from kubedev.tools.site.pages.article import Article
 from kubedev.tools.site.pages.explorers import find_explorer, precompute
 from kubedev.tools.site.pages.generator import build_pages
@@ -187,3 +188,18 @@ def test_a_student_site_has_no_solutions_or_notes(tmp_path: Path) -> None:
     for note in notes:
         assert max(re.findall(r"[A-Za-z ]+", note), key=len) not in article + deck + index
     assert not [*site.rglob("solutions.html"), *site.rglob("teaching.html"), *site.rglob("answers")]
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("Here is a tour. Run the cell, and then click **Next**.", "Here is a tour. Click **Next**."),
+        ("Edit the manifest and run the cell.", "In the notebook, edit the manifest."),
+        ("The next cell starts it, and you can run it again to start over.", "The code below starts it."),
+        ("The pod waits. Run the cell again. It starts.", "The pod waits. It starts."),
+        ("```\nRun the cell.\n```", "```\nRun the cell.\n```"),
+        ("Kubernetes can't run it.", "Kubernetes can't run it."),
+    ],
+)
+def test_an_article_does_not_ask_its_reader_to_run_a_cell(text: str, expected: str) -> None:
+    assert for_article(text) == expected

@@ -232,3 +232,61 @@ def test_a_long_list_item_keeps_its_details_in_the_notes():
     assert "It breaks ties." in shown
     assert "goes on for a while" not in shown
     assert "goes on for a while" in talk_html([slide])
+
+
+def test_an_author_can_type_a_headline_add_a_slide_and_highlight_words():
+    output = code(
+        "%kubectl events", "0/1 nodes: Insufficient <gpu>", "title:No GPU", "highlight:Insufficient <gpu>"
+    )
+    extra = text("#### Masks, briefly\n\nA mask is a set of nodes.", "talk:show")
+    slides = plan_talk(notebook(text("## A"), output, extra), HERE).slides
+    assert [slide.headline for slide in slides] == ["No GPU", "Masks, briefly"]
+    assert "<mark>Insufficient &lt;gpu&gt;</mark>" in talk_html(slides)
+    assert "A mask is a set" in slides[1].visuals[0].html
+
+
+def test_notes_leave_out_instructions_for_the_notebook():
+    prose = (
+        "The GPU fails. Click a GPU to fix it. Replace the `...` and run the cell. This cell starts a pod."
+    )
+    cells = text("## Story"), tour("One"), text(prose), text("Click twice.", slide="notes")
+    (slide,) = plan_talk(notebook(*cells), HERE).slides
+    assert slide.notes == ["About One", "The GPU fails. The lab starts a pod.", "Click twice."]
+
+
+def test_a_vote_has_notes_with_the_letter_of_the_answer():
+    choices = [{"label": "Three", "feedback": "One is missing."}, {"label": "Four", "feedback": ""}]
+    question = {"prompt": "How many?", "context": "", "data": [], "after": [], "explanation": "All count."}
+    cell = code("lab.ask('count')")
+    cell.outputs = [
+        nbformat.v4.new_output("display_data", {VISUAL_MIME: {**question, "choices": choices, "correct": 1}})
+    ]
+    vote, _ = plan_talk(notebook(text("## Count"), cell), HERE).slides
+    assert any("**B**: Four" in note for note in vote.notes)
+    assert any("**A**: One is missing." in note for note in vote.notes)
+
+
+def test_a_tour_that_was_pasted_without_its_setup_is_reported():
+    first, pasted = tour("One", "Two"), tour("One", "Two")
+    (warning,) = plan_talk(notebook(text("## A"), first, text("## B"), pasted), HERE).warnings
+    assert first.id in warning
+    assert pasted.id in warning
+
+
+@pytest.mark.parametrize(
+    ("arguments", "error"),
+    [
+        (["--headline", "nowhere=New"], "no headline"),
+        (["--headline", "pod=New"], "One pod; Two pods"),
+        (["{path}:9", "--combine"], "no section matches '9'"),
+    ],
+)
+def test_a_mistake_in_an_own_talk_is_explained_and_nothing_is_written(
+    tmp_path, monkeypatch, capsys, arguments, error
+):
+    monkeypatch.setattr(command, "record", lambda _path, document: (document, {}))
+    path, out = tmp_path / "mine.ipynb", tmp_path / "out"
+    nbformat.write(notebook(*SECTIONS, code("%load_ext kubedev")), path)
+    assert command.main([str(path), *(each.format(path=path) for each in arguments), "--out", str(out)]) == 1
+    assert error in capsys.readouterr().out
+    assert list(out.iterdir()) == []

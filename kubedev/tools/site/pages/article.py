@@ -11,6 +11,7 @@ from nbformat import NotebookNode
 from kubedev.course import lab_numbers, load_lesson
 from kubedev.lab.slide_capture import VISUAL_MIME
 from kubedev.tools.course_outline import Outline
+from kubedev.tools.site.pages._wording import for_article
 from kubedev.tools.site.pages.explorers import find_explorer, precompute
 from kubedev.tools.site.pages.links import Links, browser_url
 from kubedev.tools.site.pages.page import Page, fenced, from_github_markdown
@@ -21,7 +22,6 @@ CHART_MIME = "application/vnd.plotly.v1+json"
 _WIDGET_MIME = "application/vnd.jupyter.widget-view+json"
 _ANSI = re.compile(r"\x1b\[[0-9;]*[A-Za-z]")
 _SETUP_LINE = re.compile(r"\s*($|#|%load_ext |from kubedev\b)")
-_HOW_TO_RUN = re.compile(r"^[^#\n]*Shift ?\+ ?Enter.*$", re.M)
 _LESSON_CALL = re.compile(r"lab\.(tour|ask|explore|check)\([^()]*\)")
 
 
@@ -43,7 +43,7 @@ class Article:
         self.has_charts = False
         for cell in notebook.cells:
             if cell.cell_type == "markdown":
-                text = links.rewrite(_HOW_TO_RUN.sub("", cell.source), f"labs/{lab.name}.ipynb")
+                text = links.rewrite(for_article(cell.source), f"labs/{lab.name}.ipynb")
                 self.page.blocks.append(from_github_markdown(re.sub(r"\A# Lab \d+: *", "# ", text)))
             elif cell.cell_type == "code":
                 self._add_code(cell)
@@ -52,6 +52,8 @@ class Article:
         source = cell.source.strip()
         outputs = list(_merge_outputs(cell.outputs))
         is_setup = not outputs and all(map(_SETUP_LINE.match, source.splitlines()))
+        if any('data-kubedev="progress"' in output.get("text/html", "") for output in outputs):
+            return  # An article saves no progress.
         if not (is_setup or _LESSON_CALL.fullmatch(source)):
             self.page.blocks.append(_listing(source))
         for output in outputs:

@@ -1,6 +1,5 @@
 """Collect the site's pages, and have MkDocs turn them into HTML with navigation and a search index."""
 
-import os
 import re
 import shutil
 import subprocess
@@ -19,6 +18,7 @@ from kubedev.tools.site.pages.links import Links, browser_url, page_name
 from kubedev.tools.site.pages.overviews import by_part, landing_page, search_page, slides_page, solutions_page
 from kubedev.tools.site.pages.page import Page, fenced, from_github_markdown
 from kubedev.tools.site.pages.recording import run_labs
+from kubedev.views.drawing.card import compact_script
 from kubedev.views.drawing.colors import theme_variables
 from kubedev.views.style import FONT, MONO
 
@@ -27,6 +27,24 @@ __all__ = ["build_pages"]
 _HERE = Path(__file__).parent
 _OVERVIEW_PAGE = "labs/index.md"
 _UNUSED_FILES = ("sitemap.xml", "sitemap.xml.gz")  # these need the site's final URL
+_COMPACT_EXPORTS = "export { LABEL_SIZE, compact, onlyPart, partsOf, takeAsides };\n"
+_MANUAL_GROUPS = {
+    "Taking the course": ("running", "glossary", "symptoms", "kubectl", "live-diagram", "real-cluster"),
+    "Teaching": ("teaching", "slides", "hub", "website", "writing-a-lab", "publishing"),
+    "Tools for real clusters": ("why", "why-json", "input", "anonymize", "plugin-authors"),
+    "The simulator": (
+        "cluster",
+        "gpus",
+        "workloads",
+        "scheduler",
+        "kubelet",
+        "dra",
+        "accuracy",
+        "performance",
+    ),
+    "Reference": ("commands", "api", "architecture", "compatibility"),
+}
+"""The manual's pages in the sidebar, by file name. Any other page goes at the end of the last group."""
 
 
 def build_pages(
@@ -43,7 +61,7 @@ def build_pages(
     manual = _manual_pages(links)
     pages = [landing_page(labs, student=student), slides_page(labs, student=student), search_page(), *manual]
     pages += [] if student else [solutions_page(labs)]
-    files = {"assets/colors.css": _colors_css()}
+    files = {"assets/colors.css": _colors_css(), "assets/compact.js": compact_script() + _COMPACT_EXPORTS}
     runs = run_labs([folder / f"{lab.name}.ipynb" for lab in labs], student=student)
     for lab, (notebook, deck) in zip(labs, runs, strict=True):
         article = Article(lab, notebook, links)
@@ -137,12 +155,17 @@ def _navigation(labs: Sequence[Outline], manual: Sequence[Page], *, student: boo
         *[{"About the course": _OVERVIEW_PAGE}] * (_OVERVIEW_PAGE in names),
         *parts,
         {"The whole course": ["slides/index.md", *["solutions.md"] * (not student)]},
-        {
-            "Manual": [
-                name for name in names if name != _OVERVIEW_PAGE and not name.startswith("labs/answers/")
-            ]
-        },
+        *_manual_groups([n for n in names if n != _OVERVIEW_PAGE and not n.startswith("labs/answers/")]),
     ]
+
+
+def _manual_groups(names: Sequence[str]) -> list[dict[str, list[str]]]:
+    groups = {
+        title: [name for stem in stems for name in names if Path(name).stem == stem]
+        for title, stems in _MANUAL_GROUPS.items()
+    }
+    groups["Reference"] += [name for name in names if not any(name in pages for pages in groups.values())]
+    return [{title: pages} for title, pages in groups.items() if pages]
 
 
 def _run_mkdocs(scratch: Path, settings: dict[str, object]) -> Path:
@@ -151,7 +174,6 @@ def _run_mkdocs(scratch: Path, settings: dict[str, object]) -> Path:
     result = subprocess.run(
         [sys.executable, "-m", "mkdocs", "build", "--quiet"],
         cwd=scratch,
-        env={**os.environ, "NO_MKDOCS_2_WARNING": "1"},
         capture_output=True,
         text=True,
     )
@@ -159,6 +181,7 @@ def _run_mkdocs(scratch: Path, settings: dict[str, object]) -> Path:
         raise SiteError(
             f"MkDocs could not build the pages: {(result.stdout + result.stderr).strip()[-2000:]}"
         )
+    sys.stderr.write(result.stderr)  # The theme prints a notice about its future here.
     for name in _UNUSED_FILES:
         (scratch / "site" / name).unlink(missing_ok=True)
     return scratch / "site"

@@ -45,9 +45,14 @@ function sizeVisuals(area, size) {
 
 /** Find the largest font size at which the visuals fit, and leave them at it. */
 function fitVisuals(area, largest) {
-  let size = largest;
-  while (!sizeVisuals(area, size) && size > 2) size -= size > GOOD_SIZE || size < MIN_SIZE - 4 ? 1 : 0.25;
-  return size;
+  let [low, high] = [8, 4 * largest + 1]; // in quarters of a pixel
+  while (high - low > 1) {
+    const quarters = Math.floor((low + high) / 2);
+    if (sizeVisuals(area, quarters / 4)) low = quarters;
+    else high = quarters;
+  }
+  sizeVisuals(area, low / 4);
+  return low / 4;
 }
 
 /**

@@ -9,6 +9,7 @@ five minutes between the end of the stream and the kubelet's removal of the plug
 
 import math
 from collections.abc import Callable, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass
 from itertools import groupby
 
@@ -21,6 +22,7 @@ __all__ = ["draw_timeline"]
 _LEFT, _RIGHT = 150, 1044
 _STREAM_Y, _HEALTH_TOP, _HEALTH_HEIGHT, _CHART_TOP, _CHART_BOTTOM = 74, 94, 96, 228, 358
 _MAX_MARKS, _MAX_ROWS, _MARK_STEP, _GAP = 8, 6, 21, 14
+_MAX_LISTS_ON_SLIDES = 4  # With more events than this, a slide may show only their labels.
 _TICK_STEPS_SECONDS = (10, 30, 60, 120, 300, 600, 1800, 3600)
 
 
@@ -138,10 +140,11 @@ def _draw_status(canvas: Canvas, spans: Sequence[_Span]) -> list[str]:
         )
         is_labeled[0] = annotate(capacity_span, y_of(capacity_span.moment.capacity) - 17, text, "muted")
     if allocatable_span and (top := y_of(allocatable_span.moment.allocatable)) < _CHART_BOTTOM - 28:
-        is_labeled[1] = annotate(allocatable_span, top + 17, "allocatable", "accent")
+        with canvas.detail() if stopped_span else nullcontext():
+            is_labeled[1] = annotate(allocatable_span, top + 17, "allocatable", "accent")
     if stopped_span and stopped_span.moment.capacity * 4 >= max_capacity:
         y = _CHART_BOTTOM - 16
-        long_text = "Allocatable is 0, so no new pod gets a device here."
+        long_text = "Allocatable is 0, so new pods get no device."
         is_labeled[1] |= annotate(stopped_span, y, long_text, "accent") or annotate(
             stopped_span, y, "Allocatable is 0.", "accent"
         )
@@ -247,7 +250,7 @@ def _draw_messages(canvas: Canvas, spans: Sequence[_Span]) -> list[str]:
             (span.left, _STREAM_Y), (span.right, _STREAM_Y), color=color, width=width, dashed=not is_open
         )
     for span, left, width in zip(shown, lefts, widths, strict=True):
-        _draw_event(canvas, span, left, width, detailed)
+        _draw_event(canvas, span, left, width, detailed, is_crowded=len(shown) > _MAX_LISTS_ON_SLIDES)
     for span in spans:
         if span.moment.kind == "end":
             canvas.verdict(span.left, _STREAM_Y, good=False)
@@ -258,7 +261,9 @@ def _draw_messages(canvas: Canvas, spans: Sequence[_Span]) -> list[str]:
     return []
 
 
-def _draw_event(canvas: Canvas, span: _Span, left: float, width: float, detailed: bool) -> None:
+def _draw_event(
+    canvas: Canvas, span: _Span, left: float, width: float, detailed: bool, *, is_crowded: bool
+) -> None:
     moment = span.moment
     if moment.kind != "list":
         color = "unhealthy" if moment.kind == "end" else "ink"
@@ -268,16 +273,18 @@ def _draw_event(canvas: Canvas, span: _Span, left: float, width: float, detailed
         canvas.line((min(max(span.left, left + 8), left + width - 8), 55), (span.left, _STREAM_Y), width=1)
         return
     canvas.text(left, 9, moment.label, size=13, bold=True)
-    box = canvas.rect(left, 23, max(_list_width(moment), 24), 32, stroke="accent", radius=10)
+    box = Box(left, 23, max(_list_width(moment), 24), 32)
     canvas.line(
         (min(max(span.left, left + 8), box.right - 8), box.bottom), (span.left, _STREAM_Y), color="accent"
     )
     x = left + 6
-    for mark, device, count in _device_symbols(moment):
-        canvas.device(x + _MARK_STEP / 2, box.cy, device, mark, size=16)
-        x += _MARK_STEP
-        if count:
-            x += canvas.text(x + 1, box.cy, count, size=13).width + 4
+    with canvas.detail() if is_crowded else nullcontext(), canvas.unit():
+        canvas.rect(box.x, box.y, box.width, box.height, stroke="accent", radius=10)
+        for mark, device, count in _device_symbols(moment):
+            canvas.device(x + _MARK_STEP / 2, box.cy, device, mark, size=16)
+            x += _MARK_STEP
+            if count:
+                x += canvas.text(x + 1, box.cy, count, size=13).width + 4
 
 
 def _draw_axis(canvas: Canvas, start: float, now: float, end: float, x_of: Callable[[float], float]) -> None:

@@ -33,6 +33,9 @@ POD_HEIGHT = 44
 MAX_ROWS = 8
 PRIORITY_LEGEND = "Each pod shows its priority."
 """The legend text for diagrams that show priorities."""
+_SPARE_SHARE = (
+    0.15  # A slide squeezes each pod, so its name and priority share a line only if there's room to spare.
+)
 _STYLES: dict[PodRole, tuple[Color, Color, DeviceMark]] = {
     "running": ("card", "edge", "other"),
     "new": ("accent-soft", "accent", "taken"),
@@ -83,9 +86,8 @@ def draw_pod(
         )
         note = str(priority_of(pod)) if show_priorities else ""
         squares_left, pitch, note_y, available_width = x, slot_width, y + 12, box.right - name.right - 14
-        if (
-            show_priorities and text_width(note, 13) > available_width
-        ):  # Move the priority down, next to the devices.
+        if show_priorities and text_width(note, 13) > available_width - _SPARE_SHARE * box.width:
+            # Move the priority down, next to the devices.
             squares_left, pitch, note_y = box.x + 4, min(20, (box.width - 8) / count), y + 31
             available_width = box.width - 14 - pitch * count
         for index in range(count):

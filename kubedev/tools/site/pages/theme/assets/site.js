@@ -1,7 +1,12 @@
-// Runs the landing page's animation, and loads explorers and charts when the reader scrolls near them. An explorer is a
-// diagram with controls such as sliders.
+// Runs the landing page's animation, and prepares diagrams, explorers and charts when the reader scrolls near them. An
+// explorer is a diagram with controls such as sliders.
+
+import { LABEL_SIZE, compact, onlyPart, partsOf, takeAsides } from "./compact.js";
 
 const SECONDS_PER_STEP = 3.5;
+const PHONE = matchMedia("(max-width: 600px)");
+const PHONE_CARD_PADDING = 18;
+const MIN_PHONE_LABEL_SIZE = 11.5; // a drawing that would need smaller labels scrolls sideways instead
 
 function whenNear(element, load) {
   const observer = new IntersectionObserver((entries) => {
@@ -107,12 +112,57 @@ async function enableExplorer(explorer) {
   explorer.querySelector("fieldset").disabled = false;
 }
 
-/** On a phone, a diagram shrinks to fit the screen. This button switches to a readable size that scrolls sideways. */
-function addZoom(output) {
+/** Return a drawing as elements for a phone: its parts, squeezed and stacked, and then the text of its asides. */
+function phoneVersion(original, width) {
+  const svg = original.cloneNode(true);
+  const paragraphs = takeAsides(svg);
+  const parts = partsOf(svg).length > 1 ? partsOf(svg).map((name) => onlyPart(svg, name)) : [svg];
+  const panes = parts.map((part) => {
+    const labelSizeOf = (drawing) => (LABEL_SIZE * width) / drawing.smallest[0];
+    const whole = compact([part]);
+    const drawing = labelSizeOf(whole) >= MIN_PHONE_LABEL_SIZE ? whole : compact([part], ["detail"]);
+    const scale = Math.min(Math.max(labelSizeOf(drawing), MIN_PHONE_LABEL_SIZE) / LABEL_SIZE, 1);
+    const squeezed = drawing.draw(0, [width / scale, drawing.natural[1]]);
+    squeezed.style.width = `${squeezed.viewBox.baseVal.width * scale}px`;
+    const pane = Object.assign(document.createElement("div"), { className: "site-pane", tabIndex: 0 });
+    pane.append(squeezed);
+    const hint = Object.assign(document.createElement("p"), { className: "site-hint", textContent: "Scroll sideways for the rest." });
+    return parseFloat(squeezed.style.width) > width + 2 ? [pane, hint] : [pane];
+  });
+  return [...panes.flat(), ...paragraphs];
+}
+
+/** Scroll a drawing to its first label that isn't gray, so that it doesn't open on an empty corner. */
+function scrollToContent(pane) {
+  const labels = [...pane.querySelectorAll("text:not([fill*=muted])")].map((label) => label.getBoundingClientRect().left);
+  if (labels.length) pane.scrollLeft = Math.min(...labels) - pane.getBoundingClientRect().left - 64;
+}
+
+/** Give each drawing in an output a version for phones, and redraw it whenever an explorer or a replay changes it. */
+async function adaptToPhone(output) {
+  const drawn = new WeakMap();
+
+  function update() {
+    const width = output.clientWidth - PHONE_CARD_PADDING;
+    for (const svg of PHONE.matches ? output.querySelectorAll(":is(.kdl-drawing, .kd-scroll):not(.kdl-views *) > svg") : []) {
+      if (drawn.get(svg) === width + svg.innerHTML) continue;
+      drawn.set(svg, width + svg.innerHTML);
+      const version = Object.assign(document.createElement("div"), { className: "site-phone" });
+      version.append(...phoneVersion(svg, width));
+      const positions = [...svg.parentElement.querySelectorAll(".site-pane")].map((pane) => pane.scrollLeft);
+      svg.parentElement.querySelector(".site-phone")?.remove();
+      svg.after(version);
+      version.querySelectorAll(".site-pane").forEach((pane, index) => (positions[index] ? (pane.scrollLeft = positions[index]) : scrollToContent(pane)));
+    }
+  }
+
   const button = Object.assign(document.createElement("button"), { className: "site-zoom", ariaPressed: "false" });
-  button.textContent = "Enlarge the diagram";
+  button.textContent = "Show the whole diagram";
   button.onclick = () => (button.ariaPressed = String(button.ariaPressed !== "true"));
   output.firstElementChild.after(button);
+  new MutationObserver(update).observe(output, { childList: true, subtree: true });
+  addEventListener("resize", update);
+  update();
 }
 
 let plotly;
@@ -128,6 +178,6 @@ async function drawChart(chart) {
 }
 
 document.querySelectorAll(".home-tour").forEach(animate);
-document.querySelectorAll(".site-output:has(.kdl-drawing, .kd-scroll)").forEach(addZoom);
+document.querySelectorAll(".site-output:has(.kdl-drawing, .kd-scroll)").forEach((output) => whenNear(output, adaptToPhone));
 document.querySelectorAll(".site-explorer").forEach((explorer) => whenNear(explorer, enableExplorer));
 document.querySelectorAll(".site-chart").forEach((chart) => whenNear(chart, drawChart));

@@ -1,0 +1,47 @@
+"""Reword a lab's instructions for an article, which has no cells to run or edit."""
+
+import re
+
+from kubedev.tools.site.pages.links import CODE_PATTERN
+
+_START = r"(?:^|(?<=[.?!:] ))"
+_REST = r"(?:`[^`\n]*`|[^.?!\n]|[.?!](?=\S))*"
+"""Matches the rest of a sentence, without its final period."""
+
+_RUN_CLAUSE = r"run (?:the (?:next )?cell(?: above| below)?|it(?= again to start over))(?: again)?"
+
+_REWRITES = (
+    (r"^[^#\n]*Shift ?\+ ?Enter.*$", ""),
+    (rf"{_START}Run the cell,? and (?:then )?click", "Click"),
+    (rf",? and (?:you can |then )?{_RUN_CLAUSE}(?: to \w+ \w+| after each)?(?=[.:])", ""),
+    (r"(?<=manifest) and run it(?=\.)", ""),
+    (
+        rf"{_START}(?:If that happens, r|When you come back, r|R)un (?:the (?:\w+ )?cells?|it again)\b{_REST}\. ?",
+        "",
+    ),
+    (r"When you run the cell, ", "In the notebook, "),
+    (r"\b(?P<t>[Tt])h(?:is|e next|e following) cell(?! below)\b", r"\g<t>he code below"),
+    (r"\b(?P<t>[Tt])he cell\b(?= \w+s\b)", r"\g<t>he code"),
+)
+# The first sentence of a paragraph that asks for something that only a running notebook can do, and the rest.
+_NEEDS_NOTEBOOK = (
+    r"(?:^|(?<=[.?!] ))(?=[A-Z][a-z]* )(?!In |Kubernetes|Python|Linux|Jupyter)"
+    rf"(?=(?:Edit|Replace) |Click(?:ing)? (?:a GPU|d\d+ to make)|{_REST}(?:\bcells?\b|More options))"
+    r"(?P<first>[A-Z])(?P<rest>.*)"
+)
+
+
+def for_article(markdown: str) -> str:
+    """Drop the requests to run a cell, and say which other instructions are for the notebook."""
+
+    def rewrite(pattern: str, replacement: str, text: str) -> str:
+        return re.sub(
+            f"{CODE_PATTERN}|{pattern}", lambda m: m["code"] or m.expand(replacement), text, flags=re.M
+        )
+
+    def introduce(match: re.Match[str]) -> str:
+        return match["code"] or f"In the notebook, {match['first'].lower()}{match['rest']}"
+
+    for pattern, replacement in _REWRITES:
+        markdown = rewrite(pattern, replacement, markdown)
+    return re.sub(f"{CODE_PATTERN}|{_NEEDS_NOTEBOOK}", introduce, markdown, flags=re.M)
