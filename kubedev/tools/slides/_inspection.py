@@ -16,6 +16,7 @@ from kubedev.tools.slides.talk_html import talk_html
 from kubedev.tools.slides.visuals import Slide
 
 _SHEET_WIDTH, _SHEET_COLUMNS = 1920, 4
+_TOOLBARS = 150  # Even a headless browser takes the height of its toolbars out of the window.
 _SLIDES_PER_PLANNED_SLIDE = 1.25  # The browser splits some slides, so the contact sheet needs spare room.
 
 
@@ -42,7 +43,7 @@ def inspect_talk(
         page, image = Path(folder) / "talk.html", Path(folder) / "sheet.png"
         html = talk_html(slides, notes=notes, footer=footer, then=("check.js", "inspect.js"))
         page.write_text(html, "utf-8", errors="replace")
-        size = f"--window-size={_SHEET_WIDTH},{rows * _SHEET_WIDTH // _SHEET_COLUMNS * 9 // 16}"
+        size = f"--window-size={_SHEET_WIDTH},{rows * _SHEET_WIDTH // _SHEET_COLUMNS * 9 // 16 + _TOOLBARS}"
         document = run_browser(size, "--dump-dom", *[f"--screenshot={image}"] * bool(sheet), page.as_uri())
         report = re.search(r'<output hidden="">(\{.*?\})</output>', document, re.S)
         if not report:

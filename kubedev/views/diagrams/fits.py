@@ -231,16 +231,17 @@ def _draw_reasons(
         if below and with_lines:
             canvas.line((x, pill.bottom), (x, card.bottom + 12), color="unhealthy", width=1.8)
     for reason, pill in pills:
-        canvas.rect(pill.x, pill.y, pill.width, 24, fill="unhealthy-soft", stroke="unhealthy", radius=12)
-        canvas.text(
-            pill.cx,
-            pill.cy,
-            reason,
-            size=13,
-            color="unhealthy",
-            anchor="middle",
-            max_width=available_width - 12,
-        )
+        with canvas.unit():
+            canvas.rect(pill.x, pill.y, pill.width, 24, fill="unhealthy-soft", stroke="unhealthy", radius=12)
+            canvas.text(
+                pill.cx,
+                pill.cy,
+                reason,
+                size=13,
+                color="unhealthy",
+                anchor="middle",
+                max_width=available_width - 12,
+            )
     return arrow_starts
 
 
