@@ -54,6 +54,7 @@ def __dir__() -> list[str]:
 def load_ipython_extension(ipython: Any) -> None:
     """Add the `%kubectl` and `%%kubectl` magics. IPython calls this for `%load_ext kubedev`."""
     import_module("kubedev.lab.magics").load(ipython)
+    import_module("kubedev.lab._notebook_page").connect()
 
 
 hook.install(sys.modules[__name__])  # Keep the module paths and names of earlier releases importable.

@@ -51,6 +51,9 @@ def main(argv: Sequence[str] | None = None) -> int:
         help=f"work in DIR, on a copy without instructor notes and solutions (default: {DEFAULT_STUDENT_FOLDER})",
     )
     parser.add_argument(
+        "--mine", action="store_true", help="with --student, copy your edited labs instead of the originals"
+    )
+    parser.add_argument(
         "--copy-only", action="store_true", help="create or update the copy of the labs, and exit"
     )
     parser.add_argument(
@@ -63,8 +66,13 @@ def main(argv: Sequence[str] | None = None) -> int:
         help="the port to listen on; if it is busy, another is used (default: 8888)",
     )
     options = parser.parse_args(argv)
+    if options.mine and options.student is None:
+        parser.error("--mine only applies to a student copy, so add --student")
     try:
-        labs_dir = prepare_work_folder() if options.student is None else prepare_student_copy(options.student)
+        if options.student is None:
+            labs_dir = prepare_work_folder()
+        else:
+            labs_dir = prepare_student_copy(options.student, mine=options.mine)
         if options.copy_only:
             return 0
         lab, _, section = options.lab.partition("#")

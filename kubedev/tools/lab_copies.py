@@ -87,28 +87,57 @@ def prepare_work_folder(*, upgrade: bool = True) -> Path:
     return folder
 
 
-def prepare_student_copy(folder: Path) -> Path:
-    """Create or update a student copy. It has no instructor notes, and its exercises don't reveal solutions."""
+def prepare_student_copy(folder: Path, *, mine: bool = False) -> Path:
+    """Create or update a student copy. It has no instructor notes, and its exercises don't reveal solutions.
+
+    The copy has the original labs. With `mine=True`, it has the labs in your work folder, including your edits.
+    """
     folder = folder.resolve()
-    if folder.is_relative_to(packaged_labs_dir()):
+    if folder.is_relative_to(packaged_labs_dir()) or (mine and folder.is_relative_to(work_folder())):
         raise OSError(ui_text("lab.student-in-source", folder=folder))
     with tempfile.TemporaryDirectory(prefix="kubedev-") as temp_dir:
         without_notes = Path(temp_dir) / "labs"
-        shutil.copytree(
-            packaged_labs_dir(), without_notes, ignore=shutil.ignore_patterns(*INSTRUCTOR_ONLY_PATTERNS)
-        )
-        for notebook in all_labs(without_notes):
-            text = original(packaged_labs_dir() / notebook.name)
-            if text is None:
-                print(ui_text("lab.no-original", name=escape_control_chars(notebook.name)), file=sys.stderr)
-            document = read_notebook(notebook) if text is None else parse_notebook(text)
-            document.cells = [cell for cell in document.cells if not is_note(cell)]
-            notebook.write_text(nbformat.writes(document) + "\n", "utf-8")
+        ignore = shutil.ignore_patterns(*INSTRUCTOR_ONLY_PATTERNS, "__pycache__")
+        shutil.copytree(packaged_labs_dir(), without_notes, ignore=ignore)
+        if mine and is_installed() and work_folder().is_dir():
+            shutil.copytree(work_folder(), without_notes, ignore=ignore, dirs_exist_ok=True)
+        _prepare_notebooks(without_notes, mine=mine)
+        for module in sorted(without_notes.rglob("*.py")):
+            if b"Lesson(" in read_bytes(module):
+                _warn("lab.module-copied", name=module.relative_to(without_notes))
         update = update_copy(without_notes, folder)
     if not (folder / STUDENT_MARKER).exists():
         (folder / STUDENT_MARKER).touch()
     _print_update(update, folder)
     return folder
+
+
+def _prepare_notebooks(copy: Path, *, mine: bool) -> None:
+    """Remove the notes and outputs from the labs in a student copy, and say which of them the instructor has edited."""
+    edited = [lab.name for lab in all_labs(work_folder()) if not (copy / lab.name).exists()]
+    for notebook in all_labs(copy):
+        text = original(packaged_labs_dir() / notebook.name)
+        if text is None:
+            _warn("lab.no-original", name=notebook.name)
+        elif (own := work_folder() / notebook.name).is_file() and _differs(own, text):
+            edited.append(notebook.name)
+        document = read_notebook(notebook) if text is None or mine else parse_notebook(text)
+        document.cells = [cell for cell in document.cells if not is_note(cell)]
+        document.metadata.pop("widgets", None)
+        for cell in document.cells:
+            if cell.cell_type == "code":
+                cell.outputs, cell.execution_count = [], None
+        notebook.write_text(nbformat.writes(document) + "\n", "utf-8")
+    if edited:
+        _warn("lab.edits-copied" if mine else "lab.edits-left-out", names=", ".join(sorted(edited)))
+
+
+def _differs(notebook: Path, text: str) -> bool:
+    return fingerprint(notebook) != _fingerprint(text.encode(), is_notebook=True)
+
+
+def _warn(key: str, **values: object) -> None:
+    print(escape_control_chars(ui_text(key, **values)), file=sys.stderr)
 
 
 def update_copy(source: Path, target: Path, *, upgrade: bool = True) -> UpdateResult:
@@ -149,10 +178,14 @@ def fingerprint(file: Path) -> str:
     as the one that Jupyter appends when you run the last cell.
     """
     try:
-        content = read_bytes(file).replace(b"\r\n", b"\n")
+        return _fingerprint(read_bytes(file), is_notebook=file.suffix == ".ipynb")
     except (OSError, ValueError):
         return ""
-    if file.suffix == ".ipynb":
+
+
+def _fingerprint(content: bytes, *, is_notebook: bool) -> str:
+    content = content.replace(b"\r\n", b"\n")
+    if is_notebook:
         with suppress(BadNotebookError, UnicodeDecodeError):
             cells = parse_notebook(content.decode("utf-8")).cells
             content = json.dumps(

@@ -1,16 +1,22 @@
 """`kubedev progress`: show the questions answered and exercises solved, for one student or a whole class."""
 
-import json
+import sys
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 from rich.console import Console
 from rich.table import Table
 
-from kubedev.console import Parser, escape_control_chars, read_file
-from kubedev.lab.progress_file import FILE, PROGRESS_KEY
+from kubedev.console import Parser, describe_error, escape_control_chars
+from kubedev.lab.progress_file import FILE
+from kubedev.lab.teaching._tasks import read_course
+from kubedev.tools._results.files import Student, read_students
+from kubedev.tools._results.report import Labs, results_csv, results_html
+from kubedev.tools._results.summary import OUTCOMES, started_labs, summarize, totals
 from kubedev.tools.lab_copies import work_folder
+from kubedev.tools.notebooks import atomic_write
+from kubedev.views.drawing.markup import strip_markup
 from kubedev.views.texts import ui_text
 
 __all__ = ["count_results", "main"]
@@ -19,31 +25,58 @@ Counts = Counter[str]
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Show the progress in your own labs, or in each given folder. Return 1 if no folder has any saved answers."""
+    """Show your own progress, or that of a class. Return 1 if there are no results to show."""
     parser = Parser(
         "kubedev progress",
-        description="Show your results. They are read from a file next to the labs and never sent anywhere.",
+        description="Show your results, or those of a class. They are read from files and never sent anywhere.",
     )
     parser.add_argument(
         "folders",
         nargs="*",
         type=Path,
+        metavar="PATH",
+        help=f"a downloaded results file, a folder of such files, or a student's folder with {FILE} "
+        "(default: the folder with your labs)",
+    )
+    parser.add_argument("--html", type=Path, metavar="FILE", help="also write a report with charts")
+    parser.add_argument("--csv", type=Path, metavar="FILE", help="also write a table for a spreadsheet")
+    parser.add_argument(
+        "--labs",
+        type=Path,
         metavar="DIR",
-        help=f"one folder per student, each containing {FILE} (default: the folder with your labs)",
+        help="the folder with the labs that you taught, if you wrote your own",
     )
     options = parser.parse_args(argv)
-    folders = options.folders or [work_folder()]
-    progress_by_folder = {
-        str(folder): progress for folder in folders if (progress := _read_progress(folder)) is not None
-    }
-    for folder in folders:
-        if str(folder) not in progress_by_folder:
-            print(ui_text("progress.none", folder=escape_control_chars(str(folder)), file=FILE))
-    if progress_by_folder:
-        Console(highlight=False, markup=False, emoji=False).print(
-            _class_table(progress_by_folder) if options.folders else _labs_table(*progress_by_folder.values())
-        )
-    return 0 if progress_by_folder else 1
+    if options.labs and not options.labs.is_dir():
+        parser.error(f"--labs expects a folder, but {options.labs} isn't one")
+    for file, suffixes in ((options.html, (".html", ".htm")), (options.csv, (".csv",))):
+        if file and file.suffix.lower() not in suffixes:  # `--csv *.json` would overwrite a student's file.
+            parser.error(f"the name of the file to write must end in {suffixes[0]}, got {file}")
+    students, notes = read_students(options.folders or [work_folder()])
+    for note in notes:
+        print(escape_control_chars(note))
+    if not students:
+        return 1
+    folder = options.labs or work_folder()
+    if str(folder) not in sys.path:
+        sys.path.append(str(folder))  # The module of an instructor's own lab is next to its notebook.
+    labs = started_labs(read_course(folder), students)
+    console = Console(highlight=False, markup=False, emoji=False)
+    if options.folders:
+        console.print(_class_table(labs, students))
+        for line in _item_lines(labs, students):
+            print(escape_control_chars(strip_markup(line)))
+    else:
+        console.print(_labs_table(labs, students))
+    for file in filter(None, (options.html, options.csv)):
+        text = results_html(labs, students, notes) if file is options.html else results_csv(labs, students)
+        try:
+            with atomic_write(file) as temp_file:
+                temp_file.write_text(text, "utf-8", newline="")
+        except OSError as error:
+            parser.error(f"can't write {file}: {error.strerror or describe_error(error)}")
+        print(f"Wrote {escape_control_chars(str(file))}")
+    return 0
 
 
 def count_results(progress: Mapping[str, bool]) -> dict[str, Counts]:
@@ -66,14 +99,6 @@ def count_results(progress: Mapping[str, bool]) -> dict[str, Counts]:
     return labs
 
 
-def _read_progress(folder: Path) -> dict[str, bool] | None:
-    try:
-        saved = json.loads(read_file(folder / FILE))
-        return {str(key): bool(is_correct) for key, is_correct in saved.get(PROGRESS_KEY, {}).items()}
-    except (OSError, ValueError, AttributeError):
-        return None
-
-
 def _new_table(first_column_key: str) -> Table:
     table = Table(ui_text(first_column_key), box=None)
     for column in ("predictions", "checks"):
@@ -87,16 +112,31 @@ def _add_row(table: Table, name: str, count: Counts) -> None:
     )
 
 
-def _labs_table(progress: Mapping[str, bool]) -> Table:
+def _labs_table(labs: Labs, students: Sequence[Student]) -> Table:
     table = _new_table("progress.lab")
-    for lab, count in count_results(progress).items():
-        _add_row(table, lab, count)
+    for student in students:
+        for lab, tasks in labs:
+            _add_row(table, lab.number, totals(lab, tasks, student.progress))
     return table
 
 
-def _class_table(progress_by_folder: Mapping[str, Mapping[str, bool]]) -> Table:
-    """Return a table with the totals for each student in a class. Each student has one folder."""
+def _class_table(labs: Labs, students: Sequence[Student]) -> Table:
+    """Return a table with each student's totals in the labs that anyone in the class has started."""
     table = _new_table("progress.folder")
-    for folder, progress in progress_by_folder.items():
-        _add_row(table, folder, sum(count_results(progress).values(), Counter()))
+    table.columns[0].overflow = "fold"
+    for student in students:
+        _add_row(table, student.label, sum((totals(*lab, student.progress) for lab in labs), Counter()))
     return table
+
+
+def _item_lines(labs: Labs, students: Sequence[Student]) -> Iterator[str]:
+    """Yield the class's answers to each question, and its results for each exercise."""
+    for lab, tasks in labs:
+        yield f"\nLab {lab.number}: {lab.title}"
+        for item in summarize(lab, tasks, students):
+            yield f"  {item.title}{' (optional)' * item.task.optional}"
+            for answer in item.answers:
+                yield f"  {answer.count:5}  {answer.letter or '-'}  {answer.label}{' (correct)' * answer.correct}"
+            yield from (
+                f"  {count:5}  {name}" for count, name in zip(item.outcomes, OUTCOMES, strict=False) if count
+            )

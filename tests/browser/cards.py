@@ -49,6 +49,8 @@ def step_tour(card):
 def answer_question(card):
     explanation = card.locator(".kdl-explanation [data-when=after]")
     card.scroll_into_view_if_needed(timeout=PATIENCE)
+    if card.locator(".kdl-answered").count():  # It remembers the answer from an earlier test.
+        press(card.locator(".kdl-submit"))
     expect(explanation).to_be_hidden()
     press(card.locator(".kdl-correct input"))
     press(card.locator(".kdl-submit"))

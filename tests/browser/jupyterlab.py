@@ -23,7 +23,7 @@ CELL = f"""{{ queryAll: (root, n) => [...root.querySelectorAll("{SHOWN} .jp-Code
 WORKSPACE = json.loads((ROOT / "kubedev/tools/jupyter/workspace.json").read_text("utf-8"))
 
 # Harmless errors. JupyterLab logs the first for any notebook. anywidget logs the second if a model takes
-# more than 2 s, but the widget still appears, and a test that needs it fails if it doesn't.
+# more than 2 s, but the widget still appears, and `restored.js` reconnects it to its kernel.
 HARMLESS_ERRORS = ("Could not restore the debugger state", "[anywidget] Failed to initialize model.")
 
 
@@ -36,12 +36,15 @@ class LabPage:
         self.errors: list[str] = []
         page.set_default_timeout(120_000)
         page.on("console", self._console)
-        page.on("pageerror", lambda error: self.errors.append(str(error)))
+        page.on("pageerror", lambda error: self._note(str(error)))
 
     def _console(self, message: ConsoleMessage) -> None:
-        where = message.location.get("url", "")
-        if message.type == "error" and not any(part in message.text + where for part in HARMLESS_ERRORS):
-            self.errors.append(f"{message.text} ({where})")
+        if message.type == "error":
+            self._note(f"{message.text} ({message.location.get('url', '')})")
+
+    def _note(self, error: str) -> None:
+        if not any(part in error for part in HARMLESS_ERRORS):
+            self.errors.append(error)
 
     def open(self, notebook: str, theme: Theme = "light") -> None:
         """Open only this notebook, in the given theme, and wait for its kernel."""

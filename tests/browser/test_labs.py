@@ -55,6 +55,7 @@ def test_a_link_to_the_source_opens_it(opened, lab):
     link = opened.page.locator(f"{SHOWN} .jp-MarkdownCell a[href*='/files/kubedev/core/']").first
     press(link)
     expect(opened.page.locator(".jp-FileEditor .cm-line").first).to_contain_text('"""', timeout=PATIENCE)
+    expect(opened.page.locator(".jp-FileEditor .cm-content")).to_have_attribute("data-language", "python")
     opened.page.evaluate("window.jupyterapp.shell.currentWidget.dispose()")
     assert not (opened.server.folder / "kubedev").exists()
     assert opened.errors == []

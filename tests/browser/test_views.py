@@ -156,7 +156,7 @@ JOINED = """async (script) => {
     initialize({ said }) { said.push("begun"); return () => said.push("and told to"); },
     render: ({ said }) => said.push("shown"),
   };`;
-  const said = [], texts = { style: "", "picture.js": kind, "restored.js": "export function showMissed() {}" };
+  const said = [], texts = { style: "", "picture.js": kind, "restored.js": "export function lookAfter() {}" };
   let looks = 0;
   const get_model = async () => {
     if (++looks < 3) throw new Error("widget model not found");

@@ -3,7 +3,7 @@
 Suspending a cluster stops its processes until the cluster is used again. This only happens in a kernel that a Jupyter
 server started for a notebook. Three things count as activity:
 
-- a heartbeat, which the notebook's page sends every two minutes while it is visible (see `stage.js`)
+- a heartbeat, which the notebook's page sends every two minutes while it is in use (see `stage.js`)
 - a running cell
 - an action on a cluster
 """

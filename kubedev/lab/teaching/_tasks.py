@@ -4,7 +4,7 @@ import json
 import re
 import sys
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -17,7 +17,7 @@ from kubedev.lab import progress_file
 
 _CALL = re.compile(
     r"""^[^#\n]*?(?:(?P<variable>\w+)\s*=\s*)?\blab\.(?P<verb>ask|explore|check)\(\s*
-        (?:(?P<argument>\w+)\s*,?\s*)?(?:name=)?(?:["'](?P<name>[\w.-]+)["'])?""",
+        (?:(?P<argument>(?!lambda\b)\w+)\s*,?\s*)?(?:name=)?(?:["'](?P<name>[\w.-]+)["'])?""",
     re.M | re.X,
 )
 _IMPORT = re.compile(r"^(?:from ([\w.]+) )?import ([\w.]+) as lab\b", re.M)
@@ -60,18 +60,21 @@ class LabTasks:
             return import_module(self.module).lesson
         return None
 
-    def result_key(self, task: Task, progress: Mapping[str, bool]) -> str:
-        """Return the key of a task's result, which is an older exercise's key if only that one has passed."""
+    def keys(self, task: Task, saved: Iterable[str]) -> list[str]:
+        """Return a task's key, followed by the keys of the exercises that it replaces. `saved` has the keys in use."""
         known = {each.key for each in self.tasks}
-        unknown = (key for key in progress if key.startswith(f"{self.number}:") and key not in known)
+        unknown = (key for key in saved if key.startswith(f"{self.number}:") and key not in known)
         # Importing a lab takes time, so only do it if the results have a check that the notebook lacks.
         if task.kind == "question" or not any(key.endswith("-check") for key in unknown) or not self.lesson:
-            return task.key
+            return [task.key]
         names = [task.name]
         for name in names:
             names += [old for old, new in self.lesson.replaced.items() if new == name and old not in names]
-        keys = (f"{self.number}:{name}-check" for name in names)
-        return next((key for key in keys if progress.get(key)), task.key)
+        return [task.key, *(f"{self.number}:{name}-check" for name in names[1:])]
+
+    def result_key(self, task: Task, progress: Mapping[str, bool]) -> str:
+        """Return the key of a task's best result, which can belong to an exercise that the task replaces."""
+        return max(self.keys(task, progress), key=lambda key: (bool(progress.get(key)), key in progress))
 
     def result(self, task: Task, progress: Mapping[str, bool]) -> bool | None:
         """Return whether the first answer was right or the exercise is solved, or None if it wasn't tried."""

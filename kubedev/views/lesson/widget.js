@@ -138,7 +138,7 @@ function render({ model, el }) {
 
 export default {
   initialize({ model }) {
-    if (model.widget_manager) showMissed(model.widget_manager);
+    lookAfter(model);
   },
   render,
 };

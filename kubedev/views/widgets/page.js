@@ -36,7 +36,7 @@ async function load(model) {
     modules.set(script, import(URL.createObjectURL(new Blob([script], { type: "text/javascript" }))));
   }
   const module = await modules.get(script);
-  module.showMissed(model.widget_manager);
+  module.lookAfter(model);
   return module.default;
 }
 

@@ -193,8 +193,8 @@ class Run {
 
   /** Tell the kernel that the notebook is visible, so that it keeps its clusters running. */
   sendHeartbeat() {
-    const shown = document.visibilityState === "visible" && [...this.views].some(({ root }) => root.offsetParent);
-    if (shown && this.whole.acts && !this.recorded) this.send({ look: true });
+    const shown = [...this.views].some(({ root }) => root.offsetParent);
+    if (shown && this.whole.acts && !this.recorded && isAttended()) this.send({ look: true });
   }
 
   /** Return the state to save in the notebook, marked as a recording. It has as many recent frames as fit the limit. */

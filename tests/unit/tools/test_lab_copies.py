@@ -188,7 +188,8 @@ def test_reset_and_student_copies_use_the_originals_of_a_download(download, tmp_
     (download.parent / "pyproject.toml").touch()
     prepare_work_folder()
     assert sources(prepare_student_copy(tmp_path / "class") / FIRST) == ["v1"]
-    assert capsys.readouterr().err == ""
+    note = capsys.readouterr().err
+    assert (FIRST in note, SECOND in note, "--mine" in note) == (True, False, True)
     assert reset.main(["00", "--yes"]) == 0
     assert (download / FIRST).read_bytes() == unedited
 
@@ -236,6 +237,19 @@ def test_a_lab_that_was_edited_before_kubedev_saw_it_is_not_taken_for_the_origin
     with pytest.raises(SystemExit, match="2"):
         reset.main(["00", "--yes"])
     assert (download / FIRST).read_bytes() == mine
+
+
+def test_a_student_copy_can_have_the_instructors_edits_but_not_their_outputs(packaged, tmp_path, capsys):
+    own = prepare_work_folder()
+    edit(own / FIRST)
+    run_and_save(own / FIRST)
+    run_and_save(own / SECOND)
+    (own / "my_lab.py").write_text('lesson = Lesson("90")')
+    folder = prepare_student_copy(tmp_path / "class", mine=True)
+    assert sources(folder / FIRST)[0] == "v1 # mine"
+    assert [cell.outputs for cell in read_notebook(folder / FIRST).cells] == [[], []]
+    warning = capsys.readouterr().err
+    assert (FIRST in warning, SECOND in warning, "my_lab.py" in warning) == (True, False, True)
 
 
 def test_a_student_copy_cannot_replace_the_original_labs(packaged):

@@ -2,6 +2,7 @@
 
 import json
 import linecache
+import re
 import sys
 from dataclasses import replace
 from functools import partial
@@ -14,6 +15,7 @@ from kubedev.lab import Lesson
 from kubedev.lab.progress_file import FILE
 from kubedev.lab.teaching._tasks import read_course
 from kubedev.views.lesson._course_map import MapLab, draw_course
+from tests.conftest import ROOT
 from tests.notebooks.labs import WITH_LESSON, for_each, lesson_calls
 from tests.support.example_lab import write_example_lab
 
@@ -191,3 +193,11 @@ def test_the_map_holds_every_lab():
     diagram = draw_course(labs)
     assert diagram.layout_problems() == []
     assert {text for text, _ in diagram.canvas.texts} >= {lab.number for lab in labs}
+
+
+def test_the_manuals_notebook_has_its_tasks_and_metadata(lab):
+    page = (ROOT / "labs/docs/writing-a-lab.md").read_text("utf-8")
+    exec(re.findall(r"```python\n(.*?)```", page, re.DOTALL)[1], {})
+    mine = read_course(Path())[-1]
+    assert (mine.minutes, mine.lesson) == (10, lab.lesson)
+    assert [task.name for task in mine.required()] == ["one-gpu-fails", "allocatable", "missing-gpu"]

@@ -1,0 +1,56 @@
+// Adjusts the JupyterLab page of a lab. Its widget is never displayed. It is appended to restored.js.
+
+const HEARTBEAT_MS = 120_000; // Binder stops a kernel that has had no message for ten minutes
+const MARGIN = 8; // pixels above a diagram that has been scrolled into view
+
+const contexts = (globalThis.kubedevContexts ??= new WeakSet());
+
+/** Highlight each cell that passes a manifest to kubectl as YAML. JupyterLab resets this when a kernel starts. */
+function highlightManifests({ model }) {
+  const update = () => {
+    for (const cell of model.cells) {
+      if (cell.type !== "code") continue;
+      if (cell.sharedModel.getSource().startsWith("%%kubectl")) cell.mimeType = "text/x-yaml";
+      else if (cell.mimeType === "text/x-yaml") cell.mimeType = "text/x-ipython";
+    }
+  };
+  model.contentChanged.connect(update);
+  update();
+}
+
+/**
+ * After Shift+Enter, keep the top of the cell's diagram in view until the reader does something else. JupyterLab
+ * scrolls to the next cell instead, which pushes the title of a tall diagram out of the window.
+ */
+function keepTitlesInView() {
+  let following = true; // the reader may have pressed the keys before this script arrived
+  const follow = (event) => (following = event.key === "Enter" && event.shiftKey);
+  for (const type of ["keydown", "pointerdown", "wheel"]) addEventListener(type, follow, { capture: true, passive: true });
+  const adjust = () => {
+    if (!following) return;
+    const active = document.querySelector(".jp-NotebookPanel:not(.lm-mod-hidden) .jp-Cell.jp-mod-active");
+    const card = active?.previousElementSibling?.querySelector(".jp-OutputArea :is(.kdl, .kubedev)");
+    const scroller = card?.closest(".jp-WindowedPanel-outer");
+    if (!scroller || !card.offsetParent) return;
+    const hidden = scroller.getBoundingClientRect().top + MARGIN - card.getBoundingClientRect().top;
+    if (hidden > 1) scroller.scrollTop -= hidden;
+  };
+  addEventListener("scroll", adjust, { capture: true, passive: true });
+  adjust();
+}
+
+export default {
+  initialize({ model }) {
+    const context = model.widget_manager?.context;
+    lookAfter(model);
+    if (context && !contexts.has(context)) {
+      contexts.add(context);
+      highlightManifests(context);
+      globalThis.kubedevKeepsTitles ??= (keepTitlesInView(), true);
+    }
+    const keepKernel = () => isAttended() && !context?.isDisposed && model.send({});
+    const heartbeat = setInterval(keepKernel, HEARTBEAT_MS);
+    return () => clearInterval(heartbeat);
+  },
+  render() {},
+};
