@@ -241,5 +241,5 @@ def test_applying_the_same_manifest_after_a_restart_keeps_the_pods(either, kind)
     apply(either, workload(kind, "web"))
     either.kubectl(f"rollout restart {kind}/web")
     before = uids(either)
-    assert "unchanged" in apply(either, workload(kind, "web"))
+    assert apply(either, workload(kind, "web")) == [f"{kind.lower()}.apps/web unchanged"]
     assert uids(either) == before
