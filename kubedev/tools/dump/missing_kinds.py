@@ -220,7 +220,7 @@ class Inventory:
     def _has_real_kubelets(self) -> bool:
         """Whether the nodes report a container runtime. Such a cluster almost always has system pods."""
         nodes = (Fields.of(read()) for read in list(self._dump.node_documents.values())[:5])
-        return any(node.child("status").child("nodeInfo").has("containerRuntimeVersion") for node in nodes)
+        return any(node.child("status").child("nodeInfo").text("containerRuntimeVersion") for node in nodes)
 
     @cached_property
     def _only_namespace(self) -> str:

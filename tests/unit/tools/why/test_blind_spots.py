@@ -89,6 +89,7 @@ def why_new(tmp_path, capsys):
         ("zq-team", [], False),
         ("default", [versioned("v1.34.3", node("real"), containerRuntimeVersion="zq://2")], False),
         ("default", [make("Namespace", "kube-system")], True),
+        ("default", [versioned("v1.34.3", node("fake"), containerRuntimeVersion="")], True),
         ("zq-team", [make("Service", "kubernetes")], True),
         ("default", [make("Service", "kubernetes"), make("Namespace", "zq-empty")], True),
         (
