@@ -31,7 +31,7 @@ from kubedev.lab.teaching.grading import grade
 from kubedev.lab.teaching.question import AskedQuestion, Question
 from kubedev.lab.teaching.result import CheckResult
 from kubedev.lab.teaching.scenario import Scenario
-from kubedev.lab.teaching.source import body_source, solution_source
+from kubedev.lab.teaching.source import solution_source, typed_source
 from kubedev.lab.teaching.tour import Step, Tour
 
 if TYPE_CHECKING:
@@ -224,7 +224,7 @@ class Lesson:
             progress_file.update_entry(key, seeds=list(dict.fromkeys([*seeds, start.seed])))
         if result.passed and scenario.after_pass:
             result = replace(result, after_pass=scenario.after_pass(cluster))
-        return self._finish(start.name, result, lambda: body_source(scenario.solution), changed=changed)
+        return self._finish(start.name, result, lambda: typed_source(scenario.solution), changed=changed)
 
     def _keep_source(self, name: str, answer: Any, result: CheckResult) -> CheckResult:
         try:

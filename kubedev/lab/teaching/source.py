@@ -118,6 +118,35 @@ def body_source(function: Callable[..., Any]) -> str:
     )
 
 
+def typed_source(function: Callable[..., Any]) -> str:
+    """Return the statements inside a function, with its `kubectl` calls written as the magics that a student types.
+
+    A function that only applies one manifest becomes a `%%kubectl` cell, and its comments become YAML comments.
+    """
+    source = body_source(function)
+    lines, statements = source.splitlines(), ast.parse(source).body
+    strings: dict[str, ast.expr] = {}
+    for statement in statements:
+        match statement:
+            case ast.Assign([ast.Name(name)], ast.Constant(str()) as value):
+                strings[name] = value
+    for statement in reversed(statements):
+        match statement:
+            case ast.Expr(ast.Call(ast.Attribute(ast.Name(), "kubectl"), [ast.Constant(str(command))], [])):
+                lines[statement.lineno - 1 : statement.end_lineno] = [f"%kubectl {command}"]
+            case ast.Expr(
+                ast.Call(
+                    ast.Attribute(ast.Name(), "kubectl"),
+                    [ast.Constant(str(command))],
+                    [ast.keyword("stdin", ast.Name(name))],
+                )
+            ) if name in strings and len(statements) == 2:
+                manifest = textwrap.dedent(ast.literal_eval(strings[name])).strip()
+                comments = [line for line in lines if line.startswith("#") and line not in manifest]
+                return "\n".join([f"%%kubectl {command}", *comments, manifest])
+    return "\n".join(lines)
+
+
 def has_placeholder(function: Callable[..., Any]) -> bool:
     """Return whether a function still contains the `...` that an exercise starts with."""
     try:

@@ -10,7 +10,7 @@ import pytest
 from kubedev.lab import Exercise, Lesson, Mistake, find_problems
 from kubedev.lab.teaching import safe_call
 from kubedev.lab.teaching.lesson import STUDENT_MARKER
-from kubedev.lab.teaching.source import body_source, format_value, solution_source
+from kubedev.lab.teaching.source import body_source, format_value, solution_source, typed_source
 
 LIMIT = 3
 
@@ -295,3 +295,24 @@ def test_sound_exercise_has_no_problems():
 )
 def test_unsound_exercise_is_reported(changes, problem):
     assert any(problem in each for each in find_problems(lesson_with(**changes)))
+
+
+def test_kubectl_calls_in_a_solution_are_shown_as_magics():
+    def solution(broken):
+        # First, make room.
+        broken.kubectl("delete pod web")
+        broken.advance(10)
+
+    assert typed_source(solution) == "# First, make room.\n%kubectl delete pod web\nbroken.advance(10)"
+
+
+def test_a_solution_that_applies_one_manifest_is_shown_as_a_manifest_cell():
+    def solution(broken):
+        # A new name.
+        manifest = """
+        metadata:
+          name: web
+        """
+        broken.kubectl("apply -f -", stdin=manifest)
+
+    assert typed_source(solution) == "%%kubectl apply -f -\n# A new name.\nmetadata:\n  name: web"
