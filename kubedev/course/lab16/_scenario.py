@@ -1,0 +1,96 @@
+"""The broken cluster of lab 16: a MIG layout that the plugin can't list, and an instance that is too small."""
+
+from kubedev.course._gpu_apps import (
+    START_OVER,
+    configure_plugin,
+    count_working,
+    deployment,
+    gpu_cluster,
+    pods_of,
+)
+from kubedev.course.pod_manifest import GPU
+from kubedev.lab import Cluster, Goal, Scenario
+
+_SMALL, _MEDIUM = "nvidia.com/mig-1g.10gb", "nvidia.com/mig-2g.20gb"
+
+
+def _start() -> Cluster:
+    cluster = gpu_cluster(2, name="broken")
+    configure_plugin(cluster, "flags:\n  migStrategy: single")
+    cluster.label("nvidia.com/mig.config=all-balanced")
+    cluster.apply(deployment("notebook", {_SMALL: 1}, "8Gi", replicas=4))
+    cluster.apply(deployment("chatbot", {_MEDIUM: 1}, "30Gi"))
+    return cluster
+
+
+def _nothing_is_shared(cluster: Cluster) -> bool:
+    seen = [gpu.id for pod in pods_of(cluster) for gpu in cluster.gpus_of(pod.name)]
+    return len(seen) == len(set(seen))
+
+
+def repartitioned_node() -> Scenario:
+    """Have the student get two workloads running on a node whose GPUs have instances of several sizes."""
+
+    def solution(broken: Cluster) -> None:
+        # The layout has instances of three sizes, which the strategy "single" can't list.
+        broken.kubectl(
+            "-n kube-system patch configmap nvidia-device-plugin "
+            """-p '{"data": {"config.yaml": "{version: v1, flags: {migStrategy: mixed}}"}}'"""
+        )
+        broken.kubectl("-n kube-system rollout restart daemonset nvidia-device-plugin")
+        # chatbot needs 30 GiB, so it runs out of memory on a 2g.20gb.
+        broken.kubectl(
+            """patch deployment chatbot --type=json -p '[{"op": "replace","""
+            """ "path": "/spec/template/spec/containers/0/resources","""
+            """ "value": {"limits": {"nvidia.com/mig-3g.40gb": 1}}}]'"""
+        )
+        broken.kubectl("rollout status deployment chatbot")
+
+    def only_fix_the_plugin(broken: Cluster) -> None:
+        configure_plugin(broken, "flags: {migStrategy: mixed}")
+
+    def shrink_the_model(broken: Cluster) -> None:
+        only_fix_the_plugin(broken)
+        broken.apply(deployment("chatbot", {_MEDIUM: 1}, "8Gi"))
+
+    def time_slice_instead(broken: Cluster) -> None:
+        broken.label("nvidia.com/mig.config=all-disabled")
+        configure_plugin(broken, f"sharing: {{timeSlicing: {{resources: [{{name: {GPU}, replicas: 4}}]}}}}")
+        broken.apply(deployment("notebook", {GPU: 1}, "8Gi", replicas=4))
+        broken.apply(deployment("chatbot", {GPU: 1}, "30Gi"))
+
+    return Scenario(
+        start=_start,
+        goals=[
+            Goal(
+                "Four `notebook` pods are running, each with 8 GiB of GPU memory.",
+                lambda cluster: count_working(cluster, "notebook", 8) >= 4,
+            ),
+            Goal(
+                "`chatbot` is running with 30 GiB of GPU memory.",
+                lambda cluster: count_working(cluster, "chatbot", 30) >= 1,
+            ),
+            Goal(
+                "No pod can use another pod's GPU memory.",
+                _nothing_is_shared,
+                f"Each pod needs a MIG instance of its own. {START_OVER}",
+            ),
+        ],
+        hints=[
+            "Work backward from the pods. What does the scheduler say is missing, and does the node offer it? Try "
+            "`%kubectl describe pods -l app=chatbot` and `%kubectl describe node`.",
+            "Which program tells the kubelet about GPUs? Try `%kubectl -n kube-system get pods`, and then "
+            "`%kubectl -n kube-system logs daemonset/nvidia-device-plugin`.",
+            "The node's layout is `all-balanced`, which the strategy `single` can't list. Run "
+            "`%kubectl -n kube-system edit configmap nvidia-device-plugin`, switch to `mixed`, and restart the plugin.",
+            "If `chatbot` crashes, read `%kubectl logs deployment/chatbot`. How much memory does its instance have?",
+            "Run `%kubectl edit deployment chatbot`, and ask for `nvidia.com/mig-3g.40gb` instead.",
+        ],
+        solution=solution,
+        mistakes=[only_fix_the_plugin, shrink_the_model, time_slice_instead],
+        after_pass=lambda _cluster: (
+            "There were two faults, and the first hid the second. The plugin couldn't list instances of different "
+            "sizes with the strategy `single`, so the node offered nothing. Then `chatbot` got an instance that was "
+            "too small, because the scheduler only counts instances and doesn't know how much GPU memory a pod needs."
+        ),
+    )

@@ -1,0 +1,71 @@
+"""Lab 16's judge and diagram agree with the plugin, and its broken cluster accepts the repairs that its hints give."""
+
+from itertools import combinations
+
+import pytest
+
+from kubedev.course import lab16
+from kubedev.course._gpu_apps import configure_plugin, gpu_cluster
+from kubedev.course.lab16._exercises import judge_replicas
+from kubedev.course.lab16._sharing_diagram import SharingCase
+from kubedev.course.pod_manifest import GPU, pod_manifest
+
+
+def reachable(all_ids, free, needed, chosen=frozenset()):
+    """Return every set of replicas that NVIDIA's greedy loop can end with, trying each tie both ways."""
+    if len(chosen) == needed:
+        return {chosen}
+    left = set(free) - chosen
+
+    def rank(replica):
+        siblings = {each for each in all_ids if each[:2] == replica[:2]}
+        return len(siblings - left), len(siblings & chosen)
+
+    best = min(map(rank, left))
+    return set().union(*(reachable(all_ids, free, needed, chosen | {r}) for r in left if rank(r) == best))
+
+
+def test_the_judge_accepts_exactly_the_choices_that_the_plugin_could_make():
+    for case, _ in lab16.lesson.exercises["pick_replicas"]().cases:
+        accepted = {
+            frozenset(ids)
+            for ids in combinations(case["free_ids"], case["needed"])
+            if judge_replicas(case, list(ids)) is None
+        }
+        assert accepted == reachable(*case.values()), case
+
+
+@pytest.mark.parametrize(
+    ("case", "phase"),
+    [
+        (SharingCase(in_use=0, needed=3), "Running"),
+        (SharingCase(in_use=0, only_one=True), "Failed"),
+        (SharingCase(in_use=0, renamed=True), "Pending"),
+    ],
+)
+def test_the_sharing_diagram_agrees_with_a_cluster(case, phase):
+    options = f"failRequestsGreaterThanOne: {case.only_one}, renameByDefault: {case.renamed}"
+    resources = f"resources: [{{name: {GPU}, replicas: {case.replicas}}}]"
+    with gpu_cluster(2) as cluster:
+        configure_plugin(cluster, f"sharing: {{timeSlicing: {{{options}, {resources}}}}}")
+        cluster.apply(pod_manifest("trainer", {GPU: case.needed}))
+        assert (cluster.pod("trainer").phase or "Pending") == phase
+        assert case.status == {"Failed": "Rejected"}.get(phase, phase)
+        assert [f"d{gpu.index}" for gpu in cluster.gpus_of("trainer")] == sorted(
+            {r[:2] for r in case.decide()}
+        )
+
+
+def test_the_broken_cluster_can_be_repaired_with_kubectl_edit():
+    scenario = lab16.lesson.scenarios["repartitioned-node"]()
+    with scenario.start() as cluster:
+
+        def edit(target, old, new):
+            cluster.kubectl("apply -f -", cluster.kubectl(f"edit {target}").replace(old, new))
+
+        edit("-n kube-system configmap nvidia-device-plugin", "single", "mixed")
+        cluster.kubectl("-n kube-system rollout restart daemonset nvidia-device-plugin")
+        assert scenario.progress(cluster) == [True, False, True]
+        assert "out of memory" in cluster.kubectl("logs deployment/chatbot")
+        edit("deployment chatbot", "2g.20gb", "3g.40gb")
+        assert all(scenario.progress(cluster))
