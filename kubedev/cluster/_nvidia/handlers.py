@@ -49,8 +49,6 @@ def react(before: ClusterState, event: e.Event, state: ClusterState) -> ClusterS
             return plugin_pod.sync(_update_labels(before, state, node), node)
         case e.ContainerEnded(uid, name) | e.ContainerKilled(uid, name) | e.ContainerFinished(uid, name):
             container = before.containers[uid, name]
-            if event == e.ContainerFinished(uid, name, 0) and container.gpu and container.gpu.memory:
-                state = workload.write(state, container, "Done")
             node = container.node
             return plugin_pod.sync(_apply_mig_layout(state, node), node)
         case e.PluginKilled(node, resource) | e.PluginExited(node, resource):
