@@ -42,6 +42,7 @@ DRA_V1BETA2 = "DRAServesV1beta2"
 MERGE_EVICTION_DEFAULTS = "KubeletReadsMergeDefaultEvictionSettings"
 OMIT_NULL_CREATION_TIME = "OmitNullCreationTimestamp"
 OVERSIZED_IS_UNRESOLVABLE = "OversizedRequestIsUnresolvable"  # 131345
+QUOTA_AGE_COLUMN_LAST = "ResourceQuotaAgeColumnLast"
 SIDECAR_HOST_PORTS = "SidecarHostPorts"  # 132040
 
 # Fields that only newer API servers accept. Those servers still drop the fields, because the feature gates are off.
@@ -84,6 +85,7 @@ _RELEASES: tuple[tuple[str, str, set[str]], ...] = (
             MERGE_EVICTION_DEFAULTS,
             NO_QUOTA_FOR_EXCLUSIVE_CPUS,
             POP_FROM_BACKOFF_QUEUE,
+            QUOTA_AGE_COLUMN_LAST,
             VOLUME_NODE_CONFLICT,
         },
     ),

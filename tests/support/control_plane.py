@@ -1,4 +1,8 @@
-"""A real Kubernetes control plane on the loopback interface, and a real kubectl that can only reach it."""
+"""A real Kubernetes control plane on the loopback interface, and a real kubectl that can only reach it.
+
+`ControlPlane` also runs in the kubelets' sandbox, which has few libraries. So a function that needs pytest or
+kubedev imports it itself.
+"""
 
 import http.client
 import json
@@ -12,10 +16,6 @@ import time
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-import pytest
-
-from kubedev.kubectl.resources import BY_KIND
-
 VARIABLE = "KUBEDEV_KUBERNETES_DIR"
 VERSIONS = ("1.32", "1.33", "1.34")
 SERVER_PROGRAMS = ("etcd", "kube-apiserver", "kube-scheduler", "kube-controller-manager", "kubectl")
@@ -25,6 +25,8 @@ MAX_IDLE_SECONDS = 20  # the API server closes an idle connection after 90 secon
 
 def find_binaries(version, programs=SERVER_PROGRAMS):
     """Return the folder with the programs of a version such as "1.34", or skip the test."""
+    import pytest
+
     root = os.environ.get(VARIABLE)
     folders = (
         [*Path(root).glob(f"{version}/bin"), *sorted(Path(root).glob(f"{version}.*/bin"))] if root else []
@@ -38,6 +40,8 @@ def find_binaries(version, programs=SERVER_PROGRAMS):
 @contextmanager
 def running_control_plane(version, directory, *flags):
     """Run etcd and the API server of a version, with their files in `directory`. `flags` go to the API server."""
+    import pytest
+
     binaries = find_binaries(version)
     if not shutil.which("openssl"):
         pytest.skip("openssl, which creates the API server's certificate, is not installed")
@@ -60,6 +64,8 @@ def free_ports(count):
 
 def collection_path(api_version, kind, namespace=None):
     """Return the URL path of all objects of a kind, in one namespace or in all of them."""
+    from kubedev.kubectl.resources import BY_KIND
+
     plural = BY_KIND[kind].plural if kind in BY_KIND else kind.lower() + ("es" if kind[-1] == "s" else "s")
     root = "/api/v1" if api_version == "v1" else f"/apis/{api_version}"
     return f"{root}/namespaces/{namespace}/{plural}" if namespace else f"{root}/{plural}"
@@ -107,7 +113,7 @@ class ControlPlane:
         (self.directory / "scheduler.json").write_text(json.dumps(config | settings))
         self._spawn("kube-scheduler", "--config=scheduler.json", "--secure-port=0", *flags)
 
-    def start_controller_manager(self, *controllers):
+    def start_controller_manager(self, *controllers, flags=()):
         """Start or restart the controller manager, with only the named controllers."""
         self._spawn(
             "kube-controller-manager",
@@ -118,6 +124,7 @@ class ControlPlane:
             "--kube-api-burst=1000",
             "--feature-gates=DynamicResourceAllocation=true",
             f"--controllers={','.join(controllers)}",
+            *flags,
         )
 
     def stop_program(self, name):
@@ -252,15 +259,8 @@ class ControlPlane:
 
     def add_service_account(self, namespace, name="default"):
         """Let pods be created in a namespace, without the token volume that kubedev leaves out."""
-        metadata = {"name": name, "namespace": namespace}
-        self.create(
-            {
-                "apiVersion": "v1",
-                "kind": "ServiceAccount",
-                "metadata": metadata,
-                "automountServiceAccountToken": False,
-            }
-        )
+        account = {"metadata": {"name": name}, "automountServiceAccountToken": False}
+        self.request("POST", f"/api/v1/namespaces/{namespace}/serviceaccounts", account)
 
     def kubectl(self, words, stdin=""):
         """Run the real kubectl. Return whether it succeeded, and its output as a terminal would show it."""

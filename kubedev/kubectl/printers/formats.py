@@ -1,7 +1,7 @@
 """The output formats of `kubectl get`. The wording of the error messages is kubectl's own."""
 
 import json
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from itertools import groupby
 from typing import Any
 
@@ -22,17 +22,20 @@ __all__ = ["format_objects", "go_format", "object_name", "sort_objects", "to_yam
 FORMATS = "custom-columns,json,jsonpath,name,wide,yaml"
 
 
-def format_objects(items: Sequence[Json], is_single: bool, arguments: Arguments, now: float) -> str:
+def format_objects(
+    items: Sequence[Json], is_single: bool, arguments: Arguments, now: float, gates: Collection[str] = ()
+) -> str:
     """Format objects in the output format that `-o` selects.
 
-    If `is_single` is true, `items` has one object, which is printed by itself instead of inside a List.
+    If `is_single` is true, `items` has one object, which is printed by itself instead of inside a List. `gates` names
+    the features of the cluster's version.
     """
     output = arguments.value("output")
     name, _, template = output.partition("=")
     document = {"apiVersion": "v1", "kind": "List", "items": list(items), "metadata": {"resourceVersion": ""}}
     to_print = items[0] if is_single else document
     if output in ("", "wide"):
-        return _tables(items, arguments, now)
+        return _tables(items, arguments, now, gates)
     if output == "yaml":
         return to_yaml(to_print)
     if output == "json":
@@ -55,7 +58,7 @@ def object_name(obj: Json) -> str:
     return f"{BY_KIND[obj['kind']].singular_name}/{obj['metadata']['name']}"
 
 
-def _tables(items: Sequence[Json], arguments: Arguments, now: float) -> str:
+def _tables(items: Sequence[Json], arguments: Arguments, now: float, gates: Collection[str]) -> str:
     several_kinds = len({item["kind"] for item in items}) > 1 or any(
         "," in word for word in arguments.words[:1]
     )
@@ -66,7 +69,7 @@ def _tables(items: Sequence[Json], arguments: Arguments, now: float) -> str:
         rows = []
         for item in group:
             cells, labels = (
-                table_row(item, now, arguments.value("output") == "wide"),
+                table_row(item, now, arguments.value("output") == "wide", gates),
                 dig(item, "metadata.labels", {}),
             )
             if several_kinds and "NAME" in cells:

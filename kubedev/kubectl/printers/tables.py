@@ -3,8 +3,9 @@
 Go: `pkg/printers/internalversion/printers.go`.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 
+from kubedev.api.versions import QUOTA_AGE_COLUMN_LAST
 from kubedev.kubectl.objects.values import Json, dig, parse_timestamp
 from kubedev.kubectl.printers.pod_columns import pod_columns, pod_wide_columns
 from kubedev.kubectl.printers.text import NONE, format_age, format_labels, format_selector
@@ -23,12 +24,14 @@ ACCESS_MODES = {
 UNSET, UNKNOWN = "<unset>", "<unknown>"
 
 
-def table_row(obj: Json, now: float, wide: bool) -> Json:
+def table_row(obj: Json, now: float, wide: bool, gates: Collection[str] = ()) -> Json:
     """Return an object's row as a dict from heading to cell."""
     default, extra = PRINTERS.get(obj["kind"], lambda _obj, _now: ({}, {}))(obj, now)
     name = obj["metadata"]["name"]
     if obj["kind"] == "Event":
         return extra if wide else default
+    if obj["kind"] == "ResourceQuota" and QUOTA_AGE_COLUMN_LAST not in gates:
+        default = {"AGE": "", **default}
     if "CREATED AT" not in default:
         default = {**default, "AGE": format_age(obj["metadata"]["creationTimestamp"], now)}
     return {"NAME": name, **default, **(extra if wide else {})}

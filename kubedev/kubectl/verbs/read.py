@@ -58,7 +58,7 @@ def get(client: Client, arguments: Arguments, stdin: str) -> str:
         return _nothing_found(selection, arguments)
     if expression := arguments.value("sort-by"):
         items = sort_objects(items, expression)
-    text = format_objects(items, selection.is_single, arguments, client.state.now)
+    text = format_objects(items, selection.is_single, arguments, client.state.now, client.state.gates)
     if is_table and not selection.by_name and not arguments.is_on("no-headers"):
         text += "".join(f"Warning: {note}\n" for note in pile_up_notes(items, client.state))
     return selection.raise_if_missing(text)

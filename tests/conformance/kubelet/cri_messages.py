@@ -38,13 +38,14 @@ FIELDS = {
     "NamespaceModes": "1 network int",
     "Namespaces": "2 modes NamespaceModes",
     "Linux": "1 namespaces Namespaces",
-    "SandboxStatus": "1 id string, 2 metadata bytes, 3 state int, 4 created_at int, 6 linux Linux, "
-    "7 labels Pair*, 8 annotations Pair*",
+    "Network": "1 ip string",
+    "SandboxStatus": "1 id string, 2 metadata bytes, 3 state int, 4 created_at int, 5 network Network, "
+    "6 linux Linux, 7 labels Pair*, 8 annotations Pair*",
     "SandboxResponse": "1 status SandboxStatus",
     "Mount": "1 container_path string, 2 host_path string, 3 read_only bool",
     "Device": "1 container_path string, 2 host_path string, 3 permissions string",
-    "ContainerConfig": "1 metadata bytes, 2 image bytes, 6 envs Pair*, 7 mounts Mount*, 8 devices Device*, "
-    "9 labels Pair*, 10 annotations Pair*, 17 cdi_devices Id*",
+    "ContainerConfig": "1 metadata bytes, 2 image bytes, 3 command string*, 6 envs Pair*, 7 mounts Mount*, "
+    "8 devices Device*, 9 labels Pair*, 10 annotations Pair*, 17 cdi_devices Id*",
     "CreateContainer": "1 sandbox_id string, 2 config ContainerConfig",
     "ContainerFilter": "1 id string, 2 state State, 3 sandbox_id string, 4 labels Pair*",
     "ListContainers": "1 filter ContainerFilter",
@@ -52,7 +53,8 @@ FIELDS = {
     "6 state int, 7 created_at int, 8 labels Pair*, 9 annotations Pair*",
     "Containers": "1 items Container*",
     "ContainerStatus": "1 id string, 2 metadata bytes, 3 state int, 4 created_at int, 5 started_at int, "
-    "6 finished_at int, 8 image bytes, 9 image_ref string, 12 labels Pair*, 13 annotations Pair*",
+    "6 finished_at int, 7 exit_code int, 8 image bytes, 9 image_ref string, 10 reason string, "
+    "12 labels Pair*, 13 annotations Pair*",
     "ContainerResponse": "1 status ContainerStatus",
 }
 

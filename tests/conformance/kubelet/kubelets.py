@@ -52,7 +52,7 @@ class RealKubelet:
         self.runtime = self.process = None
 
     def start(self):
-        """Start the kubelet. This is the only place that does, and it checks the isolation first."""
+        """Check the isolation, and only then start the kubelet."""
         isolation.require_isolation(self.host)
         self.runtime = self.runtime or FakeRuntime("/run/cri.sock")
         self.manifests.mkdir(exist_ok=True)

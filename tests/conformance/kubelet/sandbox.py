@@ -81,6 +81,23 @@ class Sandbox:
             pytest.fail(f"{module} failed in the sandbox:\n{result.stderr}", pytrace=False)
         return json.loads(result.stdout)
 
+    @contextmanager
+    def start_module(self, module, **arguments):
+        """Start a module like `run_module`, and yield its process, with pipes for its input and output."""
+        command = [self.python, "-m", module, json.dumps({"host": isolation.observe(), **arguments})]
+        with subprocess.Popen(
+            isolated_command(command, self.folder, os.geteuid() == 0),
+            cwd=self.folder,
+            env={"PATH": PATH},
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+        ) as process:
+            try:
+                yield process
+            finally:
+                process.kill()  # `unshare --kill-child` takes everything in the sandbox with it
+
     def add(self, source, name):
         """Copy a file or a folder into the sandbox, make the copy readable for everyone, and return its path."""
         target = self.folder / name

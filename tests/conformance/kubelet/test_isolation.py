@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.conformance.cluster import real_cluster
 from tests.conformance.kubelet import isolation, kubelets
 from tests.conformance.kubelet.sandbox import isolated_command
 
@@ -55,6 +56,14 @@ def test_no_kubelet_starts_if_any_part_of_the_isolation_is_missing(change, probl
         monkeypatch.setattr(kubelets, name, lambda *_: pytest.fail("the guard let the kubelet start"))
     with pytest.raises(isolation.NotIsolatedError, match=problem):
         kubelets.RealKubelet("no-such-program", HOST).start()
+
+
+def test_no_node_of_a_whole_cluster_starts_outside_the_sandbox(monkeypatch):
+    node = real_cluster.RealNode("node", "no-such-program", "no-such-file", HOST)
+    node.folder = node.sockets = None  # even if the guard were broken, nothing would be started or written
+    monkeypatch.setattr(isolation, "observe", lambda: HOST)
+    with pytest.raises(isolation.NotIsolatedError):
+        node.start_kubelet()
 
 
 def test_root_gives_up_its_privileges_before_it_creates_the_namespaces():
