@@ -266,7 +266,9 @@ def test_drain_moves_replicas_and_leaves_daemon_pods(start):
     both.compare(f"get pods -o {PLACES}")
     both.run("uncordon gpu-node-2")
 
-    both.run("drain gpu-node-1", fails=True)
+    # Each attempt has one problem, because kubectl would list several in random order.
+    both.run("drain gpu-node-1 --force", fails=True)
+    both.run("drain gpu-node-1 --ignore-daemonsets", fails=True)
     both.run("drain gpu-node-1 --ignore-daemonsets --force")
     assert (
         both.compare(f"get pods -l app=search --no-headers -o {PLACES}")
