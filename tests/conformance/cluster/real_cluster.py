@@ -5,6 +5,7 @@ This module runs in the sandbox. Each line of its input is a call to `RealCluste
 
 import json
 import os
+import re
 import shutil
 import signal
 import sys
@@ -138,7 +139,9 @@ class RealCluster:
         self.control_plane.wait_for(lambda: self._count_ready_nodes() == node_count, "the nodes to be ready")
 
     def kubectl(self, words, stdin):
-        return self.control_plane.kubectl(words, stdin)
+        """Run kubectl. Leave out its log lines, which it sometimes prints about a slow request or a canceled watch."""
+        ok, output = self.control_plane.kubectl(words, stdin)
+        return ok, re.sub(r"(?m)^[IWE]\d{4} \d\d:.*\n?", "", output)
 
     def start_plugins(self, devices):
         for node in self.nodes:
