@@ -6,6 +6,7 @@ The result is a *listing*, which is a block of code or terminal output on a slid
 
 import re
 from collections.abc import Sequence
+from itertools import groupby
 from typing import Literal
 
 from kubedev.tools.slides.visuals import Line, Listing
@@ -57,7 +58,7 @@ def terminal_listing(
     """
     texts = [line.rstrip() for line in output.expandtabs().strip("\n").splitlines()]
     narrowed = _without_unneeded_columns(texts)
-    excerpt, texts = narrowed != texts, narrowed
+    excerpt, texts = narrowed != texts, _with_narrow_gaps(narrowed)
     max_rows = max(height - len(commands), _MIN_OUTPUT_LINES)
     kept_indexes = set(range(len(texts)))
     key_terms = find_key_terms(headline)
@@ -125,6 +126,20 @@ def _without_unneeded_columns(texts: Sequence[str]) -> list[str]:
         ]
         if useful:
             result[top:end] = ["".join(cells).rstrip() for cells in zip(*useful, strict=True)]
+    return result
+
+
+def _with_narrow_gaps(texts: Sequence[str]) -> list[str]:
+    """Leave only two spaces between the columns of each table that would otherwise wrap."""
+    result = []
+    for is_table, group in groupby(texts, key=lambda text: len(re.findall(r"\S  ", text)) >= 2):
+        rows = list(group)
+        width = max(map(len, rows))
+        if is_table and width > _MAX_COLUMNS:
+            used = "".join("x" if any(row[n : n + 1].strip() for row in rows) else " " for n in range(width))
+            spare = {n for gap in re.finditer(r"(?<=x  ) +", used) for n in range(*gap.span())}
+            rows = ["".join(char for n, char in enumerate(row) if n not in spare) for row in rows]
+        result += rows
     return result
 
 

@@ -32,7 +32,6 @@ _Block = Mapping[str, Any]
 _TITLE_ONLY_LAYOUT = 5  # The index of the "Title Only" layout in python-pptx's default template.
 _FONT, _MONOSPACE_FONT = "Arial", "Consolas"
 _EMU_PER_PIXEL = 9525
-_LIST_INDENT = 42
 _MAX_LABEL_WIDTH = 100
 
 
@@ -148,10 +147,10 @@ def _write(frame: Any, paragraphs: Sequence[_Block], alignment: PP_ALIGN) -> Non
         paragraph = frame.add_paragraph() if index else frame.paragraphs[0]
         paragraph.alignment, paragraph.line_spacing = alignment, _emu(source["lineHeight"])
         paragraph.space_after = _emu(source["spaceAfter"])
+        settings = paragraph._p.get_or_add_pPr()
+        settings.set("marL", str(_emu(source["hanging"] * (source["level"] + 1))))
+        settings.set("indent", str(-_emu(source["hanging"])))
         if marker := source["marker"]:
-            settings = paragraph._p.get_or_add_pPr()
-            settings.set("marL", str(_emu(_LIST_INDENT * (source["level"] + 1))))
-            settings.set("indent", str(-_emu(_LIST_INDENT)))
             if isinstance(marker, str):
                 settings.append(settings.makeelement(qn("a:buChar"), char=marker))
             else:

@@ -85,7 +85,8 @@ def _listing_html(listing: Listing) -> str:
         html = highlighted(source, listing.language)
         texts = html.partition("<pre>")[2].rpartition("</pre>")[0].split("\n")
     lines = "".join(
-        f'<span class="line {line.role}">{text or " "}</span>'
+        f'<span class="line {line.role}" style="--indent:{len(line.text) - len(line.text.lstrip())}ch">'
+        f"{text or ' '}</span>"
         for line, text in zip(listing.lines, texts, strict=False)
     )
     note = "<small>excerpt</small>" * listing.excerpt

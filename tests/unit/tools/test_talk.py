@@ -168,6 +168,17 @@ def test_a_wide_table_loses_only_its_empty_columns():
     assert listing.excerpt
 
 
+def test_a_table_that_would_wrap_gets_narrower_gaps_and_stays_aligned():
+    rows = [("Name", "CPU Requests", "Age"), ("inference", "8 (50%)", "0s")]
+    listing = listings.terminal_listing(
+        [], "\n".join("  " + "".join(cell.ljust(50) for cell in row) for row in rows), "", ""
+    )
+    assert [line.text for line in listing.lines] == [
+        "  Name       CPU Requests  Age",
+        "  inference  8 (50%)       0s",
+    ]
+
+
 def test_headlines_and_output_stay_text():
     slides = plan_talk(
         notebook(text("## A"), code("x", "<img src=x>"), text("Use `<none>` & more.")), HERE

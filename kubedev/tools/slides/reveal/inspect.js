@@ -36,6 +36,7 @@ function paragraphOf(node) {
     runs: runsOf(node),
     lineHeight: parseFloat(style.lineHeight) || 1.2 * parseFloat(style.fontSize),
     spaceAfter: list ? parseFloat(style.marginBottom) : 0,
+    hanging: list ? parseFloat(getComputedStyle(list).paddingLeft) : -parseFloat(style.textIndent) || 0,
     marker: list && (list.matches("ol") ? list.start : "•"),
     level: list && list.parentElement.closest("li") ? 1 : 0,
   };

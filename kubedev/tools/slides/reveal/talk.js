@@ -152,8 +152,10 @@ function split(page, size) {
   if (has(".lead")) return [without(".body"), without(".lead")];
   if (has(".choices")) return page.matches(".answer-slide") ? [without(".visuals"), without(".choices")] : [without(".choices"), without(".visuals")];
   const ROWS = has(".visuals > :nth-child(2)") ? ".visuals > *" : ".line, .prose > * > li, .prose tbody > tr";
-  const half = Math.ceil(all(ROWS).length / 2);
-  if (all(ROWS).length < 2) return [];
+  const rows = all(ROWS);
+  if (rows.length < 2) return [];
+  const isGoodBreak = (row, index) => row.matches(".line") && !row.textContent.trim() && Math.abs(index - rows.length / 2) <= rows.length / 6;
+  const half = rows.some(isGoodBreak) ? rows.findIndex(isGoodBreak) : Math.ceil(rows.length / 2);
   const second = edited((copy) => {
     all(ROWS, copy).slice(0, half).forEach((row) => row.remove());
     for (const list of all(".prose > ol", copy)) list.start += half;
