@@ -3,6 +3,7 @@
 The values in the diagrams come from one simulated run.
 """
 
+from contextlib import nullcontext
 from dataclasses import dataclass
 from enum import IntEnum
 from typing import TYPE_CHECKING
@@ -258,7 +259,7 @@ def _draw_node_status(canvas: Canvas, node: NodeDevices, stage: Stage) -> None:
     box = canvas.rect(26, 88, 270, 70, fill="accent-soft" if stage == Stage.REPORT else "panel", radius=8)
     left, right = box.x + 10, box.right - 10
     canvas.paragraph(left, 93, 150, f"**Node** {node.node}", size=13)
-    with canvas.detail():
+    with nullcontext() if stage == Stage.REPORT else canvas.detail():
         canvas.text(right, 102, GPU, size=13, color="muted", anchor="end")
     if stage > Stage.REPORT:  # the numbers would give away the lab's first question
         note = "The numbers are hidden for now. You'll predict them later."

@@ -1,5 +1,7 @@
 """A guided tour of a device plugin's parts. Its values come from a simulated run of the finished plugin."""
 
+from contextlib import nullcontext
+
 from kubedev.course.lab14.plugin_class import AcmePlugin
 from kubedev.course.pod_manifest import pod_manifest
 from kubedev.lab import Cluster, Step
@@ -93,9 +95,10 @@ def _draw(step: int, statuses: dict[str, str], allocated: tuple[str, ...]) -> Di
         canvas.gpu(906, y, serial, mark)
         with canvas.detail():
             canvas.text(958, y - 9, f"/dev/acme{index}", size=13, mono=True)
-        canvas.text(
-            958, y + 10, statuses[serial], size=13, color="unhealthy" if mark == "unhealthy" else "muted"
-        )
+        with canvas.detail() if step < 2 else nullcontext():  # The plugin reads the status in step 2.
+            canvas.text(
+                958, y + 10, statuses[serial], size=13, color="unhealthy" if mark == "unhealthy" else "muted"
+            )
     rows = tuple((call, method) for first_step, _, call, method in _CALLS if step >= first_step)
     tables = [Table("Calls", ("The kubelet calls", "Your method"), rows)] if rows else []
     return Diagram(canvas, *_STEPS[step][1:], tables=tables)

@@ -60,13 +60,16 @@ def _pictures(cell: NotebookNode) -> Iterator[str | Chart]:
 
 
 def bare_svg(figure: Figure, size: tuple[float, float] | None = None) -> str:
-    """Return a figure as an SVG file in the light theme, without its title and caption. `size` is in pixels."""
+    """Return a figure as an SVG file in the light theme, without its title and caption.
+
+    With a `size` in pixels, it's ready to become an image on a slide, so it gets a white background.
+    """
     opening_tag, _, content = figure.svg.partition(">")
     box = re.search(r'viewBox="(\S+ \S+ (\S+) (\S+))"', opening_tag)
     width, height = size or (box.group(2, 3) if box else ("100%", "100%"))
     view_box = f' viewBox="{box[1]}"' if box else ""
     attributes = f'xmlns="http://www.w3.org/2000/svg"{view_box} width="{width}" height="{height}"'
-    attributes += ' text-rendering="geometricPrecision"'
+    attributes += ' text-rendering="geometricPrecision" style="background:#fff"' * bool(size)
     if 'class="kd"' in opening_tag:  # an interactive diagram gets its styles from CSS classes
         sheet = style_sheet("light").replace(".kd text{", ".kd text:where(:not([fill])){")
         return resolve_colors(f'<svg class="kd" {attributes}><style>{sheet}</style>{content}', "light")

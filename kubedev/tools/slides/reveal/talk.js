@@ -6,6 +6,7 @@
 
 const MIN_SIZE = 20;
 const GOOD_SIZE = 24; // drawings are squeezed until their labels are this large
+const ROOMY = 1.2; // labels grow beyond that only while the drawing is this much larger than its tightest form
 const MAX_SIZE = 30;
 const MIN_SIZE_OF_PARTS = 22; // below this size, a drawing that has parts is split
 const MAX_WRAPPED_SIZE = 24;
@@ -30,7 +31,8 @@ const lineCount = (node) => Math.round(node.offsetHeight / parseFloat(getCompute
 function sizeVisuals(area, size) {
   const visuals = [...area.children];
   for (const visual of visuals) {
-    const box = visual.drawing?.[size > GOOD_SIZE ? "natural" : "smallest"].map((length) => (length * size) / LABEL_SIZE);
+    const lengthOf = (smallest, axis) => (size > GOOD_SIZE ? Math.min(ROOMY * smallest, visual.drawing.natural[axis]) : smallest);
+    const box = visual.drawing?.smallest.map((smallest, axis) => (lengthOf(smallest, axis) * size) / LABEL_SIZE);
     if (box) visual.style.cssText = `width: ${box[0]}px; height: ${box[1]}px`;
     else visual.style.fontSize = `${size}px`;
   }
