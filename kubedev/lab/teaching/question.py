@@ -19,7 +19,7 @@ __all__ = ["AskedQuestion", "Choice", "Question"]
 Data = Diagram | str | Sequence[Diagram | str]
 
 _MAX_WIDTH_BESIDE = 520  # In pixels. Wider diagrams and text go above the choices instead of next to them.
-_CHOICE_PADDING = 72
+_CHOICE_PADDING = 94
 
 
 @dataclass(frozen=True)

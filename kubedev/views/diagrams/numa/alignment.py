@@ -106,7 +106,7 @@ def draw_panel(canvas: Canvas, x: float, hardware: Hardware, *, only_node: int |
     canvas.panel(x, 0, PANEL_WIDTH, max(PANEL_HEIGHT, bottom + 96))
     _draw_verdict(canvas, x, hardware)
     draw_hardware(canvas, x + 12, 42, PANEL_WIDTH - 24, hardware, only_node=only_node)
-    with canvas.aside():
+    with canvas.detail():
         max_devices = max(len(hardware.devices(node)) for node in hardware.nodes)
         if len(hardware.nodes) <= MAX_DETAILED_NODES and max_devices <= _MAX_GRAPH_DEVICES:
             _draw_graph(canvas, x + 10, bottom + 26, hardware, only_node)
