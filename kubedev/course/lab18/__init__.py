@@ -159,7 +159,7 @@ def large_job() -> Question:
         ],
         answer=_stream(False, _SMALL_JOBS).started(_PRETRAIN.name),
         explanation=(
-            "**Small jobs can keep a large one waiting forever**, which is called starvation. `pretrain` is first in "
+            "**Small jobs can keep a large one waiting forever.** This is called starvation. `pretrain` is first in "
             "line, but all 8 GPUs are never free at the same moment until the small jobs stop coming."
         ),
     )
