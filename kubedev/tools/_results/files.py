@@ -113,10 +113,12 @@ def _read_student(file: Path) -> Student:
     if not isinstance(progress, dict) or not all(isinstance(value, bool) for value in progress.values()):
         raise ValueError(f'it is damaged, because its "{PROGRESS_KEY}" entry must hold only true and false')
     if not isinstance(student, dict) or not all(
-        isinstance(student.get(key, ""), str) for key in ("id", "name")
+        isinstance(student.get(key) or "", str) for key in ("id", "name")
     ):
         raise ValueError(
             f'it is damaged, because the ID and the name in its "{STUDENT_KEY}" entry must be text'
         )
     source = file.parent if file.name == FILE.name else file
-    return Student(source, student.get("id", ""), " ".join(student.get("name", "").split()), progress, saved)
+    return Student(
+        source, student.get("id") or "", " ".join((student.get("name") or "").split()), progress, saved
+    )
