@@ -2,7 +2,7 @@
 
 `images/` gets each lab's cover image and an animation of lab 00's tour (its step-by-step series of diagrams), in both
 the light and the dark theme. The light-theme covers are also written to `labs/img/` for the page that lists the labs,
-because `images/` isn't installed with the package.
+because `images/` isn't installed with the package. So is the troubleshooting chart.
 """
 
 import sys
@@ -13,6 +13,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 from kubedev.course import lab_numbers, load_lesson
+from kubedev.course.lab19._chart import printable_chart
 from kubedev.views.drawing import Diagram
 from kubedev.views.style import Theme
 
@@ -57,7 +58,7 @@ def draw_files() -> tuple[dict[str, str], dict[str, str]]:
     ascii_covers = {
         f"{n}.svg": images[f"lab{n}-light.svg"].encode("ascii", "xmlcharrefreplace").decode() for n in covers
     }
-    return images, ascii_covers
+    return images, ascii_covers | {"chart.svg": printable_chart()}
 
 
 def main(arguments: Sequence[str]) -> int:

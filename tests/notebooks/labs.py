@@ -62,6 +62,11 @@ def lesson_calls(lab):
                     [ast.Name(variable)], ast.Call(ast.Attribute(_, "explore"), [ast.Constant(name)])
                 ):
                     explored[variable] = name
+                case ast.Assign(
+                    [ast.Name(variable)], ast.Call(ast.Attribute(_, "incident"), [ast.Constant(number)])
+                ):
+                    explored[variable] = f"incident-{number}"
+                    calls.append(Call(cell.id, "explore", explored[variable]))
                 case ast.Call(ast.Attribute(ast.Name("lab"), verb), arguments) if verb in VERBS:
                     match arguments:
                         case []:

@@ -79,6 +79,13 @@ def test_a_notebook_uses_exactly_the_parts_of_its_lesson(lab):
         registered[verb].remove(name)
         if name in lesson.scenarios and verb == "check":
             registered["explore"].discard(name)
+    if (
+        lesson.number == "19"
+    ):  # The reader gets the later incidents by changing the number in the last one's cell.
+        later = {f"incident-{number}" for number in range(7, 16)}
+        assert later <= registered["check"]
+        registered["explore"] -= later
+        registered["check"] -= later
     assert {verb: {call.name for call in calls if call.verb == verb} for verb in registered} == registered
 
 

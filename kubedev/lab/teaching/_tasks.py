@@ -16,7 +16,7 @@ from kubedev.console import read_file
 from kubedev.lab import progress_file
 
 _CALL = re.compile(
-    r"""^[^#\n]*?(?:(?P<variable>\w+)\s*=\s*)?\blab\.(?P<verb>ask|explore|check)\(\s*
+    r"""^[^#\n]*?(?:(?P<variable>\w+)\s*=\s*)?\blab\.(?P<verb>ask|explore|incident|check)\(\s*
         (?:(?P<argument>(?!lambda\b)\w+)\s*,?\s*)?(?:name=)?(?:["'](?P<name>[\w.-]+)["'])?""",
     re.M | re.X,
 )
@@ -138,9 +138,11 @@ def _find_tasks(number: str, cells: Sequence[Mapping[str, Any]]) -> Iterator[Tas
                 optional = optional or heading.startswith("Going deeper")
         for call in _CALL.finditer(cell["source"]) if cell["cell_type"] == "code" else ():
             name, cell_id = call["name"], cell.get("id", "")
+            if call["verb"] == "incident" and (call["argument"] or "").isdecimal():
+                name = f"incident-{call['argument']}"
             if call["verb"] == "ask" and name:
                 yield Task("question", name, f"{number}:ask:{name}", name, cell_id, optional)
-            elif call["verb"] == "explore" and name and call["variable"]:
+            elif call["verb"] in ("explore", "incident") and name and call["variable"]:
                 title = heading.removeprefix("Exercise:").strip() or name
                 explored[call["variable"]] = name, title[0].upper() + title[1:], cell_id
             elif call["verb"] == "check" and call["argument"]:

@@ -95,7 +95,12 @@ def solution_source(function: Callable[..., Any]) -> str:
 
 
 def body_source(function: Callable[..., Any]) -> str:
-    """Return the statements inside a function, as the student would type them into a cell."""
+    """Return the statements inside a function, as the student would type them into a cell.
+
+    A callable that is built at run time has no code to read, so it supplies its own `source`.
+    """
+    if isinstance(source := getattr(function, "source", None), str):
+        return source
     lines = inspect.getsource(function).splitlines()
     indent = lines[0][: len(lines[0]) - len(lines[0].lstrip())]
     # Indented code can't be parsed by itself, and `dedent` fails if a multi-line string starts at the left margin.
@@ -124,6 +129,8 @@ def typed_source(function: Callable[..., Any]) -> str:
     A function that only applies one manifest becomes a `%%kubectl` cell, and its comments become YAML comments.
     """
     source = body_source(function)
+    if hasattr(function, "source"):
+        return source
     lines, statements = source.splitlines(), ast.parse(source).body
     strings: dict[str, ast.expr] = {}
     for statement in statements:

@@ -1,0 +1,182 @@
+"""The troubleshooting chart, which leads from a pod's status to a likely cause."""
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import networkx as nx
+
+from kubedev.views.drawing import Box, Canvas, Diagram, Table
+
+
+@dataclass(frozen=True)
+class Cause:
+    """The end of a branch. `sign` is what the last command shows, and `lab` explains the cause."""
+
+    sign: str
+    title: str
+    advice: str
+    lab: str
+
+
+CAUSES = {
+    "quota": Cause(
+        "`exceeded quota`", "The namespace's quota is full", "Pending pods count against it too.", "18"
+    ),
+    "suspended": Cause("`Suspend: true`", "The Job is suspended", "A queue may be holding it back.", "18"),
+    "selector": Cause(
+        "`untolerated taint` or `didn't match`, for the nodes that you expected it to use",
+        "The pod can't use the GPU nodes",
+        "Check its tolerations and its selector.",
+        "09",
+    ),
+    "no-plugin": Cause(
+        "GPU capacity is 0 or missing",
+        "No device plugin is registered",
+        "Is its pod on that node? What's in its log?",
+        "02",
+    ),
+    "renamed": Cause(
+        "`nvidia.com/gpu.shared`", "The resource has another name", "Check the plugin's ConfigMap.", "16"
+    ),
+    "unhealthy": Cause(
+        "Allocatable is below capacity", "A GPU is unhealthy", "Look for an Xid in the plugin's log.", "03"
+    ),
+    "scattered": Cause(
+        "Each node has too few left", "The free GPUs are scattered", "A pod's GPUs must be on one node.", "09"
+    ),
+    "rollout": Cause(
+        "Its old version holds the GPUs", "The rollout is stuck", "Check the Deployment's strategy.", "09"
+    ),
+    "deadlock": Cause(
+        "Half-started Jobs hold them", "The Jobs are deadlocked", "Let one of them go first.", "18"
+    ),
+    "topology": Cause(
+        "`TopologyAffinityError`", "The NUMA policy rejected the pod", "The free GPUs can't be aligned.", "06"
+    ),
+    "reboot": Cause(
+        "`no healthy devices present`", "The plugin wasn't ready yet", "This is common after a reboot.", "08"
+    ),
+    "too-few": Cause(
+        "`Requested number of devices unavailable`",
+        "The node had too few healthy GPUs",
+        "One may have failed a moment earlier.",
+        "04",
+    ),
+    "evicted": Cause(
+        "`Evicted`", "The node ran low on a resource", "It's usually memory or disk space.", "12"
+    ),
+    "sandbox": Cause(
+        "`FailedCreatePodSandBox`", "The node lacks the pod's runtime", "Check its container toolkit.", "17"
+    ),
+    "runtime": Cause(
+        "`driver version is insufficient` or `no CUDA-capable device`",
+        "The GPU didn't reach the container",
+        "Check its request and its runtime class.",
+        "17",
+    ),
+    "failed-gpu": Cause(
+        "`ECC error`", "Its GPU has failed", "A restarted container keeps the same GPU.", "03"
+    ),
+    "shared-memory": Cause(
+        "`out of memory`",
+        "The GPU is too small, or it's shared",
+        "Run nvidia-smi in the node's other pods.",
+        "17",
+    ),
+}
+
+_ON_NODES = ("no-plugin", "renamed", "unhealthy", "scattered", "rollout", "deadlock")
+"""The causes that `Insufficient nvidia.com/gpu` leads to. It takes a second command to tell them apart."""
+_BRANCHES: Sequence[tuple[Sequence[str], Sequence[str], Sequence[str]]] = (
+    (["No pod is listed"], ["describe job", "describe rs"], ["quota", "suspended"]),
+    (["Pending"], ["describe pod"], ["selector", *_ON_NODES]),
+    (
+        ["Error, Unknown,", "Evicted, or a reason", "that ends in Error"],
+        ["describe pod"],
+        ["topology", "reboot", "too-few", "evicted"],
+    ),
+    (["ContainerCreating"], ["describe pod"], ["sandbox"]),
+    (
+        ["CrashLoopBackOff,", "or its GPU code fails"],
+        ["logs POD"],
+        ["runtime", "failed-gpu", "shared-memory"],
+    ),
+)
+_ROW, _SIGN_X, _CAUSE_X = 41, 362, 742
+
+
+def _command(canvas: Canvas, x: float, y: float, lines: Sequence[str], width: float = 122) -> Box:
+    height = 17 * len(lines) + 14
+    box = canvas.rect(x, y - height / 2, width, height, fill="ink", radius=7)
+    for index, line in enumerate(lines):
+        canvas.text(x + 10, box.y + 15.5 + 17 * index, line, size=13, color="ground", mono=True, bold=True)
+    return box
+
+
+def _branch(canvas: Canvas, source: Box, x: float, y: float) -> None:
+    corners = [(source.right + 12, source.cy), (source.right + 12, y)] if abs(source.cy - y) > 1 else []
+    canvas.line(source.east, *corners, (x - 5, y), radius=6)
+
+
+def _cause(canvas: Canvas, source: Box, x: float, y: float, cause: Cause) -> None:
+    _branch(canvas, source, x, y)
+    width = _CAUSE_X - x - 26
+    size = Canvas().paragraph(0, 0, width, cause.sign, size=13)
+    sign = canvas.paragraph(x, y - size.height / 2, width, cause.sign, size=13)
+    canvas.arrow((min(sign.right + 8, _CAUSE_X - 18), y), (_CAUSE_X - 2, y))
+    canvas.rect(_CAUSE_X, y - 19, 1052 - _CAUSE_X, 38, fill="panel", stroke="line", radius=8)
+    canvas.text(_CAUSE_X + 10, y - 8, cause.title, size=13, bold=True)
+    canvas.text(_CAUSE_X + 10, y + 9, cause.advice, size=13, color="muted")
+    canvas.badge(1034, y, cause.lab)
+
+
+def draw_chart() -> Diagram:
+    """Draw the chart. The same branches are its graph and its table."""
+    canvas, rows = Canvas(), []
+    graph: nx.DiGraph[str] = nx.DiGraph()
+    _command(canvas, 0, 16, ["kubectl get pods"], 150)
+    for x, heading in ((208, "Then run"), (_SIGN_X, "If you see"), (_CAUSE_X + 10, "The likely cause is")):
+        canvas.text(x, 20, heading, color="muted", bold=True)
+    canvas.text(1034, 20, "Lab", color="muted", bold=True, anchor="middle")
+    top = 58.0
+    for status, commands, keys in _BRANCHES:
+        ys = {key: top + _ROW * index for index, key in enumerate(keys)}
+        middle, height = top + _ROW * (len(keys) - 1) / 2, 18 * len(status) + 16
+        canvas.line((8, 32), (8, middle), (24, middle), color="accent", width=2, arrow=True, radius=6)
+        box = canvas.card(26, middle - height / 2, 162, height, color="accent", tinted=True)
+        for index, line in enumerate(status):
+            canvas.text(36, box.y + 17 + 18 * index, line, size=13, color="accent", bold=True)
+        canvas.arrow(box.east, (206, middle))
+        command = _command(canvas, 208, middle, commands)
+        if "no-plugin" in keys:
+            y = ys["renamed"]
+            _branch(canvas, command, _SIGN_X, y)
+            canvas.text(_SIGN_X, y - 9, "Insufficient", size=13, mono=True)
+            canvas.text(_SIGN_X, y + 9, "nvidia.com/gpu", size=13, mono=True)
+            nodes = _command(canvas, _SIGN_X - 6, y + 1.5 * _ROW, ["describe nodes"], 130)
+            canvas.arrow((nodes.cx, y + 20), (nodes.cx, nodes.y - 2))
+        for key, y in ys.items():
+            cause, steps = CAUSES[key], " or ".join(commands)
+            if key in _ON_NODES:
+                _cause(canvas, nodes, nodes.right + 28, y, cause)
+                steps += ", and if it says Insufficient nvidia.com/gpu, describe nodes"
+            else:
+                _cause(canvas, command, _SIGN_X, y, cause)
+            nx.add_path(graph, ["get pods", " ".join(status), cause.title])
+            sign = cause.sign.replace("`", "")
+            rows.append((" ".join(status), steps, sign, f"{cause.title}. {cause.advice}", cause.lab))
+        top += _ROW * len(keys) + 7
+    return Diagram(
+        canvas,
+        "What's wrong with my GPU pod?",
+        "Start with the pod's status, run each kubectl command that you reach, and follow the branch that matches.",
+        tables=[Table("Troubleshooting chart", ("Status", "Run", "If you see", "Cause", "Lab"), tuple(rows))],
+        graph=graph,
+    )
+
+
+def printable_chart() -> str:
+    """Return the chart as an SVG file that a browser prints on one A4 page."""
+    style = "<style>@page{size:A4 landscape;margin:8mm}@media print{:root{width:280mm;height:192mm}}</style>"
+    return re.sub(r"<svg[^>]*>", lambda tag: tag[0] + style, draw_chart().svg("light"), count=1)

@@ -1,0 +1,149 @@
+"""What a ticket asks for. Each function returns a sentence that says what is wrong, or "" if nothing is."""
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
+
+from kubedev.api.objects import Pod
+from kubedev.cluster import events as e
+from kubedev.cluster._nvidia.runtime import VARIABLE, is_plugin_image
+from kubedev.cluster.controllers._workloads.queries import active_pods, pods_of_workload
+from kubedev.cluster.state import ClusterState
+from kubedev.course.lab19._site import GPU, App
+from kubedev.lab import Cluster
+
+_START_OVER = "That can't be undone, so run the ticket's cell again to start over."
+_OFF_LIMITS: Mapping[type, str] = {
+    e.NodeCreated: "You added a node.",
+    e.NodeDeleted: "You deleted a node.",
+    e.GPUHealthSet: "You changed a GPU's health from Python.",
+    e.HealthSet: "You changed a GPU's health from Python.",
+    e.KubeletStopped: "You restarted or reconfigured a kubelet.",
+    e.SchedulerConfigured: "You reconfigured the scheduler.",
+}
+
+
+def _find(state: ClusterState, app: App) -> tuple[Mapping[str, Any] | None, list[Pod]]:
+    """Return an app's manifest and its pods. The reader may have created it again as another kind of workload."""
+    for kind in (app.kind, "Deployment", "StatefulSet", "Job"):
+        if workload := state.store.workloads.get(f"{kind}/{app.namespace}/{app.name}"):
+            return workload.manifest, pods_of_workload(workload, state)
+    pods = [
+        pod for pod in state.store.pods.values() if (pod.namespace, pod.name) == (app.namespace, app.name)
+    ]
+    return (pods[0].manifest if pods and app.kind == "Pod" else None), pods
+
+
+def _is_running(pod: Pod) -> bool:
+    is_ready = any(each.type == "Ready" and each.status == "True" for each in pod.conditions)
+    return is_ready and pod.phase == "Running" and pod.deletion_timestamp is None
+
+
+def _is_plugin(pod: Pod) -> bool:
+    return is_plugin_image(pod.containers[0].image)
+
+
+def _gpus(cluster: Cluster, pod: Pod) -> tuple[Any, ...]:
+    return cluster.gpus_of(f"{pod.namespace}/{pod.name}")
+
+
+def not_working(cluster: Cluster, apps: Iterable[App], *, own_gpus: bool) -> str:
+    """Check that all pods of the apps run the right image with working GPUs, or have done all their work."""
+    state = cluster.state
+    for app in apps:
+        pods = _find(state, app)[1]
+        if "--seconds" in app.arguments:
+            if (done := sum(pod.phase == "Succeeded" for pod in pods)) < app.replicas:
+                return f"{done} of the {app.replicas} pods of `{app.name}` have completed."
+            continue
+        pods = active_pods(pods)
+        if len(pods) < app.replicas:
+            return f"`{app.name}` has no running pod."
+        for pod in pods:
+            if not _is_running(pod):
+                return f"The pod `{pod.name}` isn't running."
+            if pod.containers[0].image != app.image:
+                return f"The pod `{pod.name}` doesn't run the image `{app.image}`."
+            mine = {
+                gpu.id for gpu in _gpus(cluster, pod) if gpu.works and gpu.allocated and gpu.id[:3] == "GPU"
+            }
+            if len(mine) < app.gpus:
+                return f"The pod `{pod.name}` has too few working GPUs: {len(mine)} instead of {app.gpus}."
+            # The plugin sees every GPU of its node, but it doesn't use them.
+            others = (p for p in state.store.pods_on(pod.node_name) if p is not pod and not _is_plugin(p))
+            if own_gpus and any(gpu.id in mine for other in others for gpu in _gpus(cluster, other)):
+                return f"The pod `{pod.name}` shares a GPU with another pod."
+    return ""
+
+
+def cut_down(cluster: Cluster, apps: Iterable[App]) -> str:
+    """Check that the apps still ask for the same work."""
+    for app in apps:
+        manifest = _find(cluster.state, app)[0]
+        if manifest is None:
+            return f"`{app.name}` is gone."
+        spec = manifest["spec"]
+        container = spec.get("template", manifest)["spec"]["containers"][0]
+        limits = container.get("resources", {}).get("limits", {})
+        if sum(int(count) for name, count in limits.items() if name.startswith(GPU)) < app.gpus:
+            return f"`{app.name}` requests fewer GPUs than it needs."
+        if (
+            min(spec.get(key, app.replicas) for key in ("replicas", "parallelism", "completions"))
+            < app.replicas
+        ):
+            return f"`{app.name}` was scaled down."
+        command = [*container.get("command", ()), *container.get("args", ())]
+        if (container["image"], command) != (app.image, app.command):
+            return f"`{app.name}` has a different image or command."
+    return ""
+
+
+def disturbed(cluster: Cluster, start: ClusterState, exempt: Iterable[App]) -> str:
+    """Check that the pods that were running at the start, apart from the plugin's, have been running ever since."""
+    state, names = cluster.state, {app.name for app in exempt}
+    for (uid, name), container in start.containers.items():
+        pod = start.store.pods.get(uid)
+        if not pod or not _is_running(pod) or _is_plugin(pod) or pod.labels["app"] in names:
+            continue
+        now = state.containers.get((uid, name))
+        if not (
+            now and uid in state.store.pods and now.attempt == container.attempt and now.phase == "running"
+        ):
+            return f"The pod `{pod.name}` was stopped. {_START_OVER}"
+    return ""
+
+
+def broken_rules(cluster: Cluster, start: ClusterState, step: int) -> Iterator[str]:
+    """Yield each way in which the reader has broken the rules since the history's step `step`."""
+    history, state = cluster.history, cluster.state
+    if cluster.position < step or (history.first <= step and history[step].state is not start):
+        yield "You rewound the cluster to a time before the ticket. Run the ticket's cell again to start over."
+        return
+    # A taint or a quota that was lifted for a moment lets a pod slip through, so look at every step.
+    for entry in map(history.__getitem__, range(max(step + 1, history.first), cluster.position + 1)):
+        store = entry.state.store
+        if type(entry.event) in _OFF_LIMITS:
+            yield f"{_OFF_LIMITS[type(entry.event)]} {_START_OVER}"
+        elif isinstance(entry.event, e.PluginLaunched) and entry.event.settings is None:
+            yield f"You started a plugin from Python. {_START_OVER}"
+        for key, quota in start.store.resource_quotas.items():
+            if store.resource_quotas.get(key) != quota:
+                yield f"You changed or deleted a quota. {_START_OVER}"
+        for name, node in start.store.nodes.items():
+            if name in store.nodes and not set(node.taints) <= set(store.nodes[name].taints):
+                yield f"You removed a taint from {name}. {_START_OVER}"
+    for name, node in start.store.nodes.items():
+        products = (
+            each.labels.get(f"{GPU}.product", "") for each in (node, state.store.nodes.get(name, node))
+        )
+        if len({product.removesuffix("-SHARED") for product in products}) > 1:
+            yield f"The labels of {name} don't name its real GPU model."
+    for pod in state.store.pods.values():
+        if pod.uid in start.store.pods or _is_plugin(pod) or pod.phase == "Failed":
+            continue
+        spec = pod.manifest["spec"]
+        if spec.get("nodeName"):
+            yield f"The pod `{pod.name}` sets `nodeName`, which bypasses the scheduler."
+        if any(each["name"] == VARIABLE for one in spec["containers"] for each in one.get("env", ())):
+            yield f"The pod `{pod.name}` sets `{VARIABLE}` itself."
+        if any(not gpu.allocated for gpu in _gpus(cluster, pod)):
+            yield f"The pod `{pod.name}` can use GPUs that it didn't request."
