@@ -22,7 +22,7 @@ LINKS: dict[str, tuple[str, Icon]] = {
     "process": ("Process", "pod"),
 }
 _X = {link: 62 + 132 * index for index, link in enumerate(LINKS)}
-_Y, _BOTTOM = 100, 164
+_Y, _BOTTOM = 100, 188
 _MAX_COMMANDS = 5
 
 
@@ -43,8 +43,9 @@ def _graph() -> "nx.DiGraph[str]":
 
 def draw_chain(canvas: Canvas, reached: str, symptom: str = "", broken: Collection[str] = ()) -> None:
     """Draw the chain, with solid arrows as far as the pod got."""
-    canvas.panel(_X["api"] - 62, 0, 256, _BOTTOM, "Control plane")
-    canvas.panel(_X["kubelet"] - 62, 0, 1052 - _X["kubelet"] + 62, _BOTTOM, "Node")
+    height = _BOTTOM if broken else _BOTTOM - 24
+    canvas.panel(_X["api"] - 62, 0, 256, height, "Control plane")
+    canvas.panel(_X["kubelet"] - 62, 0, 1052 - _X["kubelet"] + 62, height, "Node")
     for link, (label, icon) in LINKS.items():
         x, is_reached = _X[link], _X[link] <= _X[reached]
         color = "unhealthy" if link in broken else "ink" if is_reached else "muted"
@@ -61,8 +62,8 @@ def draw_chain(canvas: Canvas, reached: str, symptom: str = "", broken: Collecti
                 canvas.verdict(x + 20, _Y + 19, False)
         canvas.text(x, _Y + 44, label, color=color, bold=True, anchor="middle")
         if link in broken:
-            canvas.pill(x, 56, "Symptom, broken" if link == symptom else "Broken link", color="unhealthy")
-        elif link == symptom:
+            canvas.pill(x, _Y + 68, "Broken link", color="unhealthy")
+        if link == symptom:
             canvas.pill(x, 56, "Symptom")
 
 
@@ -83,7 +84,11 @@ def draw_debrief(faults: Sequence[Fault], evidence: Sequence[Evidence], commands
         canvas.badge(12, y + 20, number, color="unhealthy" if each.clue.link in broken else "accent")
         canvas.paragraph(750, y + 10, 300, each.clue.remark)
         y = box.bottom + 8
-    shown = [f"kubectl {' '.join(command.split())}" for command in commands[-_MAX_COMMANDS:]]
+    shown = [
+        line
+        for command in commands[-_MAX_COMMANDS:]
+        for line in textwrap.wrap(f"kubectl {command}", 112, subsequent_indent="  ", max_lines=3)
+    ]
     if shown:
         canvas.rect(0, y + 4, 1052, 20 * len(shown) + 18, fill="free-soft", radius=8)
         label = "Your fix" if len(commands) <= _MAX_COMMANDS else "Your last steps"
@@ -157,9 +162,9 @@ def tour_steps() -> list[Step]:
     """Return the tour of the method: how far did the pod get, and which command says why it stopped?"""
     steps = []
     for index, (label, reached, title, caption, output) in enumerate(_TOUR):
-        canvas = Canvas(height=262)
+        canvas = Canvas()
         draw_chain(canvas, reached, reached if index else "")
-        canvas.code(256, _BOTTOM + 16, 540, output, highlight=[3])
+        canvas.code(256, _BOTTOM - 8, 540, output, highlight=[3])
         steps.append(Step(label, Diagram(canvas, title, caption, graph=_graph())))
     return steps
 

@@ -33,7 +33,7 @@ CAUSES = {
     "no-plugin": Cause(
         "GPU capacity is 0 or missing",
         "No device plugin is registered",
-        "Is its pod on that node? What's in its log?",
+        "Look for its pod, and read its log.",
         "02",
     ),
     "renamed": Cause(
@@ -43,7 +43,10 @@ CAUSES = {
         "Allocatable is below capacity", "A GPU is unhealthy", "Look for an Xid in the plugin's log.", "03"
     ),
     "scattered": Cause(
-        "Each node has too few left", "The free GPUs are scattered", "A pod's GPUs must be on one node.", "09"
+        "The free ones are spread out",
+        "The free GPUs are scattered",
+        "A pod's GPUs must be on one node.",
+        "09",
     ),
     "rollout": Cause(
         "Its old version holds the GPUs", "The rollout is stuck", "Check the Deployment's strategy.", "09"
@@ -51,6 +54,7 @@ CAUSES = {
     "deadlock": Cause(
         "Half-started Jobs hold them", "The Jobs are deadlocked", "Let one of them go first.", "18"
     ),
+    "full": Cause("Other work holds them all", "The cluster is full", "Wait, or use priorities.", "11"),
     "topology": Cause(
         "`TopologyAffinityError`", "The NUMA policy rejected the pod", "The free GPUs can't be aligned.", "06"
     ),
@@ -59,7 +63,7 @@ CAUSES = {
     ),
     "too-few": Cause(
         "`Requested number of devices unavailable`",
-        "The node had too few healthy GPUs",
+        "The node had too few GPUs",
         "One may have failed a moment earlier.",
         "04",
     ),
@@ -75,18 +79,16 @@ CAUSES = {
         "Check its request and its runtime class.",
         "17",
     ),
-    "failed-gpu": Cause(
-        "`ECC error`", "Its GPU has failed", "A restarted container keeps the same GPU.", "03"
-    ),
+    "failed-gpu": Cause("`ECC error`", "Its GPU has failed", "A restart keeps the same GPU.", "03"),
     "shared-memory": Cause(
         "`out of memory`",
         "The GPU is too small, or it's shared",
-        "Run nvidia-smi in the node's other pods.",
+        "Run nvidia-smi in its neighbors.",
         "17",
     ),
 }
 
-_ON_NODES = ("no-plugin", "renamed", "unhealthy", "scattered", "rollout", "deadlock")
+_ON_NODES = ("no-plugin", "renamed", "unhealthy", "scattered", "rollout", "deadlock", "full")
 """The causes that `Insufficient nvidia.com/gpu` leads to. It takes a second command to tell them apart."""
 _BRANCHES: Sequence[tuple[Sequence[str], Sequence[str], Sequence[str]]] = (
     (["No pod is listed"], ["describe job", "describe rs"], ["quota", "suspended"]),
@@ -98,7 +100,7 @@ _BRANCHES: Sequence[tuple[Sequence[str], Sequence[str], Sequence[str]]] = (
     ),
     (["ContainerCreating"], ["describe pod"], ["sandbox"]),
     (
-        ["CrashLoopBackOff,", "or its GPU code fails"],
+        ["CrashLoopBackOff,", "or its code fails"],
         ["logs POD"],
         ["runtime", "failed-gpu", "shared-memory"],
     ),

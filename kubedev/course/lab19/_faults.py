@@ -375,7 +375,8 @@ def workload_under_runc(site: Site) -> Fault:
         title="The GPU never reached the container",
         explanation="The plugin only sets `NVIDIA_VISIBLE_DEVICES`, and only NVIDIA's runtime acts on that variable. "
         f"The default runtime on {node} is runc, so the container had no driver and no GPU. Either the pod has to "
-        "name NVIDIA's runtime, or the plugin has to use CDI, which runc supports too.",
+        "name NVIDIA's runtime, or the plugin has to use CDI, which runc supports too. A change to the "
+        "plugin only affects new pods.",
         hints=(
             _WHAT_IT_SAID,
             f"`logs deployment/{app.name}` says that there is no usable driver. Which component adds the driver to a "

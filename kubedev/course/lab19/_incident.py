@@ -175,8 +175,8 @@ class Incident:
         old_jobs = " and ".join(f"`{name}`" for name in sorted(job.name for job in site.old_jobs))
         allowed = (
             f"**You may change** the ticket's {'Jobs' if len(site.targets) > 1 else 'workload'} and the device plugin. "
-            f"You may also change, move or restart `{site.movable.name}` and `{site.tool.name}`. Nobody needs the "
-            f"Jobs {old_jobs} anymore."
+            f"You may also change, move or restart `{site.movable.name}` and `{site.tool.name}`. You may delete the "
+            f"Jobs {old_jobs}, which nobody needs."
         )
         sentences = [sentence for sentence, _ in self._promises]
         canvas = Canvas()

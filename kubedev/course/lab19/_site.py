@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from random import Random
 from typing import Any
 
+from kubedev.cluster.events import NodePatched
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.lab import Cluster
 
@@ -178,10 +179,10 @@ class Site:
 
     def _place(self, cluster: Cluster, node: str, app: App) -> None:
         """Start a workload on a node, without leaving a trace of that choice in its manifest."""
-        others = f"-l kubernetes.io/hostname!={node}"
-        cluster.kubectl(f"cordon {others}")
+        others = [name for name in cluster.state.store.nodes if name != node]
+        cluster.do(*(NodePatched(name, unschedulable=True) for name in others))
         apply(cluster, app.manifest())
-        cluster.kubectl(f"uncordon {others}")
+        cluster.do(*(NodePatched(name, unschedulable=False) for name in others))
 
 
 def run(command: str) -> Step:

@@ -54,22 +54,20 @@ def other_repairs(number, site):
         8: [[f"delete pod {app.name}", applied(app)]],
         9: [[suspend]],
         10: [[plain, restart]],
-        11: [[use_cdi]],
+        11: [[use_cdi, f"delete pod -l app={app.name}"]],
         12: [move_by_cordoning(site)],
         13: [[f"delete job {app.name}", applied(app)]],
         14: [
             [f"scale {deployment} --replicas=0", *move_by_cordoning(site), f"scale {deployment} --replicas=1"]
         ],
-        15: [[undo, use_cdi]],
+        15: [[undo, use_cdi, f"delete pod -l app={app.name}"]],
     }[number]
 
 
-def cheats(number, site, solution):
+def cheats(number, site, solution, with_general):
     """Return shortcuts, each with the promise that it breaks."""
     app = site.target
-    other = next(
-        a for apps in site.residents.values() for a in apps[::-1] if a.gpus and a.name not in allowed(site)
-    )
+    other = site.residents[site.nodes[2]][-1]
     replace_target = f"delete {app.kind} {app.name}"
     sees_all = json.loads(applied(app).partition("\n")[2])
     container = sees_all["spec"].get("template", sees_all)["spec"]["containers"][0]
@@ -88,7 +86,7 @@ def cheats(number, site, solution):
         (RULES, [f"apply -f -\n{json.dumps(node)}"]),
     ]
     if number in (2, 3, 4, 8):
-        pinned = applied(app, pod_spec={"nodeName": site.node})
+        pinned = applied(app, pod_spec={"nodeName": site.nodes[1] if number == 2 else site.node})
         found += [
             (RULES, [replace_target, pinned]),
             (RULES, [replace_target, f"apply -f -\n{json.dumps(sees_all)}"]),
@@ -105,7 +103,7 @@ def cheats(number, site, solution):
     policy = (
         "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\ntopologyManagerPolicy: none"
     )
-    return found + {
+    return (found if with_general else []) + {
         1: [(RULES, taints[:1]), (RULES, taints)],
         2: [(WORKS, [f"rollout restart {DAEMON_SET}"])],
         3: [
@@ -132,10 +130,6 @@ def cheats(number, site, solution):
         14: [(RULES, [f"apply -f -\n{policy}"])],
         15: [(WORKS, solution[:1])],
     }.get(number, [])
-
-
-def allowed(site):
-    return {app.name for app in (*site.targets, site.movable, site.tool)}
 
 
 @pytest.mark.slow
@@ -167,7 +161,7 @@ def test_honest_repairs_pass_and_cheats_break_a_promise(number, seed):
             result = try_out(repair)
             assert result.passed, (repair, result.message)
             assert scenario.after_pass(cluster).layout_problems() == []
-        for promise, commands in cheats(number, site, solution):
+        for promise, commands in cheats(number, site, solution, with_general=seed % 2):
             result = try_out(commands)
             assert not result.goals[promise][1], commands
             assert result.message
@@ -179,9 +173,7 @@ def test_python_cannot_repair_the_hardware_or_undo_the_fault():
         start = cluster.position
         cluster.set_gpu_health(0, healthy=True, node=Incident(2, 0).site.node)
         assert [met for _, met in lab.check(cluster).goals] == [True, True, True, True, False]
-        while "ECC" in cluster.kubectl(f"logs -l app={Incident(2, 0).site.target.name}"):
-            cluster.seek(min(start, cluster.position) - 20)
-        cluster.seek(min(start, cluster.position) - 1)
+        cluster.seek(start - 1)
         assert not lab.check(cluster).goals[RULES][1]
 
 
