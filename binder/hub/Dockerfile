@@ -1,8 +1,8 @@
 # One student's JupyterLab with the labs, for a JupyterHub or on its own. Build it from the repository's root:
 #   docker build -f binder/hub/Dockerfile -t kubedev-lab .
 FROM python:3.11-slim
-# This must match the hub that starts the image. Version 4.3.3 of the Helm chart has JupyterHub 5.4.4.
-ARG JUPYTERHUB_VERSION=5.4.4
+# This must match the hub that starts the image. Version 4.4.0 of the Helm chart has JupyterHub 5.5.0.
+ARG JUPYTERHUB_VERSION=5.5.0
 RUN useradd --create-home --uid 1000 student
 WORKDIR /home/student/kubedev
 COPY binder/requirements.txt binder/requirements.txt
