@@ -27,11 +27,11 @@ def with_address(readme: str, address: str) -> str:
 
 
 def with_install_url(text: str, address: str) -> str:
-    """Return the text of plugin-authors.md, with its example CI job changed to install kubedev from `address`."""
+    """Return the text of a page of the manual, with its recipe changed to install kubedev from `address`."""
     text, replacements = re.subn(r'"git\+https://github\.com/[^"\s]+"', f'"git+{address}"', text)
     if not replacements:
         raise ValueError(
-            'labs/docs/plugin-authors.md needs a "git+https://github.com/..." URL in its CI recipe'
+            'plugin-authors.md and why.md in labs/docs need a "git+https://github.com/..." URL in their recipes'
         )
     return text
 
@@ -66,7 +66,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _updated_files(address: str) -> dict[Path, str]:
     """Return the new text of each file without writing it, so that an error leaves all files unchanged."""
     pyproject, readme, course_page = ROOT / "pyproject.toml", ROOT / "README.md", ROOT / "labs" / "README.md"
-    authors_page = ROOT / "labs" / "docs" / "plugin-authors.md"
+    recipes = [ROOT / "labs" / "docs" / name for name in ("plugin-authors.md", "why.md")]
     settings, replacements = re.subn(
         r'(?m)^Repository = ".*"', f'Repository = "{address}"', pyproject.read_text("utf-8")
     )
@@ -76,7 +76,7 @@ def _updated_files(address: str) -> dict[Path, str]:
         pyproject: settings,
         readme: with_address(readme.read_text("utf-8"), address),
         course_page: with_lab_tables(course_page.read_text("utf-8"), course(course_page.parent), address),
-        authors_page: with_install_url(authors_page.read_text("utf-8"), address),
+        **{page: with_install_url(page.read_text("utf-8"), address) for page in recipes},
     }
 
 

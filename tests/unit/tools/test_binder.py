@@ -116,6 +116,7 @@ def test_one_command_replaces_the_address_everywhere(checkout, given) -> None:
     assert "(https://ada.github.io/labs/)" in readme
     authors = (checkout / "labs/docs/plugin-authors.md").read_text("utf-8")
     assert '"git+https://github.com/ada/labs"' in authors
+    assert '"git+https://github.com/ada/labs"' in (checkout / "labs/docs/why.md").read_text("utf-8")
     assert "earlier-owner" not in "".join([*texts, authors])
 
 
@@ -171,7 +172,7 @@ def test_repository_address_appears_only_in_files_that_the_badge_command_updates
     ).stdout.split("\n")
     texts = {name: (ROOT / name).read_text("utf-8", "replace") for name in listed if (ROOT / name).is_file()}
     found = {name for name, text in texts.items() if address.search(text)}
-    assert found <= {"pyproject.toml", "labs/docs/plugin-authors.md"}, (
+    assert found <= {"pyproject.toml", "labs/docs/plugin-authors.md", "labs/docs/why.md"}, (
         "the badge command must update each one"
     )
 
