@@ -13,12 +13,13 @@ from typing import Any
 
 from kubedev.compat import hook, names
 
-__version__ = "0.2.0"
+__version__ = "0.3.0"
 KUBERNETES_VERSION = "v1.32.10"
 
 _EXPORTS = {
     "Cluster": "lab",
     "Device": "api.messages",
+    "KubedevError": "_errors",
     "Lab": "lab",
     "NodeInfo": "core.node_info",
     "Quantity": "api.quantity",

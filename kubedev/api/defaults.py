@@ -9,6 +9,7 @@ Go source: `pkg/apis/core/v1/defaults.go`, `plugin/pkg/admission/priority/admiss
 from collections.abc import Collection, Iterable, Mapping
 from functools import lru_cache
 
+from kubedev._errors import KubedevError
 from kubedev.api.immutable import IdentityKey, replace
 from kubedev.api.names import is_huge_page_resource_name
 from kubedev.api.objects import Container, Labels, Manifest, Node, Pod, ResourceList
@@ -45,7 +46,7 @@ SYSTEM_PRIORITY_CLASSES = (
 )
 
 
-class AdmissionError(ValueError):
+class AdmissionError(KubedevError, ValueError):
     """Raised for a pod that the API server's admission plugins would reject. The message is Kubernetes' own."""
 
 

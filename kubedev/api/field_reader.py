@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
+from kubedev._errors import KubedevError
 from kubedev.api.quantity import Quantity, QuantityError
 
 __all__ = ["FieldError", "Fields"]
@@ -14,7 +15,7 @@ __all__ = ["FieldError", "Fields"]
 RFC3339 = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d([.,]\d+)?(Z|[-+]\d\d:\d\d)", re.ASCII)
 
 
-class FieldError(ValueError):
+class FieldError(KubedevError, ValueError):
     """A field that can't be read. `field` is its path, and `problem` says what is wrong with its value."""
 
     def __init__(self, field: str, problem: str) -> None:

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from itertools import count
 from typing import TypeVar
 
+from kubedev._errors import KubedevError
 from kubedev.api.field_reader import FieldError, Fields
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Node, Pod
@@ -49,7 +50,7 @@ CONFIGURATIONS = {
 HELM_TEMPLATE = re.compile(r"\{\{.{0,200}?\}\}")
 
 
-class ManifestError(ValueError):
+class ManifestError(KubedevError, ValueError):
     """Raised for a manifest that kubectl would reject. Where possible, the message is the one that kubectl prints.
 
     `document` is the number of the YAML document, counting from 1. It is 0 if the problem concerns the whole file.

@@ -14,6 +14,7 @@ from decimal import Decimal
 from enum import StrEnum
 from typing import Self
 
+from kubedev._errors import KubedevError
 from kubedev.api.gocompat.int64 import (
     MAX_DIGITS,
     MAX_INT64,
@@ -72,7 +73,7 @@ class Format(StrEnum):
     DECIMAL_SI = "DecimalSI"
 
 
-class QuantityError(ValueError):
+class QuantityError(KubedevError, ValueError):
     """A string that isn't a valid quantity. The message is Kubernetes' own, except for the length limit."""
 
 

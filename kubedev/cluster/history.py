@@ -12,6 +12,7 @@ from bisect import bisect_right
 from dataclasses import dataclass
 from typing import Any, Protocol, Self
 
+from kubedev._errors import KubedevError
 from kubedev.api.versions import find_version
 from kubedev.cluster.events import Event, OnKubelet
 from kubedev.cluster.serialize import decode, encode
@@ -26,7 +27,7 @@ VERSION = 2
 FORMAT = f"kubedev history {VERSION}"
 
 
-class HistoryError(ValueError):
+class HistoryError(KubedevError, ValueError):
     """A run can't be exported, or a file can't be loaded as a history."""
 
 

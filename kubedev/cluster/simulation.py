@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Protocol
 
+from kubedev._errors import KubedevError
 from kubedev.cluster.event_loop import Loop
 from kubedev.cluster.events import ControllersTurn, Event
 from kubedev.cluster.history import History
@@ -28,7 +29,7 @@ Predicate = Callable[[ClusterState], bool]
 Listener = Callable[[int], None]
 
 
-class ClusterError(RuntimeError):
+class ClusterError(KubedevError, RuntimeError):
     """The cluster can't do what was asked. The message says why and what to do about it."""
 
 

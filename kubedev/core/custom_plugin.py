@@ -34,6 +34,7 @@ from dataclasses import fields
 from difflib import get_close_matches
 from typing import Any, TypeVar
 
+from kubedev._errors import KubedevError
 from kubedev.api.field_errors import describe_exception
 from kubedev.api.messages import (
     AllocateRequest,
@@ -181,7 +182,7 @@ class CustomPlugin:
         return f" ({self._name} has {names[matches[0]]!r}, expected {name!r})" if matches else ""
 
 
-class _InvalidResultError(Exception):
+class _InvalidResultError(KubedevError):
     """The user's method returned an invalid value.
 
     The converters below raise this exception with a description of what they expected.

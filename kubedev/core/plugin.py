@@ -9,6 +9,7 @@ the device.
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
+from kubedev._errors import KubedevError
 from kubedev.api.messages import (
     HEALTHY,
     UNHEALTHY,
@@ -53,7 +54,7 @@ DEFAULT_OPTIONS = DevicePluginOptions(get_preferred_allocation_available=True)
 MAX_DEVICES = 1_000_000
 
 
-class PluginError(ValueError):
+class PluginError(KubedevError, ValueError):
     """Raised when the plugin can't carry out a command. The message says what was expected."""
 
 

@@ -2,12 +2,13 @@
 
 from collections.abc import Sequence
 
+from kubedev._errors import KubedevError
 from kubedev.console import escape_control_chars
 
 __all__ = ["KubectlError", "invalid_object"]
 
 
-class KubectlError(ValueError):
+class KubectlError(KubedevError, ValueError):
     """A kubectl command failed.
 
     `message` is the text that real kubectl prints on standard error, and `hints` holds kubedev's own advice.

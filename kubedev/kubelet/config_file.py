@@ -12,6 +12,7 @@ from dataclasses import dataclass, fields, replace
 from difflib import get_close_matches
 from typing import Any
 
+from kubedev._errors import KubedevError
 from kubedev.api.field_reader import FieldError, Fields, expected
 from kubedev.api.gocompat.numbers import NumberError, format_duration, parse_duration
 from kubedev.api.gocompat.text import quote
@@ -47,7 +48,7 @@ API_VERSION_AND_KIND = ("kubelet.config.k8s.io/v1beta1", "KubeletConfiguration")
 """The apiVersion and kind of a kubelet configuration file."""
 
 
-class KubeletConfigurationError(ValueError):
+class KubeletConfigurationError(KubedevError, ValueError):
     """An invalid kubelet configuration file. The message names the field and says how to fix it."""
 
 

@@ -4,12 +4,13 @@ from typing import Any
 
 from IPython.core.getipython import get_ipython
 
+from kubedev._errors import KubedevError
 from kubedev.views.texts import ui_text
 
 __all__ = ["NeedsGrpcError"]
 
 
-class NeedsGrpcError(Exception):
+class NeedsGrpcError(KubedevError):
     """Raised when a feature needs real sockets or processes, but the cluster only simulates them in memory.
 
     `what` names the feature. In a notebook, the cell prints the message without a traceback and doesn't count as

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from kubedev._errors import KubedevError
 from kubedev.api.objects import Pod
 from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.context import Context
@@ -27,7 +28,7 @@ WORKS_WITHOUT_PRE_SCORE = frozenset(
 PreScoreRunner = Callable[[Any, Pod, Sequence[NodeInfo], Context], tuple[Any, Status]]
 
 
-class ScoreError(ValueError):
+class ScoreError(KubedevError, ValueError):
     """Raised when a score plugin fails. The pod isn't scheduled in this cycle, even though some nodes fit."""
 
 

@@ -10,6 +10,7 @@ import sys
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
+from kubedev._errors import KubedevError
 from kubedev.api.messages import RpcError
 from kubedev.api.podresources import (
     AllocatableResourcesRequest,
@@ -38,7 +39,7 @@ NO_RESOURCES_MESSAGE = (
 Row = dict[str, Any]
 
 
-class KubeletQueryError(Exception):
+class KubeletQueryError(KubedevError):
     """The kubelet can't be queried. The message says why and what to do about it."""
 
 

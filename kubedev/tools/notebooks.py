@@ -11,6 +11,7 @@ from pathlib import Path
 
 import nbformat
 
+from kubedev._errors import KubedevError
 from kubedev.console import describe_error, read_file
 from kubedev.tools.originals import keep_originals
 
@@ -39,11 +40,11 @@ TEMP_FILES: set[Path] = set()
 _PACKAGE = Path(__file__).resolve().parents[1]
 
 
-class BadNotebookError(ValueError):
+class BadNotebookError(KubedevError, ValueError):
     """A file can't be read or isn't a valid notebook."""
 
 
-class UnknownLabError(ValueError):
+class UnknownLabError(KubedevError, ValueError):
     """No lab or section matches the user's input. The message lists the valid choices."""
 
 

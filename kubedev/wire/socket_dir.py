@@ -12,6 +12,7 @@ import tempfile
 from importlib.util import find_spec
 from pathlib import Path
 
+from kubedev._errors import KubedevError
 from kubedev.wire.temp_dirs import MAX_FOLDER_NAME_LENGTH, create_temp_folder, remove_abandoned_folders
 
 __all__ = [
@@ -41,7 +42,7 @@ _MAX_SOCKET_NAME_LENGTH = 37
 """The length of the longest file name that `transport.endpoint_name` returns."""
 
 
-class SocketDirectoryError(Exception):
+class SocketDirectoryError(KubedevError):
     """A socket or its directory can't be used. The message says why and what to do about it."""
 
 

@@ -1,5 +1,7 @@
 """The names that `kubedev` exports, each of which is imported on first use."""
 
+import ast
+import builtins
 import re
 import subprocess
 import sys
@@ -28,6 +30,28 @@ def test_a_package_is_imported_only_when_one_of_its_names_is_used() -> None:
     run = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True)
     assert "kubedev.api.quantity" in run.stdout
     assert "kubedev.lab" not in run.stdout
+
+
+def test_every_exception_derives_from_kubedev_error() -> None:
+    """Warnings don't count, and neither do the BaseExceptions that interrupt a reader's code."""
+    errors = {name for name in dir(builtins) if name.endswith("Error")} | {"Exception"}
+    classes = (
+        node
+        for file in (ROOT / "kubedev").rglob("*.py")
+        if "Error" in (text := file.read_text("utf-8")) or "Exception" in text
+        for node in ast.walk(ast.parse(text))
+        if isinstance(node, ast.ClassDef)
+    )
+    bases = {node.name: {ast.unparse(base) for base in node.bases} for node in classes}
+    assert [name for name in bases if bases[name] & errors and "KubedevError" not in bases[name]] == [
+        "KubedevError"
+    ]
+
+
+def test_a_cluster_error_is_caught_as_kubedev_error_and_as_its_released_base() -> None:
+    with kubedev.Cluster(transport="memory") as cluster, pytest.raises(kubedev.KubedevError) as raised:
+        cluster.apply("kind: [")
+    assert isinstance(raised.value, ValueError)
 
 
 def test_the_readme_example_prints_what_its_comment_says() -> None:

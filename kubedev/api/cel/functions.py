@@ -15,6 +15,7 @@ from collections.abc import Callable, Mapping
 from itertools import product
 from typing import Any, NamedTuple
 
+from kubedev._errors import KubedevError
 from kubedev.api.cel.lexer import UInt, UnmodeledError
 from kubedev.api.cel.semver import Semver
 from kubedev.api.cel.types import (
@@ -54,11 +55,11 @@ __all__ = [
 ]
 
 
-class EvaluationError(ValueError):
+class EvaluationError(KubedevError, ValueError):
     """An expression failed for a device, for example because an attribute is missing."""
 
 
-class CostError(Exception):
+class CostError(KubedevError):
     """An evaluation exceeded Kubernetes' cost limit.
 
     This always stops the evaluation. Other errors may not, because in CEL, `error || true` is true and

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
+from kubedev._errors import KubedevError
 from kubedev.api.gocompat.int64 import fits_int64
 
 __all__ = ["CompileError", "LimitError", "Token", "UInt", "UnmodeledError", "tokens"]
@@ -13,15 +14,15 @@ class UInt(int):
     """An unsigned integer such as `5u`, which is a separate type in CEL."""
 
 
-class UnmodeledError(Exception):
+class UnmodeledError(KubedevError):
     """The result depends on a part of CEL that Kubernetes has but kubedev doesn't. The message names that part."""
 
 
-class LimitError(Exception):
+class LimitError(KubedevError):
     """An evaluation took more steps than kubedev allows. It might succeed in Kubernetes, which has a higher limit."""
 
 
-class CompileError(ValueError):
+class CompileError(KubedevError, ValueError):
     """A syntax or type error. `at` is its character offset in the expression, or None if it has no single position."""
 
     def __init__(self, problem: str, at: int | None = None) -> None:

@@ -12,6 +12,7 @@ import unicodedata
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from kubedev._errors import KubedevError
 from kubedev.api.cel.lexer import UnmodeledError
 
 __all__ = ["Anchor", "Char", "Choice", "Node", "RegexError", "Repeat", "parse_regex"]
@@ -44,7 +45,7 @@ NAMED_CLASS = re.compile(r"\\([dswDSW])|\\([pP])(?:\{(\^?)(\w+)\}|(\w))")
 POSIX_CLASS = re.compile(r"\[:(\^?)(\w*):\]")
 
 
-class RegexError(ValueError):
+class RegexError(KubedevError, ValueError):
     """An invalid pattern. The message is Go's."""
 
     def __init__(self, problem: str, part: str) -> None:

@@ -19,6 +19,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, NoReturn
 
+from kubedev._errors import KubedevError
+
 __all__ = [
     "JSONError",
     "Reader",
@@ -40,7 +42,7 @@ ESCAPED = re.compile('[<>&\u2028\u2029\x00-\x1f"\\\\\ud800-\udfff]')
 SHORT_ESCAPES = {'"': '\\"', "\\": "\\\\", "\b": "\\b", "\f": "\\f", "\n": "\\n", "\r": "\\r", "\t": "\\t"}
 
 
-class JSONError(ValueError):
+class JSONError(KubedevError, ValueError):
     """Invalid JSON, or a value that doesn't match the type of its field."""
 
 

@@ -7,6 +7,7 @@ import re
 import struct
 from fractions import Fraction
 
+from kubedev._errors import KubedevError
 from kubedev.api.gocompat.int64 import MIN_INT64
 from kubedev.api.gocompat.text import quote
 
@@ -35,7 +36,7 @@ HEX = re.compile(
 STRAY_UNDERSCORE = re.compile(r"(?<![0-9a-fA-FxX])_|_(?![0-9a-fA-F])")
 
 
-class NumberError(ValueError):
+class NumberError(KubedevError, ValueError):
     """An invalid number or duration. The message is Go's."""
 
 

@@ -11,6 +11,7 @@ Go source: `k8s.io/kubelet/pkg/apis/deviceplugin/v1beta1/api.pb.go: Marshal, Unm
 from collections.abc import Iterable, Sequence
 from typing import Any
 
+from kubedev._errors import KubedevError
 from kubedev.api.messages import ContainerAllocateResponse, Device, DeviceSpec, Mount, Pairs
 
 __all__ = [
@@ -23,7 +24,7 @@ __all__ = [
 VARINT, FIXED64, BYTES, START_GROUP, END_GROUP, FIXED32 = range(6)
 
 
-class ProtobufError(ValueError):
+class ProtobufError(KubedevError, ValueError):
     """Bytes that aren't a valid encoding of the expected message."""
 
 

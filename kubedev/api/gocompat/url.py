@@ -8,6 +8,7 @@ Go source: `google.golang.org/grpc/clientconn.go: initParsedTargetAndResolverBui
 
 import re
 
+from kubedev._errors import KubedevError
 from kubedev.api.gocompat.text import quote
 
 __all__ = ["URLError", "dial_address"]
@@ -17,7 +18,7 @@ _ESCAPE = re.compile(b"%(.{0,2})", re.DOTALL)
 _HEX = re.compile(b"[0-9a-fA-F]{2}")
 
 
-class URLError(ValueError):
+class URLError(KubedevError, ValueError):
     """A path that can't be parsed as a URL. The message is Go's."""
 
 

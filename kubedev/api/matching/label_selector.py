@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 
+from kubedev._errors import KubedevError
 from kubedev.api.gocompat.text import quote
 from kubedev.api.names import label_value_problems, qualified_name_problems
 from kubedev.api.selectors import LabelSelector
@@ -43,7 +44,7 @@ WRONG_NUMBER_OF_VALUES = {
 LABEL_SELECTOR_OPERATORS = ("In", "NotIn", "Exists", "DoesNotExist")
 
 
-class SelectorError(ValueError):
+class SelectorError(KubedevError, ValueError):
     """An invalid selector. `errors` has one message for each problem, in field order."""
 
     def __init__(self, errors: Iterable[str]) -> None:

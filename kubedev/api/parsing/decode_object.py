@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 
+from kubedev._errors import KubedevError
 from kubedev.api.defaults import (
     default_namespace,
     default_node,
@@ -51,7 +52,7 @@ DRA_IS_OFF = f"the feature gate {CLAIMS_GATE} is off (the default in v1.32)"
 NAME_REQUIRED = Problem("metadata.name", "Required value: name or generateName is required")
 
 
-class InvalidObjectError(ValueError):
+class InvalidObjectError(KubedevError, ValueError):
     """Raised for an object that the API server would reject.
 
     `heading` is the first line of the message, such as `The Pod "web" is invalid:`. `problems` lists the invalid

@@ -4,6 +4,8 @@ They apply to dumps (the saved output of `kubectl get` for a real cluster), to `
 applied to a simulated cluster. labs/docs/input.md lists them for users.
 """
 
+from kubedev._errors import KubedevError
+
 __all__ = [
     "MAX_ALIAS_RATIO",
     "MAX_CONTAINERS",
@@ -58,7 +60,7 @@ Kubernetes has no such limit. kubedev needs one because it may start a real proc
 """
 
 
-class InputError(ValueError):
+class InputError(KubedevError, ValueError):
     """Input that can't be read or is over a limit. The message is one line, and doesn't name the file."""
 
 

@@ -17,6 +17,7 @@ from typing import Any, NoReturn
 
 import yaml
 
+from kubedev._errors import KubedevError
 from kubedev.api.gocompat.text import quote
 from kubedev.api.parsing.limits import MAX_ALIAS_RATIO, MAX_DEPTH, MIN_ALIAS_RATIO
 from kubedev.api.parsing.yaml_scalars import (
@@ -47,7 +48,7 @@ UNFINISHED = object()
 """The value of an anchor whose list or object is still being read."""
 
 
-class YAMLError(ValueError):
+class YAMLError(KubedevError, ValueError):
     """Raised for invalid YAML, and for valid YAML that has no JSON equivalent.
 
     `line` is the line that kubectl reports, or 0 if it is unknown. `exact_line` is where the reader got stuck.

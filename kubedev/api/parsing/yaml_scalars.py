@@ -12,6 +12,7 @@ import re
 import struct
 from datetime import datetime
 
+from kubedev._errors import KubedevError
 from kubedev.api.gocompat.int64 import fits_int64
 
 __all__ = ["Scalar", "ScalarError", "key_to_string", "plain_scalar", "resolve_scalar", "tagged_scalar"]
@@ -38,7 +39,7 @@ TAG_PREFIX = "tag:yaml.org,2002:"
 TAGS = {str: "!!str", bool: "!!bool", int: "!!int", float: "!!float", type(None): "!!null"}
 
 
-class ScalarError(ValueError):
+class ScalarError(KubedevError, ValueError):
     """A scalar that doesn't match its tag, or that has no JSON equivalent."""
 
 

@@ -9,6 +9,7 @@ Go: `plugin/pkg/admission/{limitranger,priority,defaulttolerationseconds,runtime
 from collections.abc import Collection, Iterable, Sequence
 from functools import lru_cache
 
+from kubedev._errors import KubedevError
 from kubedev.api.defaults import AdmissionError, resolve_priority
 from kubedev.api.field_reader import Fields
 from kubedev.api.immutable import IdentityKey, replace
@@ -40,7 +41,7 @@ TOLERATION_SECONDS = 300
 """How long a pod stays on an unhealthy node by default (`--default-not-ready-toleration-seconds`)."""
 
 
-class NamespaceError(ValueError):
+class NamespaceError(KubedevError, ValueError):
     """Raised for an object whose namespace doesn't exist. The message is Kubernetes' own."""
 
 

@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from kubedev._errors import KubedevError
 from kubedev.api.parsing.yaml_reader import YAMLError, parse_document
 
 _FLAGS: Mapping[str, tuple[str, Any]] = {
@@ -24,7 +25,7 @@ _OTHER_VARIABLES = re.compile(
 _JSON_TYPES = {bool: "bool", int: "number", float: "number", str: "string", list: "array", dict: "object"}
 
 
-class StartupError(ValueError):
+class StartupError(KubedevError, ValueError):
     """The plugin can't start. It logs the message and exits."""
 
 

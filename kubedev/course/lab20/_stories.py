@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Any
 
+from kubedev._errors import KubedevError
 from kubedev.course import load_lesson
 from kubedev.course.lab20._simulator import POLICIES, Numa, PodFacts, Simulator, gpus_on_numa_nodes
 from kubedev.course.pod_manifest import GPU
@@ -126,7 +127,7 @@ def tell(program: Program, number: int) -> Story:
     return story
 
 
-class _ProgramError(Exception):
+class _ProgramError(KubedevError):
     """The reader's program raised an exception, or never returned."""
 
 

@@ -9,6 +9,7 @@ Source: `pkg/kubelet/cm/cpumanager/state/{checkpoint,state_checkpoint}.go`.
 from collections.abc import Mapping
 from typing import Any
 
+from kubedev._errors import KubedevError
 from kubedev.api.gocompat.json import JSONError, Reader, map_of, struct, text, uint64, unmarshal
 from kubedev.api.gocompat.json import quote as json_quote
 from kubedev.api.gocompat.text import fnv_32a, quote
@@ -22,7 +23,7 @@ CPU_MANAGER_STATE_PATH = "/var/lib/kubelet/cpu_manager_state"
 Assignments = Mapping[str, Mapping[str, CPUSet]]
 
 
-class CPUManagerError(ValueError):
+class CPUManagerError(KubedevError, ValueError):
     """A CPU Manager error that stops the kubelet from starting. The message is Kubernetes' own."""
 
 

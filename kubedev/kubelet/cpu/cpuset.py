@@ -8,6 +8,7 @@ Source: `k8s.io/utils/cpuset/cpuset.go`.
 import re
 from itertools import groupby
 
+from kubedev._errors import KubedevError
 from kubedev.api.gocompat.text import quote
 
 __all__ = ["CPUSet", "CPUSetError", "format_cpus", "parse_cpus"]
@@ -18,7 +19,7 @@ MAX_RANGE_SIZE = 1 << 20
 """The maximum number of CPUs in one range. Kubernetes has no limit, so a huge range makes it run out of memory."""
 
 
-class CPUSetError(ValueError):
+class CPUSetError(KubedevError, ValueError):
     """An invalid CPU list. The message matches Go's."""
 
 

@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from kubedev._errors import KubedevError
 from kubedev.api.gocompat.json import (
     JSONError,
     int64,
@@ -40,7 +41,7 @@ __all__ = [
 MEMORY_MANAGER_STATE_PATH = "/var/lib/kubelet/memory_manager_state"
 
 
-class MemoryManagerError(ValueError):
+class MemoryManagerError(KubedevError, ValueError):
     """An error that makes an allocation fail or stops the kubelet from starting.
 
     If Kubernetes has a message for the error, that message is used verbatim.

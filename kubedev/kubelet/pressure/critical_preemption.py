@@ -20,6 +20,7 @@ Go source: `pkg/kubelet/preemption/preemption.go`.
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
+from kubedev._errors import KubedevError
 from kubedev.api.gocompat.int64 import wrap_int64
 from kubedev.api.names import CPU, MEMORY, PODS
 from kubedev.api.objects import Pod
@@ -157,7 +158,7 @@ def pods_to_preempt(pod: Pod, pods: Iterable[Pod], missing: Sequence[Requirement
     return Preemption(victims, (*guaranteed, *burstable_choices, *best_effort_choices))
 
 
-class _NotEnoughError(Exception):
+class _NotEnoughError(KubedevError):
     pass
 
 

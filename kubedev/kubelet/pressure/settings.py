@@ -11,6 +11,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import replace
 from functools import lru_cache
 
+from kubedev._errors import KubedevError
 from kubedev.api.gocompat.numbers import NumberError, divide_float32, parse_duration, parse_float32
 from kubedev.api.gocompat.text import quote
 from kubedev.api.names import CPU, EPHEMERAL_STORAGE, MEMORY
@@ -39,7 +40,7 @@ DEFAULT_EVICTION_HARD: Mapping[str, str] = {
 """The default value of evictionHard on Linux."""
 
 
-class SettingsError(ValueError):
+class SettingsError(KubedevError, ValueError):
     """An invalid setting that stops the kubelet from starting. The message is the kubelet's own."""
 
 

@@ -10,6 +10,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import combinations
 from operator import add, sub
 
+from kubedev._errors import KubedevError
+
 __all__ = [
     "MAX_NUMA_NODES",
     "TooManyNUMANodesError",
@@ -29,7 +31,7 @@ __all__ = [
 MAX_NUMA_NODES = 16
 
 
-class TooManyNUMANodesError(ValueError):
+class TooManyNUMANodesError(KubedevError, ValueError):
     """The machine has too many NUMA nodes to list all of their combinations."""
 
     def __init__(self, count: int) -> None:

@@ -17,6 +17,7 @@ from heapq import merge
 from itertools import accumulate, islice
 from math import comb
 
+from kubedev._errors import KubedevError
 from kubedev.kubelet.topology.bitmask import mask_of, nodes_of
 from kubedev.kubelet.topology.hint import TopologyHint
 
@@ -196,7 +197,7 @@ def _best_gains(cover: Cover, nodes: tuple[int, ...]) -> tuple[tuple[int, ...], 
 # Counting
 
 
-class _TooManyStatesError(Exception):
+class _TooManyStatesError(KubedevError):
     """The nodes' amounts are too varied to count the masks efficiently."""
 
 

@@ -16,6 +16,7 @@ from itertools import accumulate
 from operator import or_
 from typing import Protocol, TypeVar
 
+from kubedev._errors import KubedevError
 from kubedev.kubelet.topology.bitmask import mask_of, nodes_of
 from kubedev.kubelet.topology.implicit_hints import Cover, WideHints, satisfies_all
 
@@ -27,7 +28,7 @@ MAX_BRANCHES = 4_000
 S = TypeVar("S")
 
 
-class SearchTooLongError(ValueError):
+class SearchTooLongError(KubedevError, ValueError):
     """The search gave up without finding a mask, because the NUMA nodes are too different from each other."""
 
     def __init__(self, nodes: int) -> None:

@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal, Self
 
+from kubedev._errors import KubedevError
 from kubedev.api.gocompat.text import quote
 from kubedev.api.versions import (
     FULL_CORES_OPTION_STABLE,
@@ -27,7 +28,7 @@ _TRUE = ("1", "t", "T", "TRUE", "true", "True")
 _FALSE = ("0", "f", "F", "FALSE", "false", "False")
 
 
-class PolicyOptionError(ValueError):
+class PolicyOptionError(KubedevError, ValueError):
     """An invalid option that stops the kubelet from starting. The message is Kubernetes' own."""
 
 

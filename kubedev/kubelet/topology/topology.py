@@ -21,6 +21,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol, Self, TypeVar
 
+from kubedev._errors import KubedevError
 from kubedev.api.messages import Conversation
 from kubedev.api.objects import Container, Pod
 from kubedev.kubelet.topology.bitmask import MAX_NUMA_NODES
@@ -67,7 +68,7 @@ SINGLE_NUMA_NODE = "single-numa-node"
 ANYWHERE = TopologyHint(None, False)
 
 
-class TopologyManagerError(ValueError):
+class TopologyManagerError(KubedevError, ValueError):
     """Raised when the kubelet wouldn't start with this configuration. The message is Kubernetes' own."""
 
 

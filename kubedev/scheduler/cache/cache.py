@@ -13,6 +13,7 @@ Go source: `pkg/scheduler/backend/cache/cache.go`.
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
+from kubedev._errors import KubedevError
 from kubedev.api.immutable import SharedMap, replace, with_item, without_item
 from kubedev.api.objects import Node, Pod
 from kubedev.core.node_info import NO_NODE, NodeInfo, PodInfo
@@ -26,7 +27,7 @@ CORRUPTED = "scheduler cache is corrupted and can badly affect scheduling decisi
 EMPTY_NODE = NodeInfo()
 
 
-class CacheError(ValueError):
+class CacheError(KubedevError, ValueError):
     """Raised when a change conflicts with the contents of the cache. The message is the same as in Go."""
 
 

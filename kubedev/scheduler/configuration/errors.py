@@ -3,10 +3,12 @@
 from collections.abc import Iterable
 from typing import Literal
 
+from kubedev._errors import KubedevError
+
 __all__ = ["ConfigurationError"]
 
 
-class ConfigurationError(ValueError):
+class ConfigurationError(KubedevError, ValueError):
     """Raised for a configuration that kube-scheduler would reject at startup. The message is kube-scheduler's.
 
     `texts` has the individual errors. `stage` is "decode" if the file can't be read, "validate" if a value isn't

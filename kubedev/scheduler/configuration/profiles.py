@@ -13,6 +13,7 @@ Go source: `pkg/scheduler/framework/runtime/framework.go: NewFramework, expandMu
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from kubedev._errors import KubedevError
 from kubedev.api.gocompat.int64 import wrap_int64
 from kubedev.api.gocompat.text import quote
 from kubedev.scheduler.configuration.errors import ConfigurationError
@@ -53,7 +54,7 @@ METHOD_BY_POINT: Mapping[str, str] = {
 """Maps an extension point's name in the configuration to the plugin method that implements it."""
 
 
-class BuildError(ValueError):
+class BuildError(KubedevError, ValueError):
     """Raised when a profile can't be built."""
 
 

@@ -15,6 +15,7 @@ from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from typing import Self
 
+from kubedev._errors import KubedevError
 from kubedev.api.objects import Node
 from kubedev.api.types.resource_claims import (
     ALL,
@@ -82,7 +83,7 @@ class Allocator:
         return Allocation(node.name, results, tuple(search.steps), search.num_unrecorded_steps)
 
 
-class StopSearchError(Exception):
+class StopSearchError(KubedevError):
     """Raised to end the search when backtracking can't lead to a solution."""
 
 

@@ -7,6 +7,7 @@ and each request names a DeviceClass. `allocator.py` searches a node for devices
 from dataclasses import dataclass
 from enum import Enum
 
+from kubedev._errors import KubedevError
 from kubedev.api.types.resource_claims import AllocationResult
 from kubedev.api.types.resource_slices import DeviceAttribute, DeviceID
 
@@ -111,7 +112,7 @@ class Allocation:
         return tuple(by_device.values())
 
 
-class AllocationError(ValueError):
+class AllocationError(KubedevError, ValueError):
     """A problem with a claim, class or pool. It ends the scheduling cycle, so no other node is tried."""
 
 

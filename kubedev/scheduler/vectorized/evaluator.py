@@ -13,6 +13,7 @@ from typing import Any
 
 import numpy as np
 
+from kubedev._errors import KubedevError
 from kubedev.api.immutable import replace
 from kubedev.api.objects import Pod
 from kubedev.core.node_info import NodeInfo
@@ -47,7 +48,7 @@ MAX_EAGER_NODES = 8
 """Up to this many feasible nodes are listed immediately. A longer list is built lazily."""
 
 
-class NotVectorizableError(Exception):
+class NotVectorizableError(KubedevError):
     """Raised to fall back to the reference implementation, after a filter error or in an unsupported situation."""
 
 

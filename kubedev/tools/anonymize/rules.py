@@ -12,6 +12,7 @@ import re
 from collections.abc import Callable
 from typing import Any
 
+from kubedev._errors import KubedevError
 from kubedev.api.gocompat.int64 import fits_int64
 from kubedev.api.names import label_value_problems, qualified_name_problems
 from kubedev.scheduler.plugins.image_locality import normalized_image_name
@@ -46,7 +47,7 @@ LARGE_ATTRIBUTE = 100_000
 """An integer device attribute is replaced if it is at least this large, because it might be a serial number."""
 
 
-class WrongValueError(ValueError):
+class WrongValueError(KubedevError, ValueError):
     """A value has the wrong type or format, and the message says what was expected.
 
     Each enclosing object adds its field name to the front of `path` as the error propagates.

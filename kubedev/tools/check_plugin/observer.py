@@ -14,6 +14,7 @@ from dataclasses import replace
 from queue import Empty, SimpleQueue
 from typing import Any
 
+from kubedev._errors import KubedevError
 from kubedev.api.messages import HEALTHY, Device, DevicePluginOptions, ListAndWatchResponse
 from kubedev.deviceplugin.checks.encoding import find_invalid_text
 from kubedev.deviceplugin.checks.observations import (
@@ -46,11 +47,11 @@ MAX_LISTS = 1000  # After this many lists or errors are stored, each new one ove
 MAX_RESTARTS = 5  # How many times a plugin that keeps exiting is restarted during one wait.
 
 
-class CannotRunError(Exception):
+class CannotRunError(KubedevError):
     """The plugin can't be tested. The message says why."""
 
 
-class StoppedError(Exception):
+class StoppedError(KubedevError):
     """The run was interrupted by a signal."""
 
 

@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from kubedev._errors import KubedevError
 from kubedev.api.parsing.encodings import to_utf8
 from kubedev.api.parsing.limits import MAX_DEPTH, MAX_DUMP_BYTES, InputError, check_size
 from kubedev.api.parsing.pasted_text import Remarks
@@ -37,7 +38,7 @@ SUFFIXES = tuple(
 URL = re.compile(r"https?://")
 
 
-class DumpError(ValueError):
+class DumpError(KubedevError, ValueError):
     """Input that can't be used. The message says what is wrong and what to do."""
 
 

@@ -17,6 +17,7 @@ from itertools import count
 from pathlib import Path
 from queue import Empty, SimpleQueue
 
+from kubedev._errors import KubedevError
 from kubedev.api.objects import Container, Node, Pod
 from kubedev.api.quantity import Quantity, QuantityError
 from kubedev.console import describe_error
@@ -76,7 +77,7 @@ QueueItem = KubeletEvent | str | Callable[[], None] | None
 """An item in the loop's queue: an event, a command, a function to call, or None to exit."""
 
 
-class CommandError(ValueError):
+class CommandError(KubedevError, ValueError):
     """An invalid command. The message says what was expected."""
 
 

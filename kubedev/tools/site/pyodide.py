@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from kubedev._errors import KubedevError
 from kubedev.tools.site.wheels import Wheel, from_file
 
 __all__ = [
@@ -35,7 +36,7 @@ DEFERRED_PACKAGES = ("networkx", "plotly", "narwhals", "protobuf")
 STARTUP_SCRIPT = "/lib/python{python}/site-packages/kubedev/tools/site/startup.py"
 
 
-class NotPyodideError(Exception):
+class NotPyodideError(KubedevError):
     """Pyodide can't be found, downloaded or started. The message says why."""
 
 

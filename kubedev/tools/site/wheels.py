@@ -17,6 +17,7 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
 from kubedev import __version__
+from kubedev._errors import KubedevError
 from kubedev.tools.notebooks import is_installed, packaged_labs_dir
 from kubedev.tools.site.errors import INSTALL_HINT
 
@@ -44,7 +45,7 @@ _EPOCH = (1980, 1, 1, 0, 0, 0)
 """The earliest date that a ZIP file can store. A fixed date makes builds reproducible."""
 
 
-class MissingPackageError(Exception):
+class MissingPackageError(KubedevError):
     """A package that the site needs isn't installed. The message says how to install it."""
 
 

@@ -21,6 +21,7 @@ from nbformat import NotebookNode
 from rich.console import Console
 from rich.markup import escape
 
+from kubedev._errors import KubedevError
 from kubedev.console import Parser, describe_error, escape_control_chars
 from kubedev.lab.slide_capture import WIDGETS_MIME
 from kubedev.tools.course_outline import read_outline
@@ -60,7 +61,7 @@ from kubedev.lab import slide_capture as _slide_capture
 _slide_capture.start_capture()"""
 
 
-class BrokenLabError(Exception):
+class BrokenLabError(KubedevError):
     """A lab can't be turned into slides, usually because a cell failed."""
 
 

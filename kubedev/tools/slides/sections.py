@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 
 from nbformat import NotebookNode
 
+from kubedev._errors import KubedevError
 from kubedev.views.drawing.markup import strip_markup
 
 __all__ = [
@@ -35,7 +36,7 @@ _LIST_ITEM = re.compile(r"^((?:[-*+]|\d+\.) )(.+(?:\n +\S.*)*)", re.M)
 _MAX_ITEM_LENGTH = 155
 
 
-class UnknownSectionError(ValueError):
+class UnknownSectionError(KubedevError, ValueError):
     """A requested section doesn't exist, or the request matches several sections."""
 
 

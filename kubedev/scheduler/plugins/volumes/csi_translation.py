@@ -13,6 +13,7 @@ from dataclasses import replace
 from typing import NamedTuple
 from urllib.parse import unquote, urlsplit
 
+from kubedev._errors import KubedevError
 from kubedev.api.selectors import NodeSelectorRequirement, NodeSelectorTerm
 from kubedev.api.types.pod_volumes import Source
 from kubedev.api.types.storage import CSINode, PersistentVolume
@@ -39,7 +40,7 @@ MIGRATED_PLUGINS = "storage.alpha.kubernetes.io/migrated-plugins"
 UNSPECIFIED = "UNSPECIFIED"
 
 
-class TranslationError(ValueError):
+class TranslationError(KubedevError, ValueError):
     """Raised when a volume can't be translated to CSI. The message is the same as in Kubernetes."""
 
 

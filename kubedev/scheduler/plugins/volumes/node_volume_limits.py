@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from kubedev._errors import KubedevError
 from kubedev.api.objects import Pod
 from kubedev.api.types.pod_volumes import Volume
 from kubedev.api.types.storage import CSINode, PersistentVolumeClaim
@@ -52,7 +53,7 @@ class VolumeLimit(NamedTuple):
     limit: int
 
 
-class MissingClaimError(ValueError):
+class MissingClaimError(KubedevError, ValueError):
     """Raised when a claim of the pod being scheduled doesn't exist. Until the claim is created, no node fits."""
 
 
