@@ -126,7 +126,8 @@ def body_source(function: Callable[..., Any]) -> str:
 def typed_source(function: Callable[..., Any]) -> str:
     """Return the statements inside a function, with its `kubectl` calls written as the magics that a student types.
 
-    A function that only applies one manifest becomes a `%%kubectl` cell, and its comments become YAML comments.
+    A function that only applies one manifest becomes a `%%kubectl` cell, and its comments become YAML comments. Any
+    statements before that manifest are shown first, as a cell of their own.
     """
     source = body_source(function)
     if hasattr(function, "source"):
@@ -137,6 +138,7 @@ def typed_source(function: Callable[..., Any]) -> str:
         match statement:
             case ast.Assign([ast.Name(name)], ast.Constant(str()) as value):
                 strings[name] = value
+    manifest_cell = ""
     for statement in reversed(statements):
         match statement:
             case ast.Expr(ast.Call(ast.Attribute(ast.Name(), "kubectl"), [ast.Constant(str(command))], [])):
@@ -147,11 +149,17 @@ def typed_source(function: Callable[..., Any]) -> str:
                     [ast.Constant(str(command))],
                     [ast.keyword("stdin", ast.Name(name))],
                 )
-            ) if name in strings and len(statements) == 2:
+            ) if name in strings and statement is statements[-1] and _assigns(statements[-2], name):
                 manifest = textwrap.dedent(ast.literal_eval(strings[name])).strip()
-                comments = [line for line in lines if line.startswith("#") and line not in manifest]
-                return "\n".join([f"%%kubectl {command}", *comments, manifest])
-    return "\n".join(lines)
+                start = (statements[-3].end_lineno or 0) if len(statements) > 2 else 0
+                comments = [line for line in lines[start:] if line.startswith("#") and line not in manifest]
+                manifest_cell = "\n".join([f"%%kubectl {command}", *comments, manifest])
+                del lines[start:]
+    return "\n\n# Then, in a cell of its own:\n".join(filter(None, ["\n".join(lines), manifest_cell]))
+
+
+def _assigns(statement: ast.stmt, name: str) -> bool:
+    return isinstance(statement, ast.Assign) and ast.unparse(statement.targets[0]) == name
 
 
 def has_placeholder(function: Callable[..., Any]) -> bool:

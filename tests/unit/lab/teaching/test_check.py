@@ -306,6 +306,17 @@ def test_kubectl_calls_in_a_solution_are_shown_as_magics():
     assert typed_source(solution) == "# First, make room.\n%kubectl delete pod web\nbroken.advance(10)"
 
 
+def test_commands_before_a_manifest_are_shown_as_a_separate_cell():
+    def solution(broken):
+        broken.kubectl("delete pod web")
+        manifest = "kind: Pod"
+        broken.kubectl("apply -f -", stdin=manifest)
+
+    first, second = typed_source(solution).split("\n\n")
+    assert first == "%kubectl delete pod web"
+    assert second.endswith("\n%%kubectl apply -f -\nkind: Pod")
+
+
 def test_a_solution_that_applies_one_manifest_is_shown_as_a_manifest_cell():
     def solution(broken):
         # A new name.
