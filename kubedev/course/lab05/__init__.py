@@ -10,9 +10,9 @@ from kubedev.cluster.machine import pod_requesting
 from kubedev.course.lab05 import questions
 from kubedev.course.lab05.exercises import still_slow, topology_hints_exercise
 from kubedev.course.lab05.machines import build_machine, gpu_names
-from kubedev.course.lab05.overview import overview_steps
+from kubedev.course.lab05.overview import overview_steps, place_trainer
 from kubedev.lab import Lesson, Options, Selection, Slider, Stepper
-from kubedev.views.diagrams.numa.alignment import draw_placement
+from kubedev.views.diagrams.numa.alignment import draw_alignment, draw_placement
 from kubedev.views.diagrams.numa.hints import draw_hints
 from kubedev.views.diagrams.numa.machine import read_hardware
 from kubedev.views.drawing import Diagram
@@ -36,7 +36,7 @@ REPLICAS = ("trainer-0", "trainer-1", "trainer-2")
 
 def cover() -> Diagram:
     """Return the lab's cover image, which shows an aligned and a misaligned pod side by side."""
-    return overview_steps()[-1].diagram
+    return draw_alignment(place_trainer([]), place_trainer(["d0", "d1"]))
 
 
 @lesson.add_explorer(
@@ -46,7 +46,7 @@ def cover() -> Diagram:
 )
 def replicas_explorer(pod: str, policy: str) -> Diagram:
     """Admit the notebook's three trainer pods to the tour's machine, and show where the selected one runs."""
-    machine = build_machine()
+    machine = build_machine(threads=2)
     for name in REPLICAS:
         machine, _ = machine.admit(pod_requesting(name, {"cpu": 2, "gpu": 1}), policy)
     return draw_placement(read_hardware(machine.kubelet, pod), pod)

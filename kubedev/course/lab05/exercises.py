@@ -5,7 +5,7 @@ for a request. The *minimum* is the number of NUMA nodes that the request would 
 is preferred if its mask has exactly that many nodes.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from random import Random
 from typing import Any
 
@@ -98,6 +98,15 @@ def _draw_case(case: Mapping[str, Any], _expected: object, _actual: object) -> D
     return Diagram(canvas, "The machine in this case")
 
 
+def _hints_for_the_slow_job(compute_hints: Callable[..., Any]) -> str:
+    hints = compute_hints(*_case(1, [0, 0, 1, 1], {"d0", "d1"}).values())
+    masks = " and ".join(sorted((mask_label(mask) for mask, _ in hints), key=len))
+    return (
+        f"When `trainer-2` arrives and d0 and d1 are taken, your function offers {masks}. "
+        f"**{describe_hints(None, hints)}** That hint lets the Topology Manager put the pod's CPUs next to its GPU."
+    )
+
+
 def topology_hints_exercise() -> Exercise:
     """Have the student compute the Device Manager's hints."""
 
@@ -130,6 +139,8 @@ def topology_hints_exercise() -> Exercise:
             "For each mask, which devices are inside it? How many of those are free?",
             "A mask gets a hint if it has enough free devices. It counts toward the minimum if it has enough "
             "devices, free or not.",
+            "Work in three steps. Return `None` if no device has a NUMA node. Then loop over the masks to find the "
+            "minimum. Then loop over them again to collect the hints.",
             "The devices inside a mask are `{name for name, node in devices.items() if node in mask}`.",
         ],
         mistakes=[
@@ -155,6 +166,7 @@ def topology_hints_exercise() -> Exercise:
         ],
         describe=describe_hints,
         diagram=_draw_case,
+        after_pass=_hints_for_the_slow_job,
     )
 
 
@@ -214,15 +226,10 @@ def still_slow() -> Scenario:
     return Scenario(
         start=_start_broken_cluster,
         goals=[
-            Goal(
-                "The kubelet knows that d0 and d1 are on NUMA node 0, and that d2 and d3 are on NUMA node 1.",
-                _reports_actual_numa_nodes,
-                "The kubelet lists every GPU under NUMA node -1, which means unknown. What should the plugin report?",
-            ),
+            Goal("The kubelet can align any pod on this server.", _reports_actual_numa_nodes),
             Goal(
                 "`trainer` is running with its exclusive CPUs and its GPU on the same NUMA node.",
                 _is_running_aligned,
-                "When does the kubelet ask for hints? Does a running pod ever get different CPUs?",
             ),
             Goal(
                 "`inference` is still running on d0 and d1.",
@@ -231,8 +238,12 @@ def still_slow() -> Scenario:
             ),
         ],
         hints=[
-            'Replace the plugin with `broken.start_plugin("nvidia.com/gpu", devices=4, numa=2)`.',
-            "After that, delete `trainer` and create it again.",
+            "The policy is on, so what else does the Topology Manager need before it can align a GPU?",
+            "`print(broken.checkpoint())` shows the file in which the kubelet records each pod's devices. Look at "
+            "`DeviceIDs`, which groups them by NUMA node. The kubelet writes -1 when it doesn't know the node.",
+            "The plugin reports no topology. Replace it with one that does.\n\n"
+            '```\nbroken.start_plugin("nvidia.com/gpu", devices=4, numa=2)\n```',
+            "The kubelet only asks for hints during admission, so delete `trainer` and create it again.",
         ],
         solution=solution,
         mistakes=[

@@ -40,11 +40,13 @@ def build_machine(
     in_use: Iterable[str] = (),
     unhealthy: Iterable[str] = (),
     without_topology: Iterable[str] = (),
+    threads: int = 1,
 ) -> Machine:
     """Return a machine with `nodes` NUMA nodes, and `gpus` GPUs that are spread evenly over them.
 
     `in_use`, `unhealthy` and `without_topology` list GPU IDs, such as "d0". The GPUs in `in_use` belong to another
-    pod, those in `unhealthy` have failed, and those in `without_topology` report no NUMA node.
+    pod, those in `unhealthy` have failed, and those in `without_topology` report no NUMA node. With two `threads` per
+    core, the CPUs are numbered as on a node of a `Cluster`.
     """
     distances = {
         node: [LOCAL_DISTANCE if node == other else REMOTE_DISTANCE for other in range(nodes)]
@@ -53,7 +55,7 @@ def build_machine(
     config = KubeletConfig(
         NUMAInfo(tuple(range(nodes)), distances),
         cpu_manager_policy="static",
-        cpu_topology=CPUTopology.regular(sockets=nodes, cores=8, threads=1),
+        cpu_topology=CPUTopology.regular(sockets=nodes, cores=8 // threads, threads=threads),
         reserved_system_cpus=frozenset({0}),
     )
     failed, no_topology = set(unhealthy), set(without_topology)

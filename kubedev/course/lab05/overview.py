@@ -5,75 +5,58 @@ from collections.abc import Iterable
 from kubedev.cluster.machine import pod_requesting
 from kubedev.course.lab05.machines import build_machine
 from kubedev.lab import Step
-from kubedev.views.diagrams.numa.alignment import PANEL_WIDTH, draw_alignment, draw_panel
+from kubedev.views.diagrams.numa._annotated import draw_annotated_machine
 from kubedev.views.diagrams.numa.machine import Hardware, read_hardware
-from kubedev.views.drawing import WIDTH, Canvas, Diagram
+from kubedev.views.drawing import Canvas, Diagram
 
 __all__ = ["overview_steps"]
 
-_NOTES_X = WIDTH - PANEL_WIDTH + 24
 
-
-def _place_trainer(in_use: Iterable[str]) -> Hardware:
+def place_trainer(in_use: Iterable[str]) -> Hardware:
     """Admit `trainer` while another pod has the GPUs in `in_use`, and return the resulting hardware layout."""
-    machine, _ = build_machine(in_use=in_use).admit(pod_requesting("trainer", {"cpu": 3, "gpu": 1}))
+    machine = build_machine(in_use=in_use, threads=2)
+    machine, _ = machine.admit(pod_requesting("trainer", {"cpu": 2, "gpu": 1}))
     return read_hardware(machine.kubelet, "trainer")
 
 
-def _draw_step(
-    hardware: Hardware, title: str, caption: str, notes: list[str], only_node: int | None = None
-) -> Diagram:
-    """Draw the machine with notes next to it. If `only_node` is set, draw just the NUMA node with that number."""
+def _draw_step(hardware: Hardware, title: str, caption: str, only_node: int | None = None) -> Diagram:
+    """Draw the machine. If `only_node` is set, draw just the NUMA node with that number."""
     canvas = Canvas()
-    draw_panel(canvas, 0, hardware, only_node=only_node)
-    y = 60.0
-    with canvas.aside():
-        for note in notes:
-            y = canvas.paragraph(_NOTES_X, y, PANEL_WIDTH - 64, note, size=16).bottom + 22
-    alt = " ".join([f"{title}.", caption, *notes]).replace("**", "")
-    return Diagram(canvas, title, caption, alt=alt, tables=[hardware.table()], graph=hardware.graph())
+    draw_annotated_machine(canvas, hardware, "trainer", only_node=only_node)
+    return Diagram(canvas, title, caption, tables=[hardware.table()], graph=hardware.graph())
 
 
 def overview_steps() -> list[Step]:
     """Return the steps, which introduce the machine's parts and then compare a nearby GPU with a distant one."""
-    idle = read_hardware(build_machine().kubelet)
-    aligned, misaligned = _place_trainer([]), _place_trainer(["d0", "d1"])
+    idle = read_hardware(build_machine(threads=2).kubelet)
     one_node = _draw_step(
         idle,
-        "A processor has its own memory and its own GPUs",
-        "Together, these parts form one NUMA node.",
-        [
-            "The **memory** at the top is wired directly to the processor.",
-            "The processor in the middle has eight **CPUs**. CPU 0 is dashed because it is reserved for the system.",
-            "The two **GPUs**, d0 and d1, plug into the processor's expansion bus, which is called **PCIe**.",
-            "The small graph at the bottom shows the same parts in a simpler form.",
-        ],
+        "A processor, its memory and its GPUs form one NUMA node",
+        "The memory is wired directly to the processor, which has eight CPUs. Linux numbers them in two runs, 0 to 3 "
+        "and 8 to 11. The GPUs, d0 and d1, plug into the processor's expansion bus, which is called **PCIe**.",
         only_node=0,
     )
     two_nodes = _draw_step(
         idle,
         "A second processor adds a second NUMA node",
-        "Kubernetes still sees one machine, with 16 CPUs and four GPUs.",
-        [
-            "The processors are joined by a link called the **interconnect**.",
-            "Any CPU or GPU can reach any memory, so programs work wherever they run.",
-            "But crossing the interconnect takes longer, and all traffic between the two sides has to share it.",
-        ],
+        "Kubernetes still sees one machine, with 16 CPUs and four GPUs. Any CPU or GPU can reach any memory, but "
+        "crossing the **interconnect** takes longer, and all traffic between the two sides has to share it.",
     )
     near = _draw_step(
-        aligned,
-        "A nearby GPU gets its data directly",
-        "The pod's CPUs, memory and GPU are blue.",
-        [
-            "Linux normally gives a program memory on the NUMA node where it is running.",
-            "A training job keeps copying data from that memory to its GPU. Here the GPU is on the same NUMA node, "
-            "so the pod is **aligned**.",
-            "Next, see what happens if another pod already has d0 and d1.",
-        ],
+        place_trainer([]),
+        "An aligned pod sends its data straight to its GPU",
+        "Linux normally gives a program memory on the NUMA node where it is running. A training job keeps copying "
+        "data from that memory to its GPU. Here the GPU is on the same NUMA node, so the pod is **aligned**.",
+    )
+    far = _draw_step(
+        place_trainer(["d0", "d1"]),
+        "A misaligned pod sends its data across the interconnect",
+        "This time another pod already has d0 and d1. `trainer` gets the same CPUs and memory as before, but its GPU "
+        "is on the other NUMA node, so every copy has to cross the interconnect.",
     )
     return [
         Step("One NUMA node", one_node),
         Step("Two NUMA nodes", two_nodes),
         Step("Aligned", near),
-        Step("Not aligned", draw_alignment(aligned, misaligned)),
+        Step("Not aligned", far),
     ]

@@ -35,7 +35,7 @@ def _draw_answer(machine: Machine, request: int, title: str) -> Diagram:
 
 def one_free_on_each() -> Question:
     """Ask whether the only mask that fits is preferred."""
-    machine = build_machine(in_use=["d0", "d2"])
+    machine = build_machine(in_use=["d0", "d2"], threads=2)
     return Question(
         "Which hints does a request for 2 GPUs get?",
         context="Other pods are using d0 and d2, so one GPU is free on each NUMA node.",
@@ -60,7 +60,7 @@ def one_free_on_each() -> Question:
 
 def three_gpus() -> Question:
     """Ask whether a request that needs two NUMA nodes can get a preferred hint."""
-    machine = build_machine(in_use=["d0"])
+    machine = build_machine(in_use=["d0"], threads=2)
     return Question(
         "Which hints does a request for 3 GPUs get?",
         context="This is the same machine, but now only d0 is in use.",
@@ -85,7 +85,7 @@ def three_gpus() -> Question:
 
 def one_gpu_reports_topology() -> Question:
     """Ask which hints a request gets if only one of the devices reports its NUMA node."""
-    machine = build_machine(without_topology=["d1", "d2", "d3"])
+    machine = build_machine(without_topology=["d1", "d2", "d3"], threads=2)
     return Question(
         "What does the Device Manager answer for 2 GPUs?",
         context="After an upgrade, the plugin reports a NUMA node for d0 only. All four GPUs are free and healthy.",
@@ -112,7 +112,7 @@ def one_gpu_reports_topology() -> Question:
 
 def unhealthy_or_unlisted() -> Question:
     """Ask whether an unhealthy device and a missing one lead to the same hints."""
-    with_plugin_a = build_machine(unhealthy=["d1", "d3"])
+    with_plugin_a = build_machine(unhealthy=["d1", "d3"], threads=2)
     with_plugin_b = with_plugin_a.without("d1").without("d3")
     return Question(
         "Which plugin makes {0, 1} preferred for 2 GPUs?",

@@ -7,7 +7,8 @@ as sliders, that the student can change. `trainer` is the lab's example pod.
 from kubedev.cluster.machine import POLICIES, Machine, pod_requesting
 from kubedev.course.lab05.machines import build_machine, gpu_names
 from kubedev.course.lab06 import questions
-from kubedev.course.lab06.combinations import TRAINER, busy_machine, combination_steps
+from kubedev.course.lab06._rejection import draw_rejection
+from kubedev.course.lab06.combinations import combination_steps
 from kubedev.course.lab06.exercises import admits_exercise, idle_node, merge_hints_exercise
 from kubedev.course.lab06.groups import draw_groups
 from kubedev.lab import Lesson, Options, Selection, Slider, Stepper
@@ -34,8 +35,8 @@ lesson.add_explorer(
 
 
 def cover() -> Diagram:
-    """Return the lab's cover image, which shows a merge in which both resources prefer the same NUMA node."""
-    return merge_explorer("single-numa-node", 4, 2, frozenset({"d0"}), frozenset())
+    """Return the lab's cover image, which shows a pod that `best-effort` admits without aligning it."""
+    return draw_rejection("best-effort")
 
 
 def _draw_admission(
@@ -53,7 +54,7 @@ def _draw_admission(
 @lesson.add_explorer("rejection", policy=Options("Policy", POLICIES, value="single-numa-node"))
 def rejection_explorer(policy: str) -> Diagram:
     """Show what each policy does with the notebook's trainer pod."""
-    return _draw_admission(busy_machine(), policy, TRAINER)
+    return draw_rejection(policy)
 
 
 @lesson.add_explorer(

@@ -27,7 +27,7 @@ _ROWS = {"CPU hint": 96, "GPU hint": 152, "Merged": 224}
 
 def busy_machine() -> Machine:
     """Return the machine that lab 06 uses. Its free CPUs and its free GPUs are on different NUMA nodes."""
-    machine = build_machine()
+    machine = build_machine(threads=2)
     for name, request in (("inference", {"gpu": 2}), ("preprocess", {"cpu": 8})):
         machine, _ = machine.admit(pod_requesting(name, request), "single-numa-node")
     return machine

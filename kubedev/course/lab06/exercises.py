@@ -5,15 +5,16 @@ resource's hint is preferred if its mask has no more nodes than the request woul
 kubelet's Topology Manager merges the hints of all resources, and then its policy decides whether to admit the pod.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from itertools import product
 from random import Random
 from typing import Any
 
 from kubedev.api.names import CPU
-from kubedev.cluster.machine import POLICIES
+from kubedev.cluster.machine import POLICIES, Machine
 from kubedev.course.lab05.exercises import describe_hints
-from kubedev.course.lab05.machines import exclusive_pod_manifest, kubelet_yaml
+from kubedev.course.lab05.machines import build_machine, exclusive_pod_manifest, kubelet_yaml
+from kubedev.course.lab06.combinations import TRAINER, busy_machine
 from kubedev.course.pod_manifest import GPU
 from kubedev.kubelet.topology.bitmask import mask_of, nodes_of
 from kubedev.kubelet.topology.hint import TopologyHint
@@ -109,6 +110,35 @@ def _judge_merge(case: Mapping[str, Any], actual: Any) -> str | None:
     return None
 
 
+def _trainer_hints(machine: Machine) -> dict[str, _Hints]:
+    gpu, cpu = (_to_pairs(hints_as_tuple(provider.hints)) for provider in machine.hints(**TRAINER))
+    return {"cpu_hints": cpu, "gpu_hints": gpu}
+
+
+def _merge_for_trainer(merge: Callable[..., _Hints]) -> str:
+    busy, idle = (
+        describe_hints(None, merge(*_trainer_hints(machine).values()))
+        for machine in (busy_machine(), build_machine(threads=2))
+    )
+    return (
+        "Your function has merged the hints for `trainer` on two servers. A strict policy needs a preferred mask."
+        f"\n\n**With `inference` and `preprocess`:** {busy}\n\n**With no other pods:** {idle}"
+    )
+
+
+def _decide_for_trainer(decide_policy: Callable[..., bool]) -> str:
+    hints = _trainer_hints(busy_machine())
+    lines = [
+        f"{policy:18}{'admitted' if decide_policy(policy, merge_hints(**hints)) else 'rejected'}"
+        for policy in POLICIES
+    ]
+    return (
+        "This is what your function does with `trainer` on the busy node.\n\n```\n"
+        + "\n".join(lines)
+        + "\n```"
+    )
+
+
 def merge_hints_exercise() -> Exercise:
     """Have the student merge the hints of two resources."""
 
@@ -145,6 +175,7 @@ def merge_hints_exercise() -> Exercise:
         judge=_judge_merge,
         judge_note="Order and duplicates don't matter.",
         describe=describe_hints,
+        after_pass=_merge_for_trainer,
         hints=[
             "Which NUMA nodes suit both resources? Python's `&` operator gives the intersection of two sets.",
             "A merged hint is preferred only if three conditions hold. Two are about the hints' `preferred` flags, "
@@ -186,6 +217,7 @@ def admits_exercise() -> Exercise:
         ],
         count=40,
         describe=lambda _case, admitted: f"The pod is {'admitted' if admitted else 'rejected'}.",
+        after_pass=_decide_for_trainer,
         hints=[
             "Which two policies never reject a pod?",
             "The other two both need a preferred hint. What else does `single-numa-node` need from that same hint?",
@@ -267,11 +299,8 @@ def idle_node() -> Scenario:
                 lambda cluster: (
                     cluster.pod("trainer").phase == "Running" and len(cluster.devices_of("trainer")) == 3
                 ),
-                "The only preferred mask for the GPUs is {0, 1}. How many CPUs are too many for one NUMA node?",
             ),
-            Goal(
-                "`trainer` requests at least 4 CPUs.", _requests_enough_cpu, "The job needs at least 4 CPUs."
-            ),
+            Goal("`trainer` requests at least 4 CPUs.", _requests_enough_cpu),
             Goal(
                 "The kubelet's policies and the GPUs' topology are unchanged.",
                 _node_is_unchanged,
@@ -279,6 +308,8 @@ def idle_node() -> Scenario:
             ),
         ],
         hints=[
+            "Write down which masks the GPUs prefer, and which masks the CPUs prefer. What does `restricted` need?",
+            "The only preferred mask for the GPUs is {0, 1}. How many CPUs are too many for one NUMA node?",
             "Each NUMA node has eight CPUs. The kubelet counts all eight, even a reserved one, when it works out "
             "how many NUMA nodes a request needs.",
             "There is a second way. Which containers get no CPU hints at all?",

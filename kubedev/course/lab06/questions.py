@@ -30,7 +30,7 @@ def _draw_answer(machine: Machine, title: str, **request: int) -> Diagram:
 
 def three_gpus() -> Question:
     """Ask how `restricted` and `single-numa-node` differ."""
-    machine = build_machine()
+    machine = build_machine(threads=2)
     return Question(
         "Which policies reject a pod that requests 3 GPUs?",
         context="The machine is idle, and the pod has no exclusive CPUs, so only the GPUs have hints.",
@@ -59,7 +59,7 @@ def three_gpus() -> Question:
 
 def cpus_and_three_gpus() -> Question:
     """Ask what happens when the preferred masks of two resources have different sizes."""
-    machine = build_machine()
+    machine = build_machine(threads=2)
     decision = machine.decide("restricted", cpu=4, gpu=3)
     return Question(
         "Does `restricted` admit a pod with 3 GPUs and 4 exclusive CPUs?",
@@ -104,7 +104,7 @@ def after_the_rejection() -> Question:
         phase = cluster.pod("trainer").phase
     return Question(
         "What happens to `trainer`?",
-        context="You delete `preprocess`, so NUMA node 1 now has eight free CPUs and two free GPUs.",
+        context="Suppose that you delete `preprocess`, so NUMA node 1 has eight free CPUs and two free GPUs.",
         data=pods,
         choices=[
             Choice(

@@ -7,8 +7,10 @@ import pytest
 from kubedev.course import lab05 as lab
 from kubedev.course.lab05.exercises import topology_hints
 from kubedev.course.lab05.machines import exclusive_pod_manifest, kubelet_yaml, read_placement
+from kubedev.course.lab05.overview import overview_steps
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster
+from kubedev.views.diagrams.numa.machine import read_hardware
 
 
 @pytest.mark.parametrize(("policy", "cpu_nodes"), [("none", [0, 0, 0]), ("best-effort", [0, 0, 1])])
@@ -27,10 +29,11 @@ def test_only_a_policy_moves_the_third_replica_next_to_its_gpu(policy, cpu_nodes
         assert ([row[2] for row in cpus], device[1]) == ([str(node)] * 2, gpu)
 
 
-def test_the_replicas_and_the_tour_number_their_cpus_alike():
-    for diagram in (lab.explore("replicas").diagram, lab.cover()):
-        cpus = [row[1:3] for row in diagram.tables[0].rows if row[0] == "CPU"]
-        assert cpus == [(str(cpu), str(cpu // 8)) for cpu in range(16)]
+def test_the_replicas_and_the_tour_number_their_cpus_as_a_cluster_does():
+    with Cluster(transport="memory") as cluster:
+        rows = read_hardware(cluster.state.kubelets["gpu-node-1"]).table().rows
+    for diagram in (lab.explore("replicas").diagram, *(step.diagram for step in overview_steps())):
+        assert [row[1:3] for row in diagram.tables[0].rows if row[0] == "CPU"] == [row[1:3] for row in rows]
 
 
 @pytest.mark.parametrize(

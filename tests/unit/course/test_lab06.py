@@ -4,12 +4,13 @@ import pytest
 
 from kubedev.cluster.machine import POLICIES
 from kubedev.course import lab06 as lab
-from kubedev.course.lab05.machines import exclusive_pod_manifest
+from kubedev.course.lab05.machines import exclusive_pod_manifest, kubelet_yaml, read_placement
 from kubedev.course.lab06.combinations import TRAINER, busy_machine
 from kubedev.course.lab06.exercises import merge_hints
 from kubedev.course.lab06.questions import start_busy_cluster
 from kubedev.course.pod_manifest import GPU
 from kubedev.kubelet.topology.hint import TopologyHint
+from kubedev.lab import Cluster
 from kubedev.views.diagrams.numa.machine import read_hardware
 
 
@@ -23,6 +24,22 @@ def test_the_cluster_and_its_drawing_have_free_cpus_and_gpus_on_different_nodes(
             (7, 0),
             (0, 2),
         ]
+
+
+@pytest.mark.parametrize("policy", POLICIES)
+def test_the_drawing_marks_the_cpus_and_gpus_that_a_cluster_gives_the_trainer(policy):
+    with Cluster(transport="memory", config=kubelet_yaml(policy)) as cluster:
+        cluster.start_plugin(GPU, devices=4, numa=2)
+        for name, limits in (
+            ("inference", {GPU: 2}),
+            ("preprocess", {"cpu": 8}),
+            ("trainer", {"cpu": 4, GPU: 2}),
+        ):
+            cluster.apply(exclusive_pod_manifest(name, limits))
+        expected = read_placement(cluster, "trainer").table()
+    diagram = lab.explore("rejection", policy=policy).diagram
+    assert diagram.tables[-1] == expected
+    assert sum(row[3] == "used by trainer" for row in expected.rows) == (6 if policy in POLICIES[:2] else 0)
 
 
 def test_only_the_two_strict_policies_reject_the_trainer():

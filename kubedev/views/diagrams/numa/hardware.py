@@ -27,6 +27,7 @@ def draw_hardware(
     *,
     only_node: int | None = None,
     control: str | None = None,
+    margin: float = 0,
 ) -> Box:
     """Draw the machine. `width` must be at least 492.
 
@@ -34,6 +35,7 @@ def draw_hardware(
     from its memory to its devices.
 
     A machine with one or two NUMA nodes is drawn as circuit boards, and `only_node` can select a single node to show.
+    `margin` leaves that much room at each board's outer edge, where the caller labels the CPUs and the devices.
     A larger machine is drawn as compact cards along the interconnect.
 
     `control` makes the devices clickable. It is the name of one of an interactive diagram's inputs, and clicking a
@@ -50,9 +52,9 @@ def draw_hardware(
         if only_node in (None, node)
     }
     # On a narrow board, the bus moves toward the interconnect to leave room for the labels.
-    shift = 17 if size < 260 else 0
+    shift = 17 if size < 260 else margin / 2
     buses = {n: board.cx + (shift if board.x == lefts[0] else -shift) for n, board in boards.items()}
-    half_width = min(130, size / 2 - 39)
+    half_width = min(130, (size - margin) / 2 - 39)
     for node, board in boards.items():
         canvas.rect(board.x, y, size, BOARD_HEIGHT, stroke="line", stroke_width=1.2, radius=12)
         canvas.text(board.x + 12, y + 17, f"NUMA node {node}", size=13, bold=True)
@@ -60,7 +62,10 @@ def draw_hardware(
     for node, board in boards.items():
         side = -1 if board.x == lefts[0] else 1
         _draw_processor(canvas, buses[node], y, half_width, hardware, node, side)
-        entry_points = _draw_devices(canvas, board, buses[node], hardware.devices(node), side, control)
+        if not margin:
+            _draw_label(canvas, buses[node], side * (half_width + 9), y + _LINK_Y, "CPUs")
+        area = Box(board.x + margin * (side < 0), y, size - margin, BOARD_HEIGHT)
+        entry_points = _draw_devices(canvas, area, buses[node], hardware.devices(node), side, control)
         ends |= {(node, component): point for component, point in entry_points.items()}
     if len(boards) == 2:
         left, right = buses.values()
@@ -92,16 +97,31 @@ def _draw_processor(
     )
     canvas.path(pins, stroke="edge", stroke_width=1.5)
     canvas.rect(bus - half_width, y + 86, 2 * half_width, 84, fill="panel", stroke="edge", radius=7)
-    canvas.rect(bus - 3, y + 56, 6, (_PCIE_Y if hardware.devices(node) else 170) - 56, fill="line")
     cpus = hardware.cpus(node)
     cpus_per_quarter = max(math.ceil(len(cpus) / 4), 1)
     size, columns = _fit_grid(cpus_per_quarter, half_width - 11, 34, (28, 22, 14, 9, 6, 4, 2))
-    for index, cpu in enumerate(cpus):
-        quarter, place = divmod(index, cpus_per_quarter)
-        center = bus + (half_width / 2 + 1) * (1 if quarter > 1 else -1), y + (150 if quarter % 2 else 106)
-        _draw_cpu(canvas, _grid_points(cpus_per_quarter, columns, size, center)[place], cpu, size)
+    points = {}
+    for index, cpu in enumerate(cpus):  # The two CPUs of a core go one above the other.
+        half, place = divmod(index // 2, cpus_per_quarter)
+        center = bus + (half_width / 2 + 1) * (1 if half else -1), y + (150 if index % 2 else 106)
+        points[cpu] = _grid_points(cpus_per_quarter, columns, size, center)[place]
+    _outline_pod_cpus(canvas, points, size)
+    canvas.rect(bus - 3, y + 56, 6, (_PCIE_Y if hardware.devices(node) else 170) - 56, fill="line")
+    for cpu, point in points.items():
+        _draw_cpu(canvas, point, cpu, size)
     _draw_label(canvas, bus, side * 11, y + 70, "Memory (RAM)")
-    _draw_label(canvas, bus, side * (half_width + 9), y + _LINK_Y, "CPUs")
+
+
+def _outline_pod_cpus(canvas: Canvas, points: dict[Component, Point], size: float) -> None:
+    """Draw a box around the pod's CPUs, unless it would contain other CPUs too."""
+    taken = [point for cpu, point in points.items() if cpu.mark == "taken"]
+    if not taken:
+        return
+    xs, ys = zip(*taken, strict=True)
+    inside = [x for x, y in points.values() if min(xs) <= x <= max(xs) and min(ys) <= y <= max(ys)]
+    if len(inside) == len(taken):
+        box = Box(min(xs), min(ys), max(xs) - min(xs), max(ys) - min(ys)).inset(-_step(size) / 2 - 0.5)
+        canvas.rect(box.x, box.y, box.width, box.height, fill="accent-soft", stroke="accent", radius=7)
 
 
 def _draw_label(canvas: Canvas, bus: float, offset: float, y: float, text: str) -> None:
@@ -120,8 +140,6 @@ def _draw_memory(canvas: Canvas, x: float, y: float, used: bool, chips: int = 6)
 
 def _draw_cpu(canvas: Canvas, center: Point, cpu: Component, size: float, *, dot: bool = False) -> None:
     fill, outline, ink, _ = DEVICE_STYLES[cpu.mark]
-    if cpu.mark == "free" and not dot:
-        outline, ink = "edge", "muted"
     x, y = center
     with canvas.group(tooltip=f"CPU {cpu.name}: {cpu.status}"):
         canvas.rect(
@@ -257,7 +275,8 @@ def draw_node_cards(
         name = f"NUMA node {node}" if size >= 125 else f"NUMA {node}"
         canvas.text(left + 10, y + 16, name, size=13, bold=True, max_width=size - 12)
         if shows_free_counts:
-            canvas.text(left + size - 10, y + 16, "free", size=13, color="muted", anchor="end")
+            heading = "was free" if hardware.pod_components else "free"
+            canvas.text(left + size - 10, y + 16, heading, size=13, color="muted", anchor="end")
         if show_memory:
             _draw_memory(
                 canvas, center, y + 31, node in hardware.pod_memory_nodes, min(6, int((size - 26) / 19))
@@ -271,7 +290,7 @@ def draw_node_cards(
                 else:
                     canvas.device(*point, component.name, component.mark, size=mark_size, control=control)
             if shows_free_counts:
-                free = count_text(hardware.free(resource, [node]), resource)
+                free = count_text(sum(one.mark in ("free", "taken") for one in components[node]), resource)
                 middle = row_top + (row_height - 5) / 2
                 canvas.text(left + size - 10, middle, free, size=13, anchor="end", max_width=72)
             row_top += row_height

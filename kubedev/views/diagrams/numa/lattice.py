@@ -59,6 +59,7 @@ _VERDICT_LABELS = {
     "impossible": "no hint",
     "any": "no preference",
 }
+_SHORT_LABELS = {"preferred": "preferred", "possible": "enough", "impossible": "too few", "any": "any"}
 _LEGEND: dict[Verdict, str] = {
     "preferred": "**Preferred:** The request fits, on as few NUMA nodes as the hardware allows.",
     "possible": "**Not preferred:** The request fits, but the mask is wider than that minimum.",
@@ -140,11 +141,13 @@ def draw_lattice(
     *,
     best: TopologyHint | None = None,
     control: str | None = None,
+    placed: Hardware | None = None,
 ) -> "nx.DiGraph[str]":
     """Draw the masks in an area of the given size at the canvas's top left corner, and the NUMA nodes below them.
 
     `best` is the hint that the Topology Manager chose after combining the hints of all resources. Its mask is
-    highlighted. Return the graph of masks that was drawn.
+    highlighted. `placed` is the machine after admission, which marks the pod's own CPUs and devices. Return the graph
+    of masks that was drawn.
     """
     graph = mask_graph(hardware, hints)
     best_mask = best.numa_node_affinity if best else None
@@ -153,10 +156,7 @@ def draw_lattice(
     else:
         _draw_masks(canvas, width, height, graph, hints, best_mask)
     resources = [provider.resource for provider in hints]
-    highlight = nodes_of(best_mask or 0)
-    draw_node_cards(
-        canvas, 0, height, width, hardware, resources=resources, highlight=highlight, control=control
-    )
+    draw_node_cards(canvas, 0, height, width, placed or hardware, resources=resources, control=control)
     return graph
 
 
@@ -196,7 +196,7 @@ def _draw_masks(
             canvas.circle(
                 x, y, radius + 5, fill="ground", stroke="mask" if picked else "none", stroke_width=3
             )
-            _draw_circle(canvas, (x, y), radius, data["hints"], show_names=not is_compact and len(hints) == 2)
+            _draw_circle(canvas, (x, y), radius, data["hints"], show_names=not is_compact and len(hints) <= 2)
         label, margin = (
             name.replace(" ", "") if is_compact else name,
             radius + (9 if picked or not is_compact else 4),
@@ -263,7 +263,10 @@ def _draw_circle(
             canvas.path(outline, fill=fill, stroke=stroke, dashed=dashed)
         x, y = toward(index + 0.5, radius * 0.51 if count > 1 else 0)
         ink = {"preferred": "on-accent", "possible": "ink"}.get(verdict, "muted")
-        if show_names:
+        if show_names and count == 1:
+            canvas.text(x, y + 9, _SHORT_LABELS[verdict], size=13, color=ink, anchor="middle")
+            y -= 13
+        elif show_names:
             max_width = radius * 0.92
             canvas.text(
                 x,

@@ -77,7 +77,9 @@ def draw_merge(
     canvas = Canvas()
     best = decision.merge.hint if decision and decision.merge and has_mask else None
     with canvas.part("masks"):
-        graph = draw_lattice(canvas, LATTICE_WIDTH, LATTICE_HEIGHT, before, hints, best=best, control=control)
+        graph = draw_lattice(
+            canvas, LATTICE_WIDTH, LATTICE_HEIGHT, before, hints, best=best, control=control, placed=after
+        )
 
     outcome, reason = _explain(decision, admission, hints, after)
     panel_height = _draw_panel(Canvas(), 0, hints, decision, combination, admission, reason)
@@ -90,7 +92,8 @@ def draw_merge(
     return Diagram(
         canvas,
         title,
-        "Each mask is a set of NUMA nodes. The diagram compares the hints for each mask.",
+        "Each mask is a set of NUMA nodes. The diagram compares the hints for each mask."
+        + " The pod's own CPUs and devices are blue." * bool(after.pod_components),
         alt=f"{title}. {reason}".replace("`", ""),
         tables=[mask_table(graph, hints), before.table()],
         graph=with_devices(graph, before),

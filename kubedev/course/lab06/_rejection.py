@@ -1,0 +1,129 @@
+"""Draw where `trainer` ends up on lab 06's machine, and the three steps from its hints to the policy's decision."""
+
+from collections.abc import Sequence
+
+from kubedev.cluster.machine import pod_requesting
+from kubedev.course.lab06.combinations import TRAINER, busy_machine
+from kubedev.kubelet.topology.hint import TopologyHint
+from kubedev.kubelet.topology.hints import ResourceHints, hints_as_tuple
+from kubedev.kubelet.topology.merge import Merge
+from kubedev.views.diagrams.numa._annotated import draw_annotated_machine
+from kubedev.views.diagrams.numa.hardware import BOARD_HEIGHT
+from kubedev.views.diagrams.numa.hints import hint_label
+from kubedev.views.diagrams.numa.lattice import mask_graph, mask_table, with_devices
+from kubedev.views.diagrams.numa.machine import read_hardware, resource_label
+from kubedev.views.diagrams.numa.merge import winning_combination
+from kubedev.views.drawing import WIDTH, Box, Canvas, Diagram, text_width
+
+_TOP, _HEIGHT = BOARD_HEIGHT + 10, 116
+_HINTS_X, _MERGE_X, _POLICY_X = 16, 390, 730
+_MIDDLE = _TOP + 74
+_REASONS = {
+    "best-effort": "`best-effort` accepts any hint. The GPUs have to come from outside {0}.",
+    "restricted": "`restricted` needs a preferred hint. You see `TopologyAffinityError`.",
+    "single-numa-node": "No NUMA node has both resources. You see `TopologyAffinityError`.",
+}
+
+
+def draw_rejection(policy: str) -> Diagram:
+    """Draw what a Topology Manager policy does with `trainer`."""
+    machine = busy_machine()
+    after, admission = machine.admit(pod_requesting("trainer", TRAINER), policy)
+    before, placed = read_hardware(machine.kubelet), read_hardware(after.kubelet, "trainer")
+    hints = machine.hints(**TRAINER)[::-1]  # CPUs first
+    admitted = admission.refusal is None
+    canvas = Canvas()
+    with canvas.part("machine"):
+        needs = None if admitted else {provider.resource: provider.request for provider in hints}
+        draw_annotated_machine(canvas, placed, "trainer", needs=needs)
+    with canvas.part("steps"):
+        canvas.panel(0, _TOP, WIDTH, _HEIGHT)
+        if policy == "none":
+            text = "This policy doesn't use hints."
+            canvas.text(WIDTH / 2, _TOP + _HEIGHT / 2, text, size=15, bold=True, anchor="middle")
+        else:
+            merge = machine.decide(policy, **TRAINER).merge
+            assert merge is not None
+            _draw_merge(canvas, hints, merge)
+            _draw_decision(canvas, admitted, _REASONS[policy])
+    if admitted:
+        title, verb = "`trainer` is admitted, but its CPUs and GPUs are on different NUMA nodes", "were"
+    else:
+        title, verb = (
+            "`trainer` is rejected, because its CPUs and GPUs would be on different NUMA nodes",
+            "are",
+        )
+    caption = (
+        f"The pod needs 4 CPUs and 2 GPUs. The free CPUs {verb} on NUMA node 0, and the free GPUs {verb} on "
+        "NUMA node 1."
+    )
+    graph = mask_graph(before, hints)
+    tables = [mask_table(graph, hints), placed.table()]
+    return Diagram(canvas, title, caption, tables=tables, graph=with_devices(graph, placed))
+
+
+def _draw_heading(canvas: Canvas, x: float, number: int, text: str) -> None:
+    with canvas.unit():
+        canvas.badge(x + 12, _TOP + 22, number, color="ink")
+        canvas.text(x + 32, _TOP + 22, text, bold=True)
+
+
+def _draw_chip(canvas: Canvas, x: float, y: float, hint: TopologyHint, *, picked: bool, dropped: bool) -> Box:
+    label = hint_label(hint, ", ") + " preferred" * hint.preferred
+    indent = 28 if hint.preferred else 12
+    with canvas.unit():
+        box = canvas.rect(
+            x,
+            y - 14,
+            text_width(label, 13, bold=True) + indent + 12,
+            28,
+            fill="preferred-soft" if hint.preferred else "card",
+            stroke="ink" if picked else "preferred" if hint.preferred else "edge",
+            stroke_width=2 if picked else 1.2,
+            radius=9,
+        )
+        if hint.preferred:
+            canvas.icon(x + 15, y, "star", color="preferred", scale=0.75)
+        canvas.text(x + indent, y, label, size=13, color="muted" if dropped else "ink", bold=True)
+        if dropped:
+            canvas.line((x + 4, y + 9), (box.right - 4, y - 9), color="unhealthy", width=2)
+    return box
+
+
+def _draw_merge(canvas: Canvas, hints: Sequence[ResourceHints], merge: Merge) -> None:
+    """List each resource's hints with the winning one last, and join the winners to the merged hint."""
+    winners = winning_combination(merge)
+    kept = {provider.resource: hints_as_tuple(provider.hints) for provider in merge.filtered}
+    _draw_heading(canvas, _HINTS_X, 1, "Hints say where each resource fits")
+    for provider, y in zip(hints, (_MIDDLE - 18, _MIDDLE + 18), strict=True):
+        canvas.text(_HINTS_X + 2, y, f"{resource_label(provider.resource)}s", size=13, bold=True)
+        winner, x = winners.get(provider.resource), _HINTS_X + 52.0
+        for hint in sorted(hints_as_tuple(provider.hints), key=lambda hint: hint == winner):
+            dropped = hint not in kept[provider.resource]
+            x = _draw_chip(canvas, x, y, hint, picked=hint == winner, dropped=dropped).right + 8
+        if winner:
+            canvas.curve((x - 8, y), (_MERGE_X - 2, _MIDDLE), color="ink", width=1.6, arrow=True)
+    if winners:
+        _draw_heading(canvas, _MERGE_X, 2, f"The best merged hint is {hint_label(merge.hint)}")
+        with canvas.detail():
+            canvas.text(_MERGE_X - 10, _MIDDLE - 24, "intersect", size=13, color="muted", anchor="end")
+        x = _draw_chip(canvas, _MERGE_X, _MIDDLE, merge.hint, picked=True, dropped=False).right + 12
+        verdict, reason = "Not preferred", "The two preferred hints have no NUMA node in common."
+    else:
+        _draw_heading(canvas, _MERGE_X, 2, "Nothing merges")
+        x = _MERGE_X + 32
+        verdict, reason = "{0, 1} is too wide", "The two remaining hints have no NUMA node in common."
+    canvas.text(x, _MIDDLE - 18, verdict, color="unhealthy", bold=True)
+    with canvas.detail():
+        canvas.paragraph(x, _MIDDLE - 7, 210, reason, size=13, color="muted")
+
+
+def _draw_decision(canvas: Canvas, admitted: bool, reason: str) -> None:
+    _draw_heading(canvas, _POLICY_X, 3, "The policy decides")
+    canvas.arrow((_POLICY_X - 54, _MIDDLE), (_POLICY_X - 14, _MIDDLE), color="ink")
+    verdict, color = ("Admitted", "free") if admitted else ("Rejected", "unhealthy")
+    with canvas.unit():
+        canvas.verdict(_POLICY_X + 12, _MIDDLE - 18, admitted)
+        canvas.text(_POLICY_X + 32, _MIDDLE - 18, verdict, color=color, bold=True)
+    with canvas.detail():
+        canvas.paragraph(_POLICY_X + 32, _MIDDLE - 7, 256, reason, size=13, color="muted")
