@@ -1,5 +1,6 @@
 """Lab 08: what the kubelet remembers after a restart, and why GPU pods fail after a reboot."""
 
+from kubedev.course.lab08._morning_after import morning_after
 from kubedev.course.lab08.clusters import NODE, corrupt_checkpoint, start_cluster
 from kubedev.course.lab08.exercises import after_the_reboot, restore_allocations_exercise
 from kubedev.course.pod_manifest import GPU, pod_manifest
@@ -16,6 +17,7 @@ tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.chec
 progress = lesson.progress
 lesson.add_exercise("restore_allocations")(restore_allocations_exercise)
 lesson.add_scenario("after-the-reboot")(after_the_reboot)
+lesson.add_scenario("morning-after", replaces="after-the-reboot")(morning_after)
 
 INFERENCE_SPEC = """\
 # The spec of inference
@@ -53,7 +55,7 @@ def allocatable_after_a_restart() -> Question:
         "How many GPUs does the new kubelet report as allocatable?",
         context=(
             "The kubelet restarts and reads its checkpoint, which lists the node's four GPUs. "
-            "The plugin hasn't registered with the new kubelet yet."
+            "The plugin hasn't registered with the new kubelet yet. Allocatable is what the node offers to pods."
         ),
         data=draw_node_devices(
             before, "Before the restart, trainer uses two of four healthy GPUs", show_counts=False
@@ -182,7 +184,8 @@ def finished_init_container() -> Question:
         explanation=(
             "**`download` exited long ago, so it doesn't count as running.** The kubelet goes on to check `download`'s "
             "GPU, finds no healthy devices, and rejects the whole pod. It then stops `server`, which was working fine. "
-            "This is a known bug in Kubernetes 1.32."
+            "This is a known bug that still happens in Kubernetes 1.34. It's a race, so a plugin that registers "
+            "quickly enough can avoid it."
         ),
     )
 

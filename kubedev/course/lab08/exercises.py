@@ -1,5 +1,7 @@
 """Lab 08's exercises: restore allocations from a checkpoint, and repair a node after a reboot."""
 
+import json
+from collections.abc import Callable
 from random import Random
 from typing import Any
 
@@ -109,6 +111,18 @@ def _judge(case: Any, actual: Any) -> str | None:
     return None
 
 
+def _restore_the_labs_node(restore: Callable[[Entries, Registered], Restored]) -> str:
+    with start_cluster() as cluster:
+        data = json.loads(cluster.checkpoint())["Data"]
+    allocated, healthy = restore(data["PodDeviceEntries"], data["RegisteredDevices"])
+    held = " and ".join(sorted(allocated[GPU]))
+    return (
+        f"Your function has read the checkpoint from the start of this lab. It keeps **{held}** "
+        f"for `trainer`, so no other pod can get them. It counts **{len(healthy[GPU])} healthy GPUs**, which is what "
+        "the node reports as allocatable until the plugin sends its list."
+    )
+
+
 def restore_allocations_exercise() -> Exercise:
     """Have the student rebuild the kubelet's two sets of devices from a checkpoint."""
     registered = {GPU: ["d0", "d1"]}
@@ -127,6 +141,7 @@ def restore_allocations_exercise() -> Exercise:
             )
         ],
         judge=_judge,
+        after_pass=_restore_the_labs_node,
         judge_note="Lists work as well as sets.",
         sort_key=lambda case: (not case["entries"], len(str(case))),
         hints=[

@@ -6,7 +6,7 @@ import pytest
 
 from kubedev import Cluster
 from kubedev.course import lab08
-from kubedev.course.lab08.clusters import NODE, corrupt_checkpoint, start_cluster
+from kubedev.course.lab08.clusters import NODE, corrupt_checkpoint, inference_manifest, start_cluster
 from kubedev.course.lab08.exercises import restore_allocations
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.views.diagrams.restart import read_restart
@@ -67,6 +67,20 @@ def test_request_that_differs_from_the_checkpoint_is_rejected_even_if_the_contai
         cluster.apply("one-gpu")
         cluster.restart_kubelet(checkpoint=other.checkpoint())
         assert f'changed request for resource "{GPU}" from 2 to 1' in cluster.pod("trainer").message
+
+
+def test_the_morning_after_can_be_solved_with_deployments():
+    scenario = lab08.lesson.scenarios["morning-after"]()
+    with scenario.start() as broken:
+        broken.kubectl(f"label node {NODE} nvidia.com/gpu.present=true")
+        for manifest in (pod_manifest("trainer", {GPU: 2}), inference_manifest(init_gpus=0)):
+            assert not all(scenario.progress(broken))
+            pod = json.loads(manifest)
+            labels = {"app": pod["metadata"]["name"]}
+            template = {"metadata": {"labels": labels}, "spec": pod["spec"]}
+            spec = {"selector": {"matchLabels": labels}, "template": template}
+            broken.apply(json.dumps({**pod, "apiVersion": "apps/v1", "kind": "Deployment", "spec": spec}))
+        assert all(scenario.progress(broken))
 
 
 def test_solution_reads_a_real_checkpoint():
