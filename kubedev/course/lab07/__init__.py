@@ -259,7 +259,7 @@ def does_not_fit() -> Scenario:
             Goal(
                 "All four containers keep their names, their GPU requests and their roles (init, sidecar or app).",
                 _containers_are_unchanged,
-                "You don't have to add, remove or edit any line. What else can you change?",
+                "Each container needs the GPUs that it requests, and `embedder` has to stay a sidecar.",
             ),
             Goal(
                 "The cluster still has one node with four GPUs.",
@@ -268,6 +268,7 @@ def does_not_fit() -> Scenario:
             ),
         ],
         hints=[
+            "How many GPUs does the scheduler reserve for this pod? Count the GPUs in use while each container runs.",
             "Which containers are running while `warmup` runs, and how many GPUs do they need together?",
             "A sidecar keeps its GPU from the moment it starts. Could it start later?",
         ],

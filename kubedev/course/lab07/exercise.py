@@ -4,7 +4,7 @@ An init container exits before the next container starts, so the kubelet can giv
 the same pod. This is called *reuse*. A container's *kind* is "init", "sidecar" or "app".
 """
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from random import Random
 from typing import Any
 
@@ -84,6 +84,18 @@ def _only_the_last_init_container(earlier: EarlierContainers) -> set[str]:
     return set().union(*last) - _devices_of(earlier, "sidecar", "app")
 
 
+def _offer_to_main(reusable: Callable[..., Collection[str]]) -> str:
+    warmup, embedder = ("init", 3), ("sidecar", 1)
+    first, second = (
+        list_devices(set(reusable(*_case(*order).values())), "GPU")
+        for order in ((warmup, embedder), (embedder, warmup))
+    )
+    return (
+        f"Your function has worked out what `main` may reuse in `trainer`. If `warmup` starts first, it's **{first}**. "
+        f"If `embedder` starts first, it's **{second}**, and the sidecar keeps d0 as a fourth GPU."
+    )
+
+
 def reuse_exercise() -> Exercise:
     """Have the student keep track of a pod's reusable devices."""
     return Exercise(
@@ -105,6 +117,7 @@ def reuse_exercise() -> Exercise:
             f"The next container may reuse {list_devices(value, 'GPU')}." if value else "Nothing is reusable."
         ),
         diagram=_draw_case,
+        after_pass=_offer_to_main,
         hints=[
             "Go through the containers in order. Which of them are still running when the next one starts?",
             "If a container exits before the next one starts, add its devices to the set. Otherwise, remove them.",

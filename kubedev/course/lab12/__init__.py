@@ -7,6 +7,7 @@ The kubelet evicts a pod if available memory stays below the soft threshold (4 G
 pod with the lowest priority, and then to the pod whose usage minus request is largest.
 """
 
+from kubedev.course.lab12._disk import disk_fills_up
 from kubedev.course.lab12.exercises import eviction_order_exercise, next_night
 from kubedev.course.lab12.night import (
     PEAK_USAGE,
@@ -29,6 +30,7 @@ lesson = Lesson("12")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
 progress = lesson.progress
 lesson.add_exercise("eviction_order")(eviction_order_exercise)
+lesson.add_question("disk-fills-up")(disk_fills_up)
 lesson.add_scenario("next-night")(next_night)
 
 

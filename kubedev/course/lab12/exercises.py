@@ -75,6 +75,16 @@ def _random_case(random: Random) -> dict[str, Pods]:
     return {"pods": pods}
 
 
+def _rank_last_night(order: Callable[[Pods], list[str]]) -> str:
+    pods = {name: dict(pod) for name, pod in PODS.items()}
+    pods["trainer"]["usage"] = PEAK_USAGE
+    first, *others = order(pods)
+    return (
+        f"Your function has ranked last night's pods, with `trainer` at its peak of {PEAK_USAGE} GiB. It evicts "
+        f"**`{first}`** first, as the kubelet did. The others follow in this order: {', '.join(others)}."
+    )
+
+
 def eviction_order_exercise() -> Exercise:
     """Have the student write the kubelet's ranking for memory pressure."""
 
@@ -102,8 +112,11 @@ def eviction_order_exercise() -> Exercise:
             {"pods": {"etl": _pod(16, 9), "cache": _pod(4, 3)}},
         ],
         judge=_judge,
+        after_pass=_rank_last_night,
         hints=[
             "Which three values does the kubelet compare, and in which order?",
+            "Python compares tuples item by item, just as the kubelet applies its rules. Have `key` return a tuple of "
+            "three values.",
             "`sorted` puts the smallest key first, and `False` is smaller than `True`. "
             "How can you make the largest number come first?",
             "With `excess = usage - request`, the key is `(excess <= 0, priority, -excess)`.",
@@ -193,7 +206,7 @@ def next_night() -> Scenario:
                 limits:
                   nvidia.com/gpu: 1
         """
-        tonight.kubectl("apply --force -f -", manifest)
+        tonight.kubectl("apply --force -f -", stdin=manifest)
 
     return Scenario(
         start=lambda: start_node(PODS, name="tonight"),
@@ -216,14 +229,18 @@ def next_night() -> Scenario:
             Goal(
                 "`trainer` survives a replay of the night.",
                 _survives_the_night,
-                "One eviction is enough to end the shortage. What would put another pod ahead of `trainer`?",
             ),
         ],
         hints=[
+            "One eviction is enough to end the shortage. What would put another pod ahead of `trainer`?",
             "The ranking never looks at limits. Which of the values that it does look at can you change?",
             f"At its peak, `trainer` uses {PEAK_USAGE} GiB. How large must its request be to cover that?",
         ],
         solution=solution,
+        after_pass=lambda _cluster: (
+            "Protecting `trainer` doesn't give the node any more memory. The kubelet evicts the next pod in line "
+            "instead, which is `notebook`."
+        ),
         mistakes=[
             _recreate(16, limit=32),
             _recreate(16, limit=16),

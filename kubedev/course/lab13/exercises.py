@@ -78,6 +78,19 @@ def _random_case(random: Random) -> dict[str, Containers]:
     return {"containers": containers}
 
 
+def _pin_the_labs_pods(count: Callable[[Containers], dict[str, int]]) -> str:
+    proxies: dict[str, Containers] = {
+        "no proxy": {},
+        "a proxy without limits": {"proxy": {"requests": {"cpu": 100, "memory": 1}, "limits": {}}},
+        "a proxy whose limits equal its requests": {"proxy": _guaranteed_resources(100, 1)},
+    }
+    results = [
+        f"With {label}, `main` gets **{count({'main': _guaranteed_resources(4000, 16), **proxy})['main']}**."
+        for label, proxy in proxies.items()
+    ]
+    return " ".join(["Your function has handed out exclusive CPUs to three versions of `trainer`.", *results])
+
+
 def exclusive_cpus_exercise() -> Exercise:
     """Have the student write the static policy's test for exclusive CPUs."""
 
@@ -115,6 +128,7 @@ def exclusive_cpus_exercise() -> Exercise:
             {"containers": {"main": _guaranteed_resources(2000), "proxy": {"requests": {}, "limits": {}}}},
             {"containers": {"main": _guaranteed_resources(2000), "proxy": _guaranteed_resources(100, 1)}},
         ],
+        after_pass=_pin_the_labs_pods,
         hints=[
             "One condition is about the whole pod, and the other is about a single container. Which is which?",
             "First loop over all containers and over `cpu` and `memory`. The pod isn't Guaranteed if a limit is "
@@ -189,7 +203,7 @@ def unpinned_server() -> Scenario:
                   cpu: 100m
                   memory: 128Mi
         """
-        broken.kubectl("apply --force -f -", manifest)
+        broken.kubectl("apply --force -f -", stdin=manifest)
 
     def recreate(manifest: str) -> Callable[[Cluster], object]:
         return lambda broken: broken.kubectl("apply --force -f -", manifest)
@@ -205,12 +219,10 @@ def unpinned_server() -> Scenario:
             Goal(
                 "`main` has at least 3 exclusive CPUs.",
                 lambda cluster: len(exclusive_cpus_of(cluster, "model-server")) >= 3,
-                "There are two conditions for exclusive CPUs. Does the pod meet either of them?",
             ),
             Goal(
                 "`main` has whole cores.",
                 _has_whole_cores,
-                "Each core has two CPUs. Which numbers of CPUs fill whole cores?",
             ),
             Goal(
                 "`metrics` stays in the shared pool.",
@@ -219,7 +231,9 @@ def unpinned_server() -> Scenario:
             ),
         ],
         hints=[
-            "`%kubectl --context broken describe pod model-server` shows the QoS class. Why isn't it Guaranteed?",
+            "There are two conditions for exclusive CPUs. Does the pod meet either of them?",
+            "`%kubectl describe pod model-server` shows the QoS class. Why isn't it Guaranteed?",
+            "Each core has two CPUs. Which numbers of CPUs fill whole cores?",
             "Give `metrics` limits that equal its requests, and give `main` an even number of CPUs.",
         ],
         solution=solution,

@@ -33,6 +33,10 @@ def evictions(cluster):
     ]
 
 
+def test_a_full_disk_evicts_the_pod_that_wrote_files_and_not_the_one_with_the_large_image():
+    assert lab.lesson.questions["disk-fills-up"]().answer == ("trainer",)
+
+
 def test_the_trainer_is_evicted_before_the_best_effort_pod():
     with lab.explore("last-night") as cluster:
         checks = eviction_checks(cluster)
