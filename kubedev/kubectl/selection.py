@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from kubedev.api._samples import sample_manifests
 from kubedev.api.matching.label_selector import Requirement, Selector, SelectorError, new_requirement
 from kubedev.api.parsing.encodings import decode_text, to_utf8
 from kubedev.api.parsing.kinds import flatten, name_of
@@ -236,6 +237,10 @@ def read_path(name: str) -> Iterator[tuple[str, str]]:
         raise KubectlError(f"error: kubedev doesn't download manifests. Save {name} to a file first.")
     try:
         paths = [Path(name)]
+        if (
+            name == f"manifests/{paths[0].stem}.yaml"
+        ):  # A lab still works after it has been moved to another folder.
+            paths = [sample_manifests().get(paths[0].stem, paths[0])]
         if paths[0].is_dir():
             paths = sorted(path for path in paths[0].iterdir() if path.suffix in (".json", ".yaml", ".yml"))
         for path in paths:

@@ -10,6 +10,7 @@ from itertools import chain, count
 from pathlib import Path
 from typing import Any
 
+from kubedev.api._samples import sample_manifests
 from kubedev.api.defaults import AdmissionError
 from kubedev.api.manifests import ManifestError, Manifests, Reader, load
 from kubedev.api.names import is_extended_resource_name
@@ -74,11 +75,7 @@ def manifests() -> dict[str, Path]:
 
     They come from the `manifests` folder next to the notebook if there is one, and otherwise from the package.
     """
-    package = Path(__file__).parents[2]
-    for folder in (Path("manifests"), package / "labs/manifests", package.parent / "labs/manifests"):
-        if folder.is_dir():
-            return {path.stem: path for path in sorted(folder.glob("*.yaml"))}
-    return {}
+    return sample_manifests()
 
 
 def admit_manifest(
