@@ -1,4 +1,4 @@
-"""The live diagram in lab 00, with real plugin processes, in a 1280x800 window."""
+"""The live diagram in lab 00, with a plugin on a real socket, in a 1280x800 window."""
 
 import pytest
 from playwright.sync_api import expect
@@ -39,7 +39,7 @@ def assert_fits_the_window(panel):
 
 
 def test_the_first_diagram_opens_at_the_present_and_never_rewinds_kubectl(cells):
-    for cell in ("start-cluster", "create-trainer", "start-plugin"):
+    for cell in ("start-cluster", "create-trainer", "install-plugin", "start-plugin"):
         cells.run(cell)
     panel = cells.panel("start-plugin")
     panel.wait_for_history()
@@ -56,9 +56,20 @@ def test_the_first_diagram_opens_at_the_present_and_never_rewinds_kubectl(cells)
     panel.expect_mode("live")
 
 
-def test_the_exercise_can_be_solved_in_the_diagram(lab, cells):
-    cells.run("broken-cluster")
-    cells.write("broken-fix", "broken.show()")
+def test_the_exercise_is_solved_with_kubectl(cells):
+    expect(cells.run("broken-cluster")).to_contain_text("CrashLoopBackOff")
+    cells.write(
+        "broken-fix",
+        "%kubectl label node gpu-node-2 nvidia.com/gpu.present=true\n%kubectl delete pod -l app=trainer",
+    )
+    cells.run("broken-fix")
+    expect(cells.run("broken-check").locator(".kdl-passed-result")).to_be_visible()
+    cells.run("switch-back")
+    expect(cells.run("get-running")).not_to_contain_text("inference")
+
+
+def test_a_cluster_can_be_repaired_in_the_diagram(lab, cells):
+    cells.write("broken-fix", 'broken = lab.explore("two-pods")\nbroken.show()')
     cells.run("broken-fix")
     panel = cells.panel("broken-fix")
     panel.wait_for_history()

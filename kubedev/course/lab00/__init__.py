@@ -4,7 +4,7 @@ This module defines the lab's interactive parts. A *tour* is a series of diagram
 diagram with controls, and a *scenario* is a broken cluster for the student to fix.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from random import Random
 from typing import Any
 
@@ -12,6 +12,7 @@ from kubedev.api.messages import HEALTHY, UNHEALTHY, Device
 from kubedev.core.capacity import get_capacity
 from kubedev.core.device_state import DeviceManagerState
 from kubedev.core.list_and_watch import with_plugin
+from kubedev.course.lab00._scenario import stuck_workloads
 from kubedev.course.lab00.overview import overview_steps
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import (
@@ -35,6 +36,7 @@ lesson = Lesson("00")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
 progress = lesson.progress
 lesson.add_tour()(overview_steps)
+lesson.add_scenario("stuck-workloads", replaces="two-pods")(stuck_workloads)
 
 FIRST_NODE, SECOND_NODE = "gpu-node-1", "gpu-node-2"
 DEVICES = ("d0", "d1", "d2", "d3")
@@ -190,6 +192,15 @@ def _draw_case(case: Mapping[str, Any], expected: tuple[int, int], _actual: obje
     return draw_node_devices(node, "What the kubelet reports")
 
 
+def _report_for_the_labs_node(function: Callable[..., tuple[int, int]]) -> str:
+    capacity, allocatable = function({**dict.fromkeys(DEVICES, HEALTHY), "d0": UNHEALTHY})
+    return (
+        f"For your node, where `trainer`'s GPU has failed, your function reports a capacity of {capacity} and "
+        f"{allocatable} allocatable. The scheduler subtracts `trainer`'s request, and sees room for "
+        f"{allocatable - 1} more GPU pods."
+    )
+
+
 @lesson.add_exercise("node_status")
 def node_status_exercise() -> Exercise:
     """Have the student count capacity and allocatable."""
@@ -225,6 +236,7 @@ def node_status_exercise() -> Exercise:
         ],
         describe=lambda _case, value: f"Capacity is {value[0]}, and allocatable is {value[1]}.",
         diagram=_draw_case,
+        after_pass=_report_for_the_labs_node,
     )
 
 

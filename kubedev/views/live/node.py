@@ -208,7 +208,8 @@ def _draw_devices(
     if scene.interactive:
         notes.append(ui_text("live.click"))
     for index, text in enumerate(filter(None, notes)):
-        y = scene.draw_note(f"devices/note/{index}", _CONTENT_LEFT, y, text, width)
+        is_detail = text == ui_text("live.numbered")
+        y = scene.draw_note(f"devices/note/{index}", _CONTENT_LEFT, y, text, width, detail=is_detail)
     return y
 
 

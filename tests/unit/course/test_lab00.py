@@ -86,3 +86,23 @@ def test_node_diagram_works_for_any_number_of_devices(cluster, count):
     assert f"capacity: {count}" in drawn_text(diagram)
     assert len(diagram.tables[0].rows) == count
     assert any("of 64 devices" in text for text in drawn_text(diagram)) == (count == 64)
+
+
+def test_each_cause_in_the_kubectl_exercise_can_be_found_and_fixed_in_either_order():
+    with lab.explore("stuck-workloads") as broken:
+        assert "CUDA error" in broken.kubectl("logs deploy/trainer")
+        assert "gpu-node-2" not in broken.kubectl("-n kube-system get pods -o wide")
+        broken.kubectl("delete pod -l app=trainer")
+        assert not lab.check(broken).passed
+        broken.kubectl(
+            "-n kube-system patch ds nvidia-device-plugin -p 'spec: {template: {spec: {nodeSelector: null}}}'"
+        )
+        assert lab.check(broken).passed
+
+
+def test_the_plugins_manifest_is_found_from_any_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    with Cluster(gpus=4, transport="memory") as cluster:
+        cluster.kubectl("apply -f manifests/nvidia-device-plugin.yaml")
+        assert cluster.node().allocatable[GPU].value() == 4
+        assert "does not exist" in cluster.kubectl("apply -f manifests/missing.yaml", check=False)
