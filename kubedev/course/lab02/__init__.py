@@ -11,6 +11,7 @@ from kubedev.api.messages import (
     VERSION,
 )
 from kubedev.core.endpoint import STOP_GRACE_PERIOD
+from kubedev.course.lab02._scenario import copied_manifests
 from kubedev.course.lab02.exercise import check_register_exercise
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Choice, Cluster, Goal, Lesson, Options, Question, Scenario, Slider
@@ -24,6 +25,7 @@ lesson = Lesson("02")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
 progress = lesson.progress
 lesson.add_exercise("check_register")(check_register_exercise)
+lesson.add_scenario("copied-manifests", replaces="missing-gpus")(copied_manifests)
 
 NODE = "gpu-node-1"
 
@@ -108,7 +110,7 @@ _STORIES: dict[str, tuple[tuple[str, ...], str]] = {
     ),
     "A second plugin fails, then the first exits": (
         ("register", "second plugin fails", "stop"),
-        "Because of a bug in Kubernetes 1.32, the kubelet doesn't notice the exit.",
+        "Because of a bug, the kubelet doesn't notice the exit.",
     ),
 }
 """The options of the "registration-states" explorer. Each has the `_STEPS` to perform, and a caption."""

@@ -91,11 +91,11 @@ _BAD_NAMES = (
     f"example.com/{'x' * 64}",
 )
 _OUTCOME_DESCRIPTIONS = {
-    "ok": "All four checks pass.",
-    "bad version": "The kubelet doesn't support this API version.",
-    "bad name": "The resource name isn't valid.",
-    "dial failed": "Nothing is serving on the plugin's socket.",
-    "options failed": "The plugin doesn't implement `GetDevicePluginOptions`.",
+    "ok": "This is the result when all four checks pass.",
+    "bad version": "This is the result for an unsupported API version.",
+    "bad name": "This is the result for an invalid resource name.",
+    "dial failed": "This is the result when nothing is serving on the plugin's socket.",
+    "options failed": "This is the result for a plugin without `GetDevicePluginOptions`.",
 }
 _REQUIRED_METHODS = (OPTIONS_CALL, "ListAndWatch", "Allocate")
 
@@ -129,6 +129,18 @@ def _with_name_rule(is_valid: Callable[[str], bool]) -> Callable[..., str]:
     )
 
 
+def _answer_the_labs_plugins(function: Callable[..., str]) -> str:
+    """Have the student's function answer the plugins from earlier in the lab."""
+    working = function(**_case())
+    outdated = function(**_case("example.com/nic", "v1alpha"))
+    no_stream = function(**_case(methods=[OPTIONS_CALL, "Allocate"]))
+    return (
+        f"Your function answers `{working}` to your GPU plugin, and `{outdated}` to the outdated plugin for the "
+        f"network card. To a plugin without `ListAndWatch`, it answers `{no_stream}`, just as the kubelet does, "
+        "although that plugin will never report a GPU."
+    )
+
+
 def check_register_exercise() -> Exercise:
     """Return the exercise, in which the student writes the four checks in the order that the kubelet makes them."""
     return Exercise(
@@ -142,6 +154,7 @@ def check_register_exercise() -> Exercise:
         ],
         random_case=_random_case,
         describe=lambda _case, outcome: _OUTCOME_DESCRIPTIONS.get(str(outcome), ""),
+        after_pass=_answer_the_labs_plugins,
         hints=[
             "Which check does the kubelet make first? Write one `if` for each check, and return as soon as one fails.",
             'The dial fails if `request["socket"]` is not in `sockets`. Otherwise, look at the methods of that socket.',

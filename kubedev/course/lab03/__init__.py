@@ -4,6 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 from kubedev.api.messages import HEALTHY, UNHEALTHY, Device
 from kubedev.core.endpoint import STOP_GRACE_PERIOD
+from kubedev.course.lab03._scenario import same_symptom
 from kubedev.course.lab03.exercise import handle_update_exercise
 from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Choice, Cluster, Goal, Lesson, Options, Question, Scenario, Slider
@@ -16,6 +17,7 @@ lesson = Lesson("03")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
 progress = lesson.progress
 lesson.add_exercise("handle_update")(handle_update_exercise)
+lesson.add_scenario("same-symptom", replaces="two-outages")(same_symptom)
 
 FIRST_NODE, SECOND_NODE = "gpu-node-1", "gpu-node-2"
 

@@ -1,6 +1,6 @@
 """Lab 03's exercise: update the kubelet's device lists from one ListAndWatch message."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from random import Random
 
 from kubedev.api.messages import HEALTHY, UNHEALTHY, Device
@@ -62,6 +62,19 @@ def _merges_with_old_list(known: _KnownDevices, resource: str, devices: Mapping[
     return handle_update(known, resource, {**old, **devices})
 
 
+def _follow_the_labs_messages(function: Callable[..., _KnownDevices]) -> str:
+    """Feed the student's function the three messages from the lab's timeline."""
+    known: _KnownDevices = {}
+    allocatable = []
+    for health in (HEALTHY, UNHEALTHY, HEALTHY):
+        known = function(known, GPU, {"d0": HEALTHY, "d1": HEALTHY, "d2": health, "d3": HEALTHY})
+        allocatable.append(len(known[GPU]["healthy"]))
+    return (
+        "With your function in the kubelet, your plugin's three messages make allocatable {}, then {} when d2 fails, "
+        "and {} when it recovers. That is the bottom band of the timeline above."
+    ).format(*allocatable)
+
+
 def handle_update_exercise() -> Exercise:
     """Have the student apply one ListAndWatch message."""
 
@@ -77,6 +90,7 @@ def handle_update_exercise() -> Exercise:
         sort_key=lambda case: (not case["devices"], len(repr(case))),
         may_mutate=True,
         describe=describe,
+        after_pass=_follow_the_labs_messages,
         hints=[
             "Do you need the resource's old sets at all?",
             "Build two new sets from `devices`, store them in `known[resource]`, and return `known`.",

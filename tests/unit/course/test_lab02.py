@@ -78,3 +78,18 @@ def test_exercise_reveals_its_faults_one_at_a_time():
         assert plugin.register() == "OK"
         assert broken.pod("trainer").phase == "Running"
         assert all(lab.lesson.scenarios["missing-gpus"]().progress(broken))
+
+
+def test_kubectl_exercise_is_solved_by_editing_two_manifests():
+    with lab.explore("copied-manifests") as broken:
+
+        def edit(target, old, new):
+            broken.kubectl("apply -f -", stdin=broken.kubectl(f"edit {target}").replace(old, new))
+
+        assert "Could not register" in broken.kubectl("-n kube-system logs ds/nvidia-device-plugin")
+        assert GPU not in broken.node().capacity
+        edit("-n kube-system ds nvidia-device-plugin", "/data/kubelet", "/var/lib/kubelet")
+        assert broken.node().allocatable[GPU].value() == 2
+        assert not lab.check(broken).passed
+        edit("deployment trainer", "nvidia.com/GPU", GPU)
+        assert lab.check(broken).passed

@@ -76,3 +76,18 @@ def test_a_kubelet_restart_drops_both_numbers_at_once():
         cluster.start_plugin(GPU, devices=4, registers_again=False)
         cluster.restart_kubelet()
         assert statuses(cluster.timeline().graph) == [(4, 4), (0, 0)]
+
+
+def test_only_the_plugins_logs_tell_the_two_outages_apart():
+    with lab.explore("same-symptom") as broken:
+        logs = {}
+        for pod in broken.state.store.pods.values():
+            if pod.namespace == "kube-system":
+                node = broken.node(pod.node_name)
+                assert (node.capacity[GPU].value(), node.allocatable[GPU].value()) == (2, 0)
+                logs[node.name] = broken.kubectl(f"-n kube-system logs {pod.name} --tail 4")
+        assert "invalid strategy" in logs["gpu-node-1"]
+        assert logs["gpu-node-2"].count("Xid=48") == 2
+        manifest = broken.kubectl("-n kube-system edit ds nvidia-device-plugin")
+        broken.kubectl("apply -f -", stdin=manifest.replace("value: env", "value: envvar"))
+        assert lab.check(broken).passed
