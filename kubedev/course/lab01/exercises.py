@@ -4,7 +4,7 @@ In the first, the student computes a pod's effective request, which is the amoun
 whole pod. In the second, the student makes room on a node whose CPUs are reserved but mostly unused.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from random import Random
 from typing import Any
 
@@ -78,6 +78,15 @@ def _case_size(case: Mapping[str, Any]) -> tuple[int, int]:
     return len(case["init_containers"]) + len(case["containers"]), case["overhead"]
 
 
+def _count_copies(function: Callable[..., int]) -> str:
+    """Use the student's function on the pod from the lab's introduction."""
+    before, after = (function(**_case([(cpus, False)], [2, 1])) for cpus in (8, 3))
+    return (
+        f"Your function says that `inference` reserves {before} CPUs, so {16 // before} copies fit on a node with 16. "
+        f"If `load-model` requested only 3 CPUs, the pod would reserve {after}, and {16 // after} copies would fit."
+    )
+
+
 def effective_request_exercise() -> Exercise:
     """Have the student compute a pod's effective request for CPUs."""
     return Exercise(
@@ -98,6 +107,7 @@ def effective_request_exercise() -> Exercise:
         sort_key=_case_size,
         hints=[
             "Go through `init_containers` in order. While each one runs, which other containers are running too?",
+            "Each entry starts a phase, whose total is its own request plus those of all earlier sidecars. "
             "Keep two variables: the total of the sidecars that have started so far, and the largest total so far.",
             "After the loop, compare the peak with all sidecars plus all app containers. Add the overhead last.",
         ],
@@ -126,6 +136,7 @@ def effective_request_exercise() -> Exercise:
             ),
         ],
         diagram=lambda case, _expected, _actual: draw_pod_lifetime(_pod(**case), width=560),
+        after_pass=_count_copies,
     )
 
 
@@ -220,7 +231,6 @@ def full_node() -> Scenario:
                     (pod.phase, pod.node_name) == ("Running", "gpu-node-1")
                     for pod in map(cluster.pod, ("inference", "batch-job"))
                 ),
-                "Run `%kubectl --context broken describe node`. How many of the 16 CPUs does `inference` reserve?",
             ),
             Goal(
                 "`server` still requests 2 CPUs, and `batch-job` still requests 6.",
@@ -234,6 +244,8 @@ def full_node() -> Scenario:
             ),
         ],
         hints=[
+            "Why does the scheduler think that the node is full? Compare what is reserved with what is running.",
+            "Run `%kubectl describe node`. How many of the 16 CPUs does `inference` reserve, and for which container?",
             "The scheduler only counts requests. For CPUs, the limit can be higher than the request.",
             "Give `load-model` a small request. If you leave the request out, the API server copies the limit.",
         ],
@@ -244,4 +256,8 @@ def full_node() -> Scenario:
             apply(pod_manifest("batch-job", {"cpu": 4})),
             lambda broken: broken.delete("inference"),
         ],
+        after_pass=lambda _: (
+            "`load-model` had exited, but its request kept 12 CPUs reserved. The fix has a cost, because it only gets "
+            "12 CPUs if no other pod wants them, so `inference` starts more slowly on a busy node."
+        ),
     )

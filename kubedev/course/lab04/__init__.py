@@ -168,7 +168,7 @@ def variable_set_twice() -> Question:
     return Question(
         "Which value does the process see?",
         context=(
-            f"The kubelet allocates d0, and the plugin responds with `{ENV_VAR}=d0`. "
+            f"The kubelet allocates d0, and this plugin passes it on with only a variable, `{ENV_VAR}=d0`. "
             "But this manifest sets the same variable."
         ),
         data=manifest,
@@ -183,7 +183,9 @@ def variable_set_twice() -> Question:
         explanation=(
             "**The manifest wins**, because the kubelet lists the plugin's variables first and the last value "
             "counts. Depending on how the node's NVIDIA software is configured, this container can then "
-            "reach every GPU on the node, even though the kubelet's records say that it has only one."
+            "reach every GPU on the node, even though the kubelet's records say that it has only one.\n\n"
+            "This only holds for a plugin that uses the variable. If it names the GPU through the Container Device "
+            "Interface (CDI) instead, the variable says `void`, and the container sees just its own GPU."
         ),
     )
 
@@ -315,8 +317,7 @@ def rejected_pod() -> Scenario:
 
     def solution(broken: Cluster) -> None:
         # gpu-node-1 has one available GPU. Without nodeName, the scheduler picks a node that has two.
-        # A failed pod is never retried, so delete it and create it again.
-        broken.kubectl("delete pod trainer")
+        # A failed pod is never retried, so --force deletes it and creates it again.
         manifest = """
         apiVersion: v1
         kind: Pod
@@ -330,7 +331,7 @@ def rejected_pod() -> Scenario:
                 limits:
                   nvidia.com/gpu: 2
         """
-        broken.kubectl("apply -f -", stdin=manifest)
+        broken.kubectl("apply --force -f -", stdin=manifest)
 
     def recreate(broken: Cluster, gpus: int = 2) -> None:
         broken.delete("trainer")
@@ -363,8 +364,9 @@ def rejected_pod() -> Scenario:
             ),
         ],
         hints=[
-            "Run `%kubectl --context broken describe pod trainer`. How many GPUs were available on its node?",
-            "The scheduler wouldn't have picked that node. What in the manifest picked it instead?",
+            "Which component rejected the pod, and which one should have kept it away from that node?",
+            "Run `%kubectl describe pod trainer`. How many GPUs were available on its node?",
+            "The events don't mention the scheduler at all. What in the manifest picked the node instead?",
             "`nodeName` assigns a pod to a node without asking the scheduler. Remove that line.",
         ],
         solution=solution,
@@ -374,4 +376,8 @@ def rejected_pod() -> Scenario:
             take_the_other_pods_gpus,
             pretend_the_gpu_works,
         ],
+        after_pass=lambda _: (
+            "`nodeName` skipped the scheduler, so nothing counted GPUs until the kubelet did. `inference` held two of "
+            "that node's four GPUs and a third was unhealthy, which left only one for `trainer`."
+        ),
     )

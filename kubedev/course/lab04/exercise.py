@@ -4,7 +4,7 @@ A GPU is "aligned" if it's on one of the NUMA nodes that the Topology Manager ch
 the container's NUMA affinity. A GPU is "preferred" if the device plugin recommends it.
 """
 
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from random import Random
 from typing import Any
 
@@ -130,6 +130,19 @@ def _never_rejects(
     return devices_to_allocate(min(needed, len(healthy - in_use)), healthy, in_use, aligned, preferred)
 
 
+def _choose_for_inference(function: Callable[..., Collection[str]]) -> str:
+    """Have the student's function choose GPUs for the lab's pod `inference`, without and with a preference."""
+    healthy = {f"d{n}" for n in range(8)} - {"d1"}
+    alone, advised = (
+        list_devices(function(2, set(healthy), {"d0", "d2"}, set(), preferred), "GPU")
+        for preferred in (set(), {"d4", "d5"})
+    )
+    return (
+        f"On your cluster, where d1 is unhealthy and `trainer` holds d0 and d2, your function gives `inference` "
+        f"{alone}. When the plugin recommends d4 and d5, it gives `inference` {advised}."
+    )
+
+
 def allocation_exercise() -> Exercise:
     """Return the exercise, in which the student writes a function that picks a container's GPUs."""
     solve = devices_to_allocate
@@ -147,6 +160,7 @@ def allocation_exercise() -> Exercise:
             else f"The container gets {list_devices(value, 'GPU')}."
         ),
         diagram=_draw_case,
+        after_pass=_choose_for_inference,
         hints=[
             "Which two sets tell you which GPUs are available? What should you return if there are too few GPUs?",
             "Can you put all available GPUs in order, from best to worst, and then take the first `needed`?",
