@@ -42,7 +42,12 @@ def deployment(
             "apiVersion": "apps/v1",
             "kind": "Deployment",
             "metadata": {"name": name},
-            "spec": {"replicas": replicas, "selector": {"matchLabels": {"app": name}}, "template": template},
+            "spec": {
+                "replicas": replicas,
+                "strategy": {"type": "Recreate"},  # A rolling update would need a spare GPU.
+                "selector": {"matchLabels": {"app": name}},
+                "template": template,
+            },
         }
     )
 
