@@ -41,8 +41,9 @@ class NodeToStatus:
     def reasons(self, num_all_nodes: int) -> Mapping[str, int]:
         """Count the nodes for each reason. A node can have several reasons."""
         counts: Counter[str] = Counter()
-        for status in self.explicit.values():
-            counts.update(status.reasons)
+        for reasons, count in Counter([status.reasons for status in self.explicit.values()]).items():
+            for reason in reasons:
+                counts[reason] += count
         absent = num_all_nodes - len(self.explicit)
         if absent > 0:
             counts.update(dict.fromkeys(self.absent.reasons, absent))

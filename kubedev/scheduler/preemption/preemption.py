@@ -10,13 +10,15 @@ Go source: `pkg/scheduler/framework/preemption/preemption.go` and
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 
+from kubedev.api.immutable import IdentityKey
 from kubedev.api.objects import Pod
 from kubedev.core.node_info import NodeInfo
-from kubedev.scheduler.cache.snapshot import NodeChecker, priority_of
+from kubedev.scheduler.cache.snapshot import NodeChecker, Snapshot, priority_of
 from kubedev.scheduler.diagnosis import NodeToStatus, fit_error
 from kubedev.scheduler.preemption.post_filter import FailedCycle, PostFilterResult
-from kubedev.scheduler.preemption.victims import NodeTrial, start_time_of
+from kubedev.scheduler.preemption.victims import NO_VICTIMS, NodeTrial, start_time_of
 from kubedev.scheduler.preemption.victims_fast import try_node
 from kubedev.scheduler.status import SUCCESS, Code, Status
 
@@ -148,10 +150,16 @@ class DefaultPreemption:
         checker = NodeChecker.of(cycle.framework, cycle.pod, cycle.snapshot.nominator, cycle.state)
         trials: list[NodeTrial] = []
         num_found = num_without_violations = 0
+        without_victims = _trials_without_victims(IdentityKey(cycle.snapshot), priority_of(cycle.pod))
         for node_info in (*potential_nodes[start:], *potential_nodes[:start]):
+            if known := without_victims.get(node_info.node.name):
+                trials.append(known)
+                continue
             trial = try_node(checker, node_info, cycle.snapshot.budgets)
             trials.append(trial)
-            if trial.status.is_success:
+            if trial.status is NO_VICTIMS:
+                without_victims[trial.node_name] = trial
+            elif trial.status.is_success:
                 num_found += 1
                 num_without_violations += trial.num_pdb_violations == 0
                 if num_without_violations and num_found >= enough:
@@ -177,6 +185,15 @@ class DefaultPreemption:
         message = fit_error(len(cycle.snapshot.node_infos), statuses)
         status = Status(Code.UNSCHEDULABLE, (f"preemption: {message}",), self.name)
         return PostFilterResult(status, "", Preemption(trials=trials))
+
+
+@lru_cache(maxsize=4)
+def _trials_without_victims(snapshot: IdentityKey[Snapshot], priority: int) -> dict[str, NodeTrial]:
+    """Return the dict in which `dry_run` keeps the trials of the nodes that have no pod below this priority.
+
+    Those trials are the same for every pod, and `kubedev why` tries hundreds of pods on one snapshot.
+    """
+    return {}
 
 
 def why_not_eligible(cycle: FailedCycle) -> str:

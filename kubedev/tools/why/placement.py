@@ -17,6 +17,7 @@ from kubedev.scheduler.queue.queued_pod import key_of
 from kubedev.tools.dump.dump import Dump
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.dump.select_pods import differ_only_in_name
+from kubedev.tools.why._replicas import Ranking
 from kubedev.tools.why.amounts import amounts_by_name
 from kubedev.tools.why.certainty import Caveats, Verdict, collect_caveats
 from kubedev.tools.why.overflow import describe_overflows
@@ -26,6 +27,8 @@ __all__ = ["Placement", "place", "place_with_caveats"]
 
 MAX_ROWS = 40
 """The number of nodes that the text report of `kubedev place` shows."""
+MIN_REPLICAS_TO_RANK = 50
+"""The number of replicas in a row at which a `Ranking` saves more time than it takes to build."""
 
 
 @dataclass(frozen=True)
@@ -154,6 +157,16 @@ def _in_scheduling_order(pods: Iterable[Pod], placed: Mapping[str, str]) -> Iter
         ]
 
 
+def _long_runs(pods: Iterable[Pod]) -> dict[int, Pod]:
+    """Find the long runs of replicas in the queue. Map the `id` of each of their pods to the first pod of its run."""
+    runs: list[list[Pod]] = []
+    for pod in _in_scheduling_order(pods, {}):
+        if not runs or not differ_only_in_name(runs[-1][0], pod):
+            runs.append([])
+        runs[-1].append(pod)
+    return {id(pod): run[0] for run in runs if len(run) >= MIN_REPLICAS_TO_RANK for pod in run}
+
+
 def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
     """Schedule the pods from highest to lowest priority. Pods with equal priority keep their order."""
     before, next_start_index = view, 0
@@ -166,9 +179,13 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
     new_keys = set(map(key_of, pods))
     running = ((key_of(pod_info.pod), info.name) for info in view.nodes for pod_info in info.pods)
     existing_with_same_name = {key: node for key, node in running if key in new_keys}
+    first_replicas = _long_runs(pods)
+    ranking = None
     for pod in _in_scheduling_order(pods, placed):
-        resource_names.update(dict.fromkeys(amounts_by_name(compute_pod_resource_request(pod))))
-        key = key_of(pod)
+        key, first_replica = key_of(pod), first_replicas.get(id(pod))
+        if ranking is None or ranking.pod is not first_replica:
+            resource_names.update(dict.fromkeys(amounts_by_name(compute_pod_resource_request(pod))))
+            ranking = Ranking(view, pod) if first_replica is pod else None
         if any(other is pod for other in unschedulable):
             continue  # nothing has changed since its last attempt
         unscheduled_messages.pop(key, None)
@@ -179,6 +196,12 @@ def place(view: SchedulerView, pods: Iterable[Pod]) -> Placement:
             evictions.update({key: evictions[identical]} if identical in evictions else {})
             continue
         pre_enqueue_status = view.framework(pod).pre_enqueue(pod)
+        if ranking is not None and ranking.rows and pre_enqueue_status.is_success:
+            placed[key], next_start_index = ranking.choose(next_start_index)
+            view = view.with_pod(replace(pod, node_name=placed[key]))
+            ranking.update(view.state.cache.nodes[placed[key]])
+            unschedulable = []
+            continue
         decision = view.decide(pod, start=next_start_index) if pre_enqueue_status.is_success else None
         if decision is not None and decision.outcome is Outcome.SCHEDULED:
             next_start_index = decision.next_start
