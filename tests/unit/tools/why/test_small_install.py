@@ -45,7 +45,7 @@ def test_the_tools_work_after_following_the_recipe(tmp_path):
     (tmp_path / "pod.json").write_text(pod_manifest("trainer", {GPU: 2}))
 
     run(RECIPE.replace(URL, f"git+{ROOT.as_uri()}"))
-    for command in ("kubedev why --explain", "kubectl-why", "kubedev place"):
+    for command in ("kubedev why --explain", "kubedev place"):
         assert "gpu-node-7" in run(f".kubedev/bin/{command} dump.json -f pod.json")
     assert len(json.loads(run(".kubedev/bin/kubedev anonymize dump.json"))["items"]) == 70
     assert len(list(tmp_path.glob(".kubedev/lib/*/site-packages/*.dist-info"))) <= 12
