@@ -63,21 +63,19 @@ def test_every_lab_is_a_talk_with_no_small_or_cropped_text(show, deck_of, lab):
     assert 12 <= slides.count <= 40
 
 
-@pytest.mark.parametrize(
-    ("style", "problem"),
-    [
+def test_cropped_and_tiny_content_is_noticed(show, small_talk):
+    slides = show(small_talk / "small.html")
+    for style, problem in [
         (".figure { scale: 2 }", "off the slide"),
         (".figure { scale: .6 }", "too small"),
         (".listing { font-size: 19px !important }", "too small (19.0 px)"),
         (".choice span { font-size: 19px }", "too small (19.0 px)"),
         (".figure text { font-size: 40px }", "overlapping"),
         (".figure svg > * { translate: 200px }", "cropped"),
-    ],
-)
-def test_cropped_and_tiny_content_is_noticed(show, small_talk, style, problem):
-    slides = show(small_talk / "small.html")
-    slides.page.add_style_tag(content=style)
-    assert any(f": {problem}" in found for found in problems(slides))
+    ]:
+        tag = slides.page.add_style_tag(content=style)
+        assert any(f": {problem}" in found for found in problems(slides)), style
+        tag.evaluate("(tag) => tag.remove()")
 
 
 def test_text_has_enough_contrast_in_the_dark_theme(show, deck_of):
@@ -284,7 +282,7 @@ def test_powerpoint_has_the_same_slides_with_indentation_numbers_and_colors(show
 
 
 def test_check_fails_for_a_drawing_that_cannot_be_made_readable(chromium, tmp_path, capsys):
-    source = "from kubedev.views.drawing import *\nc = Canvas()\nc.text(0, 9, 'x' * 120)\nDiagram(c, 'Wide')"
+    source = "from kubedev.views.drawing import *\nc = Canvas()\nc.text(0, 9, 'm' * 80)\nDiagram(c, 'Wide')"
     nbformat.write(notebook(source), tmp_path / "wide.ipynb")
     assert main([str(tmp_path / "wide.ipynb"), "--check", "--out", str(tmp_path)]) == 1
-    assert re.search(r"slide 1 .*too small.*xxx", capsys.readouterr().out)
+    assert re.search(r"slide 1 .*too small.*mmm", capsys.readouterr().out)

@@ -55,7 +55,7 @@ def _slide_html(slide: Slide, footer: str, *, notes: bool) -> str:
         html += f'<div class="body">{body}</div>'
     if footer:
         html += f"<footer>{escape(footer)}</footer>"
-    if notes and any(slide.notes):
+    if notes:  # Even without any text, because the browser adds a drawing's asides.
         html += f'<aside class="notes">{"".join(map(markdown_html, slide.notes))}</aside>'
     return f'<section class="page talk {slide.kind}-slide" data-cell="{escape(slide.cell)}">{html}</section>'
 
