@@ -94,12 +94,18 @@ def run_scheduling_cycle(
     return schedule_one(framework or default_framework(), pod.pod(), Snapshot.of(Context(tuple(nodes))))
 
 
-def start_cluster(layout: Layout, name: str = "cluster", classes: Mapping[int, str] | None = None) -> Cluster:
+def start_cluster(
+    layout: Layout,
+    name: str = "cluster",
+    classes: Mapping[int, str] | None = None,
+    *,
+    controllers: bool = False,
+) -> Cluster:
     """Start a cluster whose nodes have 8 GPUs each, and run the pods of `layout` on it.
 
     `classes` maps each priority to the name of a PriorityClass to create for it.
     """
-    cluster = Cluster(nodes=len(layout), name=name, transport="memory")
+    cluster = Cluster(nodes=len(layout), name=name, transport="memory", controllers=controllers)
     classes = classes or {}
     for value, class_name in classes.items():
         header = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass"}

@@ -3,24 +3,26 @@
 A victim is a pod that the scheduler preempts (deletes) to make room for a pod with a higher priority.
 """
 
+import json
+from collections.abc import Callable
+from dataclasses import replace
 from functools import cache
 
 from kubedev.cluster import events as e
 from kubedev.course.gpu_jobs import PodSketch, format_count, make_node, make_nodes, start_cluster
 from kubedev.course.lab11.exercises import choose_victims_exercise, preempt, priority_without_preemption
 from kubedev.course.pod_manifest import GPU
-from kubedev.lab import Choice, Cluster, Lesson, Options, Question, Slider, Step, Stepper
-from kubedev.views.diagrams.scheduling.placement import draw_placement
+from kubedev.lab import Choice, Cluster, Exercise, Lesson, Options, Question, Slider, Step, Stepper
+from kubedev.views.diagrams.scheduling.placement import draw_node_row, draw_placement
 from kubedev.views.diagrams.scheduling.preemption import draw_node_choice, draw_victim_search
 from kubedev.views.diagrams.scheduling.retries import Retries, draw_retries, read_retries
-from kubedev.views.drawing import Diagram
+from kubedev.views.drawing import Canvas, Diagram
 
 __all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 
 lesson = Lesson("11")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
 progress = lesson.progress
-lesson.add_exercise("choose_victims")(choose_victims_exercise)
 lesson.add_scenario("priority-without-preemption")(priority_without_preemption)
 
 BATCH, RESEARCH, URGENT, PRODUCTION = 100, 500, 800, 1000
@@ -51,8 +53,58 @@ def cover() -> Diagram:
 
 @lesson.add_explorer("full-cluster")
 def full_cluster() -> Cluster:
-    """Return the lab's main cluster, in which every GPU is taken."""
+    """Return a cluster in which every GPU is taken, and no pod has a controller."""
     return start_cluster(FULL_LAYOUT, classes=PRIORITY_CLASSES)
+
+
+@lesson.add_explorer("cluster-with-a-sweep")
+def cluster_with_a_sweep() -> Cluster:
+    """Return the lab's main cluster. It has the pods of `full_cluster`, but a StatefulSet manages the sweep."""
+    others = [[pod for pod in pods if pod.priority != BATCH] for pods in FULL_LAYOUT]
+    cluster = start_cluster(others, classes=PRIORITY_CLASSES, controllers=True)
+    labels = {"app": "sweep"}
+    pod = json.loads(_pod("sweep", 2, BATCH).manifest(priority_class=PRIORITY_CLASSES[BATCH]))
+    spec = {
+        "replicas": 0,
+        "serviceName": "sweep",
+        "ordinals": {"start": 1},
+        "podManagementPolicy": "Parallel",
+        "selector": {"matchLabels": labels},
+        "template": {"metadata": {"labels": labels}, "spec": pod["spec"]},
+    }
+    cluster.apply(
+        json.dumps(
+            {"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "sweep"}, "spec": spec}
+        )
+    )
+    # Open one node at a time, so that the pods land where the diagrams show them.
+    cluster.kubectl("cordon gpu-node-2 gpu-node-3")
+    for replicas, node in enumerate((1, 1, 2, 3), 1):
+        cluster.kubectl(f"uncordon gpu-node-{node}")
+        cluster.kubectl(f"scale statefulset sweep --replicas={replicas}")
+        cluster.advance(1)
+    return cluster
+
+
+def _draw_chosen_victims(choose_victims: Callable[..., list[str]]) -> Diagram:
+    """Draw the victims that the reader's function picks on each node of the main cluster."""
+    canvas, nodes = Canvas(), make_nodes(FULL_LAYOUT)
+    for row, (node, pods) in enumerate(zip(nodes, FULL_LAYOUT, strict=True)):
+        running = [{"name": pod.name, "priority": pod.priority, "gpus": pod.gpus} for pod in pods]
+        victims, y = choose_victims(HOTFIX.gpus, HOTFIX.priority, running, 8), 6 + 62 * row
+        canvas.text(0, y + 22, node.name, size=15, bold=True)
+        draw_node_row(canvas, 120, y, 86, node, GPU, victim_uids=victims, show_priorities=True)
+        text = ", ".join(victims) or "preemption can't help"
+        canvas.text(830, y + 22, text, color="unhealthy" if victims else "muted", bold=True, max_width=220)
+    caption = (
+        f"`hotfix` has priority {URGENT} and needs {HOTFIX.gpus} GPUs. The victims have dashed outlines."
+    )
+    return Diagram(canvas, "Your function's victims on each node of the full cluster", caption)
+
+
+@lesson.add_exercise("choose_victims")
+def _choose_victims() -> Exercise:
+    return replace(choose_victims_exercise(), after_pass=_draw_chosen_victims)
 
 
 @lesson.add_explorer("who-runs-where")
@@ -191,19 +243,21 @@ def which_node_explorer(gpus: int, priority: int) -> Diagram:
 
 
 @cache
-def wait_for_gpus(gpus: int, interval: int) -> Retries:
+def wait_for_gpus(gpus: int, interval: int, first: float | None = None) -> Retries:
     """Return the scheduling attempts of a pod that needs `gpus` GPUs on a full node.
 
-    Every `interval` seconds, a pod with one GPU is deleted, until there is enough room.
+    Every `interval` seconds, a pod with one GPU is deleted, until there is enough room. The first deletion
+    comes after `first` seconds, which is a multiple of 0.5, or else after one interval.
     """
+    deletions = {(first or interval) + interval * n for n in range(gpus)}
     small_pods = [PodSketch(f"sweep-{n}", 1) for n in range(8)]
     with start_cluster([small_pods]) as cluster:
         cluster.apply(PodSketch("trainer", gpus).manifest())
-        second = 0
+        second = 0.0
         while not cluster.pod("trainer").node_name:
-            second += 1
-            events: list[e.Event] = [e.ClockAdvanced(1)]
-            if second % interval == 0 and second // interval <= gpus:
+            second += 0.5
+            events: list[e.Event] = [e.ClockAdvanced(0.5)]
+            if second in deletions:
                 events.append(e.PodDeletionRequested(cluster.pod(small_pods.pop().name).uid, None))
             # Post the events directly, because Cluster.do would also advance the clock to the end of the pod's backoff.
             for event in events:
@@ -214,21 +268,27 @@ def wait_for_gpus(gpus: int, interval: int) -> Retries:
 
 @lesson.add_explorer(
     "retries",
-    interval=Slider("A pod is deleted every", 1, 12, value=3, unit="s"),
+    interval=Slider("A pod is deleted every", 1, 12, value=2, unit="s"),
     gpus=Stepper("GPUs for trainer", 2, 8, value=5),
 )
 def retries_explorer(interval: int, gpus: int) -> Diagram:
     """Show a pod's scheduling attempts while the pods in its way are deleted one by one."""
-    history = wait_for_gpus(gpus, interval)
+    history = wait_for_gpus(
+        gpus, interval, first=0.5
+    )  # This keeps the deletions apart from the timer's ticks.
     free_at, bound_at = history.deletions[-1], history.attempts[-1].time
-    title = f"trainer is scheduled after {bound_at:g} seconds, on attempt {len(history.attempts)}"
+    title = (
+        f"trainer needs {gpus} GPUs, and gets them after {bound_at:g} s on attempt {len(history.attempts)}"
+    )
     caption = (
         f"Enough GPUs are free after {free_at:g} seconds, "
-        f"but the pod's backoff lasts another {format_count(round(bound_at - free_at), 'second')}."
+        f"but the pod's backoff delays it by {bound_at - free_at:g} s."
         if bound_at > free_at
         else f"Enough GPUs are free after {free_at:g} seconds, and the pod is tried right away."
     )
-    return draw_retries(history, title, caption)
+    if any(attempt.time in history.deletions for attempt in history.attempts[:-1]):
+        caption += " Once the timer has run out, a deletion causes an attempt at once, even if too few GPUs are free."
+    return draw_retries(history, title, caption, deletion_labels=[f"{n + 1} free" for n in range(gpus)])
 
 
 @lesson.add_question("quiet-cluster")

@@ -119,8 +119,11 @@ def choose_victims_exercise() -> Exercise:
         ],
         ordered=False,
         hints=[
-            "Keep a running total of the GPUs in use. Start with the new pod and the pods that can't be preempted.",
-            '`sorted(lower, key=lambda pod: -pod["priority"])` puts the highest priority first.',
+            "Think back to the tour. Which pods does the scheduler remove first, and what does it try next?",
+            "Keep a running total of the GPUs in use. Start with the new pod and the pods that can't be preempted. "
+            "If that is already more than `allocatable`, return an empty list.",
+            "Go through the lower-priority pods, most important first. "
+            '`sorted(lower, key=lambda pod: -pod["priority"])` keeps older pods first among equals.',
             "If a pod fits back in, add its GPUs to the total. Otherwise it is a victim, and the loop continues.",
         ],
         mistakes=[
@@ -197,7 +200,7 @@ def priority_without_preemption() -> Scenario:
                 limits:
                   nvidia.com/gpu: 4
         """
-        broken.kubectl("apply --force -f -", manifest)
+        broken.kubectl("apply --force -f -", stdin=manifest)
 
     start_over = "To start over, rerun the cell that creates `broken`."
     return Scenario(
@@ -213,20 +216,20 @@ def priority_without_preemption() -> Scenario:
                 lambda cluster: priority_of(cluster.pod(HOTFIX.name)) < SERVICES[0].priority,
                 "Choose a class with a value below 1000.",
             ),
-            Goal(
-                "`hotfix` is running with 4 GPUs.",
-                lambda cluster: is_running(cluster, HOTFIX),
-                "Read the part of its latest event that starts with `preemption:`.",
-            ),
+            Goal("`hotfix` is running with 4 GPUs.", lambda cluster: is_running(cluster, HOTFIX)),
             Goal(
                 "The scheduler made room by preempting a pod.",
                 lambda cluster: "Preempted" in cluster.kubectl("events"),
-                f"Deleting a pod yourself doesn't count. {start_over}",
             ),
         ],
         hints=[
-            "Look at the PREEMPTIONPOLICY column of the priority classes.",
-            "Preempting `sweep` only frees 2 GPUs. Which other pod would free 4, and what is its priority?",
+            "Where does the scheduler record why it couldn't place a pod?",
+            "Run `%kubectl events --for pod/hotfix`, and read the part that starts with `preemption:`.",
+            "`%kubectl get priorityclasses` shows which classes may preempt. To see what `hotfix` has to outrank, run:"
+            "\n\n```\n%kubectl get pods -o custom-columns=NAME:.metadata.name,PRIORITY:.spec.priority,"
+            "NODE:.spec.nodeName\n```",
+            "Preempting `sweep` only frees 2 GPUs, so `hotfix` has to outrank `fine-tune`. Give it a class that may "
+            f"preempt, with a value between 500 and 1000. Deleting a pod yourself doesn't count. {start_over}",
         ],
         solution=solution,
         mistakes=[

@@ -4,7 +4,7 @@ import pytest
 
 from kubedev.course import lab11 as lab
 from kubedev.course.gpu_jobs import PodSketch, make_node, make_nodes
-from kubedev.course.lab11.exercises import preempt
+from kubedev.course.lab11.exercises import choose_victims, preempt
 from kubedev.course.pod_manifest import GPU
 from kubedev.views.diagrams.scheduling.preemption import draw_node_choice, draw_victim_search, search_steps
 from kubedev.views.diagrams.scheduling.retries import read_retries
@@ -45,6 +45,38 @@ def test_hotfix_replaces_the_two_sweep_pods_on_the_first_node(cluster):
     cluster.apply(lab.HOTFIX.manifest(priority_class="urgent"))
     assert before - names(cluster) == {"sweep-1", "sweep-2"}
     assert cluster.pod("hotfix").node_name == "gpu-node-1"
+
+
+def test_the_victims_are_replaced_and_run_again_when_hotfix_is_gone():
+    def sweep(cluster):
+        return [cluster.pod(f"sweep-{n}") for n in (1, 2, 3, 4)]
+
+    with lab.explore("cluster-with-a-sweep") as cluster:
+        drawn = {pod.name: f"gpu-node-{n}" for n, pods in enumerate(lab.FULL_LAYOUT, 1) for pod in pods}
+        assert {pod.name: pod.node_name for pod in cluster.state.store.pods.values()} == drawn
+        before = {pod.uid for pod in sweep(cluster)}
+        cluster.apply(
+            "{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: urgent}, value: 800}"
+        )
+        cluster.apply(lab.HOTFIX.manifest(priority_class="urgent"))
+        assert [(pod.phase, pod.uid in before) for pod in sweep(cluster)] == (
+            [("Pending", False)] * 2 + [("Running", True)] * 2
+        )
+        cluster.kubectl("delete pod hotfix")
+        assert {pod.phase for pod in sweep(cluster)} == {"Running"}
+
+
+def test_a_pass_shows_what_the_readers_function_chose():
+    show = lab.lesson.exercises["choose_victims"]().after_pass
+    texts = [text for text, _ in show(choose_victims).canvas.texts]
+    assert {"sweep-1, sweep-2", "notebook, sweep-4"} <= set(texts)
+    assert "sweep-1, sweep-2" not in [text for text, _ in show(lambda *_: []).canvas.texts]
+
+
+def test_the_retry_chart_opens_with_no_attempt_at_the_time_of_a_deletion():
+    found = lab.wait_for_gpus(**lab.explore("retries").values, first=0.5)
+    assert [one.time for one in found.attempts] == [0, 1, 3, 7, 15]
+    assert found.deletions == (0.5, 2.5, 4.5, 6.5, 8.5)
 
 
 def test_a_budget_that_allows_no_disruption_does_not_stop_preemption(cluster):

@@ -174,11 +174,7 @@ def _outcome(trial: NodeTrial | None) -> str:
         return "The scheduler didn't search this node."
     if trial.status.is_success:
         return ", ".join(pod.name for pod in trial.victims)
-    return (
-        "Removing the lower-priority pods isn't enough."
-        if trial.potential
-        else "No pod here has a lower priority."
-    )
+    return "Preemption frees too little." if trial.potential else "No pod has a lower priority."
 
 
 def draw_node_choice(

@@ -1,5 +1,6 @@
 """Draw a timeline of one pod in the scheduling queue, with cluster events, waiting periods and scheduling attempts."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 from typing import TYPE_CHECKING
@@ -75,7 +76,7 @@ def read_retries(history: History, pod: str) -> Retries:
 
 
 _LEFT, _RIGHT = 176, WIDTH - 30
-_EVENTS_Y, _ATTEMPTS_Y, _TIMER_Y, _AXIS_Y = 30, 204, 250, 284
+_EVENTS_Y, _ATTEMPTS_Y, _TIMER_Y, _AXIS_Y = 36, 204, 250, 284
 _QUEUE_ROWS: dict[Place, tuple[float, Color]] = {
     Place.UNSCHEDULABLE: (88, "unhealthy"),
     Place.GATED: (88, "unhealthy"),
@@ -90,8 +91,13 @@ _LABELS = (
 )
 
 
-def draw_retries(retries: Retries, title: str, caption: str = "") -> Diagram:
-    """Draw the pod's path through the active, backoff and unschedulable queues, and the events that move it."""
+def draw_retries(
+    retries: Retries, title: str, caption: str = "", *, deletion_labels: Sequence[str] = ()
+) -> Diagram:
+    """Draw the pod's path through the active, backoff and unschedulable queues, and the events that move it.
+
+    `deletion_labels` has a few characters to write above each deletion.
+    """
     canvas, end = Canvas(), max(retries.end, 1)
 
     def x(time: float) -> float:
@@ -111,6 +117,8 @@ def draw_retries(retries: Retries, title: str, caption: str = "") -> Diagram:
         canvas.text(x(time), _AXIS_Y + 17, label, size=13, color="muted", anchor="middle")
 
     canvas.line((_LEFT, _EVENTS_Y), (_RIGHT, _EVENTS_Y), color="line")
+    for time, label in zip(retries.deletions, deletion_labels, strict=False):
+        canvas.text(x(time), _EVENTS_Y - 25, label, size=13, bold=True, anchor="middle")
     for time in retries.deletions:
         requeues_pod = time in retries.requeued
         if requeues_pod:
