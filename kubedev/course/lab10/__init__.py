@@ -1,13 +1,22 @@
 """Lab 10: how the scheduler chooses between nodes, and how to make it put GPU pods on as few nodes as possible."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from dataclasses import replace
 
 from kubedev.core.node_info import NodeInfo
-from kubedev.course.gpu_jobs import PodSketch, format_count, make_nodes, run_scheduling_cycle, start_cluster
+from kubedev.course.gpu_jobs import (
+    PodSketch,
+    format_count,
+    make_node,
+    make_nodes,
+    run_scheduling_cycle,
+    start_cluster,
+)
 from kubedev.course.lab10.exercises import gpu_score_exercise, packing_the_wrong_thing
 from kubedev.course.lab10.profiles import STRATEGIES, load_profile, profile_with_pack_gpus, scheduler_config
 from kubedev.course.pod_manifest import GPU
-from kubedev.lab import Choice, Lesson, Options, Question, Step, Stepper
+from kubedev.lab import Choice, Exercise, Lesson, Options, Question, Step, Stepper
+from kubedev.scheduler.cache.cache import Cache
 from kubedev.scheduler.cycle import Decision
 from kubedev.views.diagrams.scheduling.cycle import CycleStage, draw_cycle, draw_nodes
 from kubedev.views.diagrams.scheduling.placement import draw_placement
@@ -18,7 +27,6 @@ __all__ = ["ask", "check", "cover", "explore", "lesson", "progress", "tour"]
 lesson = Lesson("10")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
 progress = lesson.progress
-lesson.add_exercise("gpu_score")(gpu_score_exercise)
 lesson.add_scenario("packing-the-wrong-thing")(packing_the_wrong_thing)
 
 TRAINER = PodSketch("trainer", 8, cpus=8)
@@ -103,7 +111,8 @@ def cycle_tour() -> list[Step]:
         ),
         CycleStage.SCORE: (
             "Score plugins award points to each feasible node",
-            "Here only NodeResourcesFit tells the nodes apart. It gives more points to a node with more room left.",
+            "Two plugins give every node the same 400 points, so NodeResourcesFit decides. It gives more points to a "
+            "node with more room left.",
         ),
         CycleStage.BIND: (
             _result_title(decision),
@@ -135,6 +144,68 @@ def _winning_node(decision: Decision) -> str:
     return best[0] if len(best) == 1 else "tie"
 
 
+def _describe_readers_choice(gpu_score: Callable[[int, int, int], int]) -> str:
+    """Say where the reader's function would have put the tour's pod."""
+    pod, nodes = PodSketch("reranker", 2, cpus=2), make_nodes(BUSY_LAYOUT)
+    default = run_scheduling_cycle(pod, nodes)
+    scores = {
+        node.name: gpu_score(pod.gpus, node.requested.get(GPU), node.allocatable.get(GPU))
+        for node in nodes
+        if default.scores and node.name in default.scores.totals
+    }
+    listed = ", ".join(f"{score} to {name}" for name, score in scores.items())
+    return (
+        f"For the tour's pod, your function gives {listed}. **It would put `reranker` on "
+        f"{max(scores, key=scores.__getitem__)}**, while the default scheduler used up the empty {default.node_name}."
+    )
+
+
+@lesson.add_exercise("gpu_score")
+def _gpu_score() -> Exercise:
+    return replace(gpu_score_exercise(), after_pass=_describe_readers_choice)
+
+
+@lesson.add_question("last-gpu")
+def last_gpu() -> Question:
+    """Ask whether two pods can get the same GPU while the first pod's binding is still on its way."""
+    node = make_node([PodSketch("inference", 3, cpus=2)], gpus=4)
+    first, second = PodSketch("notebook", 1), PodSketch("encoder", 1)
+    cache = Cache.of([node.node], [info.pod for info in node.pods])
+    chosen = run_scheduling_cycle(first, cache.snapshot()).node_name
+    nodes = list(cache.assume(replace(first.pod(), node_name=chosen)).snapshot())
+    return Question(
+        "What happens to encoder?",
+        context="The scheduler has just chosen this node for `notebook`, which needs its last GPU. The API server "
+        "hasn't stored that binding yet, and the cycle for `encoder` begins. It needs one GPU too.",
+        data=draw_placement([node], GPU, "The API server still shows one free GPU", pending_pod=second.pod()),
+        choices=[
+            Choice("Pending", "It stays Pending"),
+            Choice(
+                "bound",
+                "It's bound too, and the kubelet rejects it",
+                "That would happen if the scheduler only counted what the API server has stored.",
+            ),
+            Choice(
+                "conflict",
+                "The API server rejects its binding",
+                "The API server doesn't check whether a pod fits on the node.",
+            ),
+        ],
+        answer="bound" if run_scheduling_cycle(second, nodes).node_name else "Pending",
+        explanation="**The scheduler counts a pod as soon as it has chosen the node.** It **assumes** the pod, which "
+        "means that it adds the pod to the node in its cache before it sends the binding. If the binding fails, it "
+        "removes the pod again.\n\nA second scheduler has a cache of its own, so two schedulers can pick the same "
+        "last GPU. The kubelet then rejects one of the pods.",
+        after=draw_placement(
+            nodes,
+            GPU,
+            "In the cache, notebook has the last GPU",
+            pending_pod=second.pod(),
+            new_uids={first.name},
+        ),
+    )
+
+
 @lesson.add_question("free-gpus-or-free-cpus")
 def free_gpus_or_free_cpus() -> Question:
     """Ask whether the default scores look at GPUs."""
@@ -161,7 +232,8 @@ def free_gpus_or_free_cpus() -> Question:
         ],
         answer=_winning_node(decision),
         explanation="**The default scores ignore GPUs.** The filter makes sure that the node has enough of them, but "
-        "only CPU and memory count toward the score. Your sweep was spread out because of its CPU and memory requests.",
+        "only CPU and memory count toward the score, and that is what spread out your sweep. Leaving out those "
+        "requests doesn't prevent it, because each container then counts as 0.1 CPUs and 200 MiB.",
         after=draw_cycle(decision, nodes, GPU, _result_title(decision)),
     )
 
@@ -188,7 +260,7 @@ def plugin_with_weight_one() -> Question:
         ],
         answer=_winning_node(decision),
         explanation="**A score plugin only adds to the total.** PackGPUs puts gpu-node-1 ahead by 25 points, but "
-        "NodeResourcesFit puts the empty node ahead by 50. A higher weight lets your plugin win.",
+        "NodeResourcesFit puts the empty node ahead by 50. A weight of 5 lets your plugin win.",
         after=draw_cycle(decision, nodes, GPU, _result_title(decision)),
     )
 

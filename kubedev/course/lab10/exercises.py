@@ -149,8 +149,11 @@ def packing_the_wrong_thing() -> Scenario:
     """Have the student fix a configuration that packs CPUs instead of GPUs, and then remove the misplaced pod."""
 
     def solution(broken: Cluster) -> None:
+        # The scheduler never moves a running pod.
+        broken.kubectl("delete pod notebook")
+
         # The old configuration scored CPU and memory, so it put notebook on the same node as data-prep.
-        broken.apply("""
+        manifest = """
         apiVersion: kubescheduler.config.k8s.io/v1
         kind: KubeSchedulerConfiguration
         profiles:
@@ -162,9 +165,8 @@ def packing_the_wrong_thing() -> Scenario:
                     resources:
                       - name: nvidia.com/gpu
                         weight: 1
-        """)
-        # The scheduler never moves a running pod.
-        broken.kubectl("delete pod notebook")
+        """
+        broken.kubectl("apply -f -", stdin=manifest)
 
     def attempt(resources: tuple[str, ...], delete: str) -> Callable[[Cluster], object]:
         return lambda broken: (
@@ -183,17 +185,19 @@ def packing_the_wrong_thing() -> Scenario:
             Goal(
                 "Next time, the scheduler would put `notebook` on the same node as `inference`.",
                 _packs_gpus,
-                "Which resources does the configuration score? Going by those resources, which node is fuller?",
             ),
             Goal(
                 "`trainer` is running with 8 GPUs.",
                 lambda cluster: is_running(cluster, TRAINER),
-                "Does a new configuration affect pods that are already running?",
             ),
         ],
         hints=[
+            "Which pod keeps `trainer` off the node with the most free GPUs? `%kubectl describe nodes` shows the "
+            "requests on each node.",
+            "Which resources does the configuration score? Going by those resources, which node was fuller?",
             "If you list `nvidia.com/gpu` next to `cpu` and `memory` with the same weight, they outvote it.",
-            "Score only `nvidia.com/gpu`, or give it a much higher weight. Then delete `notebook`.",
+            "Score only `nvidia.com/gpu`, or give it a much higher weight. The scheduler never moves a running pod, "
+            "so then run `%kubectl delete pod notebook`.",
         ],
         solution=solution,
         mistakes=[

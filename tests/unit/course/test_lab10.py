@@ -2,15 +2,16 @@
 
 import re
 from pathlib import Path
+from xml.etree import ElementTree
 
 import nbformat
 import pytest
 
 from kubedev import Cluster
 from kubedev.course import lab10 as lab
-from kubedev.course.gpu_jobs import PodSketch, make_node, run_scheduling_cycle
+from kubedev.course.gpu_jobs import PodSketch, make_node, run_scheduling_cycle, start_cluster
 from kubedev.course.lab10.profiles import gpu_score
-from kubedev.course.pod_manifest import GPU
+from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.views.diagrams.scheduling.cycle import draw_cycle
 from kubedev.views.diagrams.scheduling.placement import draw_placement
 
@@ -28,6 +29,7 @@ def _answers_go_to_a_temporary_folder(tmp_path, monkeypatch):
         ("free-gpus-or-free-cpus", "gpu-node-2"),  # 12 of 16 CPUs would be free, against 6
         ("plugin-with-weight-one", "gpu-node-2"),  # 25 + 87 against 50 + 37
         ("after-reconfiguring", "never"),
+        ("last-gpu", "Pending"),  # AssumePod comes before the binding
     ],
 )
 def test_question_has_kubernetes_answer(name, answer):
@@ -44,6 +46,25 @@ def test_an_empty_node_scores_87_for_an_eighth_of_its_cpu_and_memory():
 def test_number_of_small_pods_that_leave_room_for_the_trainer(strategy, most):
     assert "default/trainer" in lab.strategies_explorer(strategy, pods=most, gpus=2).graph
     assert "default/trainer" not in lab.strategies_explorer(strategy, pods=most + 1, gpus=2).graph
+
+
+def test_the_deciding_points_are_drawn_to_scale_without_the_shared_ones():
+    shapes = ElementTree.fromstring(lab.cycle_explorer("Default", gpus=2).canvas.content()).iter("rect")
+    widths = [float(bar.get("width")) + 1 for bar in shapes if bar.get("height") == "24"]
+    assert [width / widths[0] for width in widths] == pytest.approx([1, 87 / 37, 62 / 37], abs=0.01)
+
+
+def test_pods_without_cpu_and_memory_requests_are_spread_too():
+    with start_cluster([(), (), ()]) as cluster:
+        for n in range(3):
+            cluster.apply(pod_manifest(f"sweep-{n}", {GPU: 2}))
+        assert len({pod.node_name for pod in cluster.state.store.pods.values()}) == 3
+
+
+def test_a_pass_shows_the_node_that_the_readers_function_prefers():
+    show = lab.lesson.exercises["gpu_score"]().after_pass
+    assert "on gpu-node-1" in show(gpu_score)
+    assert "on gpu-node-3" in show(lambda _request, requested, _allocatable: 8 - requested)
 
 
 def run_plugin_cells(score):

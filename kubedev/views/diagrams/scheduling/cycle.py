@@ -35,7 +35,7 @@ _CARD_WIDTH, _FILTER_X, _BARS_X, _TOTAL_X, _POD_X = 252, 316, 390, 806, 912
 _COLORS: dict[str, Color] = {
     "NodeResourcesFit": "accent",
     "NodeResourcesBalancedAllocation": "reusable",
-    "TaintToleration": "muted",
+    "TaintToleration": "mask",
 }
 
 
@@ -148,24 +148,32 @@ def _draw_node(canvas: Canvas, box: Box, node: NodeInfo, resource: str, wins: bo
 
 
 def _plugin_colors(scores: Scores) -> dict[str, Color]:
-    """Give a color to each plugin that awards any points, in the order in which the bars are stacked."""
-    names = [scored.plugin for scored in scores.plugins if any(scored.normalized.values())]
+    """Give a color to each plugin whose score differs between nodes, in the order in which the bars are stacked."""
+    names = [scored.plugin for scored in scores.plugins if len(set(scored.normalized.values())) > 1]
     names.sort(key=lambda name: (name != "TaintToleration", name != "NodeResourcesBalancedAllocation"))
     spare_colors = cycle(("preferred", "free", "unhealthy"))
     return {name: _COLORS.get(name) or next(spare_colors) for name in names}
 
 
+def _shared_points(scores: Scores, colors: dict[str, Color]) -> int:
+    """Return the points that every feasible node gets from the plugins without a color."""
+    node = next(iter(scores.totals))
+    return sum(scored.weighted(node) for scored in scores.plugins if scored.plugin not in colors)
+
+
 def _draw_scores(
     canvas: Canvas, y: float, node: str, scores: Scores, colors: dict[str, Color], wins: bool
 ) -> None:
-    scale = (_TOTAL_X - 54 - _BARS_X) / max(500, *scores.totals.values())
-    canvas.keep_scale("x", _BARS_X, _TOTAL_X - 54)
+    """Write the points that all nodes share as a number, and draw bars for the points that decide."""
+    shared, x = _shared_points(scores, colors), float(_BARS_X + 10)
+    canvas.text(x - 8, y, f"{shared} +" if colors else str(shared), size=13, anchor="end")
+    scale = (_TOTAL_X - 54 - x) / max(100, max(scores.totals.values()) - shared)
+    canvas.keep_scale("x", x, _TOTAL_X - 54)
     points = {scored.plugin: scored.weighted(node) for scored in scores.plugins}
-    x = float(_BARS_X)
     for plugin, color in colors.items():
         width, label = points[plugin] * scale, str(points[plugin])
         with canvas.group(tooltip=f"{plugin}: {label} points"):
-            canvas.rect(x, y - 12, width - 1, 24, fill=color, radius=3)
+            canvas.rect(x, y - 12, max(width - 1, 0), 24, fill=color, radius=3)
             if text_width(label, 13, bold=True) + 2 <= width:
                 canvas.text(x + width / 2, y, label, size=13, color="on-accent", bold=True, anchor="middle")
             elif plugin == next(reversed(colors)):
@@ -207,6 +215,9 @@ def _draw_legend(
     weights = {scored.plugin: scored.weight for scored in scores.plugins} if scores else {}
     with canvas.unit():
         x, row = float(_FILTER_X - 46), 0
+        if scores:
+            note = f"The other plugins give every node {_shared_points(scores, colors)}."
+            x = canvas.text(x, y, note, size=13, color="muted").right + 20
         for plugin, color in colors.items():
             label = plugin if weights[plugin] == 1 else f"{plugin} × {weights[plugin]}"
             if x + 26 + text_width(label, 13) > WIDTH:
