@@ -10,6 +10,7 @@ from functools import cache
 
 from kubedev.api.selectors import Taint
 from kubedev.core.node_info import NodeInfo
+from kubedev.course.lab09._volume_zone import volume_in_another_zone
 from kubedev.course.lab09.clusters import (
     BUSY_PODS,
     TRAINER,
@@ -32,6 +33,7 @@ lesson = Lesson("09")
 tour, ask, explore, check = lesson.tour, lesson.ask, lesson.explore, lesson.check
 progress = lesson.progress
 lesson.add_exercise("fits")(fits_exercise)
+lesson.add_question("volume-in-another-zone")(volume_in_another_zone)
 lesson.add_scenario("stuck-trainer")(stuck_trainer)
 
 RESOURCES = ("cpu", "memory", GPU)
@@ -167,7 +169,8 @@ def memory_in_use() -> Question:
         answer=scheduled,
         explanation=f"**The scheduler adds up requests and never looks at usage.** {requested} + {new_request} is less "
         f"than {allocatable}, so `batch-job` fits. "
-        "If it then uses all of the memory that it requested, the node runs out.",
+        "If it then uses all of the memory that it requested, the node runs out.\n\nThe same rule explains the "
+        "idle CPUs on the dashboard at the start of this lab. Pods had requested them, and then left them unused.",
         after=draw_fits(
             run_scheduling_cycle(request, nodes), nodes, "The pod fits", width=480, show_message=False
         ),

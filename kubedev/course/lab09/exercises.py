@@ -4,13 +4,15 @@ from collections.abc import Callable, Mapping, Sequence
 from random import Random
 from typing import Any
 
-from kubedev.api.requests import compute_pod_resource_request
+from kubedev.api.requests import Resource, compute_pod_resource_request
 from kubedev.core.fits import fits as scheduler_fits
 from kubedev.course.lab09.clusters import (
+    BUSY_PODS,
     TRAINER,
     make_node,
     make_pod,
     make_requests,
+    nodes_of,
     run_scheduling_cycle,
     start_cluster,
 )
@@ -70,6 +72,25 @@ def _describe(_case: object, names: Sequence[str]) -> str:
     return f"The node is short of {' and '.join(map(str, names))}." if names else "The pod fits."
 
 
+def _describe_busy_nodes(readers_fits: Callable[[Counts, Counts, Counts], list[str]]) -> str:
+    """Run the reader's function for `trainer` on each node of the lab's main cluster."""
+
+    def counts(resources: Resource) -> Counts:
+        return {"cpu": resources.milli_cpu, "memory": resources.memory, GPU: resources.get(GPU)}
+
+    with start_cluster(BUSY_PODS) as cluster:
+        nodes = nodes_of(cluster)
+    request = counts(compute_pod_resource_request(make_pod("trainer", TRAINER)))
+    lines = "\n".join(
+        f"{node.name}: {list(readers_fits(dict(request), counts(node.requested), counts(node.allocatable)))}"
+        for node in nodes
+    )
+    return (
+        f"Here is what your function says about `trainer` on your cluster:\n\n```\n{lines}\n```\n\n"
+        "Count the names, and compare them with the `FailedScheduling` message."
+    )
+
+
 def fits_exercise() -> Exercise:
     """Have the student write the scheduler's resource check."""
 
@@ -126,6 +147,7 @@ def fits_exercise() -> Exercise:
         ],
         describe=_describe,
         diagram=_draw_case,
+        after_pass=_describe_busy_nodes,
     )
 
 
@@ -203,12 +225,16 @@ def stuck_trainer() -> Scenario:
             Goal(
                 "`trainer` is running with 4 CPUs, 16 GiB of memory and 2 GPUs.",
                 lambda cluster: _runs_with(cluster, "trainer", TRAINER),
-                "Which node has two GPUs that no pod has requested? `describe nodes` shows each node's totals.",
             ),
         ],
         hints=[
-            "Uncordon that node, and read the pod's events again. What was the first message hiding?",
-            "gpu-node-3 is short of CPU, not of GPUs. Which `env=dev` pod requests enough CPU to make a difference?",
+            "Why did the scheduler rule out each node? Start with `%kubectl events --for pod/trainer`.",
+            "Which node has two GPUs that no pod has requested? `%kubectl describe nodes` shows each node's totals "
+            "under **Allocated resources**.",
+            "That node is cordoned. Open it with `%kubectl uncordon NODE`, and read the pod's events again. What was "
+            "the first message hiding?",
+            "gpu-node-3 is short of CPU. Which `env=dev` pod requests enough CPU to make a difference? Remove it with "
+            "`%kubectl delete pod NAME`.",
         ],
         solution=solution,
         mistakes=[

@@ -50,6 +50,7 @@ def bar_widths(diagram, color):
         ("memory-in-use", True),  # 16 + 32 <= 64, whatever is in use
         ("more-requested-than-allocatable", ("web",)),  # Fits skips resources that aren't requested
         ("message-with-a-taint", 1),  # TaintToleration runs before NodeResourcesFit
+        ("volume-in-another-zone", ""),  # One node fails NodeResourcesFit, and the other VolumeBinding
     ],
 )
 def test_question_has_kubernetes_answer(name, answer):
@@ -61,6 +62,16 @@ def test_cluster_has_enough_in_total_but_not_on_one_node(cluster):
     assert sum(node.allocatable.get(GPU) - node.requested.get(GPU) for node in nodes) == 4
     assert sum(node.allocatable.milli_cpu - node.requested.milli_cpu for node in nodes) == 13_000
     assert reasons(cluster) == ["2 Insufficient cpu", "2 Insufficient nvidia.com/gpu"]
+
+
+def test_the_volumes_zone_is_what_rules_out_the_free_node():
+    assert "1 node(s) had volume node affinity conflict" in lab.ask("volume-in-another-zone").question.after
+
+
+def test_a_pass_shows_the_reasons_behind_the_message():
+    exercise = lab.lesson.exercises["fits"]()
+    text = exercise.after_pass(exercise.solution)
+    assert (text.count("'cpu'"), text.count(f"'{GPU}'"), text.count("'memory'")) == (2, 2, 0)
 
 
 def test_smaller_requests_fit_where_the_notes_say(cluster):
