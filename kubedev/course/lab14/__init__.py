@@ -6,6 +6,7 @@ from typing import Any
 from kubedev.api.messages import HEALTHY
 from kubedev.cluster.simulation import ClusterError
 from kubedev.cluster.state import ClusterState
+from kubedev.course.lab14._registration import registration_checklist
 from kubedev.course.lab14.overview import overview_steps
 from kubedev.course.lab14.packaging import package
 from kubedev.course.lab14.plugin_class import AcmePlugin, Cards, plugin_checklist
@@ -34,6 +35,7 @@ progress = lesson.progress
 lesson.add_tour()(overview_steps)
 lesson.add_exercise("AcmePlugin")(plugin_checklist)
 lesson.add_exercise("device_updates")(stream_checklist)
+lesson.add_exercise("stay_registered")(registration_checklist)
 
 NPU = AcmePlugin.resource
 
@@ -43,7 +45,11 @@ def cover() -> Diagram:
     return overview_steps()[-1].diagram
 
 
-def ready(plugin_class: Callable[..., Any], device_updates: Callable[..., Any] | None = None) -> bool:
+def ready(
+    plugin_class: Callable[..., Any],
+    device_updates: Callable[..., Any] | None = None,
+    stay_registered: Callable[..., Any] | None = None,
+) -> bool:
     """Return whether a notebook cell that uses the student's solutions can run. If it can't, print why.
 
     The solutions must pass their checks. If `device_updates` is given, the cell starts a gRPC server, so real sockets
@@ -58,6 +64,10 @@ def ready(plugin_class: Callable[..., Any], device_updates: Callable[..., Any] |
     elif device_updates is not None and not stream_checklist().grade(device_updates).passed:
         print(
             "This cell uses your device_updates(). Get all of its checks to pass, and then run the cell again."
+        )
+    elif stay_registered is not None and not registration_checklist().grade(stay_registered).passed:
+        print(
+            "This cell uses your stay_registered(). Get all of its checks to pass, and then run the cell again."
         )
     else:
         return True

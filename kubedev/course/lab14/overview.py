@@ -72,8 +72,8 @@ def _draw(step: int, statuses: dict[str, str], allocated: tuple[str, ...]) -> Di
     canvas.panel(396, 0, 424, 330, "Your device plugin", icon="plugin")
     server = canvas.card(410, 50, 130, 240, "gRPC server", "acme.sock", dashed=not step)
     plugin = canvas.card(566, 50, 242, 240, "AcmePlugin", "a plain Python class", dashed=not step)
-    canvas.text(server.cx, 309, "You write this second", size=13, color="muted", anchor="middle")
-    canvas.text(plugin.cx, 309, "You write this first", size=13, color="muted", anchor="middle")
+    canvas.text(server.cx, 309, "Part 2", size=13, color="muted", anchor="middle")
+    canvas.text(plugin.cx, 309, "Part 1", size=13, color="muted", anchor="middle")
     if step:
         start, end = (server.x, 95), (kubelet.right, 95)
         canvas.arrow(start, end, label="Register", color="accent" if step == 1 else "edge")
@@ -83,9 +83,7 @@ def _draw(step: int, statuses: dict[str, str], allocated: tuple[str, ...]) -> Di
             canvas.arrow((kubelet.right, y), (server.x, y), label=call, color=color)
             canvas.line((server.x, y), (server.right, y), color=color, dashed=True)
             canvas.arrow((server.right, y), (plugin.x, y), color=color)
-            canvas.text(
-                plugin.x + 12, y, method, size=13, mono=True, color="accent" if step == first_step else "ink"
-            )
+            canvas.text(plugin.x + 12, y, method, size=13, color="accent" if step == first_step else "ink")
 
     hardware = canvas.panel(846, 0, 206, 330, "Acme cards", icon="node")
     if step >= 2:

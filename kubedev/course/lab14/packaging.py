@@ -107,7 +107,8 @@ def package(main: Callable[[], object], resource: str, folder: str | Path | None
         "Dockerfile": _DOCKERFILE,
         "daemonset.yaml": _DAEMON_SET.format(name=name, resource=resource),
     }
-    target = Path(_temporary_folder().name if folder is None else folder).expanduser().absolute()
+    target = Path(_temporary_folder().name, main.__name__) if folder is None else Path(folder)
+    target = target.expanduser().absolute()
     for file, text in files.items() if folder is not None else ():
         if (target / file).exists() and (target / file).read_bytes() != text.encode():
             raise ValueError(f"{target / file} already exists. Delete it, or choose another folder")

@@ -9,6 +9,7 @@ from google.protobuf.json_format import MessageToDict
 
 from kubedev.core.checkpoint import checksum, marshal_checkpoint, read_checkpoint, unmarshal_checkpoint
 from kubedev.course import lab14 as lab
+from kubedev.course.lab14._registration import stay_registered
 from kubedev.course.lab14.plugin_class import AcmePlugin
 from kubedev.course.lab14.stream import device_updates
 from kubedev.lab.teaching.source import solution_source
@@ -23,11 +24,16 @@ pytestmark = pytest.mark.slow
 
 
 def package_lab_plugin(folder):
-    """Run lab 14's cells with both exercises solved, and return the plugin.py that `lab.package` writes."""
+    """Run lab 14's cells with its exercises solved, and return the plugin.py that `lab.package` writes."""
     notebook = nbformat.read(ROOT / "labs/14-write-your-own-plugin.ipynb", 4)
     cells = {cell.id: cell.source for cell in notebook.cells}
     names = ("hardware", "grpc-imports", "serve-function", "register-function", "run-function")
-    sources = [solution_source(AcmePlugin), solution_source(device_updates), *(cells[name] for name in names)]
+    sources = [
+        solution_source(AcmePlugin),
+        solution_source(device_updates),
+        solution_source(stay_registered),
+        *(cells[name] for name in names),
+    ]
     file = folder / "notebook.py"
     file.write_text("\n\n".join([*sources, cells["package"].partition("if lab.ready")[0]]))
     namespace = {"__name__": "notebook"}

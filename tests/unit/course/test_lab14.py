@@ -13,6 +13,7 @@ import yaml
 
 from kubedev import Cluster
 from kubedev.course import lab14 as lab
+from kubedev.course.lab14._registration import stay_registered
 from kubedev.course.lab14.plugin_class import AcmePlugin, make_cards
 from kubedev.course.lab14.stream import device_updates
 from kubedev.course.pod_manifest import pod_manifest
@@ -40,12 +41,14 @@ def load(tmp_path, *sources):
 
 @pytest.fixture
 def solved(tmp_path):
-    """The notebook's definitions, with both exercises solved under the reader's own resource name."""
+    """The notebook's definitions, with its exercises solved under the reader's own resource name."""
     return load(
         tmp_path,
         solution_source(AcmePlugin).replace(AcmePlugin.resource, RESOURCE),
         solution_source(device_updates),
+        solution_source(stay_registered),
         *(CELLS[name] for name in ("hardware", "grpc-imports", "serve-function", "register-function")),
+        CELLS["first-program"].partition("if lab.ready")[0],
         CELLS["run-function"],
         CELLS["package"].partition("if lab.ready")[0],
     )
@@ -112,12 +115,60 @@ def test_a_stream_that_ignores_the_disconnect_fails_only_that_check():
     assert [met for _, met in lab.check(device_updates).goals] == [True, True, True, False]
 
 
-def test_later_cells_wait_for_both_exercises(capsys):
+def test_later_cells_wait_for_the_exercises(capsys):
     assert not lab.ready(changed(resource=""))
     assert "AcmePlugin" in capsys.readouterr().out
     assert not lab.ready(AcmePlugin, lambda plugin, wait: None)
     assert "device_updates" in capsys.readouterr().out
     assert lab.ready(AcmePlugin, device_updates)
+    assert not lab.ready(AcmePlugin, device_updates, lambda connect, socket_exists, wait: None)
+    assert "stay_registered" in capsys.readouterr().out
+    assert lab.ready(AcmePlugin, device_updates, stay_registered)
+
+
+def nested_loops(connect, socket_exists, wait):
+    while True:
+        registered = connect()
+        while True:
+            if not wait():
+                return
+            if not (registered and socket_exists()):
+                break
+
+
+def waits_first(connect, socket_exists, wait):
+    registered = False
+    while wait():
+        registered = (registered and socket_exists()) or connect()
+
+
+def retries_without_waiting(connect, socket_exists, wait):
+    while wait():
+        while not socket_exists() and not connect():
+            pass
+
+
+def gives_up_after_a_failure(connect, socket_exists, wait):
+    while (socket_exists() or connect()) and wait():
+        pass
+
+
+def never_stops(connect, socket_exists, wait):
+    stay_registered(connect, socket_exists, lambda: wait() or True)
+
+
+@pytest.mark.parametrize(
+    ("loop", "passes"),
+    [
+        (nested_loops, True),
+        (waits_first, True),
+        (retries_without_waiting, False),
+        (gives_up_after_a_failure, False),
+        (never_stops, False),
+    ],
+)
+def test_any_loop_that_stays_registered_passes(loop, passes):
+    assert lab.check(loop, "stay_registered").passed == passes
 
 
 def test_a_served_object_allocates_and_follows_its_cards():
@@ -177,6 +228,12 @@ def test_the_packaged_plugin_passes_check_plugin_without_kubedev(solved, tmp_pat
         "registers",
         "version",
     }
+
+
+def test_packaging_the_final_program_keeps_the_one_that_registers_once(solved):
+    packages = [lab.package(solved[name], RESOURCE) for name in ("register_once", "main")]
+    programs = [(package.folder / "plugin.py").read_text() for package in packages]
+    assert ["def stay_registered" in program for program in programs] == [False, True]
 
 
 def test_the_daemon_set_is_valid_and_mounts_the_directory_that_it_passes(solved, tmp_path):
