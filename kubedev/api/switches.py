@@ -74,7 +74,7 @@ _ALL = (
         FIX_QUANTITY_OVERFLOW,
         "Quantities that overflow int64",
         "Huge quantities wrap around when they are added up or converted to milli-units, so a pod that "
-        "requests 50E of memory can be scheduled.",
+        "requests 50E of memory can be scheduled. From 1.38 alpha.1, they saturate instead.",
         "Nothing overflows, so such a pod never fits.",
     ),
     Switch(

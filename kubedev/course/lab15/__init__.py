@@ -218,7 +218,7 @@ spec:
     constraints:
       - matchAttribute: gpu.example.com/switch
 """
-        broken.kubectl("apply --force -f -", fixed)
+        broken.kubectl("apply --force -f -", stdin=fixed)
 
     return Scenario(
         start=_start_broken_cluster,
@@ -238,6 +238,10 @@ spec:
             Goal("`trainer` is still running.", lambda cluster: cluster.pod("trainer").phase == "Running"),
         ],
         hints=[
+            "What does the claim ask for, and what do the devices have? Compare the claim with "
+            "`%kubectl get resourceslices -o yaml`.",
+            '`broken.explain_claims("llm")` shows what the allocator found for each device. On a real cluster, '
+            "`kubedev why` gives you a summary of the same information.",
             "Does any GPU pass the selector? The claim `big-gpu` shows how to select by memory instead.",
             "After you fix the selector, run `explain_claims` again. Has the reason changed?",
             "A device can't satisfy a constraint on an attribute it lacks. What does the slice call that attribute?",

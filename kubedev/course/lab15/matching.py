@@ -6,7 +6,8 @@ plugs into. A claim can require all of its GPUs to be on the same switch.
 """
 
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from dataclasses import replace
 from itertools import combinations, permutations, product
 from random import Random
 from typing import Any
@@ -15,7 +16,7 @@ from kubedev.api.objects import Node
 from kubedev.api.types.resource_claims import DeviceClass, ResourceClaim
 from kubedev.api.types.resource_slices import DeviceID, ResourceSlice
 from kubedev.api.versions import find_version
-from kubedev.course.lab15.clusters import DRIVER, VERSION, gpu_request, object_manifest
+from kubedev.course.lab15.clusters import DRIVER, FLEET, VERSION, gpu_request, object_manifest
 from kubedev.lab import Exercise, Mistake
 from kubedev.scheduler.dra.allocator import Allocator
 from kubedev.views.drawing import Canvas, Diagram, spread
@@ -131,6 +132,17 @@ def _draw_case(case: dict[str, Any], expected: list[str] | None, actual: object)
     return Diagram(canvas, f"Kubernetes allocates {', then '.join(expected or ['nothing'])}")
 
 
+def _draw_readers_choice(readers_allocate: Callable[..., list[str] | None]) -> Diagram:
+    """Let the reader's function allocate the claim of the lab's last diagram."""
+    gpus = [(gpu.memory, gpu.switch) for gpu in FLEET["gpu-node-2"]]
+    names = readers_allocate(*_case([40, 40], gpus, "d1", same_switch=True).values())
+    return replace(
+        _draw_case(_case([40, 40], gpus, "d1"), names, names),
+        title=f"On gpu-node-2, your function allocates {' and '.join(names or ['nothing'])}",
+        caption="The claim asks for two GPUs with at least 40Gi on the same switch, and `trainer` has d1.",
+    )
+
+
 def matching_exercise() -> Exercise:
     """Have the student write the allocator's search for GPUs on one node."""
     return Exercise(
@@ -149,7 +161,8 @@ def matching_exercise() -> Exercise:
             _case([40, 40], [(40, 0), (40, 1), (40, 1)], same_switch=True),
         ],
         hints=[
-            "Can you list every way to hand out the free GPUs? Try `permutations(free, len(requests))`.",
+            "Which GPUs can the claim use at all? Can you list every way to hand those out?",
+            "Put the GPUs that aren't in use in a list `free`, and loop over `permutations(free, len(requests))`.",
             "For one candidate such as `('d1', 'd0')`, is each GPU large enough for the request at the same position?",
             "Put a candidate's switches in a set. How large may that set be when `same_switch` is true?",
         ],
@@ -185,4 +198,5 @@ def matching_exercise() -> Exercise:
             ),
         ],
         diagram=_draw_case,
+        after_pass=_draw_readers_choice,
     )

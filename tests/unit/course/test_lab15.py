@@ -36,6 +36,14 @@ def test_the_first_matching_device_wins():
     assert lab.ask("which-gpu").question.answer == "d1"
 
 
+def test_a_pass_shows_the_gpus_that_the_readers_function_chose():
+    exercise = lab.lesson.exercises["allocate"]()
+    diagram = exercise.after_pass(exercise.solution)
+    assert diagram.title.endswith("d3 and d4")
+    assert diagram.layout_problems() == []
+    assert exercise.after_pass(lambda *_: ["d2", "d5"]).title.endswith("d2 and d5")
+
+
 def test_pods_that_name_one_claim_share_its_device():
     assert lab.ask("second-pod").question.answer == ("Running", True)
 
