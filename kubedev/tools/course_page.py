@@ -11,6 +11,7 @@ from rich.console import Console
 from rich.table import Table
 
 from kubedev.console import Parser, describe_error
+from kubedev.course import lab_numbers
 from kubedev.tools.course_outline import Outline, course
 from kubedev.tools.notebooks import BadNotebookError, UnknownLabError, find, is_installed, packaged_labs_dir
 from kubedev.tools.repository import badge, repository
@@ -26,12 +27,13 @@ TOPICS = {
     "plugin": ("00", "02", "03", "04", "14"),
     "numa": ("00", "05", "06", "13"),
     "scheduler": ("00", "01", "09", "10", "11"),
+    "production": ("00", "04", "09", "16", "17", "18"),
     "failures": ("00", "03", "08", "12"),
 }
 """The labs to teach for a course on a single topic."""
 BREAK_MINUTES = QUESTION_MINUTES = 20
 """The minutes for a session's break, and for questions at its end."""
-WEEK_COUNT = 5
+WEEK_COUNT = 7
 BEGIN, END = "<!-- kubedev course --write -->", "<!-- end -->"
 _COLUMNS = ("lab", "minutes", "prerequisites", "summary")
 
@@ -72,13 +74,14 @@ def main(argv: Sequence[str] | None = None) -> int:
 def plans(labs: Sequence[Outline]) -> dict[str, list[list[Outline]]]:
     """Return the sessions of each plan.
 
-    The half-day plan ("half") has one session, the full-day plan ("day") has two, and the "weeks" plan has five.
+    The half-day plan ("half") has one session, the full-day plan ("day") has two, and the "weeks" plan has seven.
+    Labs of your own aren't part of any plan.
     """
     half, day = ([lab for lab in labs if lab.number in numbers] for numbers in (SHORTEST_PATH, FULL_DAY_LABS))
     return {
         "half": [half],
         "day": _split_into_sessions(day, 2),
-        "weeks": _split_into_sessions(labs, WEEK_COUNT),
+        "weeks": _split_into_sessions([lab for lab in labs if lab.number in lab_numbers()], WEEK_COUNT),
     }
 
 
@@ -95,7 +98,8 @@ def _split_into_sessions(labs: Sequence[Outline], count: int) -> list[list[Outli
 
 def _row_cells(lab: Outline) -> list[str]:
     """Return a lab's minutes, prerequisites and summary as table cells."""
-    return [str(lab.minutes), ", ".join(lab.prerequisites) or ui_text("course.none"), lab.summary]
+    minutes = str(lab.minutes) if lab.minutes else ui_text("course.no-minutes")
+    return [minutes, ", ".join(lab.prerequisites) or ui_text("course.none"), lab.summary]
 
 
 def _group_by_part(labs: Sequence[Outline]) -> list[tuple[str, list[Outline]]]:

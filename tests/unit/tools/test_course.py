@@ -54,14 +54,16 @@ def test_invalid_metadata_is_reported(metadata) -> None:
         read_outline("90-mine", lab_with("# Mine", kubedev=metadata))
 
 
-def test_the_plans_fit_their_time_and_five_weeks_cover_every_lab() -> None:
+def test_the_plans_fit_their_time_and_the_weeks_cover_every_lab() -> None:
     labs = course(LABS)
     assert all(lab.minutes for lab in labs)
     half, day, weeks = (plans(labs)[name] for name in ("half", "day", "weeks"))
     assert sum(lab.minutes for lab in half[0]) <= 3 * 60
     assert sum(lab.minutes for session in day for lab in session) <= 6 * 60
     assert [lab for session in weeks for lab in session] == labs
-    assert len(weeks) == 5
+    assert len(weeks) == 7
+    mine = read_outline("90-mine", lab_with("# Mine", kubedev={"minutes": 30}))
+    assert plans([*labs, mine]) == plans(labs)
 
 
 def test_writing_the_course_page_only_changes_the_text_between_the_markers() -> None:
@@ -92,6 +94,31 @@ def test_no_plan_has_a_lab_without_its_prerequisites() -> None:
     needs = {lab.number: set(lab.prerequisites) for lab in course(LABS)}
     for plan in (course_page.SHORTEST_PATH, course_page.FULL_DAY_LABS, *course_page.TOPICS.values()):
         assert all(needs[number] <= set(plan[:index]) for index, number in enumerate(plan)), plan
+
+
+def test_the_course_pages_paths_include_their_prerequisites() -> None:
+    needs = {lab.number: set(lab.prerequisites) for lab in course(LABS)}
+    table = (LABS / "README.md").read_text("utf-8").partition("| Path |")[2].partition("\n\n")[0]
+    paths = [re.findall(r"\[(\d\d)\]", row) for row in table.splitlines()[2:]]
+    assert len(paths) == 3
+    assert all(needs[number] <= set(path[:index]) for path in paths for index, number in enumerate(path))
+
+
+@pytest.mark.parametrize("length", [90, 180])
+def test_a_workshop_fills_its_time_and_leaves_newcomers_room_for_the_sections_that_it_keeps(length) -> None:
+    labs = {f"Lab {lab.number}": lab for lab in course(LABS)}
+    plan = (
+        (LABS / "teaching.md").read_text("utf-8").partition(f"### A {length}-minute")[2].partition("###")[0]
+    )
+    elapsed = 0
+    for start, minutes, what, skip in re.findall(r"^\| (\d:\d\d) \| (\d+) \| (.+?) \|(.*)\|$", plan, re.M):
+        assert start == f"{elapsed // 60}:{elapsed % 60:02}"
+        elapsed += int(minutes)
+        if what in labs:
+            sections = {section.title: section.minutes for section in labs[what].sections}
+            skipped = sum(sections[title] for title in skip.strip().split("; "))
+            assert (labs[what].minutes - skipped) * 1.3 <= int(minutes), what
+    assert elapsed == length
 
 
 def test_the_committed_tables_are_up_to_date() -> None:
