@@ -97,9 +97,7 @@ def draw_debrief(faults: Sequence[Fault], evidence: Sequence[Evidence], commands
             canvas.text(134, y + 23 + 20 * index, command, size=13, mono=True, max_width=904)
     labs = " and ".join(dict.fromkeys(f"lab {CAUSES[fault.cause].lab}" for fault in faults))
     caption = "\n\n".join(fault.explanation for fault in faults)
-    caption += (
-        f"\n\nThe diagram and the shortened output show the cluster before your fix. To review, see {labs}."
-    )
+    caption += f"\n\nThe diagram and the shortened output show the cluster before your fix. For background, see {labs}."
     title = faults[0].title + "".join(f", and {f.title[0].lower()}{f.title[1:]}" for f in faults[1:])
     rows = tuple(
         (f"kubectl {each.clue.command}", " ".join(each.lines), each.clue.remark) for each in evidence

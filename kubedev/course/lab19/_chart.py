@@ -62,7 +62,7 @@ CAUSES = {
         "`no healthy devices present`", "The plugin wasn't ready yet", "This is common after a reboot.", "08"
     ),
     "too-few": Cause(
-        "`Requested number of devices unavailable`",
+        "`requested number of devices unavailable`",
         "The node had too few GPUs",
         "One may have failed a moment earlier.",
         "04",
