@@ -57,7 +57,8 @@ def copied_manifests() -> Scenario:
             runs_on_working_gpus("trainer", 2),
         ],
         hints=[
-            "Does the node report any GPUs? If it doesn't, how far did the plugin get with its handshake?",
+            "Follow the GPUs from the plugin to the pod. Did the plugin register? What does the node report? "
+            "What do the pod's events say?",
             "Read the plugin's log, and then look at what its pod mounts.\n\n"
             "```\n%kubectl -n kube-system logs ds/nvidia-device-plugin --tail 3\n"
             "%kubectl -n kube-system describe ds nvidia-device-plugin\n```",
