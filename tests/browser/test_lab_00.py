@@ -52,7 +52,8 @@ def test_the_first_diagram_opens_at_the_present_and_never_rewinds_kubectl(cells)
     expect(panel.pod("trainer")).to_contain_text("Pending")
     expect(cells.run("get-running")).to_contain_text("Running")
     cells.run("fail-gpu")
-    expect(panel.device("d0")).to_contain_text(ui_text("state.unhealthy"))
+    held = panel.svg.locator("[data-k^='device/gpu-node-1/nvidia.com/gpu/']").filter(has_text="trainer")
+    expect(held).to_contain_text(ui_text("state.unhealthy"))
     panel.expect_mode("live")
 
 

@@ -208,8 +208,7 @@ def _draw_devices(
     if scene.interactive:
         notes.append(ui_text("live.click"))
     for index, text in enumerate(filter(None, notes)):
-        is_detail = text == ui_text("live.numbered")
-        y = scene.draw_note(f"devices/note/{index}", _CONTENT_LEFT, y, text, width, detail=is_detail)
+        y = scene.draw_note(f"devices/note/{index}", _CONTENT_LEFT, y, text, width)
     return y
 
 

@@ -6,7 +6,7 @@ by a string such as `scheduler`, `store` (the API server) or `kubelet/gpu-node-1
 """
 
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 
 from kubedev.cluster.state import ClusterState
 from kubedev.views.controls import Action, Button, Control, control_size
@@ -70,18 +70,10 @@ class Scene:
         return right - width - 8
 
     def draw_note(
-        self,
-        key: str,
-        x: float,
-        y: float,
-        text: str,
-        width: float,
-        color: Color = "muted",
-        *,
-        detail: bool = False,
+        self, key: str, x: float, y: float, text: str, width: float, color: Color = "muted"
     ) -> float:
-        """Draw wrapped text with its top at `y`, and return its bottom. A slide may leave out a `detail`."""
-        with self.part(key) as canvas, canvas.detail() if detail else nullcontext():
+        """Draw wrapped text with its top at `y`, and return its bottom."""
+        with self.part(key) as canvas:
             return canvas.paragraph(x, y, width, text, size=13, color=color).bottom
 
     def involves(self, party: str) -> bool:
