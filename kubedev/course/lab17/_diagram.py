@@ -89,7 +89,7 @@ def tour_steps() -> list[Step]:
         (
             "Image",
             "The image brings CUDA, but not the driver",
-            "The driver's libraries must match the node's driver, so they can't be in the image. NVIDIA's CUDA images "
+            "The driver's libraries must match the node's driver, so they come from the node. NVIDIA's CUDA images "
             f"also set `{VARIABLE}` to `all`.",
         ),
         (

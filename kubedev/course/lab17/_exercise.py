@@ -25,7 +25,7 @@ def visible_gpus(
         return set(cdi_devices)
     env = image_env | plugin_env | pod_env
     value = env.get("NVIDIA_VISIBLE_DEVICES", "void")
-    if runtime != "nvidia" or value in ("void", "none"):
+    if runtime != "nvidia" or value in ("", "void", "none"):
         return set()
     if value == "all":
         return set(node_gpus)

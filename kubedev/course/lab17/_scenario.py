@@ -10,9 +10,8 @@ _NEW_NODE = "gpu-node-2"
 def _trainer(gpus: int, **spec: object) -> str:
     tolerations = [{"key": "team", "value": "research", "effect": "NoSchedule"}]
     limits = {GPU: gpus} if gpus else {}
-    return deployment(
-        "trainer", limits, "40Gi", image="pytorch/pytorch:2.8.0", tolerations=tolerations, **spec
-    )
+    image = "pytorch/pytorch:2.8.0-cuda12.8-cudnn9-runtime"
+    return deployment("trainer", limits, "40Gi", image=image, tolerations=tolerations, **spec)
 
 
 def _start() -> Cluster:

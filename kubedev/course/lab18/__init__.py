@@ -98,7 +98,7 @@ def three_jobs() -> Question:
         answer=sum(run.started(job.name) is not None for job in run.jobs),
         explanation=(
             "**More GPUs don't cure a deadlock.** Six pods fit, so each job gets two and waits for its third. It can "
-            "happen whenever the jobs together ask for more than the cluster has."
+            "happen whenever such jobs together ask for more than the cluster has."
         ),
     )
 
@@ -113,7 +113,7 @@ def quota() -> Question:
         "What happens to the two jobs now?",
         context=(
             "The namespace has a quota of 6 GPUs, which is exactly what one job needs. You submit `vision` and "
-            "`speech` together again."
+            "`speech` together again, and their pods are created in turn."
         ),
         choices=[
             Choice(
