@@ -218,9 +218,15 @@ def _draw_monitoring(scene: Scene, centers: Sequence[float], level: float) -> No
     with scene.part("devices/monitors") as canvas:
         for x in centers:
             canvas.line((stem, KUBELET.bottom), (stem, level), (x, level), (x, level + 16))
-        canvas.text(
-            stem - 8, KUBELET.bottom + 31, ui_text("live.link.monitors"), size=13, color="muted", anchor="end"
-        )
+        with canvas.detail():
+            canvas.text(
+                stem - 8,
+                KUBELET.bottom + 31,
+                ui_text("live.link.monitors"),
+                size=13,
+                color="muted",
+                anchor="end",
+            )
 
 
 def _problems(scene: Scene, node: str) -> list[str]:

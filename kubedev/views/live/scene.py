@@ -115,6 +115,7 @@ class Scene:
             elif points[0][0] == points[-1][0]:
                 canvas.text(points[0][0] + 10, label_at[1], idle_label, size=13, color="muted")
             else:
-                canvas.text(
-                    label_at[0], label_at[1] - 12, idle_label, size=13, color="muted", anchor="middle"
-                )
+                with canvas.detail():
+                    canvas.text(
+                        label_at[0], label_at[1] - 12, idle_label, size=13, color="muted", anchor="middle"
+                    )
