@@ -62,7 +62,9 @@ def draw_chain(canvas: Canvas, reached: str, symptom: str = "", broken: Collecti
                 canvas.verdict(x + 20, _Y + 19, False)
         canvas.text(x, _Y + 44, label, color=color, bold=True, anchor="middle")
         if link in broken:
-            canvas.pill(x, _Y + 68, "Broken link", color="unhealthy")
+            # These three did their job when they stopped the pod, so they aren't the ones to repair.
+            verdict = "Blocked here" if link in ("api", "scheduler", "kubelet") else "Broken link"
+            canvas.pill(x, _Y + 68, verdict, color="unhealthy")
         if link == symptom:
             canvas.pill(x, 56, "Symptom")
 
@@ -102,12 +104,11 @@ def draw_debrief(faults: Sequence[Fault], evidence: Sequence[Evidence], commands
     rows = tuple(
         (f"kubectl {each.clue.command}", " ".join(each.lines), each.clue.remark) for each in evidence
     )
-    names = " and ".join(LINKS[link][0] for link in broken)
     return Diagram(
         canvas,
         title,
         caption,
-        alt=f"The symptom was at this link of the chain: {LINKS[symptom][0]}. What was broken: {names}.",
+        alt=f"The pod got as far as this link of the chain: {LINKS[symptom][0]}. {title}.",
         tables=[Table("Evidence", ("Command", "Output", "What it shows"), rows)],
     )
 
@@ -116,7 +117,7 @@ _TOUR = (
     (
         "The chain",
         "process",
-        "Eight links connect a manifest to a program on a GPU",
+        "A chain leads from the manifest to a program on a GPU",
         "The API server accepts the pod, and the scheduler picks a node. There, the kubelet admits the pod and gets "
         "its GPUs from the device plugin. The runtime puts them in the container, where the process uses them.",
         "$ kubectl get pods -o wide\nNAME      READY   STATUS    NODE\ntrainer   1/1     Running   gpu-node-1",

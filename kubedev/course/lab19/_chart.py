@@ -49,7 +49,7 @@ CAUSES = {
         "09",
     ),
     "rollout": Cause(
-        "Its old version holds the GPUs", "The rollout is stuck", "Check the Deployment's strategy.", "09"
+        "The old version's pod has them", "The rollout is stuck", "Check the Deployment's strategy.", "09"
     ),
     "deadlock": Cause(
         "Half-started Jobs hold them", "The Jobs are deadlocked", "Let one of them go first.", "18"
@@ -83,7 +83,7 @@ CAUSES = {
     "shared-memory": Cause(
         "`out of memory`",
         "The GPU is too small, or it's shared",
-        "Run nvidia-smi in its neighbors.",
+        "Check the node's other pods.",
         "17",
     ),
 }
@@ -91,10 +91,10 @@ CAUSES = {
 _ON_NODES = ("no-plugin", "renamed", "unhealthy", "scattered", "rollout", "deadlock", "full")
 """The causes that `Insufficient nvidia.com/gpu` leads to. It takes a second command to tell them apart."""
 _BRANCHES: Sequence[tuple[Sequence[str], Sequence[str], Sequence[str]]] = (
-    (["No pod is listed"], ["describe job", "describe rs"], ["quota", "suspended"]),
+    (["No pod is listed"], ["describe job", "or replicaset"], ["quota", "suspended"]),
     (["Pending"], ["describe pod"], ["selector", *_ON_NODES]),
     (
-        ["Error, Unknown,", "Evicted, or a reason", "that ends in Error"],
+        ["Error, Unknown,", "Evicted, ...Error"],
         ["describe pod"],
         ["topology", "reboot", "too-few", "evicted"],
     ),
@@ -159,7 +159,7 @@ def draw_chart() -> Diagram:
             nodes = _command(canvas, _SIGN_X - 6, y + 1.5 * _ROW, ["describe nodes"], 130)
             canvas.arrow((nodes.cx, y + 20), (nodes.cx, nodes.y - 2))
         for key, y in ys.items():
-            cause, steps = CAUSES[key], " or ".join(commands)
+            cause, steps = CAUSES[key], " ".join(commands)
             if key in _ON_NODES:
                 _cause(canvas, nodes, nodes.right + 28, y, cause)
                 steps += ", and if it says Insufficient nvidia.com/gpu, describe nodes"

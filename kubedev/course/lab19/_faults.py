@@ -194,7 +194,8 @@ def stuck_rollout(site: Site) -> Fault:
         title="The old pod and the new pod were waiting for each other",
         explanation="By default, a rolling update starts the new pod before it stops the old one. The old pod held "
         "the GPUs that the new one needed. With `maxSurge: 0` or the `Recreate` strategy, the old pod stops first in "
-        "every update, which costs a moment of downtime. To avoid that, you need spare GPUs.",
+        "every update, which costs a moment of downtime. To avoid that, you need spare GPUs. If you "
+        "only deleted the old pod or scaled down and up, the next update will get stuck in the same way.",
         hints=(
             _WHICH_NODE,
             f"Run `get replicasets -l app={app.name}` and `describe deployment {app.name}`. What does the update's "
@@ -229,7 +230,7 @@ def greedy_neighbor(site: Site) -> Fault:
         title=f"`{tool.name}` was using GPUs that it never requested",
         explanation="Its CUDA image sets `NVIDIA_VISIBLE_DEVICES=all`. It requested no GPU, so the plugin didn't "
         "override that, and NVIDIA's runtime gave it every GPU of the node. The scheduler counts only requests, so it "
-        "took those GPUs for free ones. With a request, the pod sees only its own GPU.",
+        "treated those GPUs as free. With a request, the pod sees only its own GPU.",
         hints=(
             _WHAT_IT_SAID,
             f"`logs deployment/{app.name}` says that its GPU is out of memory. List the other pods on its node with "
@@ -380,12 +381,15 @@ def workload_under_runc(site: Site) -> Fault:
         hints=(
             _WHAT_IT_SAID,
             f"`logs deployment/{app.name}` says that there is no usable driver. Which component adds the driver to a "
-            "container? Run `get runtimeclasses`, and compare the pod's spec with that of the plugin on its node.",
+            "container? Run `get nodes -L default-runtime` and `get runtimeclasses`.",
             f"The default runtime on {node} is runc. Set `runtimeClassName: nvidia` in the pod template of "
             f"`{app.name}`.",
         ),
         clues=[
             _cuda_error(site, "The container had no driver."),
+            Clue(
+                "runtime", f"describe node {node}", "default-runtime=runc", "This node used runc by default."
+            ),
             Clue(
                 "runtime",
                 "get runtimeclasses",

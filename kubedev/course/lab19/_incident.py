@@ -18,6 +18,11 @@ from kubedev.views.drawing import Canvas, Diagram
 SETTLE_SECONDS = 10 * MINUTE
 """How long a check waits. It covers the longest restart backoff, and two of the short Jobs in a row."""
 
+_SIDE_EFFECT = (
+    "One of your changes broke a condition that was met at the start, and the list above says how. Take that change "
+    "back, or run the ticket's cell again, and look for a repair that doesn't need it."
+)
+
 INCIDENTS: Sequence[Sequence[Callable[[Site], faults.Fault]]] = (
     [faults.untolerated_taint],
     [faults.failed_gpu],
@@ -72,9 +77,17 @@ class _IncidentScenario(Scenario):
         result, number = super().grade(cluster, at_start), self.incident.number
         if result.passed:
             return replace(result, title=f"Incident {number} is resolved")
-        problems = dict.fromkeys(self.incident.problem(cluster, index) for index in range(len(self.goals)))
+        problems = [self.incident.problem(cluster, index) for index in range(len(self.goals))]
+        goals = [
+            (f"{sentence} **{problem.replace('`', '')}**" if problem else sentence, met)
+            for (sentence, met), problem in zip(result.goals, problems, strict=True)
+        ]
+        hints = self.hints[3 * self.incident.faults_repaired(cluster) :]
+        if any(problems[1:]):
+            hints = [_SIDE_EFFECT, *hints]
+        status = "failed" if self.incident.was_changed(cluster) else result.status
         return replace(
-            result, title=f"Incident {number} is still open", message=" ".join(filter(None, problems))
+            result, status=status, title=f"Incident {number} is still open", goals=goals, hints=hints
         )
 
     def __repr__(self) -> str:
@@ -98,13 +111,13 @@ class Incident:
         if len(site.targets) > 1:
             outcome, kept = (
                 "Both Jobs have completed.",
-                "They keep their images, commands, pods and GPU requests.",
+                "You haven't changed their images, commands, pod counts or GPU counts.",
             )
         else:
             gpus = "a working GPU" if app.gpus == 1 else f"{app.gpus} working GPUs"
             outcome = f"`{app.name}` runs version 1.{app.version} with {gpus}"
             outcome += " of its own." if site.needs_own_gpus else ", which it may share."
-            kept = "It keeps its image, command, replicas and number of GPUs."
+            kept = f"You haven't changed the image, command, replicas or GPU count of `{app.name}`."
         exempt = [*site.targets, *flexible, *site.old_jobs]
         return [
             (outcome, lambda c, _: promises.not_working(c, site.targets, own_gpus=site.needs_own_gpus)),
@@ -134,12 +147,23 @@ class Incident:
         return cluster
 
     def problem(self, cluster: Cluster, index: int) -> str:
-        """Let a changed cluster settle, and say how it breaks one of the ticket's promises, if it does."""
+        """Let a changed cluster settle, and say how it breaks one of the ticket's conditions, if it does."""
         shift = self._shifts[cluster]
         if cluster.state is not shift.settled and not cluster.closed:
             cluster.advance(SETTLE_SECONDS)
             shift.settled = cluster.state
         return self._promises[index][1](cluster, shift)
+
+    def was_changed(self, cluster: Cluster) -> bool:
+        """Return whether the reader has done anything to a cluster."""
+        return cluster.state is not self._shifts[cluster].start
+
+    def faults_repaired(self, cluster: Cluster) -> int:
+        """Return 1 if there are two faults and the trace of the first one's cause is gone, and otherwise 0."""
+        clue = self.faults[0].clues[-1]
+        if len(self.faults) == 1 or cluster.closed:
+            return 0
+        return int(not re.search(clue.pattern, cluster.kubectl(clue.command, check=False)))
 
     def scenario(self) -> Scenario:
         """Return the incident as an exercise."""

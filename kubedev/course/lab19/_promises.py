@@ -11,7 +11,7 @@ from kubedev.cluster.state import ClusterState
 from kubedev.course.lab19._site import GPU, App
 from kubedev.lab import Cluster
 
-_START_OVER = "That can't be undone, so run the ticket's cell again to start over."
+_START_OVER = "The check counts this even if you put it back, so run the ticket's cell again."
 _OFF_LIMITS: Mapping[type, str] = {
     e.NodeCreated: "You added a node.",
     e.NodeDeleted: "You deleted a node.",
@@ -108,7 +108,7 @@ def disturbed(cluster: Cluster, start: ClusterState, exempt: Iterable[App]) -> s
         if not (
             now and uid in state.store.pods and now.attempt == container.attempt and now.phase == "running"
         ):
-            return f"The pod `{pod.name}` was stopped. {_START_OVER}"
+            return f"The pod `{pod.name}` was stopped. Run the ticket's cell again to start over."
     return ""
 
 
@@ -146,4 +146,4 @@ def broken_rules(cluster: Cluster, start: ClusterState, step: int) -> Iterator[s
         if any(each["name"] == VARIABLE for one in spec["containers"] for each in one.get("env", ())):
             yield f"The pod `{pod.name}` sets `{VARIABLE}` itself."
         if any(not gpu.allocated for gpu in _gpus(cluster, pod)):
-            yield f"The pod `{pod.name}` can use GPUs that it didn't request."
+            yield f"The pod `{pod.name}` can use GPUs that it didn't request, and a new pod must not."

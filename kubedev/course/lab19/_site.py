@@ -157,6 +157,10 @@ class Site:
         ages = Random(self.target.image)
         for name in _NAMESPACES[1:]:
             apply(cluster, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
+        # A Node doesn't report its default runtime, so this cluster's administrators keep a label for it.
+        cluster.do(
+            *(NodePatched(node, labels={"default-runtime": name}) for node, name in self.runtimes.items())
+        )
         cluster.apply(f"{PLUGIN}-config")
         if "runc" in self.runtimes.values():
             cluster.kubectl(patch_pods(f"-n kube-system daemonset {PLUGIN}", runtimeClassName="nvidia"))

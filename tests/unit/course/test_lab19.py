@@ -164,7 +164,8 @@ def test_honest_repairs_pass_and_cheats_break_a_promise(number, seed):
         for promise, commands in cheats(number, site, solution, with_general=seed % 2):
             result = try_out(commands)
             assert not result.goals[promise][1], commands
-            assert result.message
+            assert result.status == "failed"
+            assert len(result.goals[promise][0]) > len(scenario.goals[promise].sentence), "it gives no reason"
 
 
 @pytest.mark.slow
@@ -191,6 +192,18 @@ def test_a_pass_is_saved_with_its_seed_and_the_debrief_shows_the_cluster_before_
     assert command in result.after_pass.svg()
     assert "ECC error" in result.after_pass.svg()
     assert '"seeds": [7]' in json.dumps(json.loads((tmp_path / ".kubedev-answers.json").read_text()))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("number", [5, 15])
+def test_the_hints_move_on_once_the_first_fault_is_repaired(number):
+    first, second = Incident(number, 0).faults
+    with lab.incident(number) as cluster:
+        assert first.hints[2] in lab.check(cluster).hints
+        Commands(first.repair)(cluster)
+        hints = lab.check(cluster).hints
+    assert first.hints[2] not in hints
+    assert second.hints[2] in hints
 
 
 @pytest.mark.parametrize("number", NUMBERS)
