@@ -7,6 +7,7 @@ the other packages.
 Each public name is imported on first use, so that `import kubedev` stays fast.
 """
 
+import gc
 import sys
 from importlib import import_module
 from typing import Any
@@ -54,7 +55,14 @@ def __dir__() -> list[str]:
 
 def load_ipython_extension(ipython: Any) -> None:
     """Add the `%kubectl` and `%%kubectl` magics. IPython calls this for `%load_ext kubedev`."""
-    import_module("kubedev.lab.magics").load(ipython)
+    was_collecting = gc.isenabled()
+    gc.disable()  # Importing the simulator creates many objects and frees few, so collecting only wastes time.
+    try:
+        magics = import_module("kubedev.lab.magics")
+    finally:
+        if was_collecting:
+            gc.enable()
+    magics.load(ipython)
     import_module("kubedev.lab._notebook_page").connect()
 
 

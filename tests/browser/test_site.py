@@ -236,6 +236,27 @@ def test_a_link_leads_to_all_labs(site: SitePage) -> None:
     site.page.wait_for_function("window.jupyterapp.shell.currentWidget?.sessionContext")
 
 
+SHOW_CHART = """() => {
+  const { content } = window.jupyterapp.shell.currentWidget;
+  const cell = content.widgets.find((each) => each.model.type === "code");
+  const figure = { data: [{ type: "scatter", y: [1, 3, 2] }], layout: {} };
+  const data = { "application/vnd.plotly.v1+json": figure };
+  cell.model.outputs.add({ output_type: "display_data", data, metadata: {} });
+  content.scrollToCell(cell);
+}"""
+
+
+def test_plotly_is_downloaded_for_the_first_chart(site: SitePage) -> None:
+    def chart_scripts():
+        return [url for url in site.asked if "/jupyterlab-plotly/" in url and "remoteEntry" not in url]
+
+    assert chart_scripts() == []
+    site.page.evaluate(SHOW_CHART)
+    expect(site.page.locator(".js-plotly-plot .trace").first).to_be_attached(timeout=SECONDS)
+    assert chart_scripts()
+    site.page.evaluate("window.jupyterapp.commands.execute('notebook:clear-all-cell-outputs')")
+
+
 @for_each(LABS)
 def test_a_lab_runs_from_the_top(site: SitePage, lab) -> None:
     site.errors.clear()

@@ -82,6 +82,7 @@ class BrowserLab:
         shutil.copytree(self._scratch / "files", out, dirs_exist_ok=True)
         _explain_stale_widgets(out / "lab" / "index.html")
         _add_open_path_script(out / "lab" / "index.html")
+        _load_charts_lazily(out / "extensions" / "jupyterlab-plotly")
         labels = {
             name: ui_text(f"site.reset.{name}") for name in ("title", "explanation", "button", "done", "back")
         }
@@ -104,6 +105,12 @@ def _add_open_path_script(page: Path) -> None:
     """Add open_path.js. Once the window layout has been restored, that script opens the notebook named in the URL."""
     script = f"<script>{(_HERE / 'open_path.js').read_text('utf-8')}</script>"
     page.write_text(page.read_text("utf-8").replace("<head>", f"<head>{script}", 1), "utf-8")
+
+
+def _load_charts_lazily(extension: Path) -> None:
+    """Add lazy_charts.js to the site's copy of plotly's extension, so that it is downloaded for the first chart."""
+    for entry in extension.glob("static/remoteEntry.*.js"):
+        entry.write_bytes(entry.read_bytes() + (_HERE / "lazy_charts.js").read_bytes())
 
 
 def _default_lock_url() -> str:
