@@ -4,16 +4,14 @@ import inspect
 import subprocess
 import sys
 from functools import cache
-from pathlib import Path
-from tempfile import TemporaryDirectory
 
 import pytest
 
+from tests.bench.release import LABEL, release_folder
 from tests.bench.timing import REFERENCE_LOOP
 from tests.support.measurements import Baseline
 
 FEW = 100
-RELEASE = "4bed72e7"
 
 
 def seconds_to_run(count, images=("web:1",), **options):
@@ -45,36 +43,26 @@ spec:
 @cache
 def seconds_in_release():
     """Start 2,000 replicas with the code of the earlier release, from this checkout's history."""
-    root = Path(__file__).parents[2]
-    archive = subprocess.run(
-        ["git", "archive", RELEASE, "kubedev"], cwd=root, capture_output=True, check=False
-    )
-    if archive.returncode:
-        pytest.skip(f"this checkout doesn't have the commit {RELEASE}")
     program = f"{inspect.getsource(seconds_to_run)}\nseconds_to_run({FEW})\nprint(seconds_to_run(2000))"
-    with TemporaryDirectory() as folder:
-        subprocess.run(["tar", "-x"], cwd=folder, input=archive.stdout, check=True)
-        return float(subprocess.check_output([sys.executable, "-c", program], cwd=folder))
+    return float(subprocess.check_output([sys.executable, "-c", program], cwd=release_folder()))
 
 
 @pytest.mark.parametrize("controllers", [False, True])
-@pytest.mark.parametrize("count", [400, pytest.param(2000, marks=pytest.mark.slow)])
-def test_starting_a_large_deployment(benchmark, measure, count, controllers):
-    if controllers and benchmark.disabled:
-        pytest.skip("only runs with --benchmark-enable")
+@pytest.mark.timeout(900)
+def test_starting_a_large_deployment(benchmark, measure, controllers):
+    count = 2000 if benchmark.enabled else 10
     subject = "Cluster with controllers" if controllers else "Cluster"
     seconds = benchmark.pedantic(seconds_to_run, (count,), {"controllers": controllers}, rounds=1)
     few = Baseline(
         f"{FEW} replicas", lambda: min(seconds_to_run(FEW, controllers=controllers) for _ in range(2)) / FEW
     )
     measure(f"{subject}: time per pod to start {count:,} replicas", seconds / count, few, at_most=1.25)
-    if count == 2000:
-        release = Baseline(f"the release {RELEASE}", seconds_in_release)
-        measure(f"{subject}: start 2,000 replicas", seconds, release, at_most=1 / 3)
+    measure(f"{subject}: start 2,000 replicas", seconds, Baseline(LABEL, seconds_in_release), at_most=1 / 3)
 
 
 def test_rolling_update(benchmark, measure):
-    seconds = benchmark.pedantic(seconds_to_run, (FEW, ("web:1", "web:2")), {"controllers": True}, rounds=1)
+    count = FEW if benchmark.enabled else 10
+    seconds = benchmark.pedantic(seconds_to_run, (count, ("web:1", "web:2")), {"controllers": True}, rounds=1)
     measure(
         "Cluster with controllers: a rolling update of 100 replicas", seconds, REFERENCE_LOOP, at_most=2000
     )

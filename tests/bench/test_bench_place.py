@@ -1,4 +1,4 @@
-"""`kubedev place` against a real scheduler, with 2,000 pods on 1,000 nodes."""
+"""`kubedev place` against a real scheduler and an earlier release, with 2,000 pods on 1,000 nodes."""
 
 import json
 import subprocess
@@ -8,6 +8,8 @@ from datetime import datetime
 
 import pytest
 
+from tests.bench.release import LABEL, release_folder
+from tests.bench.test_bench_why import run_python
 from tests.support.builders import node_document
 from tests.support.control_plane import running_control_plane
 from tests.support.measurements import Baseline
@@ -31,6 +33,12 @@ def pod_spec():
         "restartPolicy": "Never",
         "containers": [{"name": "main", "image": "trainer", "resources": resources}],
     }
+
+
+def write_job(path, pods):
+    job = {"parallelism": pods, "completions": pods, "template": {"spec": pod_spec()}}
+    job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "trainer"}, "spec": job}
+    path.write_text(json.dumps(job))
 
 
 def run_place(directory):
@@ -58,9 +66,7 @@ def run_scheduler(real, count):
 @pytest.mark.benchmark(group="place")
 def test_place_is_faster_than_a_real_scheduler(benchmark, measure, tmp_path):
     nodes, pods = (1_000, 2_000) if benchmark.enabled else (5, 10)
-    job = {"parallelism": pods, "completions": pods, "template": {"spec": pod_spec()}}
-    job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "trainer"}, "spec": job}
-    (tmp_path / "job.json").write_text(json.dumps(job))
+    write_job(tmp_path / "job.json", pods)
     with running_control_plane("1.34", tmp_path) as real:
         real.add_service_account("default")
         for number in range(nodes):
@@ -77,3 +83,18 @@ def test_place_is_faster_than_a_real_scheduler(benchmark, measure, tmp_path):
     if benchmark.enabled:
         baseline = Baseline("kube-scheduler 1.34", pods / theirs)
         measure("place: 2,000 pods on 1,000 nodes", pods / ours, baseline, unit="pods/s", at_least=GOAL)
+
+
+@pytest.mark.benchmark(group="place")
+def test_place_is_faster_than_the_earlier_release(benchmark, measure, tmp_path):
+    if benchmark.disabled:
+        pytest.skip("only runs with --benchmark-enable")
+    dump, job = tmp_path / "dump.json", tmp_path / "job.json"
+    nodes = [node(number, "v1.34.3") for number in range(1_000)]
+    dump.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": nodes}))
+    write_job(job, 2_000)
+    command = ("-m", "kubedev", "place", str(dump), "-f", str(job), "--json")
+    cost = benchmark.pedantic(run_python, args=command, rounds=1)
+    before = run_python(*command, cwd=release_folder())
+    assert cost.code == before.code == 0
+    measure("place: CPU time for 2,000 pods on 1,000 nodes", cost.seconds, Baseline(LABEL, before.seconds))

@@ -1,4 +1,4 @@
-"""The CPU time and memory of `kubedev why` on a dump of 5,000 nodes and 50,000 pods."""
+"""The CPU time and memory of `kubedev why` on large dumps."""
 
 import json
 import os
@@ -8,7 +8,8 @@ from typing import NamedTuple
 
 import pytest
 
-from tests.bench.dump import write
+from tests.bench import dump
+from tests.bench.release import LABEL, release_folder
 from tests.support.measurements import Baseline
 
 PARSE_JSON = "import json, sys; json.loads(open(sys.argv[1], 'rb').read())"
@@ -30,15 +31,15 @@ class Cost(NamedTuple):
     code: int
 
 
-def run_python(*arguments: str) -> Cost:
+def run_python(*arguments: str, cwd=None) -> Cost:
     """Run a new Python process with these arguments, and return its cost."""
-    return Cost(*json.loads(subprocess.check_output([sys.executable, "-c", LAUNCHER, *arguments])))
+    return Cost(*json.loads(subprocess.check_output([sys.executable, "-c", LAUNCHER, *arguments], cwd=cwd)))
 
 
 @pytest.mark.benchmark(group="why")
 def test_explaining_a_large_dump(benchmark, measure, tmp_path):
     path = str(tmp_path / "dump.json")
-    write(path, *((5_000, 50_000) if benchmark.enabled else (50, 500)))
+    dump.write(path, *((5_000, 50_000) if benchmark.enabled else (50, 500)))
     command = ("-m", "kubedev", "why", path, "pending/trainer")
     cost = benchmark.pedantic(run_python, args=command, rounds=1)
     assert cost.code == 1
@@ -48,3 +49,32 @@ def test_explaining_a_large_dump(benchmark, measure, tmp_path):
     measure(label.format("time"), cost.seconds, Baseline("json.loads", parsing.seconds), at_most=0.5)
     file_size = Baseline("the size of the dump", os.path.getsize(path))
     measure(label.format("memory"), cost.memory, file_size, unit="bytes", at_most=2)
+
+
+def waiting_pod(number):
+    """Return a pod that needs more GPUs than any node has free.
+
+    No two pods have the same labels, but they come in seven sizes, and half of them can preempt the running pods.
+    """
+    pod = dump.pod(number, "", gpu=1 + number % 7)
+    pod["spec"]["priority"] = 100 * (number % 2)
+    pod["metadata"] |= {"name": f"trainer-{number}", "uid": dump.uid(6, number)}
+    return pod
+
+
+@pytest.mark.timeout(900)
+@pytest.mark.benchmark(group="why")
+@pytest.mark.parametrize("nodes", [1_000, 4_000])
+def test_listing_every_waiting_pod(benchmark, measure, tmp_path, nodes):
+    if benchmark.disabled:
+        pytest.skip("only runs with --benchmark-enable")
+    waiting, path = nodes // 5, tmp_path / "dump.json"
+    *running, _ = dump.objects(nodes, 10 * nodes)
+    items = [*running, *map(waiting_pod, range(waiting))]
+    path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+    command = ("-m", "kubedev", "why", str(path))
+    cost = benchmark.pedantic(run_python, args=command, rounds=1)
+    before = run_python(*command, cwd=release_folder())
+    assert cost.code == before.code == 1
+    label = f"why: list {waiting} waiting pods on {nodes:,} nodes"
+    measure(label, cost.seconds, Baseline(LABEL, before.seconds), at_most=1 / 3)

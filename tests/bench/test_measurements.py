@@ -16,13 +16,14 @@ from tests.support.measurements import (
     text_table,
 )
 
-PAGE = f"# Title\n{START_MARKER}\nold table\n{END_MARKER}\nLast line.\n"
+PAGE = f"# Title\n{START_MARKER}\n| Sorting: a long list | 9 s |\n{END_MARKER}\nLast line.\n"
 BENCHMARK = """
 from tests.support.measurements import Baseline
 
 def test_sorting(benchmark, measure):
     benchmark.pedantic(sorted, ([2, 1],))
     measure("Sorting: a long list", 6, Baseline("a short list", lambda: 2), at_most=2.5)
+    measure("Sorting: an unlisted detail", 6, Baseline("a short list", 2))
 """
 
 
@@ -99,6 +100,8 @@ def test_missed_goal_is_printed_and_written_but_does_not_fail_the_run(tmp_path):
     row = "| Sorting: a long list | 6 s | a short list (2 s) | 3 | at most 2.5 | missed |"
     assert row in output
     assert row in page.read_text("utf-8")
+    assert "unlisted detail" in output
+    assert "unlisted detail" not in page.read_text("utf-8")
 
 
 def test_ordinary_run_prints_no_table(tmp_path):

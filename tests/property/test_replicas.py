@@ -13,7 +13,7 @@ from kubedev.scheduler.queue.queue import SchedulingQueue
 from kubedev.scheduler.scheduler_state import SchedulerState
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.why import placement
-from kubedev.tools.why._replicas import Ranking, decide_once_for_replicas
+from kubedev.tools.why._replicas import Ranking
 from kubedev.tools.why.remedies.search import preemption_of
 from tests.support.builders import GPU, a_node, a_pod
 
@@ -97,13 +97,18 @@ def test_ranking_applies_to_pods_whose_rules_concern_one_node(rules):
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_shared_decisions_and_trials_match_those_of_a_fresh_snapshot(seed):
+def test_shared_preemption_trials_match_those_of_a_fresh_snapshot(seed):
     random = Random(seed)
     view = random_view(random, 6)
-    view = placement.place(view, replicas(random, "filler", 30, {})).after
-    pods = [pod for rules in LOCAL_RULES + OTHER_RULES for pod in replicas(random, "waiting", 2, rules)]
-    decide = decide_once_for_replicas(view)
-    for pod in pods:
-        shared, fresh = decide(pod), replace(view).decide(pod)
+    fillers = [replace(pod, priority=0) for pod in replicas(random, "filler", 30, LOCAL_RULES[2])]
+    view = placement.place(view, fillers).after
+    # The pods of one size differ only in their rules, so a cache that overlooked a rule would mix them up.
+    sizes = [random.random() for _ in range(4)]
+    all_rules = LOCAL_RULES + OTHER_RULES
+    pods = [
+        pod for size in sizes for rules in all_rules for pod in replicas(Random(size), "waiting", 2, rules)
+    ]
+    for pod, shared in zip(pods, [view.decide(pod) for pod in pods], strict=True):
+        fresh = replace(view).decide(pod)
         assert (shared.node_name, shared.message) == (fresh.node_name, fresh.message)
         assert preemption_of(shared) == preemption_of(fresh)

@@ -139,6 +139,12 @@ def replace_table(page, table):
     return f"{before}{START_MARKER}\n\n{table}\n\n{END_MARKER}{after}"
 
 
+def listed_on(page, measurements):
+    """Return the measurements whose label starts a table row between the markers of `page`."""
+    table = page.partition(START_MARKER)[2].partition(END_MARKER)[0]
+    return [measurement for measurement in measurements if f"\n| {measurement.label} |" in table]
+
+
 @pytest.fixture
 def measure(request, benchmark):
     """Return a function that records a measurement. Start each label with its topic and a colon."""
@@ -161,7 +167,7 @@ def pytest_addoption(parser):
         "--measurements-page",
         type=Path,
         metavar="FILE",
-        help="replace the table between the markers in this Markdown file",
+        help="update the table between the markers in this Markdown file, keeping only the rows that it lists",
     )
 
 
@@ -187,5 +193,6 @@ def pytest_terminal_summary(terminalreporter, exitstatus, config):
     if page and exitstatus == pytest.ExitCode.INTERRUPTED:
         terminalreporter.line(f"{page} was not updated, because the run was interrupted.")
     elif page:
-        page.write_text(replace_table(page.read_text("utf-8"), markdown_table(measurements)), "utf-8")
-        terminalreporter.line(f"Updated {page}. Benchmarks that failed or were skipped may have no row.")
+        text = page.read_text("utf-8")
+        page.write_text(replace_table(text, markdown_table(listed_on(text, measurements))), "utf-8")
+        terminalreporter.line(f"Updated {page}. Benchmarks that failed or were skipped lose their rows.")

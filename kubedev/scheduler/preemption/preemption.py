@@ -8,6 +8,7 @@ Go source: `pkg/scheduler/framework/preemption/preemption.go` and
 `framework/plugins/defaultpreemption/default_preemption.go`.
 """
 
+from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
@@ -19,7 +20,7 @@ from kubedev.scheduler.cache.snapshot import NodeChecker, Snapshot, priority_of
 from kubedev.scheduler.diagnosis import NodeToStatus, fit_error
 from kubedev.scheduler.preemption.post_filter import FailedCycle, PostFilterResult
 from kubedev.scheduler.preemption.victims import NO_VICTIMS, NodeTrial, start_time_of
-from kubedev.scheduler.preemption.victims_fast import try_node
+from kubedev.scheduler.preemption.victims_fast import EmptiedNode, filter_inputs, try_node
 from kubedev.scheduler.status import SUCCESS, Code, Status
 
 __all__ = [
@@ -148,22 +149,27 @@ class DefaultPreemption:
         enough = self.num_candidates(len(potential_nodes))
         start = self.offset % len(potential_nodes)
         checker = NodeChecker.of(cycle.framework, cycle.pod, cycle.snapshot.nominator, cycle.state)
+        shared = _shared_work(IdentityKey(cycle.snapshot), priority_of(cycle.pod))
+        inputs = (filter_inputs(checker), start, enough, potential_nodes)
+        for earlier_inputs, earlier_trials in shared.dry_runs:
+            if inputs[0] is not None and inputs == earlier_inputs:
+                return earlier_trials
         trials: list[NodeTrial] = []
         num_found = num_without_violations = 0
-        without_victims = _trials_without_victims(IdentityKey(cycle.snapshot), priority_of(cycle.pod))
         for node_info in (*potential_nodes[start:], *potential_nodes[:start]):
-            if known := without_victims.get(node_info.node.name):
+            if known := shared.without_victims.get(node_info.node.name):
                 trials.append(known)
                 continue
-            trial = try_node(checker, node_info, cycle.snapshot.budgets)
+            trial = try_node(checker, node_info, cycle.snapshot.budgets, shared.emptied)
             trials.append(trial)
             if trial.status is NO_VICTIMS:
-                without_victims[trial.node_name] = trial
+                shared.without_victims[trial.node_name] = trial
             elif trial.status.is_success:
                 num_found += 1
                 num_without_violations += trial.num_pdb_violations == 0
                 if num_without_violations and num_found >= enough:
                     break
+        shared.dry_runs.append((inputs, tuple(trials)))
         return tuple(trials)
 
     def num_candidates(self, num_nodes: int) -> int:
@@ -187,13 +193,18 @@ class DefaultPreemption:
         return PostFilterResult(status, "", Preemption(trials=trials))
 
 
-@lru_cache(maxsize=4)
-def _trials_without_victims(snapshot: IdentityKey[Snapshot], priority: int) -> dict[str, NodeTrial]:
-    """Return the dict in which `dry_run` keeps the trials of the nodes that have no pod below this priority.
+class _SharedWork:
+    """What pods of one priority can share, because `kubedev why` tries hundreds of pods on one snapshot."""
 
-    Those trials are the same for every pod, and `kubedev why` tries hundreds of pods on one snapshot.
-    """
-    return {}
+    def __init__(self) -> None:
+        self.without_victims: dict[str, NodeTrial] = {}
+        self.emptied: dict[str, EmptiedNode] = {}
+        self.dry_runs: deque[tuple[object, tuple[NodeTrial, ...]]] = deque(maxlen=32)  # inputs and results
+
+
+@lru_cache(maxsize=4)
+def _shared_work(snapshot: IdentityKey[Snapshot], priority: int) -> _SharedWork:
+    return _SharedWork()
 
 
 def why_not_eligible(cycle: FailedCycle) -> str:

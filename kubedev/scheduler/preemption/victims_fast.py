@@ -11,7 +11,7 @@ algorithm computes it on demand.
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import Any
+from typing import Any, NamedTuple
 
 from kubedev.api.gocompat.int64 import wrap_int64
 from kubedev.api.immutable import IdentityKey
@@ -44,13 +44,37 @@ NODE_ONLY_FILTERS = (NodeUnschedulable, NodeName, TaintToleration, NodeAffinity)
 """The filters that depend only on the Node object, and not on the node's pods."""
 
 
-def try_node(checker: NodeChecker, node_info: NodeInfo, budgets: Sequence[PodDisruptionBudget]) -> NodeTrial:
-    """Simulate preemption on one node, using the fast path if possible. See `victims.select_victims_on_node`."""
+def try_node(
+    checker: NodeChecker,
+    node_info: NodeInfo,
+    budgets: Sequence[PodDisruptionBudget],
+    emptied: "dict[str, EmptiedNode] | None" = None,
+) -> NodeTrial:
+    """Simulate preemption on one node, using the fast path if possible. See `victims.select_victims_on_node`.
+
+    `emptied` is a cache by node name, which calls can share if they have the same snapshot and pod priority.
+    """
     requests = required_resources(IdentityKey(checker))
     nominations = checker.nominator.nominations.values()
     if requests is None or any(node == node_info.name for _, node in nominations):
         return select_victims_on_node(checker, node_info, budgets)
-    return select_victims_by_totals(checker, node_info, budgets, requests)
+    return select_victims_by_totals(checker, node_info, budgets, requests, emptied)
+
+
+def filter_inputs(checker: NodeChecker) -> object:
+    """Return everything that the filters read from the pod, or None if the fast path doesn't apply."""
+    pod, nominations = checker.pod, checker.nominator.nominations.values()
+    if required_resources(IdentityKey(checker)) is None or any(one.uid == pod.uid for one, _ in nominations):
+        return None
+    states = [(name, state) for name, _, state in checker.calls]
+    return (
+        states,
+        pod.tolerations,
+        pod.node_name,
+        pod.node_selector,
+        pod.affinity,
+        IdentityKey(checker.framework),
+    )
 
 
 @lru_cache(maxsize=2)  # The result is the same for every node in a cycle.
@@ -84,22 +108,36 @@ class NodeTotals:
     pods: range
 
 
+class EmptiedNode(NamedTuple):
+    """A node's lower-priority pods, from most to least important, and the node's totals without them."""
+
+    infos: list[PodInfo]
+    pods: tuple[Pod, ...]
+    totals: Any
+
+
 def select_victims_by_totals(
     checker: NodeChecker,
     node_info: NodeInfo,
     budgets: Sequence[PodDisruptionBudget],
     requests: Sequence[tuple[str, int]],
+    emptied: dict[str, EmptiedNode] | None = None,
 ) -> NodeTrial:
     """Choose the victims by tracking the free amount of each requested resource."""
     name, preemptor_priority = node_info.name, priority_of(checker.pod)
-    lower_priority = [info for info in node_info.pods if priority_of(info.pod) < preemptor_priority]
-    if not lower_priority:
-        return NodeTrial(name, NO_VICTIMS)
-    allocatable, num_pods = node_info.allocatable, len(node_info.pods) - len(lower_priority)
-    requested = node_info.requested.plus(sum_resources([info.resource for info in lower_priority]), sign=-1)
-    lower_priority.sort(key=lambda info: importance_key(info.pod))
-    potential = tuple([info.pod for info in lower_priority])
-    totals: Any = NodeTotals(node_info.node, allocatable, requested, range(num_pods))
+    emptied = {} if emptied is None else emptied
+    if name not in emptied:
+        infos = [info for info in node_info.pods if priority_of(info.pod) < preemptor_priority]
+        if not infos:
+            return NodeTrial(name, NO_VICTIMS)
+        left = node_info.requested.plus(sum_resources([info.resource for info in infos]), sign=-1)
+        infos.sort(key=lambda info: importance_key(info.pod))
+        totals = NodeTotals(
+            node_info.node, node_info.allocatable, left, range(len(node_info.pods) - len(infos))
+        )
+        emptied[name] = EmptiedNode(infos, tuple([info.pod for info in infos]), totals)
+    lower_priority, potential, totals = emptied[name]
+    allocatable, requested, num_pods = totals.allocatable, totals.requested, len(totals.pods)
     status = run_filters(checker.calls, checker.pod, totals)
     if not status.is_success:
         return NodeTrial(name, status, potential)

@@ -1,16 +1,14 @@
-"""Shortcuts for scheduling many replicas, which are pods that differ only in their names.
+"""A shortcut for scheduling many replicas, which are pods that differ only in their names.
 
-Both shortcuts give the same results as running a whole scheduling cycle for each pod.
+It gives the same results as running a whole scheduling cycle for each pod.
 """
 
 from bisect import bisect_left
-from collections.abc import Callable
 from typing import Any
 
 from kubedev.api.objects import Pod
 from kubedev.core.node_info import NodeInfo
 from kubedev.scheduler.cache.snapshot import NodeChecker
-from kubedev.scheduler.cycle import Decision, Outcome
 from kubedev.scheduler.filtering import enough_nodes
 from kubedev.scheduler.plugins.image_locality import ImageLocality
 from kubedev.scheduler.plugins.node_affinity import NodeAffinity
@@ -22,7 +20,6 @@ from kubedev.scheduler.preemption.victims_fast import NODE_ONLY_FILTERS
 from kubedev.scheduler.score_helpers import MAX_NODE_SCORE
 from kubedev.scheduler.scoring import ScoreError, pre_score
 from kubedev.tools.dump.scheduler_view import SchedulerView
-from kubedev.tools.dump.select_pods import differ_only_in_name
 
 LOCAL_FILTERS = (*NODE_ONLY_FILTERS, NodePorts, NodeResourcesFit)
 """The filters whose result for a node doesn't depend on any other node."""
@@ -37,24 +34,6 @@ def is_interchangeable(pod: Pod) -> bool:
     return not (
         pod.nominated_node_name or pod.resource_claims or any(volume.claim_template for volume in pod.volumes)
     )
-
-
-def decide_once_for_replicas(view: SchedulerView) -> Callable[[Pod], Decision]:
-    """Return a function like `view.decide`, which gives all replicas the decision for the first one."""
-    decisions: dict[object, list[Decision]] = {}
-
-    def decide(pod: Pod) -> Decision:
-        if not is_interchangeable(pod):
-            return view.decide(pod)
-        similar = decisions.setdefault((pod.namespace, *pod.labels.items(), repr(pod.containers)), [])
-        decision = next((one for one in similar if differ_only_in_name(one.pod, pod)), None)
-        if decision is None:
-            decision = view.decide(pod)
-            if decision.outcome is not Outcome.ERROR:  # an error message may name the pod
-                similar.append(decision)
-        return decision
-
-    return decide
 
 
 class Ranking:

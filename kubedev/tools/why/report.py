@@ -22,7 +22,6 @@ from kubedev.tools.dump.dump import Dump, was_rejected
 from kubedev.tools.dump.scheduler_view import SchedulerView
 from kubedev.tools.dump.select_pods import SelectedPod
 from kubedev.tools.why._repeated_rejections import describe_repeated_rejections
-from kubedev.tools.why._replicas import decide_once_for_replicas
 from kubedev.tools.why.amounts import amounts_by_name
 from kubedev.tools.why.certainty import Verdict, collect_caveats
 from kubedev.tools.why.findings import explain_stuck_pod, find_underlying_causes
@@ -73,10 +72,9 @@ def build_report(
     search for fixes.
     """
     pods = []
-    decide = decide_once_for_replicas(view) if brief else None
     for number, one in enumerate(selected, 1):
         show_progress(f"running the scheduler for pod {number} of {len(selected)}")
-        pods.append(explain_pod(dump, view, one, include_node_results, brief, decide))
+        pods.append(explain_pod(dump, view, one, include_node_results, brief))
     verdicts = [
         Verdict(
             one.pod,
@@ -174,14 +172,9 @@ def warn_about_combined_fit(pods: Iterable[Values], brief: bool) -> Iterable[str
 
 
 def explain_pod(
-    dump: Dump,
-    view: SchedulerView,
-    selected: SelectedPod,
-    include_node_results: bool,
-    brief: bool,
-    decide: Callable[[Pod], Decision] | None = None,
+    dump: Dump, view: SchedulerView, selected: SelectedPod, include_node_results: bool, brief: bool
 ) -> Values:
-    """Build the report for one pod. If `decide` is given, it is called instead of `view.decide`."""
+    """Build the report for one pod."""
     pod = view.apply_feature_gates(selected.pod)
     report: Values = {
         "pod": key_of(pod),
@@ -216,7 +209,7 @@ def explain_pod(
             "reason": "",
             "condition": None,
         }
-    decision = (decide or view.decide)(pod)
+    decision = view.decide(pod)
     return report | decision_report(view, pod, decision, include_node_results, brief)
 
 
