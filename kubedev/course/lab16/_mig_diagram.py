@@ -104,7 +104,8 @@ def _draw_card(canvas: Canvas, layout: Layout, added: int | None) -> None:
     for y, name, count in ((84, "Compute", 7), (152, "Memory", 8)):
         canvas.text(20, y, name, bold=True)
         canvas.text(20, y + 19, f"{count} slices", color="muted")
-    colors, computing = {}, set[int]()
+    colors, computing = dict[int, str](), set[int]()
+    x: float
     for start, profile in layout.items():
         color, slices = "accent" if start == added else "muted", _slices(start, profile)
         x, width = _LEFT + _STEP * start + 2, _STEP * len(slices) - 4
@@ -133,6 +134,7 @@ def _draw_card(canvas: Canvas, layout: Layout, added: int | None) -> None:
 
 def _draw_positions(canvas: Canvas, used: set[int], profile: str, added: int | None) -> None:
     canvas.paragraph(20, 286, 84, "Legal positions", bold=True)
+    x: float
     for start in PROFILES[profile].starts:
         slices, chosen = _slices(start, profile), start == added
         blocked = used.intersection(slices)

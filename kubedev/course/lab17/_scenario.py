@@ -1,5 +1,7 @@
 """The broken cluster of lab 17: a new node that has a taint of its own, and runc as its default runtime."""
 
+from typing import Any
+
 from kubedev.course._gpu_apps import PLUGIN, START_OVER, count_working, deployment, gpu_cluster, pods_of
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Goal, Scenario
@@ -7,7 +9,7 @@ from kubedev.lab import Cluster, Goal, Scenario
 _NEW_NODE = "gpu-node-2"
 
 
-def _trainer(gpus: int, **spec: object) -> str:
+def _trainer(gpus: int, **spec: Any) -> str:
     tolerations = [{"key": "team", "value": "research", "effect": "NoSchedule"}]
     limits = {GPU: gpus} if gpus else {}
     image = "pytorch/pytorch:2.8.0-cuda12.8-cudnn9-runtime"

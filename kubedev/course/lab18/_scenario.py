@@ -56,7 +56,7 @@ def _find_job(cluster: Cluster, name: str) -> dict[str, Any]:
 
 def _gets_work_done(cluster: Cluster, name: str) -> bool:
     pods = [pod for pod in pods_of(cluster, name) if pod.phase == "Succeeded" or is_working(cluster, pod)]
-    return len(pods) >= _find_job(cluster, name)["spec"]["completions"] > 0
+    return len(pods) >= int(_find_job(cluster, name)["spec"]["completions"]) > 0
 
 
 def _is_the_same_work(cluster: Cluster, original: Job) -> bool:

@@ -50,7 +50,7 @@ def incident(number: int, seed: int | str = 0) -> Cluster:
     if type(seed) is not int:
         raise ValueError(f'a seed must be a whole number or a name, such as 7 or "Ada", got {seed!r}')
     cluster: Cluster = explore(f"incident-{number}", seed=seed)
-    display(_plan(number, seed).ticket())
+    display(_plan(number, seed).ticket())  # type: ignore[no-untyped-call]
     return cluster
 
 

@@ -152,7 +152,9 @@ class Site:
 
     def start(self) -> Cluster:
         """Build the cluster as the reader finds it."""
-        gpus = [{"count": self.size, "runtime": self.runtimes[node]} for node in sorted(self.nodes)]
+        gpus: list[dict[str, int | str]] = [
+            {"count": self.size, "runtime": self.runtimes[node]} for node in sorted(self.nodes)
+        ]
         cluster = Cluster(nodes=4, gpus=[*gpus, 0], controllers=True, transport="memory", config=self.config)
         ages = Random(self.target.image)
         for name in _NAMESPACES[1:]:

@@ -7,6 +7,8 @@ const contexts = (globalThis.kubedevContexts ??= new WeakSet());
 
 /** Highlight each cell that passes a manifest to kubectl as YAML. JupyterLab resets this when a kernel starts. */
 function highlightManifests({ model }) {
+  // The light theme's color for YAML keys is too pale to read.
+  document.body.style.setProperty("--jp-mirror-editor-atom-color", "var(--jp-mirror-editor-property-color)");
   const update = () => {
     for (const cell of model.cells) {
       if (cell.type !== "code") continue;
