@@ -92,7 +92,7 @@ def _run(ipython: Any, contexts: Contexts, line: str, manifest: str) -> str:
     # Name the cluster, so that the new cell still changes the same one after a switch of context.
     flag = f" --context {name}" if contexts.is_ambiguous or name != DEFAULT_CONTEXT else ""
     ipython.set_next_input(f"%%kubectl{flag} apply -f -\n{output}")
-    return "The manifest is in a new cell below. Change it, and then run that cell."
+    return "The manifest is in a new cell below. Click that cell, change it, and then run it."
 
 
 def _explain_mistake(result: Any) -> None:
