@@ -29,8 +29,15 @@ _OVERVIEW_PAGE = "labs/index.md"
 _UNUSED_FILES = ("sitemap.xml", "sitemap.xml.gz")  # these need the site's final URL
 _COMPACT_EXPORTS = "export { LABEL_SIZE, compact, onlyPart, partsOf, takeAsides };\n"
 _MANUAL_GROUPS = {
-    "Taking the course": ("running", "glossary", "symptoms", "kubectl", "live-diagram", "real-cluster"),
-    "Teaching": ("teaching", "slides", "hub", "website", "writing-a-lab", "publishing"),
+    "Taking the course": (
+        "running",
+        "glossary",
+        "troubleshooting",
+        "kubectl",
+        "live-diagram",
+        "real-cluster",
+    ),
+    "Teaching": ("teaching", "slides", "results", "hub", "website", "writing-a-lab", "publishing"),
     "Tools for real clusters": ("why", "why-json", "input", "anonymize", "plugin-authors"),
     "The simulator": (
         "cluster",
