@@ -96,7 +96,7 @@ COMMANDS = {
     "rollout undo": Command(
         _rollout.undo, "TYPE NAME", "to-revision selector filename", changes_cluster=True
     ),
-    "rollout history": Command(_rollout.history, "TYPE NAME", "revision selector filename"),
+    "rollout history": Command(_rollout.history, "TYPE NAME", "revision output selector filename"),
     "wait": Command(
         _wait.wait,
         "TYPE NAME... --for=condition=NAME|jsonpath=PATH=VALUE|create|delete",

@@ -49,6 +49,8 @@ NODE_INFO_FIELDS = (
     *("architecture", "bootID", "containerRuntimeVersion", "kernelVersion", "kubeProxyVersion"),
     *("kubeletVersion", "machineID", "operatingSystem", "osImage", "systemUUID"),
 )
+CONTAINER_RUNTIME = "containerd://2.0.5"
+"""The runtime of a cluster with GPUs. It is a version that has CDI turned on by default."""
 
 
 def to_json(obj: Object, state: ClusterState, recording: Recording) -> Json:
@@ -127,6 +129,7 @@ def _node(node: Node, manifest: Json, state: ClusterState) -> Json:
     info = {
         **dict.fromkeys(NODE_INFO_FIELDS, ""),
         "architecture": node.labels.get("kubernetes.io/arch", ""),
+        "containerRuntimeVersion": CONTAINER_RUNTIME if state.gpu_nodes else "",
         "operatingSystem": node.labels.get("kubernetes.io/os", ""),
         "kubeletVersion": find_version(state.version).release,
         **without_empty(dig(manifest, "status.nodeInfo", {})),

@@ -1,14 +1,19 @@
 """`kubectl rollout`. Go: `k8s.io/kubectl/pkg/polymorphichelpers`, which is where the messages come from."""
 
 from kubedev.api.types.cluster_objects import Workload
-from kubedev.cluster.controllers._workloads.queries import revisions_of
+from kubedev.cluster.controllers._workloads.queries import (
+    REVISION,
+    annotated_number,
+    replica_sets_of,
+    revisions_of,
+)
 from kubedev.cluster.controllers._workloads.records import Revision
 from kubedev.kubectl.client import Client
 from kubedev.kubectl.command_line import Arguments
 from kubedev.kubectl.errors import KubectlError
 from kubedev.kubectl.objects.values import Json, dig, parse_timestamp, timestamp, to_json_value
 from kubedev.kubectl.printers._describe_workloads import describe_template
-from kubedev.kubectl.printers.formats import object_name
+from kubedev.kubectl.printers.formats import format_objects, object_name
 from kubedev.kubectl.printers.text import NONE, align
 from kubedev.kubectl.resources import BY_KIND
 from kubedev.kubectl.selection import select_targets
@@ -101,7 +106,12 @@ def undo(client: Client, arguments: Arguments, stdin: str) -> str:
 
 def history(client: Client, arguments: Arguments, stdin: str) -> str:
     """List the revisions of workloads, or show the pod template of one."""
-    output = ""
+    output, output_format = "", arguments.value("output")
+    if output_format and (output_format == "wide" or not arguments.integer("revision", 0)):
+        raise KubectlError(
+            "error: kubedev's kubectl rollout history only takes -o with --revision, and has no -o wide",
+            "For example: kubectl rollout history deployment/web --revision=1 -o yaml",
+        )
     for item in _targets(client, arguments, stdin, 'no history viewer has been implemented for "{kind}"'):
         revisions, number = _revisions(client, item), arguments.integer("revision", 0)
         if not number:
@@ -112,11 +122,23 @@ def history(client: Client, arguments: Arguments, stdin: str) -> str:
             assert isinstance(workload, Workload)
             template = to_json_value(revisions[number].template)
             old = Workload.parse({**workload.manifest, "spec": {**item["spec"], "template": template}})
+            if output_format:
+                stored = _stored_revision(client, workload, old, number)
+                output += format_objects([stored], True, arguments, client.state.now)
+                continue
             lines = describe_template(client.to_json(old)["spec"]["template"], client.state.gates)
             output += f"{object_name(item)} with revision #{number}\n{align(lines)}\n"
         else:
             raise KubectlError("error: unable to find the specified revision")
     return output
+
+
+def _stored_revision(client: Client, workload: Workload, old: Workload, number: int) -> Json:
+    """Return a Deployment's ReplicaSet for a revision, or else the workload with that revision's template."""
+    for replica_set in replica_sets_of(workload, client.state):
+        if annotated_number(replica_set, REVISION) == number:
+            return client.to_json(replica_set)
+    return {**client.to_json(workload), "spec": client.to_json(old)["spec"]}
 
 
 def status(client: Client, arguments: Arguments, stdin: str) -> str:

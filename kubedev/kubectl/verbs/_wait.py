@@ -79,9 +79,11 @@ def wait(client: Client, arguments: Arguments, stdin: str) -> str:
             return output
     problem = "timed out waiting for the condition on" if seconds else "condition not met for"
     lines = [f"{problem} {BY_KIND[item['kind']].plural}/{item['metadata']['name']}" for item in unmet]
+    endless_job = client.state.controllers is None and any(item["kind"] == "Job" for item in unmet)
     raise KubectlError(
         f"error: {lines[0]}" if len(lines) == 1 else "\n".join(lines),
         GAVE_UP if read_timeout(arguments) < 0 else "",
+        "A Job only finishes in a Cluster(controllers=True)." if endless_job else "",
         output=output,
     )
 

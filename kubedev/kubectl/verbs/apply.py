@@ -47,6 +47,7 @@ from kubedev.kubectl.objects.values import Json, dig
 from kubedev.kubectl.resources import BY_KIND
 from kubedev.kubectl.selection import ManifestFile, namespace_of, read_files
 from kubedev.kubectl.verbs._patch_formats import merge_patch
+from kubedev.kubectl.verbs._undone_patches import undone_patch_warnings
 from kubedev.kubectl.verbs.delete import delete_objects
 from kubedev.kubectl.verbs.updates import Update, plan_update
 
@@ -358,6 +359,8 @@ def _plan(client: Client, item: ManifestEntry, force: bool) -> None:
         if not force:
             raise
         item.replaces = existing
+    if item.update and isinstance(existing, Workload) and isinstance(item.obj, Workload):
+        item.update.warnings += undone_patch_warnings(client, existing, item.obj)
 
 
 def _create(client: Client, items: Sequence[ManifestEntry], files: Sequence[ManifestFile] = ()) -> list[str]:

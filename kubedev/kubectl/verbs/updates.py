@@ -52,6 +52,7 @@ IMMUTABLE_FIELDS: Mapping[str, Mapping[str, str]] = {
     "ResourceClaim": {"spec": FIELD_IS_IMMUTABLE},
     "ResourceClaimTemplate": {"spec": FIELD_IS_IMMUTABLE},
     "ResourceSlice": dict.fromkeys(("spec.driver", "spec.nodeName", "spec.pool.name"), FIELD_IS_IMMUTABLE),
+    "RuntimeClass": {"handler": FIELD_IS_IMMUTABLE},
     "StorageClass": {
         **{
             name: f"Forbidden: updates to {name} are forbidden."

@@ -243,3 +243,69 @@ def test_applying_the_same_manifest_after_a_restart_keeps_the_pods(either, kind)
     before = uids(either)
     assert apply(either, workload(kind, "web")) == [f"{kind.lower()}.apps/web unchanged"]
     assert uids(either) == before
+
+
+RUNTIME_CLASS = manifest("node.k8s.io/v1", "RuntimeClass", {"name": "nvidia"}, handler="nvidia")
+USE_NVIDIA = """-p '{"spec": {"template": {"spec": {"runtimeClassName": "nvidia"}}}}'"""
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet"])
+def test_apply_warns_when_it_removes_a_patched_field(either, kind):
+    apply(either, RUNTIME_CLASS + workload(kind, "web", minReadySeconds=0))
+    either.kubectl(f"patch {kind} web {USE_NVIDIA}")
+    either.advance(1)
+    output = "\n".join(apply(either, workload(kind, "web")))
+    assert "spec.template.spec.runtimeClassName" in output
+    assert "minReadySeconds" not in output  # Real kubectl removes it too, because the last manifest had it.
+    assert len(apply(either, workload(kind, "web"))) == 1
+
+
+def test_the_warning_skips_defaults_and_survives_rewinding(managed):
+    apply(managed, workload("Deployment", "web"))
+    container = '{"name": "main", "env": [{"name": "MODE", "value": "fast"}]}'
+    managed.kubectl(f"patch deployment web -p 'spec: {{template: {{spec: {{containers: [{container}]}}}}}}'")
+    patched = managed.position
+    warning = apply(managed, workload("Deployment", "web"))[0]
+    assert "containers.main.env" in warning
+    assert "imagePullPolicy" not in warning
+    managed.kubectl("scale deployment web --replicas=2")
+    managed.seek(patched)
+    managed.go_live()
+    assert apply(managed, workload("Deployment", "web"))[0] == warning
+
+
+def test_apply_only_warns_about_replicas_that_the_manifest_leaves_out(managed):
+    apply(managed, workload("Deployment", "web") + workload("Deployment", "api", replicas=1))
+    managed.kubectl("scale deployment --all --replicas=2")
+    assert len(apply(managed, workload("Deployment", "api", replicas=1))) == 1
+    assert "spec.replicas" in apply(managed, workload("Deployment", "web"))[0]
+
+
+@pytest.mark.parametrize(("kind", "stored_as"), [("Deployment", "ReplicaSet"), ("DaemonSet", "DaemonSet")])
+def test_history_prints_every_field_of_a_revision_with_an_output_format(managed, kind, stored_as):
+    apply(managed, RUNTIME_CLASS + workload(kind, "web"))
+    managed.kubectl(f"patch {kind} web {USE_NVIDIA}")
+    command = f"rollout history {kind}/web -o jsonpath={{.kind}}:{{.spec.template.spec.runtimeClassName}}"
+    assert managed.kubectl(f"{command} --revision=1") == f"{stored_as}:"
+    assert managed.kubectl(f"{command} --revision=2") == f"{stored_as}:nvidia"
+    with pytest.raises(KubectlError, match="--revision"):
+        managed.kubectl(command)
+
+
+def test_the_handler_of_a_runtime_class_is_immutable(cluster):
+    apply(cluster, RUNTIME_CLASS)
+    with pytest.raises(KubectlError, match=r"handler: .* field is immutable"):
+        cluster.kubectl("""patch runtimeclass nvidia -p '{"handler": "runc"}'""")
+    assert cluster.kubectl("get runtimeclass nvidia -o jsonpath={.handler}") == "nvidia"
+
+
+def test_waiting_for_a_job_says_when_it_needs_controllers(either):
+    apply(either, workload("Job", "train"))
+    output = either.kubectl("wait job/train --for=condition=Complete --timeout=1s", check=False)
+    assert ("controllers=True" in output) == (either.state.controllers is None)
+
+
+def test_only_a_cluster_with_gpus_names_its_container_runtime(cluster):
+    assert "containerd://" not in cluster.kubectl("get nodes -o wide")
+    with Cluster(nodes=2, gpus=[1, 0], transport="memory") as with_gpus:
+        assert with_gpus.kubectl("get nodes -o wide").count("containerd://") == 2
