@@ -148,6 +148,8 @@ class Cluster(
         initial_events = SchedulerConfigLoader(scheduler_plugins, gates).initial_events(scheduler)
         if self._config.version != DEFAULT_VERSION.name:
             initial_events.insert(0, e.VersionSelected(self._config.version, gates))
+        if not isinstance(controllers, bool):
+            raise ValueError(f"controllers must be True or False, got {controllers!r}")
         if controllers:
             initial_events.append(e.ControllersStarted())
         if gpus is None:

@@ -116,6 +116,7 @@ def test_the_quick_and_the_slow_run_share_out_all_tests(tmp_path, arguments, exp
             **os.environ,
             "PYTHONPATH": str(ROOT / "tests" / "support"),
             "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
+            "PYTEST_ADDOPTS": "",
         },
         cwd=tmp_path,
         capture_output=True,

@@ -61,8 +61,10 @@ class GPUActions(Branches):
             node: The node's name. The default is the node that has this device ID, or else the first node.
 
         Raises:
-            ValueError: If there is no such GPU or node.
+            ValueError: If there is no such GPU or node, or if `healthy` isn't a bool.
         """
+        if not isinstance(healthy, bool):
+            raise ValueError(f"healthy must be True or False, got {healthy!r}")
         state = self.state
         owner = next((name for name, hardware in state.gpu_nodes.items() if hardware.find(str(gpu))), "")
         node = resolve_kubelet_name(state, node or owner)

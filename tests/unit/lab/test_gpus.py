@@ -483,3 +483,10 @@ def test_the_manifest_overrides_the_plugin_which_overrides_the_image():
     assert visible_gpus("ab", "nvidia", image, plugin, {}).gpus == ("b",)
     assert visible_gpus("ab", "nvidia", image, plugin, pod).gpus == ("a",)
     assert visible_gpus("ab", "runc", image, plugin, pod).gpus == ()
+
+
+def test_a_string_is_not_taken_for_true():
+    with pytest.raises(ValueError, match="controllers"):
+        Cluster(transport="memory", controllers="no")
+    with Cluster(transport="memory", gpus=1) as cluster, pytest.raises(ValueError, match="healthy"):
+        cluster.set_gpu_health(0, "no")
