@@ -61,13 +61,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if str(folder) not in sys.path:
         sys.path.append(str(folder))  # The module of an instructor's own lab is next to its notebook.
     labs = started_labs(read_course(folder), students)
-    console = Console(highlight=False, markup=False, emoji=False)
-    if options.folders:
-        console.print(_class_table(labs, students))
-        for line in _item_lines(labs, students):
-            print(escape_control_chars(strip_markup(line)))
-    else:
-        console.print(_labs_table(labs, students))
+    # Write the files first, because printing stops early if the output is piped to `head`.
     for file in filter(None, (options.html, options.csv)):
         text = results_html(labs, students, notes) if file is options.html else results_csv(labs, students)
         try:
@@ -76,6 +70,13 @@ def main(argv: Sequence[str] | None = None) -> int:
         except OSError as error:
             parser.error(f"can't write {file}: {error.strerror or describe_error(error)}")
         print(f"Wrote {escape_control_chars(str(file))}")
+    console = Console(highlight=False, markup=False, emoji=False)
+    if options.folders:
+        console.print(_class_table(labs, students))
+        for line in _item_lines(labs, students):
+            print(escape_control_chars(strip_markup(line)))
+    else:
+        console.print(_labs_table(labs, students))
     return 0
 
 

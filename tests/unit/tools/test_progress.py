@@ -93,3 +93,14 @@ def test_a_students_file_is_never_overwritten(inbox):
     with pytest.raises(SystemExit, match="2"):
         progress.main(["--csv", "inbox/ada.json", "inbox/bo.json"])
     assert (inbox / "ada.json").read_text() == before
+
+
+def test_the_files_are_written_even_if_printing_fails(tmp_path, monkeypatch):
+    def stop_reading(*_):
+        raise BrokenPipeError
+
+    (tmp_path / "ada.json").write_text('{"progress": {"00:node_status-check": true}}')
+    monkeypatch.setattr(progress.Console, "print", stop_reading)
+    with pytest.raises(BrokenPipeError):
+        progress.main([str(tmp_path / "ada.json"), "--csv", str(tmp_path / "class.csv")])
+    assert "node_status" in (tmp_path / "class.csv").read_text("utf-8")
