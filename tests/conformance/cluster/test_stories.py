@@ -33,6 +33,11 @@ def last_line(text):
     return text.splitlines()[-1:]
 
 
+def drain_lines(text):
+    """Pick the lines of a drain, with one line for each warning. kubectl joins its warnings in random order."""
+    return comparable_lines(text.replace("; ", "\nWarning: "))
+
+
 def quota_errors(text):
     """Pick the distinct quota errors. A real controller retries quickly, so it soon combines them into one Event."""
     lines = comparable_lines(text.replace("(combined from similar events): ", ""))
@@ -269,7 +274,8 @@ def test_drain_moves_replicas_and_leaves_daemon_pods(start):
     # Each attempt has one problem, because kubectl would list several in random order.
     both.run("drain gpu-node-1 --force", fails=True)
     both.run("drain gpu-node-1 --ignore-daemonsets", fails=True)
-    both.run("drain gpu-node-1 --ignore-daemonsets --force")
+    lines = both.run("drain gpu-node-1 --ignore-daemonsets --force", pick=drain_lines)
+    assert sum(line.startswith("Warning: ") for line in lines) == 2
     assert (
         both.compare(f"get pods -l app=search --no-headers -o {PLACES}")
         == ["search-*-* Running gpu-node-2"] * 2
