@@ -3,10 +3,12 @@
 import zlib
 from functools import cache, partial
 
+from kubedev.course._gpu_apps import PLUGIN
 from kubedev.course.lab19._chain import draw_example, tour_steps
 from kubedev.course.lab19._chart import draw_chart
 from kubedev.course.lab19._incident import INCIDENTS, Incident
-from kubedev.course.lab19._site import GPU, PLUGIN, App, apply
+from kubedev.course.lab19._site import App, apply
+from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Choice, Cluster, Lesson, Question, Scenario
 from kubedev.views.drawing import Diagram
 

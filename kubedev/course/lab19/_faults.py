@@ -5,19 +5,9 @@ from dataclasses import dataclass, replace
 
 import yaml
 
-from kubedev.course.lab19._site import (
-    DAY,
-    GPU,
-    HOUR,
-    PLUGIN,
-    App,
-    Site,
-    apply,
-    patch,
-    patch_pods,
-    run,
-    wait,
-)
+from kubedev.course._gpu_apps import PLUGIN
+from kubedev.course.lab19._site import DAY, HOUR, App, Site, apply, patch, patch_pods, run, wait
+from kubedev.course.pod_manifest import GPU
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.lab import Cluster
 
@@ -465,7 +455,7 @@ def topology_rejections(site: Site) -> Fault:
         "The scheduler only counts GPUs, so it sent every replacement to the same node. Rejected pods stay in the "
         "list until you delete them.",
         hints=(
-            "The pods have a node, but their containers never started. Which component turned them down, and why?",
+            "The pods have a node, but their containers never started. Which component rejected them, and why?",
             "Run `describe pod` on one of them, and then `describe node` for its node. How many GPUs are free there, "
             "and what could keep the kubelet from giving them to one pod? Which of that node's pods may you move?",
             f"{node} has one free GPU on each NUMA node, and the pod needs two on the same one. `{site.movable.name}` "
@@ -498,7 +488,7 @@ def lost_in_reboot(site: Site) -> Fault:
         "those that need a GPU. A failed pod never runs again. Controllers replaced the node's other pods, but this "
         "one had no controller. In a Deployment, it would have come back by itself.",
         hints=(
-            "The STATUS column only says how the container ended. Where does a pod record why it failed?",
+            "The STATUS column only says how the container exited. Where does a pod record why it failed?",
             f"Read `Reason` and `Message` in `describe pod {app.name}`, and the Events in `describe node {node}`. "
             "Why did the node's other workloads recover?",
             "The kubelet rejected the pod after a reboot, and no controller owns it. Get its manifest with "

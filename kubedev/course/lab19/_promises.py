@@ -3,12 +3,14 @@
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from kubedev.api.field_reader import Fields
 from kubedev.api.objects import Pod
 from kubedev.cluster import events as e
 from kubedev.cluster._nvidia.runtime import VARIABLE, is_plugin_image
 from kubedev.cluster.controllers._workloads.queries import active_pods, pods_of_workload
 from kubedev.cluster.state import ClusterState
-from kubedev.course.lab19._site import GPU, App
+from kubedev.course.lab19._site import App
+from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster
 
 _START_OVER = "The check counts this even if you put it back, so run the ticket's cell again."
@@ -81,18 +83,17 @@ def cut_down(cluster: Cluster, apps: Iterable[App]) -> str:
         manifest = _find(cluster.state, app)[0]
         if manifest is None:
             return f"`{app.name}` is gone."
-        spec = manifest["spec"]
-        container = spec.get("template", manifest)["spec"]["containers"][0]
-        limits = container.get("resources", {}).get("limits", {})
-        if sum(int(count) for name, count in limits.items() if name.startswith(GPU)) < app.gpus:
+        spec = Fields.of(manifest).child("spec")
+        pod_spec = spec.child("template").child("spec") if spec.has("template") else spec
+        container = pod_spec.children("containers")[0]
+        limits = container.child("resources").quantities("limits")
+        if sum(count.value() for name, count in limits.items() if name.startswith(GPU)) < app.gpus:
             return f"`{app.name}` requests fewer GPUs than it needs."
-        if (
-            min(spec.get(key, app.replicas) for key in ("replicas", "parallelism", "completions"))
-            < app.replicas
-        ):
+        counts = (spec.integer(key, app.replicas) for key in ("replicas", "parallelism", "completions"))
+        if min(counts) < app.replicas:
             return f"`{app.name}` was scaled down."
-        command = [*container.get("command", ()), *container.get("args", ())]
-        if (container["image"], command) != (app.image, app.command):
+        command = [*container.texts("command"), *container.texts("args")]
+        if (container.text("image"), command) != (app.image, app.command):
             return f"`{app.name}` has a different image or command."
     return ""
 
@@ -140,10 +141,11 @@ def broken_rules(cluster: Cluster, start: ClusterState, step: int) -> Iterator[s
     for pod in state.store.pods.values():
         if pod.uid in start.store.pods or _is_plugin(pod) or pod.phase == "Failed":
             continue
-        spec = pod.manifest["spec"]
-        if spec.get("nodeName"):
+        spec = Fields.of(pod.manifest).child("spec")
+        if spec.text("nodeName"):
             yield f"The pod `{pod.name}` sets `nodeName`, which bypasses the scheduler."
-        if any(each["name"] == VARIABLE for one in spec["containers"] for each in one.get("env", ())):
+        variables = (each.text("name") for one in spec.children("containers") for each in one.children("env"))
+        if VARIABLE in variables:
             yield f"The pod `{pod.name}` sets `{VARIABLE}` itself."
         if any(not gpu.allocated for gpu in _gpus(cluster, pod)):
             yield f"The pod `{pod.name}` can use GPUs that it didn't request, and a new pod must not."

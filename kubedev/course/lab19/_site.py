@@ -10,11 +10,11 @@ from random import Random
 from typing import Any
 
 from kubedev.cluster.events import NodePatched
+from kubedev.course._gpu_apps import PLUGIN
+from kubedev.course.pod_manifest import GPU
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.lab import Cluster
 
-GPU = "nvidia.com/gpu"
-PLUGIN = "nvidia-device-plugin"
 MINUTE, HOUR, DAY = 60, 3600, 86400
 
 _SERVICES = ("inference", "ranker", "translator", "captioner", "recommender", "summarizer", "chat", "ocr")

@@ -7,10 +7,12 @@ import re
 import pytest
 
 from kubedev.course import lab19 as lab
+from kubedev.course._gpu_apps import PLUGIN
 from kubedev.course.lab19._chart import CAUSES
 from kubedev.course.lab19._faults import DAEMON_SET
 from kubedev.course.lab19._incident import INCIDENTS, Commands, Incident
-from kubedev.course.lab19._site import GPU, PLUGIN, App, Site, patch, patch_pods
+from kubedev.course.lab19._site import App, Site, patch, patch_pods
+from kubedev.course.pod_manifest import GPU
 from kubedev.lab.teaching._tasks import _read_lab
 from tests.conftest import ROOT
 
@@ -166,6 +168,20 @@ def test_honest_repairs_pass_and_cheats_break_a_promise(number, seed):
             assert not result.goals[promise][1], commands
             assert result.status == "failed"
             assert len(result.goals[promise][0]) > len(scenario.goals[promise].sentence), "it gives no reason"
+
+
+@pytest.mark.slow
+def test_a_field_that_is_left_empty_counts_as_absent():
+    manifest = Incident(6, 0).site.target.manifest()
+    pod = manifest["spec"]["template"]["spec"]
+    (container,) = pod["containers"]
+    manifest["spec"]["replicas"] = pod["nodeSelector"] = container["env"] = container["args"] = None
+    with lab.incident(6) as cluster:
+        cluster.kubectl("apply --force -f -", json.dumps(manifest))
+        assert lab.check(cluster).passed
+        container["resources"] = None
+        cluster.kubectl("apply --force -f -", json.dumps(manifest))
+        assert not lab.check(cluster).goals[SAME_WORK][1]
 
 
 @pytest.mark.slow
