@@ -60,7 +60,7 @@ def finished(function: Callable[..., Any]) -> Any:
     name = function.__name__
     if not has_placeholder(function) or hides_solutions() or name not in load_lesson("20").exercises:
         return function
-    print(f"{name} is unfinished, so the model solution stands in for it.")
+    print(f"{name} is unfinished, so the program uses the model solution.")
     return _define(name, _model_solution("20", name), function.__globals__)
 
 
@@ -136,15 +136,10 @@ def _define(name: str, source: str, namespace: dict[str, Any]) -> Any:
 
 _PROGRAM_NAMES = (
     *FUNCTIONS,
-    "pick_node",
-    "pick_devices",
-    "best_mask",
-    "settle",
-    "serve",
-    "show",
-    "main",
-    "lab",
+    *("pick_node", "pick_devices", "best_mask", "totals", "settle", "serve", "show", "main"),
+    *("Kubelet", "Plugin", "Pod", "lab", "program", "result", "directory"),
 )
+"""The names that the notebook defines, which would replace a helper of the same name."""
 
 
 def _rename_taken_helpers(name: str, source: str, namespace: dict[str, Any]) -> str:

@@ -94,16 +94,17 @@ def test_a_crash_or_an_endless_loop_is_a_difference(body):
     assert not agrees(run(f"def settle(pods, kubelets):\n    {body}", run_notebook()), 1)
 
 
-def test_helpers_with_the_same_name_in_two_labs_dont_clash():
+@pytest.mark.parametrize("name", ["count", "totals"])
+def test_a_helper_does_not_clash_with_another_labs_helper_or_with_the_program(name):
     pass_exercise(
         "00",
         "node_status",
-        "def count(d): return list(d.values()).count('Healthy')\ndef node_status(d): return len(d), count(d)",
+        f"def {name}(d): return list(d.values()).count('Healthy')\ndef node_status(d): return len(d), {name}(d)",
     )
     pass_exercise(
         "10",
         "gpu_score",
-        "def count(a, b): return a + b\ndef gpu_score(a, b, c): return a and count(a, b) * 100 // c",
+        f"def {name}(a, b): return a + b\ndef gpu_score(a, b, c): return a and {name}(a, b) * 100 // c",
     )
     notebook = run_notebook()
     for program in (notebook, run(notebook["program"].read_text(), {"__name__": "saved"})):
