@@ -75,8 +75,13 @@ def terminal_listing(
     )
 
 
-def manifest_listings(yaml: str, headline: str, nearby_text: str) -> list[Listing]:
-    """Return a listing for each of the first few documents in a YAML file. The listings go side by side."""
+def manifest_listings(
+    yaml: str, headline: str, nearby_text: str, phrases: Sequence[str] = ()
+) -> list[Listing]:
+    """Return a listing for each of the first few documents in a YAML file. The listings go side by side.
+
+    If `phrases` are given, the lines that contain one of them are the ones to highlight.
+    """
     documents = [text for text in re.split(r"^---\s*$", yaml, flags=re.M) if text.strip()]
     key_terms = [*find_key_terms(headline), *find_key_terms(nearby_text)]
     listings = []
@@ -91,7 +96,10 @@ def manifest_listings(yaml: str, headline: str, nearby_text: str) -> list[Listin
             kept_indexes = _relevant_lines(texts, ["kind:", *key_terms, "limits:"], MAX_LINES + 5)
         settings = {i for i in kept_indexes if not re.match(r"\s*(?:- )?(name|image|kind|app):", texts[i])}
         settings -= {i for i in settings if texts[i].endswith(":") and i + 1 in settings}
-        lines = _lines_with_gaps(texts, kept_indexes, _lines_to_highlight(texts, settings, key_terms))
+        tagged = {i for i, text in enumerate(texts) if any(phrase in text for phrase in phrases)}
+        kept_indexes |= {j for i in tagged for j in (i, *_parents(texts, i))}
+        marked = tagged if phrases else _lines_to_highlight(texts, settings, key_terms)
+        lines = _lines_with_gaps(texts, kept_indexes, marked)
         excerpt = len(kept_indexes) < len(texts) or len(documents) > _MAX_MANIFESTS
         listings.append(Listing(tuple(line for line in lines if line.role != "gap"), "yaml", excerpt))
     return listings

@@ -7,7 +7,7 @@ questions and commands, and turns the text around them into speaker notes. These
 - `talk:show` forces a cell onto a slide.
 - `headline: WORDS` takes the slide's headline from the closest sentence that contains those words.
 - `title: TEXT` makes that text the headline.
-- `highlight: WORDS` highlights those words in the cell's output.
+- `highlight: WORDS` highlights those words in the cell's output or manifest.
 """
 
 import re
@@ -296,7 +296,7 @@ class _Planner:
         source, output = cell.source.strip(), _plain_text_output(cell)
         is_checked = any('data-kubedev="check"' in data.get("text/html", "") for data in _display_data(cell))
         definition = re.search(r"^(?:def|class) (\w+).*\.check\(\1\b", source, re.M | re.S)
-        shows_code = self.code != "none"
+        shows_code, phrases = self.code != "none", tuple(_tag_values(cell, "highlight"))
         if (
             source.startswith("%%kubectl")
             and shows_code
@@ -304,9 +304,8 @@ class _Planner:
         ):
             headline = self._headline(index, after=False)
             yaml = source.partition("\n")[2]
-            yield Slide(
-                "listing", headline, [*listings.manifest_listings(yaml, headline, self._nearby_text(index))]
-            )
+            manifests = listings.manifest_listings(yaml, headline, self._nearby_text(index), phrases)
+            yield Slide("listing", headline, [*manifests])
         elif definition and is_checked and shows_code:
             headline = self._tagged_headline(index) or f"{self.section.heading}: `{definition[1]}`"
             function = re.sub(r"^\w+\.check\(.*\)\s*\Z", "", source, flags=re.M)
@@ -326,7 +325,6 @@ class _Planner:
                 (commands * shows_code, text) for commands, text in exchanges or [(prompts, output)]
             ]
             headline = self._headline(index)
-            phrases = tuple(_tag_values(cell, "highlight"))
             nearby_text = " ".join([*(f"`{phrase}`" for phrase in phrases), self._nearby_text(index)])
             listing = listings.session_listing(shown_exchanges, headline, nearby_text)
             yield Slide("listing", headline, [replace(listing, phrases=phrases or listing.phrases)])

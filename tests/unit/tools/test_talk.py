@@ -256,6 +256,13 @@ def test_an_author_can_type_a_headline_add_a_slide_and_highlight_words():
     assert "A mask is a set" in slides[1].visuals[0].html
 
 
+def test_a_highlight_tag_marks_a_line_of_a_manifest():
+    manifest = "%%kubectl apply -f -\nkind: Job\nspec:\n  completions: 3\n  parallelism: 3"
+    cells = text("## A"), text("Set `completions`."), code(manifest, "created", "highlight:parallelism: 3")
+    ((listing,),) = (slide.visuals for slide in plan_talk(notebook(*cells), HERE).slides)
+    assert [line.text for line in listing.lines if line.role == "marked"] == ["  parallelism: 3"]
+
+
 def test_notes_leave_out_instructions_for_the_notebook():
     prose = (
         "The GPU fails. Click a GPU to fix it. Replace the `...` and run the cell. This cell starts a pod."
