@@ -79,6 +79,11 @@ def _results_files(paths: Sequence[Path], notes: list[str]) -> Iterator[Path]:
             yield path
         elif (path / FILE).exists():
             yield path / FILE
+            if any(path.glob("kubedev-results*.json")):
+                notes.append(
+                    f"{path} is a lab folder, so only its own results count. To include the downloaded results files "
+                    "in it, name them or move them to a folder of their own."
+                )
         else:
             found = [
                 file

@@ -9,6 +9,7 @@ import pytest
 
 from kubedev.lab.progress_file import FILE, PROGRESS_KEY
 from kubedev.tools import progress
+from kubedev.tools._results.files import read_students
 from kubedev.tools._results.summary import OUTCOMES
 
 
@@ -86,6 +87,13 @@ def test_a_students_text_stays_text(name, tmp_path, monkeypatch, capsys):
     assert "<script>" not in Path("out.html").read_text("utf-8")
     pieces = [piece for row in csv_rows() for cell in row.values() for piece in cell.split(";")]
     assert [piece for piece in pieces if re.match(r"[=@+-]|1/2", piece)] == []
+
+
+def test_downloads_in_a_lab_folder_are_not_left_out_silently(inbox):
+    assert read_students([inbox / "older"])[1] == []
+    (inbox / "ada.json").rename(inbox / "older/kubedev-results-ada.json")
+    students, notes = read_students([inbox / "older"])
+    assert (len(students), len(notes)) == (1, 1)
 
 
 def test_a_students_file_is_never_overwritten(inbox):
