@@ -3,10 +3,9 @@
 import json
 from collections.abc import Collection
 
+from kubedev.course._gpu_apps import START_OVER
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Goal
-
-START_OVER = "To start over, rerun the cell that creates `broken`."
 
 
 def deploy(cluster: Cluster, name: str, gpus: int, resource: str = GPU) -> None:

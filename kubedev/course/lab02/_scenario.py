@@ -76,7 +76,7 @@ def copied_manifests() -> Scenario:
         ],
         after_pass=lambda _: (
             "On the other cluster, the kubelet kept its files in `/data/kubelet`. Here that directory had no "
-            "`kubelet.sock`, so the `Register` call reached nobody, and only the plugin's log said so. The second "
+            "`kubelet.sock`, so the `Register` call failed, and only the plugin's log said so. The second "
             "fault was in no log, because `nvidia.com/GPU` is a valid name for a resource that no node has."
         ),
     )

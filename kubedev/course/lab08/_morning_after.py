@@ -8,25 +8,12 @@ from kubedev.course.pod_manifest import GPU, pod_manifest
 from kubedev.lab import Cluster, Goal, Scenario
 
 _LABEL = "nvidia.com/gpu.present"
-_TRAINER = """\
-apiVersion: v1
-kind: Pod
-metadata:
-  name: trainer
-spec:
-  containers:
-    - name: main
-      image: example.com/trainer:1
-      resources:
-        limits:
-          nvidia.com/gpu: 2
-"""
 
 
 def _start() -> Cluster:
     cluster = Cluster(nodes=1, gpus=4, controllers=True, name="broken", transport="memory")
     cluster.apply("nvidia-device-plugin")
-    cluster.apply(_TRAINER)
+    cluster.apply(pod_manifest("trainer", {GPU: 2}))
     cluster.apply(inference_manifest())
     cluster.advance(1800)
     cluster.kubectl(f"label node {NODE} {_LABEL}-")

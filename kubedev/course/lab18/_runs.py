@@ -15,7 +15,7 @@ from kubedev.course.lab18._jobs import (
 from kubedev.lab import Cluster
 
 TICK = 5
-"""The seconds between two looks at the cluster. Every job arrives and finishes at a multiple of this."""
+"""The seconds between two snapshots of the cluster. Every job arrives and finishes at a multiple of this."""
 
 
 @dataclass(frozen=True)
@@ -83,7 +83,7 @@ def run_jobs(
                 cluster.apply(manifest)
             if place is not None:
                 _resume_jobs(cluster, place, strict)
-            moment = _look(cluster, jobs, time)
+            moment = _snapshot(cluster, jobs, time)
             if not moments or replace(moments[-1], time=time) != moment:
                 moments.append(moment)
             if time >= jobs[-1].arrives and not any(holder.working for holder in moment.holders):
@@ -100,7 +100,7 @@ def _resume_jobs(cluster: Cluster, place: Callable[..., Any], strict: bool) -> N
             break
 
 
-def _look(cluster: Cluster, jobs: Sequence[Job], time: int) -> Moment:
+def _snapshot(cluster: Cluster, jobs: Sequence[Job], time: int) -> Moment:
     holders = tuple(
         Holder(
             pod.labels["job-name"],

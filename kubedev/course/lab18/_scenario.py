@@ -3,44 +3,18 @@
 import json
 from typing import Any
 
+from kubedev.course._gpu_apps import PLUGIN, START_OVER, deployment, gpu_cluster
 from kubedev.course.lab18._jobs import GPUS_PER_NODE, Job, gpus_per_pod, is_working, pods_of
 from kubedev.course.pod_manifest import GPU
 from kubedev.lab import Cluster, Goal, Scenario
 
 JOBS = (Job("vision", 3, 2), Job("translate", 5, 2))
-_INFERENCE = f"""\
-apiVersion: apps/v1
-kind: Deployment
-metadata:
-  name: inference
-spec:
-  replicas: 2
-  selector:
-    matchLabels:
-      app: inference
-  template:
-    metadata:
-      labels:
-        app: inference
-    spec:
-      containers:
-        - name: main
-          image: example.com/inference:1
-          command: [gpu-workload]
-          resources:
-            limits:
-              {GPU}: 1
-"""
-_SUSPEND = """patch job translate -p '{"spec": {"suspend": true}}'"""
-_WAIT = "wait job/vision --for=condition=complete --timeout=1h"
 
 
 def _start() -> Cluster:
-    cluster = Cluster(
-        3, name="broken", transport="memory", version="1.34", gpus=GPUS_PER_NODE, controllers=True
-    )
-    cluster.apply("nvidia-device-plugin")
-    cluster.apply(_INFERENCE)
+    cluster = gpu_cluster(*[GPUS_PER_NODE] * 3, name="broken")
+    cluster.apply(PLUGIN)
+    cluster.apply(deployment("inference", {GPU: 1}, "2Gi", replicas=2))
     cluster.advance(60)
     cluster.apply("".join(job.manifest() for job in JOBS))
     cluster.advance(900)
@@ -78,8 +52,8 @@ def _inference_is_undisturbed(cluster: Cluster) -> bool:
 
 
 def _replace_translate(cluster: Cluster, job: Job) -> None:
-    cluster.kubectl(_SUSPEND)
-    cluster.kubectl(_WAIT)
+    cluster.kubectl("""patch job translate -p '{"spec": {"suspend": true}}'""")
+    cluster.kubectl("wait job/vision --for=condition=complete --timeout=1h")
     cluster.kubectl("apply --force -f -", job.manifest())
 
 
@@ -144,7 +118,7 @@ def stalled_jobs() -> Scenario:
             Goal(
                 "The pods of `inference` and the nodes' GPUs are unchanged.",
                 _inference_is_undisturbed,
-                "Rerun the exercise's first cell to start over.",
+                START_OVER,
             ),
         ],
         hints=[

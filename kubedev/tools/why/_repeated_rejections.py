@@ -57,6 +57,6 @@ def _time_of(pod: Pod) -> float:
 
 def _needs_as_much(pod: Pod, rejected: Pod) -> bool:
     """Return whether a pod needs at least the devices of a rejected pod. Without devices, compare all requests."""
-    wanted, refused = (amounts_by_name(compute_pod_resource_request(one)) for one in (pod, rejected))
-    devices = [name for name in refused if "/" in name]
-    return all(wanted.get(name, 0) >= refused[name] for name in devices) if devices else wanted == refused
+    wanted, failed = (amounts_by_name(compute_pod_resource_request(one)) for one in (pod, rejected))
+    devices = [name for name in failed if "/" in name]
+    return all(wanted.get(name, 0) >= failed[name] for name in devices) if devices else wanted == failed
