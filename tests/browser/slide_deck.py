@@ -1,5 +1,6 @@
 """A slide deck in a browser window without a network."""
 
+import fcntl
 import hashlib
 import json
 import os
@@ -10,7 +11,7 @@ from typing import Any, Literal
 import nbformat
 from playwright.sync_api import Browser, BrowserContext, Page
 
-from kubedev.tools.notebooks import atomic_write, read_notebook
+from kubedev.tools.notebooks import read_notebook
 from kubedev.tools.slides.command import build_deck, record
 
 SIZES = [(1280, 720), (1920, 1080)]
@@ -87,11 +88,12 @@ def record_once(tmp_path_factory: Any, lab: Path) -> tuple[Any, dict[str, str]]:
     folder = folder.parent if "PYTEST_XDIST_WORKER" in os.environ else folder  # All workers share the parent.
     cells = json.dumps([(cell.source, cell.metadata) for cell in read_notebook(lab).cells], sort_keys=True)
     file = folder / f"{lab.stem}-{hashlib.sha256(cells.encode()).hexdigest()[:12]}.json"
-    if not file.exists():
-        recording = json.dumps(record(lab))
-        with atomic_write(file) as temp_file:
-            temp_file.write_text(recording, "utf-8")
-    document, pictures = json.loads(file.read_text("utf-8"))
+    with file.open("a+", encoding="utf-8") as recording:
+        fcntl.flock(recording, fcntl.LOCK_EX)  # Wait for another worker that is running the same lab.
+        if not file.stat().st_size:
+            recording.write(json.dumps(record(lab)))
+        recording.seek(0)
+        document, pictures = json.load(recording)
     return nbformat.from_dict(document), pictures
 
 
