@@ -50,8 +50,9 @@ def test_a_restarted_saved_and_reopened_lab_shows_pictures_and_remembers_answers
     answer_question(cards(page, "question"))
     press(cards(page, "check").get_by_text("Show the solution"))
     page.get_by_label("Your name").fill("Zoë")
+    page.get_by_label("Your name").blur()  # The card is redrawn when the kernel gets the name.
     with page.expect_download() as download:
-        page.get_by_role("button", name="Download my results").click()
+        press(page.get_by_role("button", name="Download my results"))
     results = json.loads(download.value.path().read_text())
     assert results["student"]["name"] == "Zoë"
     assert results["90:ask:one-gpu-fails"]["first"] == "2 GPUs"
