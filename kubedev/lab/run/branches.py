@@ -241,7 +241,8 @@ class Branches:
         """
         if self.closed:
             raise ClusterError(ui_text("lab.closed"))
-        (_, step), earlier = self._begin_action(), self.actions
+        step = self.position
+        earlier = self._actions_before(step) if self.mode == "replay" else self.actions
         if not self.state.idle:
             self._start_fork(self.position)
             self._replay_step = None
@@ -251,7 +252,8 @@ class Branches:
         self._fork = self._forked_at = self._replay_step = None
         self._restart_from(history)
         self.wait()
-        self._actions[self.simulation] = (*earlier, RecordedAction(step, {"do": "go_live"}))
+        self._actions[self.simulation] = (*earlier, RecordedAction(step, {"do": "go_live"}))[-MAX_ACTIONS:]
+        self._notify_listeners()
 
     def back_to_live(self) -> None:
         """Go to the newest step of the live run, and discard the fork if there is one."""
@@ -348,6 +350,9 @@ class Branches:
     def _begin_action(self) -> tuple[Simulation, int]:
         return self.simulation, self.position
 
+    def _actions_before(self, step: int) -> tuple[RecordedAction, ...]:
+        return tuple(recorded for recorded in self.actions if recorded.step < step)
+
     def _record_action(self, action: Action, before: tuple[Simulation, int]) -> None:
         """Record an action. A fork inherits the actions that were taken before it branched off."""
         simulation, step = before
@@ -396,6 +401,7 @@ class Branches:
     def _start_fork(self, step: int, changes: Sequence[e.Event] = ()) -> None:
         history = self.history
         fork = Simulation(create_world("memory"), history.fork(step), history.events_after(step), changes)
+        self._actions[fork] = self._actions_before(step)
         if self._fork is not None:
             self._fork.close()
         self._fork, self._forked_at = self._subscribe_to(fork), step

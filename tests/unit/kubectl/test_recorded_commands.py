@@ -61,3 +61,25 @@ def test_command_in_a_fork_leaves_the_actions_of_the_live_run_alone():
         assert [done.action["command"] for done in cluster.actions] == ["apply -f -"]
         cluster.back_to_live()
         assert [done.action["command"] for done in cluster.actions] == ["cordon gpu-node-1"]
+
+
+def test_going_live_after_a_rewind_drops_the_later_actions():
+    with Cluster(transport="memory") as cluster:
+        cluster.kubectl("apply -f -", pod_yaml("web"))
+        step = cluster.position
+        cluster.kubectl("delete pod web")
+        cluster.seek(step)
+        cluster.go_live()
+        assert [done.action["do"] for done in cluster.actions] == ["kubectl", "go_live"]
+        cluster.show().start_over()
+        assert cluster.pod("web").phase == "Running"
+
+
+def test_a_fork_keeps_the_earlier_actions_even_if_no_action_started_it():
+    with Cluster(transport="memory") as cluster:
+        cluster.kubectl("cordon gpu-node-1")
+        step = cluster.position
+        cluster.kubectl("uncordon gpu-node-1")
+        cluster.seek(step)
+        cluster.do()
+        assert [done.action["command"] for done in cluster.actions] == ["cordon gpu-node-1"]
