@@ -4,7 +4,8 @@ Go: `pkg/kubelet/kubelet_pods.go: makeEnvironmentVariables, makeMounts`, `pkg/vo
 """
 
 import posixpath
-from collections.abc import Iterator
+import re
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 
 from kubedev.api.field_reader import FieldError, Fields
@@ -29,8 +30,27 @@ def command_of(pod: Pod, name: str) -> tuple[str, ...]:
     return ()
 
 
+def expand(value: str, defined: Mapping[str, str]) -> str:
+    """Replace each `$(NAME)` with the value of a variable that was defined earlier, as the kubelet does."""
+    return re.sub(
+        r"\$\$|\$\(([^)]*)\)",
+        lambda match: "$" if match[1] is None else defined.get(match[1], match[0]),
+        value,
+    )
+
+
 def _container_specs(pod: Pod) -> tuple[Fields, ...]:
     return *pod_spec(pod).children("initContainers"), *pod_spec(pod).children("containers")
+
+
+def check_types(pod: Pod) -> None:
+    """Raise FieldError if a container's command or the source of one of its variables has the wrong type."""
+    for container in _container_specs(pod):
+        container.texts("command")
+        container.texts("args")
+        container.children("envFrom")
+        for entry in container.children("env"):
+            entry.child("valueFrom")
 
 
 def _config_data(store: Store, pod: Pod, reference: Fields) -> dict[str, str]:

@@ -28,7 +28,7 @@ from kubedev.kubelet.config import KubeletConfig
 from kubedev.kubelet.config_file import KubeletConfiguration
 from kubedev.kubelet.kubelet import new_kubelet
 from kubedev.lab.run import idle, running
-from kubedev.lab.run._gpus import GPUActions, NodeGPUs, gpu_node_events
+from kubedev.lab.run._gpus import GPUActions, NodeGPUs, gpu_node_events, warn_if_plugin_lacks_gpus
 from kubedev.lab.run.actions import Action, action, perform_action, register_unrecorded
 from kubedev.lab.run.applied import Applied
 from kubedev.lab.run.apply_manifest import (
@@ -265,6 +265,7 @@ class Cluster(
             w for w in loaded.of_type(Workload) if w.kind == "DaemonSet" or is_controlled(w.kind, gates)
         ]
         pods_and_templates = [*loaded.pods, *(pod_from_template(workload, 0) for workload in watched)]
+        warn_if_plugin_lacks_gpus(self.state, pods_and_templates)
         for node, resource, count in requested_node_resources(nodes, pods_and_templates):
             if count <= MAX_DEVICES:
                 setup_events.append(e.PluginLaunched(node.name, resource, make_devices(max(count, 0), 2)))

@@ -4,34 +4,41 @@ The errors are the plugin's own, unless they mention kubedev.
 Go: `api/config/v1/config.go`, `replicas.go`, and `cmd/nvidia-device-plugin/main.go: validateFlags`.
 """
 
-import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
+from difflib import get_close_matches
 from typing import Any
 
-from kubedev._errors import KubedevError
-from kubedev.api.parsing.yaml_reader import YAMLError, parse_document
-
-_FLAGS: Mapping[str, tuple[str, Any]] = {
-    "mig-strategy": ("flags.migStrategy", "none"),
-    "fail-on-init-error": ("flags.failOnInitError", True),
-    "device-list-strategy": ("flags.plugin.deviceListStrategy", "envvar"),
-    "shared-devices-allocation-policy": ("flags.plugin.sharedDevicesAllocationPolicy", "distributed"),
-}
-"""The place in the config file and the default of each flag that kubedev simulates."""
-_OTHER_VARIABLES = re.compile(
-    r"PASS_DEVICE_SPECS|DEVICE_(ID|DISCOVERY)_STRATEGY|KUBELET_SOCKET|\w+_ROOT|(GDS|GDRCOPY|MOFED)_ENABLED|(DP|CDI|IMEX)_\w+"
+from kubedev.api.parsing.yaml_reader import YAMLError
+from kubedev.cluster._nvidia.config_file import (
+    KNOWN_PATHS,
+    NOT_SIMULATED,
+    TIME_SLICING,
+    parse_config,
+    resource_name,
+    unknown_paths,
 )
-_JSON_TYPES = {bool: "bool", int: "number", float: "number", str: "string", list: "array", dict: "object"}
+from kubedev.cluster._nvidia.flags import ALL_FLAGS, FIXED_FLAGS, VARIABLES, StartupError
+from kubedev.cluster._nvidia.runtime import VARIABLE
 
-
-class StartupError(KubedevError, ValueError):
-    """The plugin can't start. It logs the message and exits."""
+_CHOICES = {
+    "device-id-strategy": (("uuid", "index"), "invalid --device-id-strategy option:"),
+    "shared-devices-allocation-policy": (
+        ("distributed", "packed"),
+        "invalid --shared-devices-allocation-policy option:",
+    ),
+    "device-discovery-strategy": (("auto", "nvml", "tegra"), "invalid --device-discovery-strategy option"),
+    "mig-strategy": (("none", "single", "mixed"), "unknown MIG strategy:"),
+}
+"""The valid values of each flag that has only a few, and the start of the error for any other."""
 
 
 @dataclass(frozen=True, slots=True)
 class PluginConfig:
-    """The plugin's settings. `replicas` has the time-sliced resources, and `warnings` says what was ignored."""
+    """The plugin's settings. `replicas` has the time-sliced resources.
+
+    `warnings` has the plugin's own warnings, and `notes` has kubedev's, about the other settings that have no effect.
+    """
 
     mig_strategy: str = "none"
     fail_on_init_error: bool = True
@@ -41,144 +48,94 @@ class PluginConfig:
     rename_by_default: bool = False
     fail_requests_greater_than_one: bool = False
     warnings: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
 
 
-def load_config(
-    arguments: Sequence[str], env: Mapping[str, str], read_file: Callable[[str], str | None]
-) -> PluginConfig:
-    """Read the plugin's settings. `read_file` returns None for a missing file. Raises StartupError."""
-    flags = _parse_flags(arguments)
-    ignored = [f"--{name}" for name in flags if name not in (*_FLAGS, "config-file")]
-    ignored += filter(_OTHER_VARIABLES.fullmatch, env)
-
-    def given(name: str) -> str:
-        return flags.get(name) or env.get(name.upper().replace("-", "_"), "")
-
+def load_config(flags: Mapping[str, Any], read_file: Callable[[str], str | None]) -> PluginConfig:
+    """Combine the flags with the config file. `read_file` returns None for a missing file. Raises StartupError."""
+    prefix = "unable to load config: unable to finalize config: unable to parse config file"
+    path, duplicate_keys = flags.get("config-file"), list[YAMLError]()
+    if (text := read_file(path) if path else "") is None:
+        raise StartupError(f"{prefix}: error opening config file: open {path}: no such file or directory")
     try:
-        file = _read_config(given("config-file"), read_file)
+        file = parse_config(text, duplicate_keys)
     except ValueError as error:
-        raise StartupError(
-            f"unable to load config: unable to finalize config: unable to parse config file: {error}"
-        ) from None
-    values = {name: given(name) or file.pop(path, default) for name, (path, default) in _FLAGS.items()}
-    strategies = values["device-list-strategy"]
-    sharing = file.pop("sharing.timeSlicing", {})
-    ignored += [path for path in file if path not in [place for place, _ in _FLAGS.values()]]
-    warnings = [f"kubedev doesn't simulate {name}. Ignoring..." for name in ignored]
-    for verb, name in (("Setting", "rename"), ("Customizing", "devices")):
-        if any(entry.get(name, "all") != "all" for entry in sharing.get("resources", ())):
-            warnings.append(
-                f"{verb} the '{name}' field in sharing.timeSlicing.resources is not yet supported in the config. "
-                "Ignoring..."
-            )
-    config = PluginConfig(
+        raise StartupError(f"{prefix}: error parsing config file: {error}") from None
+    values = {name: flags.get(name, file.get(flag.path, flag.default)) for name, flag in ALL_FLAGS.items()}
+    if problem := _flag_problem(values, uses_mps=file.get("sharing.mps") is not None):
+        raise StartupError(f"unable to validate flags: {problem}")
+    sharing = file.get(TIME_SLICING, {})
+    notes = [
+        f"The config file repeats a key, and only its last value counts: {key}" for key in duplicate_keys
+    ]
+    replicas: dict[str, int] = {}
+    for entry in sharing.get("resources", ()):
+        if (name := resource_name(entry["name"])) in replicas:
+            notes.append(f"Time-slicing lists {name} more than once, so the most replicas count.")
+        replicas[name] = max(int(entry["replicas"]), replicas.get(name, 0))
+    return PluginConfig(
         values["mig-strategy"],
-        str(values["fail-on-init-error"]).lower() not in ("false", "f", "0"),
-        tuple(map(str, strategies.split(",") if isinstance(strategies, str) else strategies)),
+        values["fail-on-init-error"],
+        values["device-list-strategy"],
         values["shared-devices-allocation-policy"],
-        {_resource_name(entry["name"]): entry["replicas"] for entry in sharing.get("resources", ())},
+        replicas,
         bool(sharing.get("renameByDefault")),
         bool(sharing.get("failRequestsGreaterThanOne")),
-        tuple(warnings),
+        tuple(f"{what} is not yet supported in the config. Ignoring..." for what in _unsupported(file)),
+        (*notes, *_ignored_settings(values, file)),
     )
-    if problem := _flag_problem(config, uses_mps=any(path.startswith("sharing.mps") for path in file)):
-        raise StartupError(f"unable to validate flags: {problem}")
-    return config
 
 
-def _parse_flags(arguments: Sequence[str]) -> dict[str, str]:
-    """Read `--name=value`, `--name value` and `--name`."""
-    flags = {}
-    for word, following in zip(arguments, (*arguments[1:], "-"), strict=False):
-        name, equals, value = word.lstrip("-").partition("=")
-        if word.startswith("-"):
-            flags[name] = value if equals else "true" if following.startswith("-") else following
-    return flags
-
-
-def _flag_problem(config: PluginConfig, uses_mps: bool) -> str:
-    for strategy in config.list_strategies:
+def _flag_problem(values: Mapping[str, Any], uses_mps: bool) -> str:
+    for strategy in values["device-list-strategy"]:
         if strategy == "volume-mounts":
             return (
                 "kubedev doesn't simulate the strategy volume-mounts. Use envvar, cdi-annotations or cdi-cri"
             )
         if strategy not in ("envvar", "cdi-annotations", "cdi-cri"):
             return f"invalid --device-list-strategy option: invalid strategy: {strategy}"
-    if config.allocation_policy not in ("distributed", "packed"):
-        return f"invalid --shared-devices-allocation-policy option: {config.allocation_policy}"
     if uses_mps:
         return "kubedev doesn't simulate MPS. Use sharing.timeSlicing or MIG"
-    if config.mig_strategy not in ("none", "single", "mixed"):
-        return f"unknown MIG strategy: {config.mig_strategy}"
+    for name, (choices, error) in _CHOICES.items():
+        if values[name] not in choices:
+            return f"{error} {values[name]}"
     return ""
 
 
-def _read_config(path: str, read_file: Callable[[str], str | None]) -> dict[str, Any]:
-    """Return the config file's settings by dotted path. Raises ValueError."""
-    text = read_file(path) if path else ""
-    if text is None:
-        raise ValueError(f"error opening config file: open {path}: no such file or directory")
-    prefix = "error parsing config file: unmarshal error"
-    try:
-        settings = _settings(parse_document(text, duplicate_keys=[]))
-    except YAMLError as error:
-        raise ValueError(f"{prefix}: error converting YAML to JSON: yaml: {error}") from None
-    except ValueError as error:
-        raise ValueError(f"{prefix}: error unmarshaling JSON: while decoding JSON: {error}") from None
-    if (version := settings.pop("version", "") or "v1") != "v1":
-        raise ValueError(f"error parsing config file: unknown version: {version}")
-    return settings
+def _unsupported(file: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the start of each warning about a setting that the real plugin reads and then drops."""
+    sharing = file.get(TIME_SLICING, {})
+    entries = sharing.get("resources", ())
+    if file.get("resources.gpus") or file.get("resources.mig"):
+        yield "Customizing the 'resources' field"
+    renames = {(resource_name(e["name"]), resource_name(e["rename"])) for e in entries if "rename" in e}
+    if any(not sharing.get("renameByDefault") or new != f"{old}.shared" for old, new in renames):
+        yield f"Setting the 'rename' field in {TIME_SLICING}.resources"
+    if any(entry.get("devices", "all") != "all" for entry in entries):
+        yield f"Customizing the 'devices' field in {TIME_SLICING}.resources"
 
 
-def _settings(document: Any) -> dict[str, Any]:
-    """Flatten the config file, and check the types of the settings that kubedev reads."""
-    settings = {"": document}
-    for path, go_type in (
-        ("", "v1.Config"),
-        ("flags", "v1.Flags"),
-        ("flags.plugin", "v1.PluginCommandLineFlags"),
-        ("sharing", "v1.Sharing"),
-    ):
-        section = _typed(settings.pop(path, None), dict, go_type) or {}
-        settings |= {
-            f"{path}.{key}".lstrip("."): value for key, value in section.items() if value is not None
-        }
-    _typed(settings.get("flags.failOnInitError"), bool, "bool")
-    if not isinstance(strategies := settings.get("flags.plugin.deviceListStrategy", ""), str | list):
-        raise ValueError(f"invalid deviceListStrategy: {strategies}")
-    if "sharing.timeSlicing" in settings:
-        _check_time_slicing(_typed(settings["sharing.timeSlicing"], dict, "map[string]json.RawMessage"))
-        known = ("resources", "renameByDefault", "failRequestsGreaterThanOne")
-        settings |= {
-            f"sharing.timeSlicing.{key}": None for key in settings["sharing.timeSlicing"] if key not in known
-        }
-    return settings
+def _ignored_settings(values: Mapping[str, Any], file: Mapping[str, Any]) -> Iterator[str]:
+    for name, flag in FIXED_FLAGS.items():
+        if values[name] != flag.default:
+            setting = f"--{name} ({flag.path})" if flag.path else f"--{name}"
+            yield f"kubedev doesn't simulate {setting}, and uses its default."
+    for path in filter(file.get, NOT_SIMULATED):
+        yield f"kubedev doesn't simulate {path}, so it has no effect."
+    by_key = {known.rpartition(".")[2]: known for known in KNOWN_PATHS}
+    for path in unknown_paths(file):
+        # The key may be misspelled, or it may be at the wrong level.
+        similar = [by_key[key] for key in get_close_matches(path.rpartition(".")[2], by_key, 1)]
+        yield f"The plugin has no setting {path}, so it has no effect.{_suggest(similar)}"
 
 
-def _check_time_slicing(sharing: Mapping[str, Any]) -> None:
-    for name in ("renameByDefault", "failRequestsGreaterThanOne"):
-        _typed(sharing.get(name), bool, "bool")
-    if not _typed(sharing.get("resources"), list, "[]v1.ReplicatedResource"):
-        raise ValueError("no resources specified")
-    for entry in sharing["resources"]:
-        if "name" not in (_typed(entry, dict, "map[string]json.RawMessage") or {}):
-            raise ValueError("no resource name specified")
-        _resource_name(_typed(entry["name"], str, "string") or "")
-        if "replicas" not in entry:
-            raise ValueError("no replicas specified")
-        if (_typed(entry["replicas"], int, "int") or 0) < 2:
-            raise ValueError("number of replicas must be >= 2")
+def ignored_variables(names: Iterable[str]) -> Iterator[str]:
+    """Yield a note for each of a container's variables that neither the plugin nor the runtime reads here."""
+    for name in names:
+        if name not in (*VARIABLES, VARIABLE):
+            similar = get_close_matches(name.upper(), VARIABLES, 1, cutoff=0.8)
+            yield f"kubedev's plugin doesn't read the variable {name}.{_suggest(similar)}"
 
 
-def _typed(value: Any, expected: type, go_type: str) -> Any:
-    if value is not None and type(value) is not expected:
-        found = _JSON_TYPES.get(type(value), "string")
-        raise ValueError(f"json: cannot unmarshal {found} into Go value of type {go_type}")
-    return value
-
-
-def _resource_name(name: str) -> str:
-    short = name.removeprefix("nvidia.com/")
-    if not re.fullmatch(r"[a-z0-9]([-.a-z0-9]*[a-z0-9])?", short):
-        raise ValueError(f"incorrect format for resource name 'nvidia.com/{short}'")
-    return f"nvidia.com/{short}"
+def _suggest(similar: list[str]) -> str:
+    return f" Did you mean {similar[0]}?" if similar else ""

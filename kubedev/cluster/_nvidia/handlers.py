@@ -12,6 +12,7 @@ from kubedev.cluster._nvidia.hardware import GPUNode
 from kubedev.cluster._nvidia.labels import gpu_labels
 from kubedev.cluster._nvidia.queries import decide_access, find_obstacle, gpu_node, memory_in_use
 from kubedev.cluster._nvidia.runtime import is_plugin_image
+from kubedev.cluster.controllers._workloads.records import RecordEvent
 from kubedev.cluster.handlers.apiserver import delete_pod, write
 from kubedev.cluster.state import ClusterState, ContainerState, enqueue, with_container
 from kubedev.cluster.store import WatchEvent
@@ -84,7 +85,10 @@ def _start_container(state: ClusterState, container: ContainerState) -> ClusterS
             error = f"unresolvable CDI devices {unknown[0]}"
         return workload.write(state, container, error, exit_code=workload.START_ERROR_EXIT_CODE)
     if any(spec.name == container.name and is_plugin_image(spec.image) for spec in pod.containers):
-        return plugin_pod.start(state, pod, state.containers[key])
+        if plugin_pod.is_its_program(pod, container.name):
+            return plugin_pod.start(state, pod, state.containers[key])
+        note = f"kubedev doesn't start the plugin here, because the command isn't {plugin_pod.PROGRAM}."
+        state = workload.write(state, container, note)
     return workload.start(state, pod, state.containers[key])
 
 
@@ -120,16 +124,37 @@ def _update_labels(before: ClusterState, state: ClusterState, name: str, **extra
 def _apply_mig_layout(state: ClusterState, name: str) -> ClusterState:
     """Repartition a node's GPUs as its label says, if they are idle, and then restart the plugin's pod."""
     node, hardware, before = state.store.nodes.get(name), gpu_node(state, name), state
-    if node is None or not hardware.gpus or not (layout := node.labels.get(MIG_CONFIG)):
+    if node is None:
         return state
-    if layout != hardware.layout:
-        if _is_busy(state, name) or layout not in mig.layouts_of(hardware.model):
-            return _update_labels(before, state, name, **{MIG_STATE: "failed"})
+    layout = node.labels.get(MIG_CONFIG, "")
+    problem = _layout_problem(state, name, layout) if layout else ""
+    if problem != hardware.layout_problem:
+        hardware = replace(hardware, layout_problem=problem)
+        event = RecordEvent("Node", "", name, "Warning", "MIGConfigFailed", problem)
+        state = _with_node(state, name, hardware)
+        state = enqueue(state, [e.ControllerRequest("kubedev", event)] if problem else [])
+    if not layout or not hardware.gpus:
+        return state
+    if not problem and layout != hardware.layout:
         state = _with_node(state, name, mig.repartition(hardware, layout))
         for pod in state.store.pods_on(name):
             if any(is_plugin_image(container.image) for container in pod.containers):
                 state = delete_pod(state, pod.uid)
-    return _update_labels(before, state, name, **{MIG_STATE: "success"})
+    return _update_labels(before, state, name, **{MIG_STATE: "failed" if problem else "success"})
+
+
+def _layout_problem(state: ClusterState, node: str, layout: str) -> str:
+    """Return why a node's GPUs can't have a layout at the moment, or an empty string if they can."""
+    hardware = gpu_node(state, node)
+    if not hardware.gpus:
+        return f"The layout {layout} has no effect, because this node has no GPUs."
+    if layout not in (layouts := mig.layouts_of(hardware.model)):
+        if not mig.profiles_of(hardware.model):
+            return f"The layout {layout} can't be applied, because the {hardware.model} has no MIG."
+        return f"kubedev simulates no layout {layout} for the {hardware.model} (choose from {', '.join(layouts)})."
+    if layout != hardware.layout and _is_busy(state, node):
+        return f"The layout {layout} can't be applied while a pod holds or uses one of this node's GPUs."
+    return ""
 
 
 def _is_busy(state: ClusterState, node: str) -> bool:

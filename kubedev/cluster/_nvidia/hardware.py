@@ -56,12 +56,16 @@ class GPU:
 
 @dataclass(frozen=True, slots=True)
 class GPUNode:
-    """A node's GPUs, and its default container runtime. `layout` names the GPUs' MIG layout."""
+    """A node's GPUs, and its default container runtime.
+
+    `layout` names the GPUs' MIG layout, and `layout_problem` says why the one in the node's label wasn't applied.
+    """
 
     model: str = DEFAULT_MODEL
     runtime: str = RUNC
     gpus: tuple[GPU, ...] = ()
     layout: str = "all-disabled"
+    layout_problem: str = ""
 
     def devices(self) -> Iterator[tuple[GPU, Instance | None]]:
         """Yield each GPU by itself, and then with each of its MIG instances."""

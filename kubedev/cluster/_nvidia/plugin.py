@@ -3,7 +3,7 @@
 Go: `internal/rm/device_map.go`, `rm.go`, and `internal/plugin/server.go`.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from kubedev.api.messages import (
@@ -22,7 +22,8 @@ from kubedev.api.messages import (
     Request,
     RpcError,
 )
-from kubedev.cluster._nvidia.config import PluginConfig, StartupError
+from kubedev.cluster._nvidia.config import PluginConfig
+from kubedev.cluster._nvidia.flags import StartupError
 from kubedev.cluster._nvidia.hardware import GPU, make_uuid, without_replica
 from kubedev.cluster._nvidia.runtime import CDI_KIND, VARIABLE
 from kubedev.cluster._nvidia.sharing import pick_replicas
@@ -75,6 +76,11 @@ def list_devices(gpus: Sequence[GPU], config: PluginConfig) -> dict[str, tuple[D
             name = f"{resource}.shared" if config.rename_by_default else resource
             listed[name] = tuple(replace(d, id=f"{d.id}::{n}") for d in devices for n in range(replicas))
     return listed
+
+
+def unmatched_resources(listed: Collection[str], config: PluginConfig) -> list[str]:
+    """Return the names in the time-slicing settings that the plugin skipped, given the resources that it lists."""
+    return [name for name in config.replicas if name + ".shared" * config.rename_by_default not in listed]
 
 
 def socket_name(resource: str) -> str:

@@ -1,27 +1,32 @@
 """Run NVIDIA's plugin for as long as its container runs, and write its log.
 
 Each resource that it offers is one of the cluster's plugins, with the same sockets and messages as any other.
-The log lines are the plugin's own. Go: `cmd/nvidia-device-plugin/main.go`, `internal/plugin/factory.go`.
+The log lines are the plugin's own, unless their place is `kubedev`.
+Go: `cmd/nvidia-device-plugin/main.go`, `internal/plugin/factory.go`.
 """
 
 import json
 import time
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from typing import Any
 
 from kubedev.api.messages import HEALTHY, UNHEALTHY, Device
 from kubedev.api.objects import Pod
 from kubedev.cluster import events as e
-from kubedev.cluster._container_config import command_of, host_path, read_file
-from kubedev.cluster._nvidia.config import PluginConfig, StartupError, load_config
+from kubedev.cluster._container_config import command_of, container_spec, expand, host_path, read_file
+from kubedev.cluster._nvidia.config import PluginConfig, ignored_variables, load_config
+from kubedev.cluster._nvidia.flags import StartupError, read_arguments, read_variables
 from kubedev.cluster._nvidia.hardware import XID, GPUNode
-from kubedev.cluster._nvidia.plugin import PluginRun, list_devices, socket_name
+from kubedev.cluster._nvidia.plugin import PluginRun, list_devices, socket_name, unmatched_resources
 from kubedev.cluster._nvidia.queries import gpu_node
 from kubedev.cluster.handlers.kubelets import SOCKET_DIR
 from kubedev.cluster.state import ClusterState, ContainerState, PluginState, enqueue, with_container
 
 Line = tuple[str, str, str]
 """A log line's severity (I, W or E), its place in the plugin's source, and its text."""
+
+PROGRAM = "nvidia-device-plugin"
 
 _NO_DRIVER: tuple[Line, ...] = (
     ("E", "factory.go:118", "Incompatible strategy detected auto"),
@@ -41,6 +46,10 @@ def _log(state: ClusterState, key: tuple[str, str], lines: Iterable[Line]) -> Cl
     texts = [f"{level}{stamp}.000000       1 {place}] {text}" for level, place, text in lines]
     added = (line for text in texts for line in text.split("\n"))
     return with_container(state, *key, log=(*(state.containers[key].log or ()), *added))
+
+
+def _note(text: str) -> Line:
+    return "W", "kubedev", text
 
 
 def _with_run(state: ClusterState, node: str, run: PluginRun) -> ClusterState:
@@ -67,8 +76,46 @@ def start(state: ClusterState, pod: Pod, container: ContainerState) -> ClusterSt
     return _log(state, key, lines)
 
 
+def is_its_program(pod: Pod, container: str) -> bool:
+    """Return whether a container with the plugin's image runs the plugin. The image has other programs too."""
+    command = container_spec(pod, container).texts("command")
+    return not command or command[0].rpartition("/")[2] == PROGRAM
+
+
+def _read_env(pod: Pod, container: ContainerState, lines: list[Line]) -> dict[str, str]:
+    """Return the variables that the manifest and its ConfigMaps set."""
+    assert container.gpu is not None
+    spec, from_runtime = container_spec(pod, container.name), container.gpu.envs
+    env = {name: value for name, value in from_runtime.items() if name != "NVIDIA_DRIVER_CAPABILITIES"}
+    if any(source.has("secretRef") for source in spec.children("envFrom")):
+        lines.append(_note("kubedev doesn't simulate Secrets, so their variables are unset."))
+    for entry in spec.children("env"):
+        if not entry.has("valueFrom"):
+            env[entry.text("name")] = expand(entry.text("value"), env)
+        elif not entry.child("valueFrom").has("configMapKeyRef"):
+            lines.append(
+                _note(f"kubedev doesn't simulate the source of {entry.text('name')}, so it is unset.")
+            )
+    return env
+
+
+def _read_flags(pod: Pod, container: ContainerState, lines: list[Line]) -> dict[str, Any]:
+    env, words = _read_env(pod, container, lines), command_of(pod, container.name)
+    if container_spec(pod, container.name).texts("command"):
+        words = words[1:]
+    lines += map(_note, ignored_variables(env))
+    from_env = read_variables(env)
+    from_arguments, rest = read_arguments([expand(word, env) for word in words])
+    if rest:
+        lines.append(
+            _note(f"The plugin ignores these arguments, since the first isn't a flag: {' '.join(rest)}")
+        )
+    return from_env | from_arguments
+
+
 def _configure(state: ClusterState, pod: Pod, container: ContainerState, lines: list[Line]) -> PluginConfig:
     assert container.gpu is not None
+    flags = _read_flags(pod, container, lines)
     lines.append(("I", "main.go:269", '"Starting NVIDIA Device Plugin" version="v0.20.0"'))
     lines.append(("I", "main.go:272", f"Starting FS watcher for {SOCKET_DIR}"))
     if host_path(pod, container.name, SOCKET_DIR) is None:
@@ -76,19 +123,16 @@ def _configure(state: ClusterState, pod: Pod, container: ContainerState, lines: 
     lines.append(("I", "main.go:294", "Starting Plugins."))
     lines.append(("I", "main.go:351", "Loading configuration."))
     try:
-        config = load_config(
-            command_of(pod, container.name),
-            {**dict(container.envs), **container.gpu.envs},
-            lambda path: read_file(state.store, pod, container.name, path),
-        )
+        config = load_config(flags, lambda path: read_file(state.store, pod, container.name, path))
     except StartupError as error:
         raise StartupError(f"error starting plugins: {error}") from None
-    if not container.gpu.visibility.driver and set(config.list_strategies) != {"envvar"}:
+    if not container.gpu.visibility.driver and set(config.list_strategies) - {"envvar"}:
         raise StartupError(
             "error starting plugins: unable to validate flags: "
             "CDI --device-list-strategy options are only supported on NVML-based systems"
         )
     lines += [("W", "replicas.go:60", warning) for warning in config.warnings]
+    lines += map(_note, config.notes)
     lines.append(("I", "main.go:388", f"\nRunning with config:\n{_config_json(config)}"))
     return config
 
@@ -119,11 +163,15 @@ def _find_devices(
         if config.fail_on_init_error:
             raise StartupError(f"error starting plugins: {_NO_PLUGINS}: invalid device discovery strategy")
     try:
-        return list_devices([gpu for gpu in node.gpus if gpu.id in visibility.gpus], config)
+        devices = list_devices([gpu for gpu in node.gpus if gpu.id in visibility.gpus], config)
     except StartupError as error:
         raise StartupError(
             f"error starting plugins: {_NO_PLUGINS}: error building device map: {error}"
         ) from None
+    for name in unmatched_resources(devices, config) if devices else ():
+        skipped = f"Time-slicing skips {name}, because this node has no such resource."
+        lines.append(_note(f"{skipped} The plugin offers {', '.join(devices)}."))
+    return devices
 
 
 def current_run(state: ClusterState, node: str) -> PluginRun | None:

@@ -4,7 +4,8 @@ from collections.abc import Mapping
 
 import networkx as nx
 
-from kubedev.cluster._nvidia.config import PluginConfig, StartupError
+from kubedev.cluster._nvidia.config import PluginConfig
+from kubedev.cluster._nvidia.flags import StartupError
 from kubedev.cluster._nvidia.hardware import GPU, Instance
 from kubedev.cluster._nvidia.mig import place_instances, profiles_of
 from kubedev.cluster._nvidia.plugin import RESOURCE, list_devices

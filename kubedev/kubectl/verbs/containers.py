@@ -7,7 +7,7 @@ import re
 
 from kubedev.api.objects import Pod
 from kubedev.api.types.cluster_objects import Workload
-from kubedev.cluster._container_config import read_file
+from kubedev.cluster._container_config import expand, read_file
 from kubedev.cluster._nvidia import smi
 from kubedev.cluster._nvidia.queries import run_nvidia_smi
 from kubedev.cluster.state import ContainerState, process_env
@@ -207,7 +207,7 @@ def _environment(client: Client, pod: Pod, process: ContainerState) -> tuple[dic
     defined: dict[str, str] = {}
     for variable in container.get("env", ()):
         key = variable.get("name", "")
-        value: str | None = _expand(variable.get("value", ""), defined)
+        value: str | None = expand(variable.get("value", ""), defined)
         if "valueFrom" in variable:
             value = from_runtime.get(key, _resolve_value_from(obj, container, variable["valueFrom"]))
         if value is None:
@@ -219,15 +219,6 @@ def _environment(client: Client, pod: Pod, process: ContainerState) -> tuple[dic
     variables.setdefault("HOME", "/root")
     warning = f"Warning: kubedev doesn't simulate the source of these variables: {', '.join(unresolved)}\n"
     return variables, warning if unresolved else ""
-
-
-def _expand(value: str, defined: dict[str, str]) -> str:
-    """Replace each `$(NAME)` with the value of a variable that was defined earlier, as the kubelet does."""
-    return re.sub(
-        r"\$\$|\$\(([^)]*)\)",
-        lambda match: "$" if match[1] is None else defined.get(match[1], match[0]),
-        value,
-    )
 
 
 def _resolve_value_from(pod: Json, container: Json, source: Json) -> str | None:

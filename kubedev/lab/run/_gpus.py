@@ -1,16 +1,22 @@
 """The `gpus` argument of `Cluster`, and the methods that act on those GPUs."""
 
-from collections.abc import Mapping, Sequence
+import logging
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import count
 
-from kubedev.api.objects import Node
+from kubedev.api.messages import Device
+from kubedev.api.objects import Node, Pod
 from kubedev.api.types.admission_policies import RuntimeClass
 from kubedev.cluster import events as e
 from kubedev.cluster._nvidia.config import PluginConfig
 from kubedev.cluster._nvidia.hardware import NVIDIA, make_node
 from kubedev.cluster._nvidia.labels import gpu_labels
+from kubedev.cluster._nvidia.plugin import RESOURCE
+from kubedev.cluster._nvidia.plugin_pod import current_run
 from kubedev.cluster._nvidia.queries import VisibleGPU, gpu_node, gpus_seen_by
+from kubedev.cluster._nvidia.runtime import is_plugin_image
+from kubedev.cluster.state import ClusterState
 from kubedev.kubelet.config import KubeletConfig
 from kubedev.lab.run.actions import action
 from kubedev.lab.run.apply_manifest import new_node
@@ -19,6 +25,8 @@ from kubedev.lab.run.lookup import find_pod, resolve_kubelet_name
 
 NodeGPUs = int | Mapping[str, int | str]
 """A node's number of GPUs, or a dict with the keys `count`, `model` and `runtime`."""
+
+_log = logging.getLogger("kubedev")
 
 
 def gpu_node_events(
@@ -44,6 +52,35 @@ def gpu_node_events(
         node = replace(node, labels={**gpu_labels(hardware, PluginConfig()), **node.labels})
         events += [e.GPUsInstalled(node.name, hardware), e.NodeCreated(node, config)]
     return events
+
+
+def warn_if_plugin_lacks_gpus(state: ClusterState, pods: Iterable[Pod]) -> None:
+    """Log a warning if one of these pods is NVIDIA's plugin, but the cluster has no GPUs for it to find."""
+    is_plugin = any(is_plugin_image(container.image) for pod in pods for container in pod.containers)
+    if is_plugin and not any(node.gpus for node in state.gpu_nodes.values()):
+        _log.warning(
+            "Warning: NVIDIA's plugin won't offer any GPUs, because this cluster's nodes have none. "
+            f'Create the cluster with Cluster(gpus=4), or call start_plugin("{RESOURCE}") for made-up devices.'
+        )
+
+
+def warn_if_devices_arent_the_gpus(
+    state: ClusterState, node: str, resource: str, devices: Sequence[Device]
+) -> None:
+    """Log a warning if a plugin from `start_plugin` doesn't match a node's GPUs, or competes with NVIDIA's."""
+    gpus = len(gpu_node(state, node).gpus)
+    if resource != RESOURCE or not gpus:
+        return
+    if (run := current_run(state, node)) and run.devices:
+        _log.warning(
+            f"Warning: NVIDIA's plugin already offers the GPUs of {node}, and start_plugin offers them again under "
+            "other IDs, so two pods can get the same GPU. To restart NVIDIA's plugin, delete its pod instead."
+        )
+    elif {device.id for device in devices} != {f"d{index}" for index in range(gpus)}:
+        _log.warning(
+            f"Warning: start_plugin offers made-up devices ({len(devices)}) that don't match the GPUs of {node} "
+            f'({gpus}). Pass devices={gpus}, or install NVIDIA\'s plugin with apply("nvidia-device-plugin").'
+        )
 
 
 class GPUActions(Branches):

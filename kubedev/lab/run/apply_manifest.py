@@ -12,6 +12,7 @@ from typing import Any
 
 from kubedev.api._samples import sample_manifests
 from kubedev.api.defaults import AdmissionError
+from kubedev.api.field_reader import FieldError
 from kubedev.api.manifests import ManifestError, Manifests, Reader, load
 from kubedev.api.names import is_extended_resource_name
 from kubedev.api.objects import Node, Pod
@@ -23,6 +24,7 @@ from kubedev.api.types.admission_policies import AdmissionPolicy, merge_policies
 from kubedev.api.types.cluster_objects import Namespace, Workload
 from kubedev.api.types.resource_claims import ResourceClaim, ResourceClaimTemplate
 from kubedev.api.types.storage import PersistentVolume, PersistentVolumeClaim
+from kubedev.api.types.workloads import pod_from_template
 from kubedev.api.validators.admission import (
     NamespaceError,
     admit_pod,
@@ -31,6 +33,7 @@ from kubedev.api.validators.admission import (
     with_default_tolerations,
 )
 from kubedev.api.validators.resource_admission import admin_access_problems
+from kubedev.cluster._container_config import check_types
 from kubedev.cluster.controllers._workloads.templates import update_problems
 from kubedev.cluster.handlers.apiserver import grace_period
 from kubedev.cluster.simulation import ClusterError
@@ -102,6 +105,8 @@ def admit_manifest(
     loaded = load(text, source, readers, gates)
     _check_object_count(len(loaded.objects), source)
     _check_containers(loaded.pods, source)
+    if state.gpu_nodes:
+        _check_container_types(loaded, source)
     _check_namespaces(loaded, source, store)
     registered = [registered_node(node, state.now) for node in loaded.nodes]
     policies = merge_policies(store.admission_policies, loaded.objects)
@@ -184,6 +189,14 @@ def _check_containers(pods: Iterable[Pod], source: str) -> None:
         if container_count > MAX_CONTAINERS:
             values = {"pod": pod.name, "limit": MAX_CONTAINERS, "count": container_count}
             raise ManifestError(source, 0, ui_text("apply.too-many-containers", **values))
+
+
+def _check_container_types(loaded: Manifests, source: str) -> None:
+    for obj in (*loaded.of_type(Workload), *loaded.pods):
+        try:
+            check_types(obj if isinstance(obj, Pod) else pod_from_template(obj, 0))
+        except FieldError as error:
+            raise ManifestError(source, 0, f"the pod spec of {obj.name} is invalid: {error}") from None
 
 
 def _check_namespaces(loaded: Manifests, source: str, store: Store) -> None:

@@ -21,6 +21,7 @@ from kubedev.cluster.history import History
 from kubedev.cluster.state import KUBELET_SOCKET
 from kubedev.core.custom_plugin import CustomPlugin
 from kubedev.core.plugin import make_devices
+from kubedev.lab.run._gpus import warn_if_devices_arent_the_gpus
 from kubedev.lab.run.actions import action
 from kubedev.lab.run.branches import Branches
 from kubedev.lab.run.lookup import find_plugin_key, resolve_kubelet_name, validate_devices
@@ -75,6 +76,7 @@ class PluginActions(Branches):
         """
         target_node = resolve_kubelet_name(self.state, node)
         device_list = make_devices(devices, numa) if isinstance(devices, int) else validate_devices(devices)
+        warn_if_devices_arent_the_gpus(self.state, target_node, resource, device_list)
         options = DevicePluginOptions(pre_start, preferred_allocation)
         plugin_name = f"{resource}#{name}" if name else resource
         self.do(e.PluginLaunched(target_node, plugin_name, device_list, options, registers_again))

@@ -8,6 +8,7 @@ import pytest
 import yaml
 
 from kubedev import Cluster
+from kubedev.api.manifests import ManifestError
 from kubedev.cluster._nvidia.mig import place_instances, profiles_of
 from kubedev.cluster._nvidia.runtime import visible_gpus
 from kubedev.cluster._nvidia.sharing import pick_replicas
@@ -310,9 +311,143 @@ def test_an_invalid_config_crashes_the_plugin(make, config, message):
     assert message in plugin_log(cluster).splitlines()[-1]
 
 
-def test_a_misspelled_setting_is_reported(make):
-    cluster = install(make(), {"sharing": {"timeslicing": {"resources": []}}})
-    assert "sharing.timeslicing" in plugin_log(cluster)
+def entry(**fields):
+    return {"sharing": {"timeSlicing": {"resources": [{"name": GPU, "replicas": 2, **fields}]}}}
+
+
+def install_with(cluster, env=None, config=None, **container):
+    config_map, daemon_set = plugin_objects(config)
+    spec = daemon_set["spec"]["template"]["spec"]["containers"][0]
+    spec["env"] += [
+        {"name": name, "value" if isinstance(value, str) else "valueFrom": value}
+        for name, value in (env or {}).items()
+    ]
+    spec.update(container)
+    apply(cluster, config_map, daemon_set)
+    return cluster
+
+
+def warnings_in_log(cluster):
+    return "\n".join(line for line in plugin_log(cluster).splitlines() if line.startswith("W"))
+
+
+@pytest.mark.parametrize(
+    ("settings", "message"),
+    [
+        ({"env": {"FAIL_ON_INIT_ERROR": "no"}}, 'could not parse "no" as bool value'),
+        ({"env": {"MIG_STRATEGY": ""}}, "unknown MIG strategy"),
+        ({"env": {"DEVICE_ID_STRATEGY": "name"}}, "invalid --device-id-strategy option: name"),
+        ({"args": ["--mig-stratgy=mixed"]}, "flag provided but not defined: -mig-stratgy"),
+        ({"args": ["--mig-strategy"]}, "flag needs an argument: -mig-strategy"),
+        ({"args": ["--pass-device-specs=yes"]}, 'invalid boolean value "yes"'),
+        ({"config": {"flags": {"migStrategy": ["mixed"]}}}, "cannot unmarshal array"),
+        ({"config": {"flags": {"plugin": {"passDeviceSpecs": "true"}}}}, "cannot unmarshal string"),
+        ({"config": {"flags": {"plugin": {"deviceListStrategy": "envvar,cdi-cri"}}}}, "invalid strategy"),
+        ({"config": "sharing:\n  timeSlicing:\n  resources: []"}, "no resources specified"),
+        ({"config": entry(replicas=0)}, "number of replicas must be >= 2"),
+        ({"config": entry(replicas=2.5)}, "cannot unmarshal number 2.5"),
+        ({"config": entry(devices="0,1")}, "the only valid string input is 'all'"),
+        ({"config": entry(devices=0)}, "a count of devices must be > 0"),
+        ({"config": entry(devices=["first"])}, "unsupported type for device in devices list: first"),
+        ({"config": entry(rename="Shared GPU")}, "incorrect format for resource name"),
+    ],
+)
+def test_a_setting_that_the_real_plugin_rejects_crashes_ours(make, settings, message):
+    cluster = install_with(make(), **settings)
+    assert status(cluster) == "CrashLoopBackOff"
+    assert message in plugin_log(cluster).splitlines()[-1]
+
+
+@pytest.mark.parametrize(
+    ("settings", "capacity", "named"),
+    [
+        ({"config": entry(name="nvidia.com/gpus")}, 2, "nvidia.com/gpus"),
+        ({"config": entry(name="mig-1g.10gb")}, 2, "nvidia.com/mig-1g.10gb"),
+        ({"config": entry(renameByDefault=True)}, 4, "sharing.timeSlicing.renameByDefault"),
+        ({"config": entry(devices=[0])}, 4, "'devices' field"),
+        ({"config": entry(rename="all")}, 4, "'rename' field"),
+        ({"config": {"sharing": {"time-slicing": {}}}}, 2, "sharing.time-slicing"),
+        ({"config": {"flags.migStrategy": "mixed"}}, 2, "flags.migStrategy"),
+        ({"config": {"imex": {"required": True}}}, 2, "imex"),
+        ({"config": {"flags": {"plugin": {"deviceIDStrategy": "index"}}}}, 2, "deviceIDStrategy"),
+        ({"config": "flags: {}\nflags: {}"}, 2, "flags"),
+        ({"config": sliced(0, resources=[{"name": "gpu", "replicas": n} for n in (3, 2)])}, 6, GPU),
+        ({"env": {"MIG_STRATEGIE": "mixed"}}, 2, "MIG_STRATEGY"),
+        ({"env": {"DP_DISABLE_HEALTHCHECKS": "all"}}, 2, "DP_DISABLE_HEALTHCHECKS"),
+        ({"env": {"MIG_STRATEGY": {"secretKeyRef": {"name": "a", "key": "b"}}}}, 2, "MIG_STRATEGY"),
+        ({"args": ["--fail-on-init-error", "false", "--mig-strategy=x"]}, 2, "false --mig-strategy=x"),
+    ],
+)
+def test_the_log_names_each_setting_that_has_no_effect(make, settings, capacity, named):
+    cluster = install_with(make(), **settings)
+    assert counts(cluster) == (capacity, capacity)
+    assert named in warnings_in_log(cluster)
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"config": {"Flags": {"migstrategy": "mixed"}}},  # Go ignores the case of a struct's fields.
+        {"config": {"flags": {"migStrategy": "mixed", "plugin": {"deviceIDStrategy": "uuid"}}}},
+        {"env": {"MIG_STRATEGY": "single"}, "args": ["-mig-strategy", "mixed"]},
+        {"env": {"MIG_STRATEGY": "mixed"}, "args": ["--mig-strategy=$(MIG_STRATEGY)"]},
+        {"command": ["/usr/bin/nvidia-device-plugin", "--mig-strategy=mixed"]},
+    ],
+)
+def test_settings_that_work_get_no_warning(make, settings):
+    cluster = install_with(make(), **settings)
+    assert cluster.node().labels["nvidia.com/mig.strategy"] == "mixed"
+    assert not warnings_in_log(cluster)
+
+
+@pytest.mark.parametrize("field", [{"args": "--mig-strategy=mixed"}, {"command": [1]}, {"envFrom": [3]}])
+def test_apply_rejects_a_container_field_of_the_wrong_type(make, field):
+    cluster, objects = make(), plugin_objects()
+    objects[1]["spec"]["template"]["spec"]["containers"][0].update(field)
+    with pytest.raises(ManifestError, match=next(iter(field))):
+        cluster.apply(yaml.safe_dump_all(objects))
+    assert not cluster.state.store.config_maps
+
+
+def test_another_program_from_the_plugins_image_offers_no_gpus(make):
+    cluster = install_with(make(), command=["gpu-feature-discovery"])
+    assert (status(cluster), counts(cluster)) == ("Running", (None, None))
+    assert "kubedev" in plugin_log(cluster)
+
+
+@pytest.mark.parametrize("gpus", [1, 0, {"count": 1, "model": "T4"}])
+def test_an_event_explains_each_mig_layout_that_isnt_applied(make, gpus):
+    cluster, layouts = make(gpus), ["all-enabled", "all-1g.5gb", "all-enabled"]
+    for layout in layouts:
+        cluster.label(f"nvidia.com/mig.config={layout}")
+        cluster.advance(20)
+    assert cluster.node().labels.get("nvidia.com/mig.config.state") == ("failed" if gpus else None)
+    events = json.loads(cluster.kubectl("get events --field-selector reason=MIGConfigFailed -o json"))[
+        "items"
+    ]
+    found = {layout: event["count"] for event in events for layout in layouts if layout in event["message"]}
+    assert found == {"all-enabled": 2, "all-1g.5gb": 1}
+
+
+@pytest.mark.parametrize("manifest", ["nvidia-device-plugin", "nvidia-device-plugin-config"])
+@pytest.mark.parametrize(("gpus", "warns"), [(None, True), (0, True), (2, False)])
+def test_installing_the_plugin_without_gpus_logs_a_warning(make, caplog, manifest, gpus, warns):
+    output = make(gpus).kubectl(f"apply -f {MANIFESTS / manifest}.yaml")
+    assert caplog.text.count("Cluster(gpus=") == warns
+    assert "Cluster(gpus=" not in output
+
+
+def test_start_plugin_warns_if_its_devices_arent_the_nodes_gpus(make, caplog):
+    make(None).start_plugin(GPU)
+    cluster = make(4)
+    cluster.start_plugin("example.com/nic")
+    cluster.start_plugin(GPU, devices=4)
+    assert not caplog.messages
+    cluster.start_plugin(GPU)
+    assert counts(cluster) == (8, 8)
+    assert "devices=4" in caplog.text
+    install(cluster).start_plugin(GPU, devices=4)
+    assert len(caplog.messages) == 2
 
 
 @pytest.mark.parametrize("transport", TRANSPORTS)
@@ -321,6 +456,7 @@ def test_mig_isolates_memory_and_needs_idle_gpus(make, transport):
     run(cluster, "holder", command="sleep infinity")
     cluster.label("nvidia.com/mig.config=all-balanced")
     assert (cluster.node().labels["nvidia.com/mig.config.state"], counts(cluster)) == ("failed", (1, 1))
+    assert "MIGConfigFailed" in cluster.kubectl("describe node")
     cluster.delete("holder")
     assert cluster.node().labels["nvidia.com/mig.config.state"] == "success"
     resources = [GPU, *(f"nvidia.com/mig-{profile}" for profile in ("1g.10gb", "2g.20gb", "3g.40gb"))]
@@ -453,6 +589,28 @@ def test_an_exported_run_continues(make, transport, tmp_path: Path):
         assert cluster.gpus_of("trainer") == original.gpus_of("trainer")
         run(cluster, "second")
         assert [(gpu.index, gpu.used) for gpu in cluster.gpus_of("second")] == [(0, 2048)]
+
+
+def test_a_rewound_cluster_with_controllers_repeats_its_history(tmp_path: Path):
+    commands = [
+        "label node gpu-node-2 nvidia.com/mig.config=all-enabled",
+        "drain gpu-node-2 --ignore-daemonsets",
+        "label node gpu-node-2 nvidia.com/mig.config=all-balanced --overwrite",
+        "-n kube-system rollout restart ds/nvidia-device-plugin",
+    ]
+    with Cluster(nodes=2, gpus=1, controllers=True, transport="memory") as cluster:
+        install(install(cluster), {"flags": {"migStrategy": "mixed"}, **sliced(2)})
+        start, results = cluster.position, []
+        for _ in range(2):
+            for command in commands:
+                cluster.kubectl(command)
+            results.append(cluster.kubectl("get pods,nodes -A --show-labels"))
+            assert counts(cluster) == counts(cluster, "nvidia.com/mig-1g.10gb", "gpu-node-2") == (2, 2)
+            cluster.export(tmp_path / "run.json")
+            cluster.load(tmp_path / "run.json")
+            cluster.seek(start)
+            cluster.go_live()
+        assert results[0] == results[1]
 
 
 def test_replicas_come_from_the_least_used_gpu():

@@ -93,7 +93,7 @@ class DeleteObject:
 
 @dataclass(frozen=True, slots=True)
 class RecordEvent:
-    """Record a Kubernetes Event about a workload."""
+    """Record a Kubernetes Event about a workload or a node."""
 
     kind: str
     namespace: str
